@@ -31,8 +31,9 @@ add_room(control torc_tracking PkgConfig::JANSSON)
 add_room(admin torc_control torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
 # All of the node but main, so that tests can link it.
-add_library(torc_node STATIC loop.c command_table.c connection_subcommands.c script_subcommands.c
-            stream_subcommands.c)
+file(GLOB rows CONFIGURE_DEPENDS table/*.c)
+add_library(torc_table OBJECT ${rows})
+add_library(torc_node STATIC loop.c $<TARGET_OBJECTS:torc_table>)
 target_link_libraries(torc_node PUBLIC torc_admin torc_scripts torc_transactions torc_pubsub)
 
 add_executable(torc-node main.c)

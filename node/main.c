@@ -1,7 +1,6 @@
 /* torc-node: creates and starts the parts in order, waits, and stops them in reverse order. */
 #include "base/error.h"
 #include "node/admin/http.h"
-#include "node/command_table.h"
 #include "node/config/config_machine.h"
 #include "node/config/version.h"
 #include "node/control/cluster_text.h"
@@ -22,6 +21,7 @@
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
+#include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/watched_keys.h"
@@ -45,7 +45,7 @@ enum exit_code { EXIT_RUNTIME_FAILURE = 1, EXIT_BAD_USAGE = 2 };
 
 static int create_parts(struct node *node)
 {
-    node->commands = command_table_create(command_list);
+    node->commands = command_table_create(command_families);
     node->store = store_create();
     node->incoming_store = node->store == NULL ? NULL : store_create_beside(node->store);
     node->peers = peers_create();

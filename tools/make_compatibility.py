@@ -3,7 +3,7 @@
 
 usage: make_compatibility.py [--check]    --check: writes nothing; ends with 1 if the page is out of date
 
-The commands of Torc come from node/command_table.c, its configuration names from node/config/, those of Redis
+The commands of Torc come from node/table/, its configuration names from node/config/, those of Redis
 from tools/redis_names.txt, and what differs on purpose from tools/compatibility_notes.txt.
 """
 
@@ -73,8 +73,7 @@ def reach_of(route: str, flags: str) -> str:
 
 def read_table() -> dict[str, Command]:
     """By name, as clients write it."""
-    source = "".join(path.read_text(encoding="utf-8") for path in
-                     (ROOT / "node" / "command_table.c", *sorted((ROOT / "node").glob("*_subcommands.c"))))
+    source = "".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "node" / "table").glob("*.c")))
     commands = {}
     for name, _, flags, route, _, _, handler, summary in ROW.findall(source):
         reach = reach_of(route, flags)

@@ -77,6 +77,9 @@ static const char *group_name(enum command_group group)
     case GROUP_SET: return "set";
     case GROUP_SORTED_SET: return "sorted-set";
     case GROUP_STREAM: return "stream";
+    case GROUP_BITMAP: return "bitmap";
+    case GROUP_HYPERLOGLOG: return "hyperloglog";
+    case GROUP_GEO: return "geo";
     case GROUP_GENERIC: return "generic";
     case GROUP_CONNECTION: return "connection";
     case GROUP_PUBSUB: return "pubsub";

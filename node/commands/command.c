@@ -8,7 +8,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define INDEX_BITS 9
+#define INDEX_BITS 10
 #define INDEX_SIZE (1u << INDEX_BITS)
 #define NAME_SIZE_MAX 16 /* of commands; what is longer is none */
 
@@ -165,14 +165,19 @@ static void number_parts(struct command_table *table)
     }
 }
 
-struct command_table *command_table_create(const struct command *list)
+struct command_table *command_table_create(const struct command *const *families)
 {
     struct command_table *table = calloc(1, sizeof(*table));
-    size_t count = list_length(list);
-    size_t rows = count + 1;
-    for (size_t i = 0; i < count; i++) {
-        rows += (list[i].flags & COMMAND_KEY_STREAMS) != 0 ? FORM_COUNT + 1
-                                                           : list_length(list[i].subcommands) + 1;
+    size_t count = 0;
+    size_t rows = 1;
+    for (size_t i = 0; families[i] != NULL; i++) {
+        for (const struct command *row = families[i]; row->name != NULL; row++) {
+            bool has_forms = (row->flags & COMMAND_KEY_STREAMS) != 0;
+            count++;
+            rows += 1 + (has_forms                  ? FORM_COUNT + 1
+                         : row->subcommands != NULL ? list_length(row->subcommands) + 1
+                                                    : 0);
+        }
     }
     assert(rows <= COMMANDS_MAX);
     struct command *copy = table == NULL ? NULL : calloc(rows, sizeof(*copy));
@@ -181,7 +186,11 @@ struct command_table *command_table_create(const struct command *list)
         return NULL;
     }
     table->rows = copy;
-    copy_rows(table, list);
+    for (size_t i = 0; families[i] != NULL; i++) {
+        copy_rows(table, families[i]);
+        table->row_count--; /* the families form one list, with one end */
+    }
+    table->row_count++;
     for (; table->count < count; table->count++) {
         struct command *command = &table->rows[table->count];
         assert(table->count < INDEX_SIZE / 2);

@@ -71,6 +71,9 @@ enum command_group {
     GROUP_SET,
     GROUP_SORTED_SET,
     GROUP_STREAM,
+    GROUP_BITMAP,
+    GROUP_HYPERLOGLOG,
+    GROUP_GEO,
     GROUP_GENERIC,
     GROUP_CONNECTION,
     GROUP_PUBSUB,
@@ -103,9 +106,9 @@ struct command {
 
 struct command_table; /* finds commands by name */
 
-/* Copies the rows and numbers them. `list` ends with a NULL name; its texts are borrowed. NULL if
- * there is no memory. */
-struct command_table *command_table_create(const struct command *list);
+/* Copies the rows and numbers them. `families` ends with NULL, and each of them with a NULL name.
+ * Their texts are borrowed. NULL if there is no memory. */
+struct command_table *command_table_create(const struct command *const *families);
 void command_table_destroy(struct command_table *table);
 size_t command_table_count(const struct command_table *table);
 const struct command *command_table_at(const struct command_table *table, size_t index);

@@ -9,10 +9,7 @@ foreach(library replication commands node client)
   target_link_libraries(unit_${library}_support PUBLIC torc_${library} PkgConfig::CHECK)
 endforeach()
 # The table of all commands. Handlers that need a node are replaced by the support.
-target_sources(unit_commands_support PRIVATE ${PROJECT_SOURCE_DIR}/node/command_table.c
-               ${PROJECT_SOURCE_DIR}/node/connection_subcommands.c
-               ${PROJECT_SOURCE_DIR}/node/script_subcommands.c
-               ${PROJECT_SOURCE_DIR}/node/stream_subcommands.c)
+target_sources(unit_commands_support PRIVATE $<TARGET_OBJECTS:torc_table>)
 target_link_libraries(unit_commands_support PUBLIC torc_requests)
 
 foreach(library base ring replication os resp store rdb config commands core bus replicas memory requests

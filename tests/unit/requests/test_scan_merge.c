@@ -132,7 +132,8 @@ END_TEST
 static void build(size_t argc, const char *const *words, char *text, size_t size)
 {
     static const struct command list[] = {{.name = "torc.scan"}, {.name = NULL}};
-    struct command_table *commands = command_table_create(list);
+    struct command_table *commands =
+        command_table_create((const struct command *const[]){list, NULL});
     struct bytes argv[16];
     struct buf out = {0};
     struct reply_writer writer = {.out = &out, .protocol = 2};

@@ -1,6 +1,5 @@
 #include "harness.h"
 
-#include "node/command_table.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/core/listener.h"
@@ -9,6 +8,7 @@
 #include "node/replicas/publish.h"
 #include "node/resp/request.h"
 #include "node/store/databases.h"
+#include "node/table/command_table.h"
 #include "ring/slot.h"
 
 #include <check.h>
@@ -44,7 +44,7 @@ void harness_init(struct harness *harness)
     *harness = (struct harness){.now_ms = HARNESS_NOW_MS, .protocol = 2};
     prng_init(&harness->prng, 1);
     harness->store = store_create();
-    harness->commands = command_table_create(command_list);
+    harness->commands = command_table_create(command_families);
     harness->node = calloc(1, sizeof(*harness->node));
     struct harness_worker *worker = calloc(1, sizeof(*worker));
     harness->slots = calloc(SLOT_COUNT, sizeof(*harness->slots));

@@ -3,7 +3,6 @@
 #define TORC_TESTS_COMMAND_FIXTURE_H
 
 #include "base/error.h"
-#include "node/command_table.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/control/cluster_text.h"
@@ -15,6 +14,7 @@
 #include "node/loop.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
+#include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "ring/slot.h"
 #include <check.h>
@@ -96,7 +96,7 @@ static inline struct fixture *fixture_create(void)
     log_init(&node->log, -1, LOG_INFO, "test");
     memset(node->id.bytes, 1, NODE_ID_SIZE);
     make_threads(fixture);
-    node->commands = command_table_create(command_list);
+    node->commands = command_table_create(command_families);
     node->store = store_create();
     node->incoming_store = store_create();
     node->cluster_text = cluster_text_create();

@@ -1,12 +1,12 @@
 #include "fake_node.h"
 
 #include "base/error.h"
-#include "node/command_table.h"
 #include "node/control/view_install.h"
 #include "node/core/script_cache.h"
 #include "node/os/clock.h"
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
+#include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
 
@@ -71,7 +71,7 @@ struct fake_node *fake_node_create(void)
     node->id = fake_id(FAKE_SELF);
     node->incarnation = 1;
     node->peers = peers_create();
-    node->commands = command_table_create(command_list);
+    node->commands = command_table_create(command_families);
     ck_assert(node->peers != NULL && node->commands != NULL);
     node->copy_audit = copy_audit_create();
     node->tracking = tracking_create();

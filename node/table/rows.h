@@ -1,18 +1,26 @@
-/* What the rows of the command table have in common, and the rows that have files of their own.
- * Only for these files. */
-#ifndef TORC_NODE_COMMAND_ROWS_H
-#define TORC_NODE_COMMAND_ROWS_H
+/* What the rows of the command table have in common. Only for the files of this folder. */
+#ifndef TORC_NODE_TABLE_ROWS_H
+#define TORC_NODE_TABLE_ROWS_H
 
 #include "node/commands/command.h"
 
-/* Subcommands, ending with a NULL name. */
-extern const struct command client_subcommands[];
-extern const struct command cluster_subcommands[];
-extern const struct command function_subcommands[];
-extern const struct command pubsub_subcommands[];
-extern const struct command script_subcommands[];
-extern const struct command xgroup_subcommands[];
-extern const struct command xinfo_subcommands[];
+#define COMMAND_FAMILIES(X)                                                                        \
+    X(string)                                                                                      \
+    X(list)                                                                                        \
+    X(hash)                                                                                        \
+    X(set)                                                                                         \
+    X(zset)                                                                                        \
+    X(stream)                                                                                      \
+    X(key)                                                                                         \
+    X(transaction)                                                                                 \
+    X(script)                                                                                      \
+    X(connection)                                                                                  \
+    X(pubsub)                                                                                      \
+    X(server)                                                                                      \
+    X(cluster)
+
+#define DECLARE_ROWS(family) extern const struct command family##_rows[];
+COMMAND_FAMILIES(DECLARE_ROWS)
 
 /* The rows have no number: command_table_create gives them one. */
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers"

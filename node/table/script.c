@@ -1,8 +1,8 @@
-/* The rows of FUNCTION and SCRIPT in the command table. */
-#include "node/command_rows.h"
+/* Rows of the command table: scripts. */
 #include "node/commands/handlers.h"
+#include "node/table/rows.h"
 
-const struct command function_subcommands[] = {
+static const struct command function_subcommands[] = {
     {"function|delete", 3, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_delete_command,
      "Deletes a library and its functions.", "7.0.0", O_LIBRARIES, NULL},
     {"function|dump", 2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_dump_command,
@@ -24,7 +24,7 @@ const struct command function_subcommands[] = {
     {0},
 };
 
-const struct command script_subcommands[] = {
+static const struct command script_subcommands[] = {
     {"script|exists", -3, 0, ROUTE_ALL_MAX, NO_KEY, GROUP_SCRIPTING, script_exists_command,
      "Tells which scripts are known.", "2.6.0", "O(N) where N is the number of scripts asked for.",
      NULL},
@@ -38,5 +38,27 @@ const struct command script_subcommands[] = {
      "Makes a script known to EVALSHA.", "2.6.0", "O(N) where N is the size of the script.", NULL},
     {"script|show", 3, 0, ROUTE_ALL_FIRST, NO_KEY, GROUP_SCRIPTING, script_show_command,
      "Returns the text of a script.", "8.0.0", "O(1)", NULL},
+    {0},
+};
+
+const struct command script_rows[] = {
+    {"eval", -3, SCRIPT, ROUTE_LOCAL, COUNTED_BEHIND_SCRIPT, GROUP_SCRIPTING, eval_command,
+     "Executes a Lua script.", "2.6.0", O_SCRIPT, NULL},
+    {"eval_ro", -3, READ | SCRIPT, ROUTE_LOCAL, COUNTED_BEHIND_SCRIPT, GROUP_SCRIPTING,
+     eval_ro_command, "Executes a Lua script that only reads.", "7.0.0", O_SCRIPT, NULL},
+    {"evalsha", -3, SCRIPT, ROUTE_LOCAL, COUNTED_BEHIND_SCRIPT, GROUP_SCRIPTING, evalsha_command,
+     "Executes a Lua script by its SHA-1.", "2.6.0", O_SCRIPT, NULL},
+    {"evalsha_ro", -3, READ | SCRIPT, ROUTE_LOCAL, COUNTED_BEHIND_SCRIPT, GROUP_SCRIPTING,
+     evalsha_ro_command, "Executes a Lua script that only reads by its SHA-1.", "7.0.0", O_SCRIPT,
+     NULL},
+    {"fcall", -3, SCRIPT, ROUTE_LOCAL, COUNTED_BEHIND_SCRIPT, GROUP_SCRIPTING, fcall_command,
+     "Calls a function of a library.", "7.0.0", O_SCRIPT, NULL},
+    {"fcall_ro", -3, READ | SCRIPT, ROUTE_LOCAL, COUNTED_BEHIND_SCRIPT, GROUP_SCRIPTING,
+     fcall_ro_command, "Calls a function of a library that only reads.", "7.0.0", O_SCRIPT, NULL},
+    {"function", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, NULL,
+     "Commands about libraries of functions.", "7.0.0", O_SUBCOMMAND, function_subcommands},
+    {"script", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, NULL, "Commands about Lua scripts.",
+     "2.6.0", O_SUBCOMMAND, script_subcommands},
+
     {0},
 };

@@ -1,0 +1,73 @@
+/* Rows of the command table: lists. */
+#include "node/commands/handlers.h"
+#include "node/table/rows.h"
+
+const struct command list_rows[] = {
+    {"blmove", 6, GROW | BLOCKING, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, blmove_command,
+     "Moves a value from an end of a list to an end of another list of its slot; waits for one.",
+     "6.2.0", "O(1)", NULL},
+    {"blmpop", -5, WRITE | BLOCKING | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_BEHIND_TIMEOUT,
+     GROUP_LIST, blmpop_command,
+     "Removes and returns values from an end of the first list of several of a slot that has any; "
+     "waits for one.",
+     "7.0.0", "O(N+M) where N is the number of keys and M the number of values returned.", NULL},
+    {"blpop", -3, WRITE | BLOCKING, ROUTE_SLOT, KEYS_BEFORE_TIMEOUT, GROUP_LIST, blpop_command,
+     "Removes and returns the first value of the first list of several of a slot that has any; "
+     "waits "
+     "for one.",
+     "2.0.0", O_N_ARGUMENTS, NULL},
+    {"brpop", -3, WRITE | BLOCKING, ROUTE_SLOT, KEYS_BEFORE_TIMEOUT, GROUP_LIST, brpop_command,
+     "Removes and returns the last value of the first list of several of a slot that has any; "
+     "waits "
+     "for one.",
+     "2.0.0", O_N_ARGUMENTS, NULL},
+    {"brpoplpush", 4, GROW | BLOCKING, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, brpoplpush_command,
+     "Moves the last value of a list before the first one of another list of its slot; waits for "
+     "one.",
+     "2.2.0", "O(1)", NULL},
+    {"lindex", 3, READ, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lindex_command,
+     "Returns the value of a list with an index.", "1.0.0", O_LIST_PLACE, NULL},
+    {"linsert", 5, GROW, ROUTE_SLOT, ONE_KEY, GROUP_LIST, linsert_command,
+     "Inserts a value before or behind another one of a list.", "2.2.0",
+     "O(N) where N is the number of values before the other one.", NULL},
+    {"llen", 2, READ | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, llen_command,
+     "Returns the number of values of a list.", "1.0.0", "O(1)", NULL},
+    {"lmove", 5, GROW, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, lmove_command,
+     "Moves a value from an end of a list to an end of another list of its slot.", "6.2.0", "O(1)",
+     NULL},
+    {"lmpop", -4, WRITE | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_KEYS, GROUP_LIST, lmpop_command,
+     "Removes and returns values from an end of the first list of several of a slot that has any.",
+     "7.0.0", "O(N+M) where N is the number of keys and M the number of values returned.", NULL},
+    {"lpop", -2, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lpop_command,
+     "Removes and returns the first values of a list.", "1.0.0", O_N_VALUES, NULL},
+    {"lpos", -3, READ, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lpos_command,
+     "Returns where in a list a value is.", "6.0.6",
+     "O(N) where N is the number of values looked at.", NULL},
+    {"lpush", -3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lpush_command,
+     "Adds values before the first one of a list; creates it when absent.", "1.0.0", O_N_VALUES,
+     NULL},
+    {"lpushx", -3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lpushx_command,
+     "Adds values before the first one of a list if it exists.", "2.2.0", O_N_VALUES, NULL},
+    {"lrange", 4, READ, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lrange_command,
+     "Returns the values of a part of a list.", "1.0.0", O_N_VALUES, NULL},
+    {"lrem", 4, WRITE, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lrem_command,
+     "Removes values of a list that are equal to one.", "1.0.0",
+     "O(N) where N is the size of the list.", NULL},
+    {"lset", 4, GROW, ROUTE_SLOT, ONE_KEY, GROUP_LIST, lset_command,
+     "Replaces the value of a list with an index.", "1.0.0", O_LIST_PLACE, NULL},
+    {"ltrim", 4, WRITE, ROUTE_SLOT, ONE_KEY, GROUP_LIST, ltrim_command,
+     "Removes the values of a list that are not in a part of it.", "1.0.0",
+     "O(N) where N is the number of values removed.", NULL},
+    {"rpop", -2, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, rpop_command,
+     "Removes and returns the last values of a list.", "1.0.0", O_N_VALUES, NULL},
+    {"rpoplpush", 3, GROW, ROUTE_SLOT, TWO_KEYS, GROUP_LIST, rpoplpush_command,
+     "Moves the last value of a list before the first one of another list of its slot.", "1.2.0",
+     "O(1)", NULL},
+    {"rpush", -3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, rpush_command,
+     "Adds values behind the last one of a list; creates it when absent.", "1.0.0", O_N_VALUES,
+     NULL},
+    {"rpushx", -3, GROW | FAST, ROUTE_SLOT, ONE_KEY, GROUP_LIST, rpushx_command,
+     "Adds values behind the last one of a list if it exists.", "2.2.0", O_N_VALUES, NULL},
+
+    {0},
+};
