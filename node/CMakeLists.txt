@@ -1,6 +1,7 @@
 include(${PROJECT_SOURCE_DIR}/cmake/layer.cmake)
 find_library(LIBEV ev REQUIRED)
 pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
+pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 
 # The rooms of the node, each a library that links only rooms before it; see tools/check_layers.py for
@@ -12,7 +13,7 @@ function(add_room room)
   torc_check_layer(torc_${room})
 endfunction()
 
-add_room(os Threads::Threads)
+add_room(os Threads::Threads ${LIBEV} PkgConfig::URING)
 add_room(resp m)
 add_room(store PkgConfig::XXHASH m)
 add_room(rdb torc_resp torc_store)

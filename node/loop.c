@@ -14,6 +14,7 @@
 #include "node/replicas/stream_sender.h"
 #include "node/requests/blocking.h"
 #include "node/requests/bus_server.h"
+#include "node/requests/client_batch.h"
 #include "node/requests/connection.h"
 #include "node/requests/large_request.h"
 #include "node/requests/late_reply.h"
@@ -138,7 +139,7 @@ static void close_killed(struct worker *worker)
         struct connection *next = connection->next;
         if (atomic_load_explicit(&connection->session.kill_wanted, memory_order_relaxed)) {
             connection_close(connection);
-        } else if (!connection_end_waiting(connection) && !connection->reading) {
+        } else if (!connection_end_waiting(connection) && !connection->transport.reading) {
             connection_want_flush(connection); /* a pause may have ended */
         }
         connection = next;
@@ -207,42 +208,6 @@ static void poll_streams(struct worker *worker, uint64_t now_ms)
     }
 }
 
-/* In order of arrival: the client that has waited longest for a value, say, gets the first one. */
-static void serve_arrivals(struct worker *worker)
-{
-    while (worker->arrivals != NULL) {
-        struct arrival *arrival = worker->arrivals;
-        worker->arrivals = arrival->next;
-        arrival->serve(arrival);
-    }
-}
-
-static void flush_clients(struct worker *worker)
-{
-    /* Clients that are added to the list meanwhile have their turn in the next round. */
-    struct connection *list = worker->flush_first;
-    worker->flush_first = NULL;
-    worker->flush_end = &worker->flush_first;
-    while (list != NULL) {
-        struct connection *connection = list;
-        list = connection->flush_next;
-        connection->flush_wanted = false;
-        connection_flush(connection);
-    }
-}
-
-static void flush_bus(struct worker *worker)
-{
-    struct bus_connection *bus = worker->bus_connections;
-    while (bus != NULL) {
-        struct bus_connection *next = bus->next;
-        if (bus->dirty) {
-            bus_connection_flush(bus);
-        }
-        bus = next;
-    }
-}
-
 /* Sets how often the worker ticks: as often as it has a reason to. */
 static void set_tick(struct worker *worker)
 {
@@ -285,9 +250,9 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
 {
     (void)events;
     struct worker *worker = watcher->data;
-    serve_arrivals(worker);
+    transports_receive(&worker->transports);
     if (worker->turns != NULL) {
-        connections_take_turns(worker);
+        client_batch_take_turns(worker);
     }
     if (refills_wanted(worker->refills)) {
         refills_step(worker);
@@ -321,16 +286,10 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         atomic_exchange(&worker->streams_dirty, false)) {
         poll_streams(worker, clock_monotonic_ms());
     }
-    if (worker->flush_first != NULL) {
-        flush_clients(worker);
-    }
     if (worker->told != NULL) {
         replies_flush_told(worker);
     }
-    if (worker->links->count > 0) {
-        links_flush(worker->links);
-    }
-    flush_bus(worker);
+    transports_send(&worker->transports);
     if (TORC_UNLIKELY(deferred_free_is_behind(worker->node))) {
         double busy = ev_time() - ev_now(loop); /* by the wall clock, which may be set back */
         deferred_free_keep_up(worker, busy > 0 ? (uint64_t)(busy * 1e6) : 0);
@@ -341,10 +300,11 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     }
     /* libev does not sleep while an idle watcher is active. An event that is fed here would be
      * handled before it sleeps. */
-    if (worker->flush_first != NULL || worker->told != NULL || worker->turns != NULL ||
-        worker->acks_arrived || worker->refills->again || !mailbox_is_empty(&worker->posted) ||
-        !mailbox_is_empty(&worker->late_replies) || !mailbox_is_empty(&worker->tasks_done) ||
-        !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
+    if (transports_have_work(&worker->transports) || worker->told != NULL ||
+        worker->turns != NULL || worker->acks_arrived || worker->refills->again ||
+        !mailbox_is_empty(&worker->posted) || !mailbox_is_empty(&worker->late_replies) ||
+        !mailbox_is_empty(&worker->tasks_done) || !mailbox_is_empty(&worker->invalidations) ||
+        pubsub_has_work(worker) ||
         atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed)) {
         ev_idle_start(loop, &worker->more_to_do);
     } else if (ev_is_active(&worker->more_to_do)) {
@@ -365,6 +325,19 @@ static void close_idle(struct worker *worker, uint32_t idle_seconds)
             connection_close(connection);
         }
         connection = next;
+    }
+}
+
+/* The transport has switched to recv and send by itself; this tells the operator. */
+static void drop_failed_ring(struct worker *worker)
+{
+    struct io_ring *ring = worker->transports.ring;
+    if (ring != NULL && io_ring_failure(ring) != 0) {
+        log_warning(&worker->node->log, "io_uring failed (%s): worker %u now uses recv and send",
+                    strerror(io_ring_failure(ring)), worker->index);
+        io_ring_destroy(ring);
+        worker->transports.ring = NULL;
+        atomic_store(&worker->node->uses_uring, false);
     }
 }
 
@@ -413,6 +386,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     worker->tracks_too_much = worker->tracks_too_much || tracking_is_over(worker->node);
     unread_tick(worker, now_ms);
     worker_trim_arguments(worker);
+    drop_failed_ring(worker);
     /* Replies may be waiting only for the lease, and nothing wakes the worker when it returns. */
     worker->acks_arrived = worker->acks_arrived || worker->waiting != NULL;
     links_expire(worker->links, now_ms);
@@ -448,10 +422,10 @@ static void on_lost(struct link *link)
 
 void worker_attach(struct worker *worker, struct worker_parts *parts)
 {
-    worker->flush_end = &worker->flush_first;
+    worker->transports.loop = worker->loop;
     copy_adapter_init(&parts->adapter, worker->node, worker);
     parts->links = (struct links){.node = worker->node,
-                                  .loop = worker->loop,
+                                  .transports = &worker->transports,
                                   .told = on_told,
                                   .lost = on_lost,
                                   .context = worker};
@@ -483,13 +457,11 @@ struct worker *worker_create(struct node *node, unsigned index)
     worker->age_at_ms = clock_monotonic_ms() + OUTCOMES_AGE_MS;
     worker->peer_session.access = ACCESS_BUS;
     worker->peer_session.protocol = 2;
-    worker->read_buffer = malloc(WORKER_READ_BUFFER_SIZE);
     worker->loop = ev_loop_new(EVFLAG_AUTO);
     worker_attach(worker, &whole->parts);
     int listed = client_index_init(worker->client_index);
-    if (worker->read_buffer == NULL || worker->loop == NULL || listed != TORC_OK) {
+    if (worker->loop == NULL || listed != TORC_OK) {
         free(worker->client_index->buckets);
-        free(worker->read_buffer);
         free(whole);
         return NULL;
     }
@@ -571,7 +543,7 @@ void worker_destroy(struct worker *worker)
     answer_deinit(&worker->chunk);
     buf_deinit(&worker->filtered);
     command_stats_deinit(&worker->command_stats);
-    free(worker->read_buffer);
+    transports_deinit(&worker->transports);
     free((struct whole_worker *)worker);
 }
 

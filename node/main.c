@@ -323,6 +323,32 @@ static int run_node(struct node *node)
     return result;
 }
 
+/* Gives the workers an io_uring each, if --io and the kernel allow it. */
+static int choose_io(struct node *node)
+{
+    if (node->config.io == IO_POLL) {
+        log_info(&node->log, "network I/O: recv and send (--io poll)");
+        return TORC_OK;
+    }
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        node->workers[i]->transports.ring = io_ring_create(TRANSPORT_BATCH_MAX);
+        if (node->workers[i]->transports.ring != NULL) {
+            continue;
+        }
+        if (node->config.io == IO_URING) {
+            log_error(&node->log, "--io uring: the kernel refuses io_uring (%s); use --io auto",
+                      strerror(errno));
+            return TORC_EIO;
+        }
+        log_info(&node->log, "network I/O: recv and send, because the kernel refuses io_uring (%s)",
+                 strerror(errno));
+        return TORC_OK;
+    }
+    node->uses_uring = true;
+    log_info(&node->log, "network I/O: io_uring");
+    return TORC_OK;
+}
+
 /* Adapts what nobody has set to the container around the process. */
 static void fit_machine(struct node *node)
 {
@@ -361,7 +387,7 @@ int main(int argc, char **argv)
     raise_file_limit(&node);
     int result = create_parts(&node);
     if (result == TORC_OK) {
-        result = run_node(&node);
+        result = choose_io(&node) == TORC_OK ? run_node(&node) : TORC_EIO;
     } else {
         log_error(&node.log, "cannot start: %s", torc_strerror(result));
     }

@@ -54,13 +54,14 @@ static void write_server(struct buf *out, struct node *node, const struct call *
                       "uptime_in_seconds:%llu\r\n"
                       "uptime_in_days:%llu\r\n"
                       "io_threads_active:%d\r\n"
+                      "io_transport:%s\r\n"
                       "config_file:%s\r\n",
                       session_mode_shown(call->session), system.sysname, system.release,
                       system.machine, 8 * sizeof(void *), (long)getpid(), id,
                       (unsigned long long)node->incarnation, node->config.port,
                       (unsigned long long)call->now_ms * 1000, (unsigned long long)uptime_s,
                       (unsigned long long)uptime_s / 86400, node->worker_count > 1 ? 1 : 0,
-                      node->config.config_file);
+                      atomic_load(&node->uses_uring) ? "uring" : "poll", node->config.config_file);
 }
 
 static void write_clients(struct buf *out, struct node *node, const struct call *call)

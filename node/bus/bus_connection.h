@@ -12,7 +12,6 @@
 #include "node/core/session.h"
 #include "node/core/worker.h"
 
-#include <ev.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -24,14 +23,9 @@ enum bus_state { BUS_GREETING, BUS_SERVING_REQUESTS, BUS_RECEIVING_STREAM };
 
 struct bus_connection {
     struct worker *worker;
-    struct arrival arrival;
-    ev_io reader;
-    ev_io writer;
-    int fd;
+    struct transport transport;
     enum bus_state state;
-    bool writing;
     bool paused;         /* requests: too many replies are unsent; `in` may hold further requests */
-    bool dirty;          /* `out` must be flushed before the worker sleeps */
     struct parts *parts; /* requests or operations that come in parts; owned: see parts.h */
     bool input_taken;    /* stream: `in` was moved: see stream_receiver.c */
     bool held; /* stream: its next operation needs a view that this node does not have yet */

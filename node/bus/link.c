@@ -10,27 +10,23 @@
 #include "node/os/net.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #define RECONNECT_DELAY_MS 50
 #define GREETING_LIMIT_MS 2000 /* until connected and welcomed */
 #define READ_SIZE (64u * 1024)
 #define KEEP_BYTES (64u * 1024) /* of a buffer, between bursts */
 
-static void on_readable(struct ev_loop *loop, ev_io *watcher, int events);
-static void on_writable(struct ev_loop *loop, ev_io *watcher, int events);
+static const struct transport_owner link_owner;
 
-void link_init(struct link *link, struct node *node, struct peer *peer, struct ev_loop *loop)
+void link_init(struct link *link, struct node *node, struct peer *peer,
+               struct transports *transports)
 {
     memset(link, 0, sizeof(*link));
     link->node = node;
     link->peer = peer;
-    link->loop = loop;
-    link->fd = -1;
+    link->transports = transports;
 }
 
 static int table_grow(struct link *link)
@@ -82,6 +78,7 @@ static void unregister_request(struct link *link, struct link_request *request)
     LIST_REMOVE(link->first, request, next, previous);
     if (TORC_UNLIKELY(link->outgoing.first != NULL)) {
         outgoing_drop(&link->outgoing, request->id, &link->out);
+        transport_want_send(&link->transport);
     }
 }
 
@@ -96,13 +93,7 @@ static void finish(struct link *link, struct link_request *request, int result,
  * connection. */
 static void link_break(struct link *link, int result)
 {
-    if (link->fd >= 0) {
-        ev_io_stop(link->loop, &link->reader);
-        ev_io_stop(link->loop, &link->writer);
-        close(link->fd);
-    }
-    link->fd = -1;
-    link->writing = false;
+    transport_close(&link->transport);
     link->state = LINK_IDLE;
     link->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
     buf_reset(&link->in, 0);
@@ -155,22 +146,17 @@ static int link_connect(struct link *link)
                           .node_id = link->node->id,
                           .incarnation = link->node->incarnation};
     view_release(view);
-    if (net_connect(&address, &link->fd) != TORC_OK) {
-        link->fd = -1;
+    int fd = -1;
+    if (net_connect(&address, &fd) != TORC_OK) {
         link->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
         return TORC_ECONNECT;
     }
-    link->state = LINK_CONNECTING;
+    link->state = LINK_GREETING;
     hello_encode(&link->greeting, &hello);
     link->opened_ms = clock_monotonic_ms();
     link->sent = link->received = link->seen = 0;
-    ev_io_init(&link->reader, on_readable, link->fd, EV_READ);
-    ev_io_init(&link->writer, on_writable, link->fd, EV_WRITE);
-    link->reader.data = link;
-    link->writer.data = link;
-    ev_io_start(link->loop, &link->reader);
-    ev_io_start(link->loop, &link->writer);
-    link->writing = true;
+    transport_open(&link->transport, link->transports, fd, &link_owner, link);
+    transport_want_send(&link->transport);
     return TORC_OK;
 }
 
@@ -205,6 +191,7 @@ int link_send(struct link *link, struct link_request *request, uint16_t slot, ui
     if (result != TORC_OK) {
         return result;
     }
+    transport_want_send(&link->transport);
     struct frame frame = {
         .kind = FRAME_REQUEST, .flags = flags, .slot = slot, .id = request->id, .payload = before};
     if (TORC_UNLIKELY(command.size >= REQUEST_LARGE) && node_feature_level(link->node) >= 1) {
@@ -240,6 +227,7 @@ void link_cancel(struct link *link, const struct link_request *request)
     struct frame frame = {
         .kind = FRAME_CANCEL, .slot = FRAME_NO_SLOT, .id = request->id, .payload = {NULL, 0}};
     frame_encode(&link->out, &frame);
+    transport_want_send(&link->transport);
 }
 
 void link_give_up(struct link *link,
@@ -257,69 +245,41 @@ void link_give_up(struct link *link,
     }
 }
 
-/* What is to be sent next. */
-static struct buf *next_to_send(struct link *link)
+/* No request has left before the peer's welcome. */
+static void break_off(struct link *link)
 {
+    link_break(link, link->state == LINK_OPEN ? TORC_ECLOSED : TORC_ECONNECT);
+}
+
+static struct bytes next_output(void *context)
+{
+    struct link *link = context;
     if (link->state != LINK_OPEN) {
-        return &link->greeting;
+        return buf_bytes(&link->greeting);
     }
     uint64_t left = UINT64_MAX;
     if (TORC_UNLIKELY(link->outgoing.first != NULL) && buf_size(&link->out) == 0 &&
         outgoing_next(&link->outgoing, &link->out, &left) && left != UINT64_MAX) {
         link->table[(uint32_t)left]->end = link->sent + buf_size(&link->out);
     }
-    return &link->out;
+    return buf_bytes(&link->out);
 }
 
-void link_flush(struct link *link)
+static bool on_sent(void *context, ssize_t size)
 {
-    if (link->state == LINK_IDLE || link->state == LINK_CONNECTING || link->writing) {
-        return;
+    struct link *link = context;
+    if (size < 0) {
+        break_off(link);
+        return false;
     }
-    struct buf *from = next_to_send(link);
-    size_t total = 0;
-    while (buf_size(from) > 0) {
-        size_t size = buf_size(from) < SEND_TURN_BYTES ? buf_size(from) : SEND_TURN_BYTES;
-        ssize_t written = send(link->fd, buf_head(from), size, MSG_NOSIGNAL);
-        if (written < 0) {
-            if (errno == EINTR) {
-                continue;
-            }
-            if (errno == EAGAIN) {
-                ev_io_start(link->loop, &link->writer);
-                link->writing = true;
-                return;
-            }
-            link_break(link, link->state == LINK_OPEN ? TORC_ECLOSED : TORC_ECONNECT);
-            return;
-        }
-        buf_consume(from, (size_t)written);
-        link->sent += link->state == LINK_OPEN ? (uint64_t)written : 0;
-        total += (size_t)written;
-        from = next_to_send(link);
-        if (total >= SEND_TURN_BYTES && buf_size(from) > 0) {
-            ev_io_start(link->loop, &link->writer);
-            link->writing = true;
-            return;
-        }
+    struct buf *from = link->state == LINK_OPEN ? &link->out : &link->greeting;
+    buf_consume(from, (size_t)size);
+    link->sent += link->state == LINK_OPEN ? (uint64_t)size : 0;
+    if (buf_size(from) > 0 || link->outgoing.first != NULL) {
+        return true;
     }
     buf_reset(from, KEEP_BYTES);
-}
-
-static void on_writable(struct ev_loop *loop, ev_io *watcher, int events)
-{
-    (void)events;
-    struct link *link = watcher->data;
-    if (link->state == LINK_CONNECTING) {
-        if (net_connect_result(link->fd) != TORC_OK) {
-            link_break(link, TORC_ECONNECT);
-            return;
-        }
-        link->state = LINK_GREETING;
-    }
-    ev_io_stop(loop, &link->writer);
-    link->writing = false;
-    link_flush(link);
+    return false;
 }
 
 static uint64_t timeout_ms(const struct link *link)
@@ -411,23 +371,21 @@ static bool accept_frame(struct link *link, const struct frame *frame)
     return true;
 }
 
-static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
+static bool find_room(void *context, struct io_call *call)
 {
-    (void)loop;
-    (void)events;
-    struct link *link = watcher->data;
-    if (buf_reserve(&link->in, frame_room_wanted(buf_bytes(&link->in), READ_SIZE)) != TORC_OK) {
-        link_break(link, TORC_ECLOSED);
-        return;
+    struct link *link = context;
+    if (!transport_room_in(&link->in, frame_room_wanted(buf_bytes(&link->in), READ_SIZE), call)) {
+        break_off(link);
+        return false;
     }
-    size_t room = buf_room(&link->in);
-    ssize_t got =
-        read(link->fd, buf_tail(&link->in), room < READ_TURN_BYTES ? room : READ_TURN_BYTES);
-    if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
-        return;
-    }
+    return true;
+}
+
+static void on_received(void *context, ssize_t got)
+{
+    struct link *link = context;
     if (got <= 0) {
-        link_break(link, link->state == LINK_OPEN ? TORC_ECLOSED : TORC_ECONNECT);
+        break_off(link);
         return;
     }
     buf_commit(&link->in, (size_t)got);
@@ -443,7 +401,7 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
             break;
         }
         if (result != TORC_OK) {
-            link_break(link, link->state == LINK_OPEN ? TORC_ECLOSED : TORC_ECONNECT);
+            break_off(link);
             return;
         }
         if (!accept_frame(link, &frame)) {
@@ -455,8 +413,17 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
     if (buf_size(&link->in) == 0) {
         buf_reset(&link->in, KEEP_BYTES + READ_SIZE);
     }
-    link_flush(link); /* sends what has waited for the welcome */
+    /* Requests may have waited for the welcome, and parts for the peer to read earlier ones. */
+    if (buf_size(&link->out) > 0 || link->outgoing.first != NULL) {
+        transport_want_send(&link->transport);
+    }
 }
+
+static const struct transport_owner link_owner = {.room = find_room,
+                                                  .received = on_received,
+                                                  .output = next_output,
+                                                  .sent = on_sent,
+                                                  .urgent = true};
 
 /* True if the response cannot be expected yet, because bytes before its end are still moving. Then
  * its deadline has changed. */
@@ -482,7 +449,7 @@ void link_expire(struct link *link, uint64_t now_ms)
         link->seen = link->sent + link->received;
         link->moved_ms = now_ms;
     }
-    if ((link->state == LINK_CONNECTING || link->state == LINK_GREETING) &&
+    if (link->state == LINK_GREETING &&
         now_ms > link->opened_ms + GREETING_LIMIT_MS) { /* perhaps opened after `now_ms` */
         link_break(link, TORC_ECONNECT);
         return;
@@ -501,7 +468,7 @@ void link_expire(struct link *link, uint64_t now_ms)
         }
     }
     const bool moving = link->outgoing.first != NULL && now_ms < link->moved_ms + timeout_ms(link);
-    if (expired && link->writing && !moving) {
+    if (expired && link->transport.blocked && !moving) {
         /* The peer reads nothing. What it has not read yet must not be executed when it wakes up,
          * nor pile up here. */
         link_break(link, TORC_ECLOSED);

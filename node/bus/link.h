@@ -21,8 +21,8 @@
 #include "base/buf.h"
 #include "node/bus/bus_frame.h"
 #include "node/bus/outgoing.h"
+#include "node/os/transport.h"
 
-#include <ev.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -40,7 +40,7 @@ struct link_request {
     struct link_request *next, *previous;
 };
 
-enum link_state { LINK_IDLE, LINK_CONNECTING, LINK_GREETING, LINK_OPEN };
+enum link_state { LINK_IDLE, LINK_GREETING, LINK_OPEN };
 
 struct link {
     struct node *node;
@@ -50,12 +50,9 @@ struct link {
     void (*lost)(struct link *link);
     void *context; /* for `told` and `lost` */
     struct peer *peer;
-    struct ev_loop *loop;
-    int fd;
+    struct transports *transports;
+    struct transport transport;
     enum link_state state;
-    bool writing; /* the writer watcher is active */
-    ev_io reader;
-    ev_io writer;
     struct buf in;
     struct buf greeting; /* sent first; `out` is sent once the peer has answered it */
     struct buf out;
@@ -75,14 +72,15 @@ struct link {
     uint64_t retry_at_ms;       /* no new connection before; monotonic */
 };
 
-void link_init(struct link *link, struct node *node, struct peer *peer, struct ev_loop *loop);
+void link_init(struct link *link, struct node *node, struct peer *peer,
+               struct transports *transports);
 /* Ends all requests with TORC_ECLOSED. */
 void link_deinit(struct link *link);
 
-/* Queues a request. It is sent once the peer has confirmed that it is the right node. Its payload
- * is `before` and then `command`. `request` has its deadline and `done` set; it stays the caller's,
- * and valid until `done`; so does a large `command`, which is not copied. 0; or TORC_ECONNECT or
- * TORC_ENOMEM, and then `done` is not called. */
+/* Queues a request. It is sent with the next batch, once the peer has confirmed that it is the
+ * right node. Its payload is `before` and then `command`. `request` has its deadline and `done`
+ * set; it stays the caller's, and valid until `done`; so does a large `command`, which is not
+ * copied. 0; or TORC_ECONNECT or TORC_ENOMEM, and then `done` is not called. */
 int link_send(struct link *link, struct link_request *request, uint16_t slot, uint8_t flags,
               struct bytes before, struct bytes command) TORC_MUST_USE;
 /* True if a request would reach the peer at once. Otherwise begins to connect. */
@@ -93,8 +91,6 @@ void link_cancel(struct link *link, const struct link_request *request);
  * ignored. */
 void link_give_up(struct link *link,
                   bool (*gone)(void *context, const struct link_request *request), void *context);
-/* Writes what is queued. Call it once after a batch. */
-void link_flush(struct link *link);
 /* Ends the requests that are past their deadline, and the connection if a later run of the node has
  * taken the place of the process at its end. */
 void link_expire(struct link *link, uint64_t now_ms);

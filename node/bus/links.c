@@ -10,7 +10,7 @@ struct link *links_get(struct links *links, uint16_t peer)
     if (links->by_peer[peer] == NULL) {
         struct link *link = malloc(sizeof(*link));
         if (link != NULL) {
-            link_init(link, links->node, peers_at(links->node->peers, peer), links->loop);
+            link_init(link, links->node, peers_at(links->node->peers, peer), links->transports);
             link->told = links->told;
             link->lost = links->lost;
             link->context = links->context;
@@ -25,17 +25,6 @@ struct link *links_get(struct links *links, uint16_t peer)
 static size_t peer_count(const struct links *links)
 {
     return atomic_load_explicit(&links->node->peers->count, memory_order_acquire);
-}
-
-void links_flush(struct links *links)
-{
-    size_t count = peer_count(links);
-    for (size_t i = 0; i < count; i++) {
-        struct link *link = links->by_peer[i];
-        if (link != NULL && (buf_size(&link->out) > 0 || link->outgoing.first != NULL)) {
-            link_flush(link);
-        }
-    }
 }
 
 void links_expire(struct links *links, uint64_t now_ms)

@@ -8,13 +8,12 @@
 #include "base/limits.h"
 #include "node/bus/link.h"
 
-#include <ev.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct links {
     struct node *node;
-    struct ev_loop *loop;
+    struct transports *transports;
     /* Copied to each link: see link.h. */
     void (*told)(struct link *link, const struct frame *frame);
     void (*lost)(struct link *link);
@@ -25,8 +24,6 @@ struct links {
 
 /* The link to that peer; NULL without memory. */
 struct link *links_get(struct links *links, uint16_t peer);
-/* Writes what is queued on all links. Call it once after a batch. */
-void links_flush(struct links *links);
 /* Ends the requests that are past their deadline. */
 void links_expire(struct links *links, uint64_t now_ms);
 /* See link_give_up. */

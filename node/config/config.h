@@ -26,6 +26,8 @@
 #define CONFIG_HTTP_PORT_OFFSET 2000
 #define CONFIG_BUS_PORT_OFFSET 10000
 
+enum io_choice { IO_AUTO, IO_URING, IO_POLL };
+
 enum config_acks { ACKS_IN_SYNC, ACKS_PRIMARY };
 
 struct config {
@@ -41,6 +43,7 @@ struct config {
     uint16_t announce_bus_port;          /* the same of `bus_port`, TCP and UDP */
     char join[CONFIG_JOIN_SIZE_MAX + 1]; /* HOST:PORT[,HOST:PORT...]; "" = found a cluster */
     unsigned threads;                    /* default: the machine's cores, at most 16 */
+    unsigned io;                         /* enum io_choice */
     unsigned copies;                     /* default 2; the cluster has its founder's value */
     uint32_t weight;                     /* thousandths; default WEIGHT_UNIT */
     char zone[ZONE_SIZE_MAX + 1];

@@ -16,6 +16,9 @@ static const struct config_choice acks_choices[] = {
     {NULL, 0},
 };
 
+static const struct config_choice io_choices[] = {
+    {"auto", IO_AUTO}, {"uring", IO_URING}, {"poll", IO_POLL}, {NULL, 0}};
+
 static const struct config_choice last_copy_choices[] = {{"empty", 0}, {"older", 1}, {NULL, 0}};
 
 static const struct config_choice yes_choices[] = {{"yes", 1}, {"no", 0}, {NULL, 0}};
@@ -331,6 +334,16 @@ static const struct config_option options[] = {
      .max = THREADS_MAX,
      .help = "worker threads (default: the cores that the machine or its container gives, at most "
              "16)"},
+    {.name = "io",
+     .argument = "HOW",
+     .group = CONFIG_GROUP_RESOURCE,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_UNSIGNED,
+     AT(io),
+     .choices = io_choices,
+     .initial = "auto",
+     .help = "network I/O: uring batches system calls with io_uring, poll uses recv and send, auto "
+             "is uring where the kernel allows it (default auto)"},
     {.name = "memory",
      .argument = "BYTES",
      .group = CONFIG_GROUP_RESOURCE,

@@ -329,6 +329,14 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     links_expire(&control->links, now_ms);
 }
 
+static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int events)
+{
+    (void)loop;
+    (void)events;
+    struct control *control = watcher->data;
+    transports_serve(&control->transports);
+}
+
 /* ---- life ---- */
 
 static void on_name_answered(void *context)
@@ -367,7 +375,11 @@ struct control *control_create(struct node *node)
     pthread_mutex_init(&control->offer_lock, NULL);
     pthread_mutex_init(&control->twins.lock, NULL);
     prng_init(&control->prng, clock_ms(CLOCK_REALTIME) ^ clock_ms(CLOCK_MONOTONIC) << 20);
-    control->links = (struct links){.node = node, .loop = control->loop};
+    control->transports.loop = control->loop;
+    control->links = (struct links){.node = node, .transports = &control->transports};
+    ev_prepare_init(&control->before_sleep, on_before_sleep);
+    control->before_sleep.data = control;
+    ev_prepare_start(control->loop, &control->before_sleep);
     ev_async_init(&node->control_wake, on_wake);
     node->control_wake.data = control;
     ev_async_start(control->loop, &node->control_wake);
@@ -407,6 +419,7 @@ void *control_run(void *context)
     if (!atomic_load(&control->node->stopping)) {
         ev_run(control->loop, 0);
     }
+    transports_send(&control->transports); /* what the last round has queued */
     gossip_driver_leave(control);
     return NULL;
 }
@@ -419,6 +432,7 @@ void control_destroy(struct control *control)
     resolver_destroy(control->resolver);
     find_members_stop(control);
     links_close(&control->links);
+    transports_deinit(&control->transports);
     if (control->udp_fd >= 0) {
         close(control->udp_fd);
     }

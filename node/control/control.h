@@ -89,6 +89,8 @@ struct control {
     struct farewell farewell; /* leaving: the last look at those who stay */
     bool said_goodbye;
     bool said_ready;
+    struct transports transports;
+    ev_prepare before_sleep;
     struct links links;          /* to the peers */
     uint64_t housekeeping_at_ms; /* when next due, as the next two; monotonic clock */
     uint64_t introduce_at_ms;

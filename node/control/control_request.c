@@ -62,7 +62,5 @@ void control_request_send(struct control *control, struct peer *peer, size_t arg
         if (done != NULL) {
             done(control, (struct bytes){NULL, 0});
         }
-        return;
     }
-    link_flush(link);
 }

@@ -112,11 +112,9 @@ static void send_request(struct takeover_driver *driver, struct ask *ask, struct
     ask->epoch = takeover_epoch(driver->takeover);
     ask->active = true;
     struct link *link = links_get(&control->links, ask->peer);
-    if (!ask->command.failed && link != NULL &&
+    if (ask->command.failed || link == NULL ||
         link_send(link, &ask->request, FRAME_NO_SLOT, 0, (struct bytes){NULL, 0},
-                  buf_bytes(&ask->command)) == TORC_OK) {
-        link_flush(link);
-    } else {
+                  buf_bytes(&ask->command)) != TORC_OK) {
         ask->active = false;
         takeover_answered(driver->takeover, ask->peer, ask->epoch, (struct bytes){NULL, 0}, now_ms);
     }

@@ -77,7 +77,8 @@ struct node {
     struct store *incoming_store; /* where refills build copies: see slot.h */
     struct worker **workers;
     unsigned worker_count;
-    unsigned helper_count; /* behind the workers, in the same array: see helpers.h */
+    _Atomic bool uses_uring; /* every worker does; a worker whose ring fails clears it */
+    unsigned helper_count;   /* behind the workers, in the same array: see helpers.h */
     struct control *control;
     struct ev_loop *control_loop;
     const struct key_listener *const *listeners; /* ends with NULL: see listener.h */

@@ -35,17 +35,6 @@ void workers_look_again(struct node *node)
     }
 }
 
-void worker_forget_arrival(struct worker *worker, const struct arrival *arrival)
-{
-    struct arrival **at = &worker->arrivals;
-    while (*at != NULL && *at != arrival) {
-        at = &(*at)->next;
-    }
-    if (*at != NULL) {
-        *at = arrival->next;
-    }
-}
-
 void worker_begin(struct worker *worker)
 {
     worker->now_wall_ms = clock_wall_ms();

@@ -16,6 +16,7 @@
 #include "node/core/node.h"
 #include "node/core/streams.h"
 #include "node/os/mailbox.h"
+#include "node/os/transport.h"
 #include "node/resp/request.h"
 #include "node/store/evictor.h"
 
@@ -61,12 +62,6 @@ struct names {
     struct operation *first; /* operations with such a name, oldest first */
 };
 
-/* A connection on which something has arrived, and how to serve it. Embedded in the connection. */
-struct arrival {
-    struct arrival *next;
-    void (*serve)(struct arrival *arrival);
-};
-
 struct worker {
     /* constant */
     struct node *node;
@@ -100,7 +95,7 @@ struct worker {
     const struct view *view; /* the view it works with; NULL before it has one */
     uint64_t view_epoch;
     struct prng prng;
-    char *read_buffer;              /* for reads from connections that were idle */
+    struct transports transports;
     struct argument_list arguments; /* of the batch under way */
     struct argument_list replayed;  /* of a held operation, or an effect being applied */
     struct argument_list looked_at; /* arguments of an effect that is being published, while the two
@@ -136,11 +131,8 @@ struct worker {
     struct refused_client *refused_clients; /* the same; and how many */
     unsigned refused_count;
     struct client_index *client_index; /* the same connections, by client id */
-    struct arrival *arrivals;          /* what clients and peers have sent, in order of arrival */
     struct connection *turns;          /* clients with requests that may go on, in order */
     size_t made;                       /* bytes of large replies in the present client's turn */
-    struct connection *flush_first;    /* connections to flush before sleeping, in order */
-    struct connection **flush_end;     /* where the next one is put */
     struct connection *told;           /* clients with messages to send, the oldest first */
     struct connection *unread;         /* clients that have not read all their replies */
     uint64_t unread_look_at_ms;        /* when to check them next; monotonic clock */
@@ -194,17 +186,6 @@ void worker_note_stream(const struct worker *caller, struct node *node,
 /* Any thread. Makes all workers look again at the requests that they hold: a view has come, slots
  * are served again, or nothing else stands in their way. */
 void workers_look_again(struct node *node);
-
-/* This worker. Puts a connection in front of the others that are to be served before the loop
- * sleeps. libev calls the watchers that are ready in reverse, the latest request first, so the list
- * is in order of arrival. */
-static inline void worker_note_arrival(struct worker *worker, struct arrival *arrival)
-{
-    arrival->next = worker->arrivals;
-    worker->arrivals = arrival;
-}
-/* Takes it out if it is in the list. */
-void worker_forget_arrival(struct worker *worker, const struct arrival *arrival);
 
 /* This worker. Counts error replies; `error` as in command_stats_error. */
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count);

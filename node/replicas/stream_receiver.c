@@ -133,7 +133,7 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
         if (verdict == COPY_LATER) {
             bus->held = true;
             worker->bus_held++;
-            ev_io_stop(worker->loop, &bus->reader);
+            transport_set_reading(&bus->transport, false);
             return used;
         }
         used += consumed;
@@ -171,6 +171,6 @@ void stream_receive(struct bus_connection *bus, bool *broken)
     if (now_ms == 0 || now_ms >= bus->told_ms + SIGN_OF_LIFE_MS) {
         ack_encode(&bus->out, ACK_UP_TO, bus->position);
         bus->told_ms = now_ms;
-        bus->dirty = true;
+        transport_want_send(&bus->transport);
     }
 }

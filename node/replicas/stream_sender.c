@@ -9,27 +9,21 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/refills.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #define RECONNECT_DELAY_MS 50
 #define CONNECT_LIMIT_MS 2000
 #define READ_SIZE (16u * 1024)
 #define PATIENCE_MS 50 /* of operations that may wait; less than half of the shortest timeout */
 
-enum sender_state { SENDER_IDLE, SENDER_CONNECTING, SENDER_GREETING, SENDER_OPEN };
+enum sender_state { SENDER_IDLE, SENDER_GREETING, SENDER_OPEN };
 
 struct stream_sender {
     struct worker *worker;
     struct peer *peer;
     struct replica_stream *stream; /* the stream that the connection is for */
     enum sender_state state;
-    int fd;
-    bool writing;
-    ev_io reader;
-    ev_io writer;
+    struct transport transport;
     struct buf in;
     struct buf out; /* the hello */
     uint64_t retry_at_ms;
@@ -37,8 +31,7 @@ struct stream_sender {
     uint64_t sent_ms; /* when everything was sent last */
 };
 
-static void on_readable(struct ev_loop *loop, ev_io *watcher, int events);
-static void on_writable(struct ev_loop *loop, ev_io *watcher, int events);
+static const struct transport_owner sender_owner;
 
 struct stream_sender *stream_sender_create(struct worker *worker, struct peer *peer)
 {
@@ -46,20 +39,13 @@ struct stream_sender *stream_sender_create(struct worker *worker, struct peer *p
     if (sender != NULL) {
         sender->worker = worker;
         sender->peer = peer;
-        sender->fd = -1;
     }
     return sender;
 }
 
 static void sender_close(struct stream_sender *sender)
 {
-    if (sender->fd >= 0) {
-        ev_io_stop(sender->worker->loop, &sender->reader);
-        ev_io_stop(sender->worker->loop, &sender->writer);
-        close(sender->fd);
-    }
-    sender->fd = -1;
-    sender->writing = false;
+    transport_close(&sender->transport);
     sender->state = SENDER_IDLE;
     sender->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
     buf_reset(&sender->in, 0);
@@ -84,8 +70,8 @@ static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
     if (view == NULL || now_ms < sender->retry_at_ms || !peer_address(sender->peer, &address)) {
         return;
     }
-    if (net_connect(&address, &sender->fd) != TORC_OK) {
-        sender->fd = -1;
+    int fd = -1;
+    if (net_connect(&address, &fd) != TORC_OK) {
         sender->retry_at_ms = now_ms + RECONNECT_DELAY_MS;
         return;
     }
@@ -97,72 +83,57 @@ static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
                           .node_id = node->id,
                           .incarnation = node->incarnation};
     hello_encode(&sender->out, &hello);
-    sender->state = SENDER_CONNECTING;
+    sender->state = SENDER_GREETING;
     sender->opened_ms = now_ms;
-    ev_io_init(&sender->reader, on_readable, sender->fd, EV_READ);
-    ev_io_init(&sender->writer, on_writable, sender->fd, EV_WRITE);
-    sender->reader.data = sender;
-    sender->writer.data = sender;
-    ev_io_start(sender->worker->loop, &sender->reader);
-    ev_io_start(sender->worker->loop, &sender->writer);
-    sender->writing = true;
+    transport_open(&sender->transport, &sender->worker->transports, fd, &sender_owner, sender);
+    transport_want_send(&sender->transport);
 }
 
-/* Sends the next part of the backlog, at most `limit` bytes, without copying it and without holding
- * the lock, so that others can append meanwhile. Returns how much was sent; 0 = there is nothing to
- * send; < 0: as send(). */
-static ssize_t send_backlog(struct stream_sender *sender, size_t limit)
+/* The backlog is sent from where it is, and without the lock, so that others can append
+ * meanwhile. */
+static struct bytes next_output(void *context)
 {
+    struct stream_sender *sender = context;
     struct replica_stream *stream = sender->stream;
+    if (sender->state != SENDER_OPEN) {
+        return buf_bytes(&sender->out);
+    }
     spin_lock(&stream->lock);
     struct bytes next = stream_to_send(&stream->stream);
     stream->sending = next.size > 0;
     spin_unlock(&stream->lock);
-    if (next.size == 0) {
-        return 0;
-    }
-    size_t size = next.size < limit ? next.size : limit;
-    ssize_t sent = send(sender->fd, next.data, size, MSG_NOSIGNAL);
-    int error = errno;
+    return next;
+}
+
+/* True if more of the backlog waits. */
+static bool note_backlog_sent(struct replica_stream *stream, size_t size)
+{
     spin_lock(&stream->lock);
-    stream->sending = false;
-    if (atomic_load(&stream->closed)) {
+    if (stream->sending && atomic_load(&stream->closed)) {
         stream_end(&stream->stream);
-    } else if (sent > 0) {
-        stream_sent(&stream->stream, (size_t)sent);
+    } else if (size > 0) {
+        stream_sent(&stream->stream, size);
     }
+    stream->sending = false;
+    const bool more = stream_to_send(&stream->stream).size > 0;
     spin_unlock(&stream->lock);
-    errno = error;
-    return sent;
+    return more;
 }
 
-static ssize_t send_greeting(struct stream_sender *sender)
+static bool on_sent(void *context, ssize_t result)
 {
-    ssize_t sent = send(sender->fd, buf_head(&sender->out), buf_size(&sender->out), MSG_NOSIGNAL);
-    if (sent > 0) {
-        buf_consume(&sender->out, (size_t)sent);
+    struct stream_sender *sender = context;
+    const size_t size = result > 0 ? (size_t)result : 0;
+    bool more = false;
+    if (sender->state == SENDER_OPEN) {
+        more = note_backlog_sent(sender->stream, size);
+    } else {
+        buf_consume(&sender->out, size);
     }
-    return sent;
-}
-
-static void sender_write(struct stream_sender *sender)
-{
-    size_t total = 0;
-    while (!sender->writing && (buf_size(&sender->out) > 0 || sender->state == SENDER_OPEN)) {
-        ssize_t sent = buf_size(&sender->out) > 0 ? send_greeting(sender)
-                                                  : send_backlog(sender, SEND_TURN_BYTES - total);
-        if (sent == 0) {
-            return;
-        }
-        total += sent > 0 ? (size_t)sent : 0;
-        if (total >= SEND_TURN_BYTES || (sent < 0 && errno == EAGAIN)) {
-            ev_io_start(sender->worker->loop, &sender->writer);
-            sender->writing = true;
-        } else if (sent < 0 && errno != EINTR) {
-            sender_close(sender);
-            return;
-        }
+    if (result < 0) {
+        sender_close(sender);
     }
+    return more;
 }
 
 void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
@@ -192,24 +163,8 @@ void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
     } else if (sender->state != SENDER_OPEN && now_ms > sender->opened_ms + CONNECT_LIMIT_MS) {
         sender_close(sender);
     } else if (sender->state == SENDER_OPEN) {
-        sender_write(sender);
+        transport_want_send(&sender->transport);
     }
-}
-
-static void on_writable(struct ev_loop *loop, ev_io *watcher, int events)
-{
-    (void)events;
-    struct stream_sender *sender = watcher->data;
-    if (sender->state == SENDER_CONNECTING) {
-        if (net_connect_result(sender->fd) != TORC_OK) {
-            sender_close(sender);
-            return;
-        }
-        sender->state = SENDER_GREETING;
-    }
-    ev_io_stop(loop, &sender->writer);
-    sender->writing = false;
-    sender_write(sender);
 }
 
 /* Copies the stream's positions to the fields that others read without the lock. Stream lock
@@ -307,18 +262,19 @@ static bool accept_acks(struct stream_sender *sender)
     return result == TORC_EAGAIN;
 }
 
-static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
+static bool find_room(void *context, struct io_call *call)
 {
-    (void)loop;
-    (void)events;
-    struct stream_sender *sender = watcher->data;
-    ssize_t got = -1;
-    if (buf_reserve(&sender->in, READ_SIZE) == TORC_OK) {
-        got = recv(sender->fd, buf_tail(&sender->in), buf_room(&sender->in), 0);
-        if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
-            return;
-        }
+    struct stream_sender *sender = context;
+    if (!transport_room_in(&sender->in, READ_SIZE, call)) {
+        sender_close(sender);
+        return false;
     }
+    return true;
+}
+
+static void on_received(void *context, ssize_t got)
+{
+    struct stream_sender *sender = context;
     struct replica_stream *now = atomic_load(&sender->peer->streams[sender->worker->index]);
     if (got <= 0 || now != sender->stream) {
         sender_close(sender);
@@ -347,6 +303,12 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
         return;
     }
     if (!was_open || !atomic_load_explicit(&sender->stream->patient, memory_order_relaxed)) {
-        sender_write(sender);
+        transport_want_send(&sender->transport);
     }
 }
+
+static const struct transport_owner sender_owner = {.room = find_room,
+                                                    .received = on_received,
+                                                    .output = next_output,
+                                                    .sent = on_sent,
+                                                    .urgent = true};

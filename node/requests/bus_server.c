@@ -19,9 +19,7 @@
 #include "node/requests/peer_intake.h"
 #include "ring/slot.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #define KEEP_BYTES (64u * 1024)
@@ -29,9 +27,7 @@
 #define WORKING_PERIOD_MS 25   /* less than a quarter of the shortest --proxy-timeout-ms */
 #define GREETING_LIMIT_MS 5000 /* peers send their hello at once, port scanners do not */
 
-static void serve(struct arrival *arrival);
-static void on_readable(struct ev_loop *loop, ev_io *watcher, int events);
-static void on_writable(struct ev_loop *loop, ev_io *watcher, int events);
+static const struct transport_owner bus_owner;
 
 void bus_connection_open(struct worker *worker, int fd)
 {
@@ -42,7 +38,6 @@ void bus_connection_open(struct worker *worker, int fd)
     }
     net_tune(fd);
     bus->worker = worker;
-    bus->fd = fd;
     bus->state = BUS_GREETING;
     bus->opened_ms = clock_monotonic_ms();
     bus->number = ((uint64_t)(worker->index + 1) << 48) | ++worker->last_bus_number;
@@ -51,21 +46,13 @@ void bus_connection_open(struct worker *worker, int fd)
     bus->session.worker_index = worker->index;
     bus->session.id = bus->number; /* larger than any client's id */
     LIST_PREPEND(worker->bus_connections, bus, next, previous);
-    ev_io_init(&bus->reader, on_readable, fd, EV_READ);
-    ev_io_init(&bus->writer, on_writable, fd, EV_WRITE);
-    bus->arrival.serve = serve;
-    bus->reader.data = bus;
-    bus->writer.data = bus;
-    ev_io_start(worker->loop, &bus->reader);
+    transport_open(&bus->transport, &worker->transports, fd, &bus_owner, bus);
 }
 
 void bus_connection_close(struct bus_connection *bus)
 {
     struct worker *worker = bus->worker;
-    ev_io_stop(worker->loop, &bus->reader);
-    ev_io_stop(worker->loop, &bus->writer);
-    close(bus->fd);
-    worker_forget_arrival(worker, &bus->arrival);
+    transport_close(&bus->transport);
     intake_end(worker->node, &bus->intake);
     filters_ended(worker->node, &bus->session);
     worker->bus_held -= bus->held;
@@ -99,7 +86,7 @@ void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status s
                           .id = id,
                           .payload = reply};
     frame_encode(&bus->out, &frame);
-    bus->dirty = true;
+    transport_want_send(&bus->transport);
 }
 
 void bus_respond_from(struct bus_connection *bus, uint64_t id, enum response_status status,
@@ -116,7 +103,7 @@ void bus_respond_from(struct bus_connection *bus, uint64_t id, enum response_sta
     if (outgoing_add_owned(&bus->outgoing, &frame, reply) != TORC_OK) {
         bus->out.failed = true;
     }
-    bus->dirty = true;
+    transport_want_send(&bus->transport);
 }
 
 bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer)
@@ -135,10 +122,10 @@ bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, u
         frame.id = writer;
     }
     frame_encode(&bus->out, &frame);
-    bus->dirty = true;
+    transport_want_send(&bus->transport);
     if (buf_size(&bus->out) > CONNECTION_TOLD_MAX + BUS_OUTPUT_PAUSE) {
-        (void)shutdown(bus->fd,
-                       SHUT_RDWR); /* it does not read; now it knows that it has missed some */
+        transport_abort(
+            &bus->transport); /* it does not read; now it knows that it has missed some */
     }
     return true;
 }
@@ -154,7 +141,7 @@ static void refuse_slot(struct bus_connection *bus, uint16_t slot, uint64_t id)
         bus->refused = calloc(SLOT_COUNT / 8, 1);
     }
     if (bus->refused == NULL) {
-        (void)shutdown(bus->fd, SHUT_RDWR); /* then all of its requests fail */
+        transport_abort(&bus->transport); /* then all of its requests fail */
         return;
     }
     bus->refused[slot / 8] |= (uint8_t)(1u << slot % 8);
@@ -217,40 +204,27 @@ static bool leaves_too_much(const struct bus_connection *bus)
     return bus->outgoing.size > BUS_FRAME_SIZE_MAX;
 }
 
-/* True if `out` has something to send; a part of a large reply, if nothing else is there. */
-static bool has_output(struct bus_connection *bus)
+/* `out`, which gets a part of a large reply if nothing else is there. */
+static struct bytes next_output(void *context)
 {
+    struct bus_connection *bus = context;
     uint64_t left;
-    return buf_size(&bus->out) > 0 || outgoing_next(&bus->outgoing, &bus->out, &left);
+    if (buf_size(&bus->out) == 0) {
+        (void)outgoing_next(&bus->outgoing, &bus->out, &left);
+    }
+    return bus->out.failed ? (struct bytes){NULL, 0} : buf_bytes(&bus->out);
 }
 
-void bus_connection_flush(struct bus_connection *bus)
+static bool on_sent(void *context, ssize_t size)
 {
-    bus->dirty = false;
-    if (bus->out.failed) {
+    struct bus_connection *bus = context;
+    if (size < 0 || bus->out.failed) {
         bus_connection_close(bus);
-        return;
+        return false;
     }
-    size_t total = 0;
-    while (!bus->writing && has_output(bus)) {
-        size_t size = buf_size(&bus->out);
-        size = size < SEND_TURN_BYTES ? size : SEND_TURN_BYTES;
-        ssize_t written = send(bus->fd, buf_head(&bus->out), size, MSG_NOSIGNAL);
-        if (written < 0 && errno == EINTR) {
-            continue;
-        }
-        if (written < 0 && errno != EAGAIN) {
-            bus_connection_close(bus);
-            return;
-        }
-        buf_consume(&bus->out, written > 0 ? (size_t)written : 0);
-        total += written > 0 ? (size_t)written : 0;
-        if (written < 0 || total >= SEND_TURN_BYTES) {
-            ev_io_start(bus->worker->loop, &bus->writer);
-            bus->writing = true;
-        }
-    }
-    if (buf_size(&bus->out) == 0) {
+    buf_consume(&bus->out, (size_t)size);
+    const bool more = buf_size(&bus->out) > 0 || bus->outgoing.first != NULL;
+    if (!more) {
         buf_reset(&bus->out, KEEP_BYTES);
     }
     if (bus->paused && buf_size(&bus->out) < BUS_OUTPUT_PAUSE / 2 && !leaves_too_much(bus)) {
@@ -258,15 +232,7 @@ void bus_connection_flush(struct bus_connection *bus)
         bus->held = true; /* continues at the next tick, also with requests that are already here */
         bus->worker->bus_held++;
     }
-}
-
-static void on_writable(struct ev_loop *loop, ev_io *watcher, int events)
-{
-    (void)events;
-    struct bus_connection *bus = watcher->data;
-    ev_io_stop(loop, &bus->writer);
-    bus->writing = false;
-    bus_connection_flush(bus);
+    return more;
 }
 
 /* ---- greeting ---- */
@@ -274,7 +240,7 @@ static void on_writable(struct ev_loop *loop, ev_io *watcher, int events)
 static void refuse(struct bus_connection *bus, const char *why)
 {
     char from[SESSION_ADDRESS_SIZE];
-    net_peer_name(bus->fd, from, sizeof(from));
+    net_peer_name(bus->transport.fd, from, sizeof(from));
     log_warning(&bus->worker->node->log, "bus: refused a connection from %s: %s", from, why);
     struct frame frame = {.kind = FRAME_REFUSED,
                           .flags = 0,
@@ -282,8 +248,8 @@ static void refuse(struct bus_connection *bus, const char *why)
                           .id = 0,
                           .payload = bytes_of(why)};
     frame_encode(&bus->out, &frame);
-    ssize_t ignored = send(bus->fd, buf_head(&bus->out), buf_size(&bus->out), MSG_NOSIGNAL);
-    (void)ignored; /* the connection is closed in any case */
+    (void)transport_send_now(&bus->transport,
+                             buf_bytes(&bus->out)); /* the connection is closed in any case */
 }
 
 /* False: refused; close the connection. */
@@ -333,7 +299,7 @@ static bool greet(struct bus_connection *bus, const struct frame *frame)
         bus->state = BUS_SERVING_REQUESTS;
     }
     welcome_encode(&bus->out, &welcome);
-    bus->dirty = true;
+    transport_want_send(&bus->transport);
     return true;
 }
 
@@ -569,7 +535,7 @@ static bool take_frame(struct bus_connection *bus, const struct frame *frame)
     }
     if (frame->kind == FRAME_TAKEN) {
         outgoing_taken(&bus->outgoing);
-        bus->dirty = true;
+        transport_want_send(&bus->transport);
         return true;
     }
     if (frame->kind != FRAME_PART) {
@@ -595,7 +561,7 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
     while (bus->state != BUS_RECEIVING_STREAM && !bus->paused) {
         if (buf_size(&bus->out) > BUS_OUTPUT_PAUSE || leaves_too_much(bus)) {
             bus->paused = true; /* the peer sends requests faster than it reads replies */
-            ev_io_stop(bus->worker->loop, &bus->reader);
+            transport_set_reading(&bus->transport, false);
             break;
         }
         struct frame frame;
@@ -618,8 +584,8 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
     return used;
 }
 
-/* Handles the input as far as possible. False: the connection was closed. */
-static bool consume_input(struct bus_connection *bus)
+/* Handles the input as far as possible. May close the connection. */
+static void consume_input(struct bus_connection *bus)
 {
     bool broken = false;
     worker_begin(bus->worker);
@@ -633,7 +599,7 @@ static bool consume_input(struct bus_connection *bus)
                         "bus: a peer sent an invalid message: closing the connection");
         }
         bus_connection_close(bus);
-        return false;
+        return;
     }
     if (buf_size(&bus->in) == 0) {
         buf_reset(&bus->in, KEEP_BYTES + READ_SIZE);
@@ -643,7 +609,7 @@ static bool consume_input(struct bus_connection *bus)
         bus->parts == NULL) {
         intake_end(bus->worker->node, &bus->intake);
     }
-    return true;
+    transport_want_send(&bus->transport);
 }
 
 static size_t room_wanted(const struct bus_connection *bus)
@@ -652,46 +618,39 @@ static size_t room_wanted(const struct bus_connection *bus)
                                       : frame_room_wanted(buf_bytes(&bus->in), READ_SIZE);
 }
 
-static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
+static bool find_room(void *context, struct io_call *call)
 {
-    (void)loop;
-    (void)events;
-    struct bus_connection *bus = watcher->data;
-    worker_note_arrival(bus->worker, &bus->arrival);
-}
-
-/* Reads what the peer has sent, and handles it. May close the connection. */
-static void serve(struct arrival *arrival)
-{
-    struct bus_connection *bus =
-        (struct bus_connection *)(void *)((char *)arrival -
-                                          offsetof(struct bus_connection, arrival));
+    struct bus_connection *bus = context;
     if (TORC_UNLIKELY(!peer_intake_may_read(bus))) {
         bus->held = true;
         bus->worker->bus_held++;
-        ev_io_stop(bus->worker->loop, &bus->reader);
-        return;
+        transport_set_reading(&bus->transport, false);
+        return false;
     }
-    if (buf_reserve(&bus->in, room_wanted(bus)) != TORC_OK) {
+    if (!transport_room_in(&bus->in, room_wanted(bus), call)) {
         bus_connection_close(bus);
-        return;
+        return false;
     }
-    size_t room = buf_room(&bus->in);
-    ssize_t got =
-        recv(bus->fd, buf_tail(&bus->in), room < READ_TURN_BYTES ? room : READ_TURN_BYTES, 0);
-    if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
-        return;
-    }
+    return true;
+}
+
+static void on_received(void *context, ssize_t got)
+{
+    struct bus_connection *bus = context;
     if (got <= 0) {
         bus_connection_close(bus);
         return;
     }
     buf_commit(&bus->in, (size_t)got);
     intake_note(bus->worker->node, &bus->intake, (size_t)got);
-    if (consume_input(bus)) {
-        bus_connection_flush(bus);
-    }
+    consume_input(bus);
 }
+
+static const struct transport_owner bus_owner = {.room = find_room,
+                                                 .received = on_received,
+                                                 .output = next_output,
+                                                 .sent = on_sent,
+                                                 .urgent = true};
 
 /* True if the request waits for a long command, or for replicas that may be receiving something
  * large. This node itself notices if they are silent. */
@@ -717,7 +676,7 @@ static void tell_of_long_requests(struct bus_connection *bus, uint64_t now_ms)
             struct frame frame = {
                 .kind = FRAME_WORKING, .slot = FRAME_NO_SLOT, .id = at->peer_request_id};
             frame_encode(&bus->out, &frame);
-            bus->dirty = true;
+            transport_want_send(&bus->transport);
         }
     }
     peer_intake_tell(bus);
@@ -737,10 +696,8 @@ void bus_connections_tick(struct worker *worker, uint64_t now_ms)
         } else if (bus->held) {
             bus->held = false;
             worker->bus_held--;
-            ev_io_start(worker->loop, &bus->reader);
-            if (consume_input(bus)) {
-                bus_connection_flush(bus);
-            }
+            transport_set_reading(&bus->transport, true);
+            consume_input(bus);
         }
         bus = next;
     }

@@ -26,8 +26,6 @@ void bus_respond_from(struct bus_connection *bus, uint64_t id, enum response_sta
 /* Tells a peer that a key which it has read for its clients has changed. NULL: any key may have.
  * `number` is that of the connection. False: the connection is gone. */
 bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer);
-/* Writes what is queued. May close the connection. */
-void bus_connection_flush(struct bus_connection *bus);
 /* Continues the worker's streams that waited for a view, and closes connections of peers that never
  * sent a hello. */
 void bus_connections_tick(struct worker *worker, uint64_t now_ms);

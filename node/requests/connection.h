@@ -1,6 +1,6 @@
 /*
- * One client's connection: reads and parses requests in batches, keeps the replies in order, and
- * stops executing while too much is outstanding or unread. One thread: its worker.
+ * One client's connection: receives requests for client_batch.h, sends the replies in order, and
+ * stops reading while too much is outstanding or unread. One thread: its worker.
  *
  *      socket ─► in ─► batch of requests ─► executed ─► chunk ─┬─► out ─► socket
  *                                   └─► operations, in order ──┘
@@ -15,7 +15,6 @@
 #include "node/requests/operation.h"
 #include "node/resp/request.h"
 
-#include <ev.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -24,8 +23,7 @@
 
 struct connection {
     struct worker *worker;
-    ev_io reader;
-    ev_io writer;
+    struct transport transport;
     struct request_parser parser;
     struct buf in;  /* unread requests; empty, without memory, while the client is idle */
     struct buf out; /* replies ready to be sent */
@@ -35,18 +33,13 @@ struct connection {
     struct operation *awaited;      /* nothing is begun before its end; NULL = none */
     size_t pending_count;
     size_t reply_size; /* recent average; estimates the size of the pending replies */
-    bool reading;      /* the reader watcher is active */
-    bool writing;      /* the writer watcher is active */
     bool half_closed;  /* the client sends no more, but still gets its replies */
     bool refused;      /* after a protocol error: see refused_client.h */
     bool stalled;      /* `in` may hold requests that were left because too much was outstanding */
     bool paused;       /* the same, because of CLIENT PAUSE */
     bool turn_wanted;  /* it is in the worker's turns */
-    bool flush_wanted; /* it is in the worker's list of connections to flush */
     bool told; /* it is in the worker's list of clients with messages to send: see replies.h */
-    struct connection *flush_next;
     struct connection *told_next, *told_previous;
-    struct arrival arrival;
     struct large_request large; /* the request that is being read, if it is large */
     struct connection *turn_next, *turn_previous;     /* in the worker's turns */
     struct connection *next, *previous;               /* of the worker */
@@ -76,11 +69,10 @@ void connection_protocol_error(struct connection *connection, const char *error)
 void connection_take_request(struct connection *connection, struct buf *out);
 /* Counts bytes that were sent to the client. */
 void connection_count_sent(struct connection *connection, size_t size);
-/* Makes the worker flush the connection before it sleeps. */
-void connection_want_flush(struct connection *connection);
-/* Executes requests that were left because of others, or because too much was outstanding. */
-void connections_take_turns(struct worker *worker);
-/* Writes, and resumes reading. May close the connection. */
-void connection_flush(struct connection *connection);
+/* Before the worker sleeps, sends the output, and resumes reading if that may be. */
+static inline void connection_want_flush(struct connection *connection)
+{
+    transport_want_send(&connection->transport);
+}
 
 #endif

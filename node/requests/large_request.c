@@ -128,12 +128,10 @@ void large_request_end(struct connection *connection)
 
 void large_requests_tick(struct worker *worker)
 {
-    const struct connection *last = LIST_LAST(worker->room_waiters, large.previous);
-    for (bool more = last != NULL; more;) {
+    while (worker->room_waiters != NULL) {
         struct connection *connection = worker->room_waiters;
-        more = connection != last;
         connection->large.waits = false;
         LIST_REMOVE(worker->room_waiters, connection, large.next, large.previous);
-        connection->arrival.serve(&connection->arrival);
+        transport_want_receive(&connection->transport);
     }
 }

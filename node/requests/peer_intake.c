@@ -62,7 +62,7 @@ void peer_intake_go_on(struct bus_connection *bus)
     }
     buf_append(&bus->out, buf_head(&bus->taken), buf_size(&bus->taken));
     buf_reset(&bus->taken, 0);
-    bus->dirty = true;
+    transport_want_send(&bus->transport);
 }
 
 void peer_intake_tell(struct bus_connection *bus)
@@ -72,6 +72,6 @@ void peer_intake_tell(struct bus_connection *bus)
         uint64_t id;
         at = parts_next(at, &id);
         tell(&bus->out, FRAME_WORKING, id);
-        bus->dirty = true;
+        transport_want_send(&bus->transport);
     }
 }

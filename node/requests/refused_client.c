@@ -34,8 +34,8 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
     (void)loop;
     (void)events;
     struct refused_client *client = watcher->data;
-    struct worker *worker = client->worker;
-    ssize_t got = recv(watcher->fd, worker->read_buffer, WORKER_READ_BUFFER_SIZE, 0);
+    char dropped[TRANSPORT_SHARE_MAX];
+    ssize_t got = recv(watcher->fd, dropped, sizeof(dropped), 0);
     if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
         finish(client);
     }

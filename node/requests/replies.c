@@ -7,8 +7,6 @@
 #include "node/requests/connection.h"
 #include "node/requests/operation.h"
 
-#include <sys/socket.h>
-
 #define TOLD_IN_TURN 32          /* clients that get messages in one round of the loop */
 #define CHUNK_KEPT (256u * 1024) /* of the worker's buffer for chunks */
 
@@ -49,11 +47,9 @@ static void take_chunk(struct connection *connection)
     struct answer *chunk = &connection->worker->chunk;
     struct buf *bytes = &chunk->bytes;
     if (buf_size(bytes) >= REPLIES_SENT_MIN && buf_size(&connection->out) == 0 && !bytes->failed) {
-        ssize_t sent = send(connection->session.fd, buf_head(bytes), buf_size(bytes), MSG_NOSIGNAL);
-        if (sent > 0) {
-            connection_count_sent(connection, (size_t)sent);
-            buf_consume(bytes, (size_t)sent);
-        }
+        size_t sent = transport_send_now(&connection->transport, buf_bytes(bytes));
+        connection_count_sent(connection, sent);
+        buf_consume(bytes, sent);
     }
     buf_append(&connection->out, buf_head(bytes), buf_size(bytes));
     connection->out.failed = connection->out.failed || bytes->failed;
@@ -175,7 +171,7 @@ void replies_flush_told(struct worker *worker)
     for (unsigned i = 0; i < TOLD_IN_TURN && worker->told != NULL; i++) {
         struct connection *connection = worker->told;
         replies_forget_told(connection);
-        connection_flush(connection);
+        connection_want_flush(connection);
     }
 }
 

@@ -173,9 +173,7 @@ static void ask(struct source *source, uint64_t now_ms)
     source->asking = link != NULL && !source->command.failed &&
                      link_send(link, &source->request, FRAME_NO_SLOT, 0, (struct bytes){NULL, 0},
                                buf_bytes(&source->command)) == TORC_OK;
-    if (source->asking) {
-        link_flush(link);
-    } else {
+    if (!source->asking) {
         lose(source);
     }
 }
@@ -262,7 +260,7 @@ static struct remote_changes *changes_of(struct worker *worker)
         if (changes != NULL) {
             changes->worker = worker;
             changes->links = (struct links){.node = worker->node,
-                                            .loop = worker->loop,
+                                            .transports = &worker->transports,
                                             .told = on_told,
                                             .lost = on_lost,
                                             .context = changes};

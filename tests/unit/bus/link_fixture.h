@@ -27,7 +27,7 @@ struct fixture {
     struct node node;
     struct peer *peer;
     struct link link;
-    struct ev_loop *loop;
+    struct transports transports;
     int listener;
     int connection; /* the peer's side */
     struct buf in;  /* what the peer has read */
@@ -96,14 +96,14 @@ static inline struct fixture *setup(void)
     node->view = make_view(&node->id);
     node->peers = peers_create();
     fixture->peer = peers_get(node->peers, &peer_id);
-    fixture->loop = ev_loop_new(EVFLAG_AUTO);
+    fixture->transports.loop = ev_loop_new(EVFLAG_AUTO);
     fixture->connection = -1;
     ck_assert_int_eq(net_listen("127.0.0.1", 0, false, &fixture->listener), TORC_OK);
     ck_assert_int_eq(getsockname(fixture->listener, (struct sockaddr *)&bound, &size), 0);
     struct gossip_address address = {.port = 0};
     ck_assert_int_eq(net_parse_address("127.0.0.1", ntohs(bound.sin_port), &address), TORC_OK);
     peer_set_address(fixture->peer, &address);
-    link_init(&fixture->link, node, fixture->peer, fixture->loop);
+    link_init(&fixture->link, node, fixture->peer, &fixture->transports);
     return fixture;
 }
 
@@ -114,12 +114,19 @@ static inline void teardown(struct fixture *fixture)
         close(fixture->connection);
     }
     close(fixture->listener);
-    ev_loop_destroy(fixture->loop);
+    ev_loop_destroy(fixture->transports.loop);
+    transports_deinit(&fixture->transports);
     buf_deinit(&fixture->in);
     view_release(fixture->node.view);
     peers_destroy(fixture->node.peers);
     pthread_mutex_destroy(&fixture->node.view_lock);
     free(fixture);
+}
+
+static inline void turn(struct fixture *fixture)
+{
+    ev_run(fixture->transports.loop, EVRUN_NOWAIT);
+    transports_serve(&fixture->transports);
 }
 
 /* Turns the loop without waiting, until the condition holds. */
@@ -128,7 +135,7 @@ static inline void teardown(struct fixture *fixture)
         uint64_t deadline_ms = clock_monotonic_ms() + LIMIT_MS;                                    \
         while (!(condition)) {                                                                     \
             ck_assert_uint_lt(clock_monotonic_ms(), deadline_ms);                                  \
-            ev_run((fixture)->loop, EVRUN_NOWAIT);                                                 \
+            turn(fixture);                                                                         \
         }                                                                                          \
     } while (0)
 
@@ -207,7 +214,7 @@ static inline uint64_t begin(struct fixture *fixture, struct request *request)
     ck_assert_uint_eq(hello.incarnation, 9);
     peer_welcomes(fixture, 2);
     TURN_UNTIL(fixture, fixture->link.state == LINK_OPEN);
-    link_flush(&fixture->link);
+    transports_send(&fixture->transports);
     TURN_UNTIL(fixture, peer_reads(fixture, &frame, &used));
     buf_consume(&fixture->in, used);
     ck_assert_uint_eq(frame.kind, FRAME_REQUEST);

@@ -26,7 +26,7 @@ START_TEST(test_answers_in_any_order)
     for (size_t i = 0; i < REQUESTS; i++) {
         ck_assert_int_eq(send_request(fixture, &requests[i], (uint16_t)i), TORC_OK);
     }
-    link_flush(&fixture->link);
+    transports_send(&fixture->transports);
     struct frame frame;
     size_t used = 0;
     for (size_t i = 0; i < REQUESTS; i++) {
@@ -65,7 +65,7 @@ START_TEST(test_late_and_foreign_answers_find_nobody)
     /* The next one takes the same place in the table; the late answer is not for it. */
     struct request next;
     ck_assert_int_eq(send_request(fixture, &next, 6), TORC_OK);
-    link_flush(&fixture->link);
+    transports_send(&fixture->transports);
     peer_responds(fixture, id, RESPONSE_DONE, "late");
     peer_responds(fixture, next.request.id, RESPONSE_DONE, "in time");
     peer_responds(fixture, next.request.id, RESPONSE_DONE, "twice");
@@ -145,11 +145,11 @@ START_TEST(test_a_large_request)
         TORC_OK);
     ck_assert_int_eq(link_send(&fixture->link, &small.request, 1, 0, none, BYTES_LITERAL("small")),
                      TORC_OK);
-    link_flush(&fixture->link);
+    transports_send(&fixture->transports);
     link_expire(&fixture->link, 500);
     ck_assert_uint_eq(large.done + small.done, 0);
     for (ssize_t got = 0, total = 0; total<PART; total += got> 0 ? got : 0) {
-        ev_run(fixture->loop, EVRUN_NOWAIT);
+        turn(fixture);
         got = recv(fixture->connection, command, SIZE, 0);
     }
     link_expire(&fixture->link, 500 + LIMIT);
@@ -371,7 +371,7 @@ START_TEST(test_give_up_on_some)
         ck_assert_int_eq(send_request(fixture, &requests[i], (uint16_t)i), TORC_OK);
         requests[i].request.deadline_ms = i % 2 == 0 ? given_up : given_up + 1;
     }
-    link_flush(&fixture->link);
+    transports_send(&fixture->transports);
     link_give_up(&fixture->link, has_deadline, &given_up);
     for (size_t i = 0; i < 6; i++) {
         ck_assert_uint_eq(requests[i].done, i % 2 == 0);
@@ -382,7 +382,7 @@ START_TEST(test_give_up_on_some)
      * nobody. */
     struct request next;
     ck_assert_int_eq(send_request(fixture, &next, 9), TORC_OK);
-    link_flush(&fixture->link);
+    transports_send(&fixture->transports);
     for (size_t i = 0; i < 6; i++) {
         peer_responds(fixture, requests[i].request.id, RESPONSE_DONE, i % 2 == 0 ? "late" : "good");
     }

@@ -34,9 +34,9 @@ START_TEST(test_large_requests_hold_nobody_up)
     ck_assert_int_eq(link_send(&fixture->link, &large.request, 5, 0, BYTES_LITERAL("name"),
                                (struct bytes){command, size}),
                      TORC_OK);
-    link_flush(&fixture->link);
+    transports_send(&fixture->transports);
     ck_assert_int_eq(send_request(fixture, &small, 6), TORC_OK);
-    link_flush(&fixture->link);
+    transports_send(&fixture->transports);
     unsigned before = 0;
     TURN_UNTIL(fixture, peer_reads(fixture, &frame, &used));
     while (frame.kind == FRAME_PART) { /* its beginning was under way */

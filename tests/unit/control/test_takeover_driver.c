@@ -350,7 +350,9 @@ START_TEST(test_take_waits)
     size_t asking = count_stage(COPY_ASKING);
     fake->control.loop = ev_loop_new(EVFLAG_AUTO);
     fake->node.control_loop = fake->control.loop;
-    fake->control.links = (struct links){.node = &fake->node, .loop = fake->control.loop};
+    fake->control.transports.loop = fake->control.loop;
+    fake->control.links =
+        (struct links){.node = &fake->node, .transports = &fake->control.transports};
     for (uint64_t now_ms = 1000; now_ms < 60000; now_ms += 1000) {
         takeover_driver_tick(taking,
                              now_ms); /* their addresses are not known: no connection comes about */

@@ -44,7 +44,6 @@ static void setup(void)
     client->worker = worker;
     client->session.access = ACCESS_ANY;
     client->session.protocol = 2;
-    client->reading = true;
     request_parser_init(&client->parser);
     fake_give_lease(fake);
 }

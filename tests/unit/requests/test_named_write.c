@@ -357,7 +357,7 @@ static struct link *open_link(size_t node)
 {
     struct link *link = links_get(worker->links, fake_peer(fake, node));
     ck_assert_ptr_nonnull(link);
-    link->state = LINK_CONNECTING;
+    link->state = LINK_GREETING;
     link->opened_ms = clock_monotonic_ms();
     return link;
 }

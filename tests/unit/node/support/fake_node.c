@@ -94,13 +94,6 @@ void fake_give_lease(struct fake_node *fake)
     atomic_store(&fake->node.lease_until_ms, clock_lease_ms() + FAKE_LONG_MS);
 }
 
-static void on_event(struct ev_loop *loop, ev_io *watcher, int events)
-{
-    (void)loop;
-    (void)watcher;
-    (void)events;
-}
-
 struct bus_connection *fake_bus_open(struct fake_node *fake)
 {
     struct worker *worker = &fake->worker;
@@ -108,13 +101,10 @@ struct bus_connection *fake_bus_open(struct fake_node *fake)
     ck_assert_ptr_nonnull(bus);
     worker->loop = ev_loop_new(EVFLAG_AUTO);
     ck_assert_ptr_nonnull(worker->loop);
+    worker->transports.loop = worker->loop;
     bus->worker = worker;
-    bus->fd = -1;
     bus->state = BUS_SERVING_REQUESTS;
-    bus->writing = true;
     bus->session.access = ACCESS_BUS;
-    ev_io_init(&bus->reader, on_event, 0, EV_READ);
-    ev_io_init(&bus->writer, on_event, 0, EV_WRITE);
     worker->bus_connections = bus;
     return bus;
 }

@@ -1,0 +1,414 @@
+#include "node/os/transport.h"
+
+#include "base/error.h"
+#include "base/limits.h"
+#include "base/list.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define SHARED_BYTES (512u * 1024) /* divided among the receives of a batch */
+/* Between two shares, so that their first bytes do not compete for one set of the CPU's cache. */
+#define SHARE_GAP 192u
+#define WIRE_KEPT_BYTES 4096 /* of a codec's buffer, between bursts */
+
+/* ---- one transport ---- */
+
+static void leave_ready(struct transport *transport)
+{
+    if (transport->ready_previous != NULL) {
+        LIST_REMOVE(transport->all->ready, transport, ready_next, ready_previous);
+        transport->all->ready_count--;
+    }
+}
+
+static void leave_sending(struct transport *transport)
+{
+    if (transport->sending_previous != NULL) {
+        LIST_REMOVE(transport->all->sending, transport, sending_next, sending_previous);
+    }
+}
+
+/* libev calls the watchers that are ready in reverse, the latest first. Prepending restores the
+ * order of arrival. */
+static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
+{
+    (void)loop;
+    (void)events;
+    struct transport *transport = watcher->data;
+    if (transport->ready_previous == NULL) {
+        LIST_PREPEND(transport->all->ready, transport, ready_next, ready_previous);
+        transport->all->ready_count++;
+    }
+}
+
+static void on_writable(struct ev_loop *loop, ev_io *watcher, int events)
+{
+    (void)events;
+    struct transport *transport = watcher->data;
+    ev_io_stop(loop, watcher);
+    transport->blocked = false;
+    transport_want_send(transport);
+}
+
+static void block(struct transport *transport)
+{
+    transport->blocked = true;
+    ev_io_start(transport->all->loop, &transport->writer);
+}
+
+void transport_open(struct transport *transport, struct transports *all, int fd,
+                    const struct transport_owner *owner, void *context)
+{
+    *transport = (struct transport){.all = all, .owner = owner, .context = context, .fd = fd};
+    ev_io_init(&transport->reader, on_readable, fd, EV_READ);
+    ev_io_init(&transport->writer, on_writable, fd, EV_WRITE);
+    transport->reader.data = transport;
+    transport->writer.data = transport;
+    transport_set_reading(transport, true);
+}
+
+int transport_release(struct transport *transport)
+{
+    const int fd = transport->fd;
+    if (transport->all == NULL) {
+        return -1;
+    }
+    ev_io_stop(transport->all->loop, &transport->reader);
+    ev_io_stop(transport->all->loop, &transport->writer);
+    leave_ready(transport);
+    leave_sending(transport);
+    if (transport->transfer != NULL) {
+        transport->transfer->transport = NULL;
+    }
+    if (transport->codec != NULL) {
+        transport->codec->destroy(transport->codec);
+    }
+    *transport = (struct transport){0};
+    return fd;
+}
+
+void transport_close(struct transport *transport)
+{
+    const int fd = transport_release(transport);
+    if (fd >= 0) {
+        close(fd);
+    }
+}
+
+void transport_abort(struct transport *transport)
+{
+    if (transport->all != NULL) {
+        (void)shutdown(transport->fd, SHUT_RDWR);
+    }
+}
+
+void transport_set_reading(struct transport *transport, bool reading)
+{
+    if (reading == transport->reading || transport->all == NULL) {
+        return;
+    }
+    transport->reading = reading;
+    if (!reading) {
+        ev_io_stop(transport->all->loop, &transport->reader);
+        leave_ready(transport);
+        return;
+    }
+    ev_io_start(transport->all->loop, &transport->reader);
+    if (transport->undecoded) {
+        transport_want_receive(transport);
+    }
+}
+
+void transport_want_receive(struct transport *transport)
+{
+    if (transport->ready_previous == NULL && transport->all != NULL) {
+        LIST_APPEND(transport->all->ready, transport, ready_next, ready_previous);
+        transport->all->ready_count++;
+    }
+}
+
+void transport_want_send(struct transport *transport)
+{
+    if (transport->sending_previous != NULL || transport->all == NULL) {
+        return;
+    }
+    if (transport->owner->urgent) {
+        LIST_PREPEND(transport->all->sending, transport, sending_next, sending_previous);
+    } else {
+        LIST_APPEND(transport->all->sending, transport, sending_next, sending_previous);
+    }
+}
+
+/* ---- batches ---- */
+
+static void begin_transfer(struct transfer *transfer, struct transport *transport)
+{
+    *transfer =
+        (struct transfer){.transport = transport, .call = {.fd = transport->fd, .result = -EAGAIN}};
+    transport->transfer = transfer;
+}
+
+static void end_transfer(struct transfer *transfer)
+{
+    if (transfer->transport != NULL) {
+        transfer->transport->transfer = NULL;
+        transfer->transport = NULL;
+    }
+}
+
+static void make_calls(struct transports *all, enum io_direction direction,
+                       struct transfer *transfers, size_t count)
+{
+    struct io_call *calls[TRANSPORT_BATCH_MAX];
+    size_t call_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct transport *transport = transfers[i].transport;
+        if (transport != NULL && transfers[i].call.size > 0 &&
+            !(direction == IO_SEND ? transport->blocked : transport->undecoded)) {
+            calls[call_count++] = &transfers[i].call;
+        }
+    }
+    if (call_count > 0) {
+        io_batch_run(all->ring, direction, calls, call_count);
+    }
+}
+
+/* ---- receiving ---- */
+
+bool transport_room_in(struct buf *in, size_t size, struct io_call *call)
+{
+    if (buf_reserve(in, size) != TORC_OK) {
+        return false;
+    }
+    call->data = buf_tail(in);
+    call->size = buf_room(in);
+    return true;
+}
+
+/* Makes transfers of at most `limit` ready transports. Returns how many. */
+static size_t ask_for_room(struct transports *all, struct transfer *transfers, size_t limit)
+{
+    size_t share = TRANSPORT_SHARE_MAX;
+    while (share * limit > SHARED_BYTES) {
+        share /= 2;
+    }
+    size_t count = 0;
+    for (size_t i = 0; i < limit && all->ready != NULL; i++) {
+        struct transport *transport = all->ready;
+        struct transfer *transfer = &transfers[count];
+        char *shared = all->shared + count * (share + SHARE_GAP);
+        leave_ready(transport);
+        begin_transfer(transfer, transport);
+        transfer->call.data = shared;
+        transfer->call.size = share;
+        if (!transport->owner->room(transport->context, &transfer->call)) {
+            end_transfer(transfer);
+            continue;
+        }
+        transfer->shared = transfer->call.data == shared;
+        if (transfer->call.size > READ_TURN_BYTES) {
+            transfer->call.size = READ_TURN_BYTES;
+        }
+        count++;
+    }
+    return count;
+}
+
+/* Replaces the bytes that came over the wire by the plain ones. */
+static void decode(struct transport *transport, struct io_call *call)
+{
+    struct transport_codec *codec = transport->codec;
+    if (call->result > 0) {
+        buf_append(&codec->wire_in, call->data, (size_t)call->result);
+    } else if (call->result != -EAGAIN) {
+        return;
+    }
+    call->result = codec->wire_in.failed ? -ENOMEM : codec->decode(codec, call->data, call->size);
+    if (buf_size(&codec->wire_in) == 0) {
+        buf_reset(&codec->wire_in, WIRE_KEPT_BYTES);
+    }
+    transport->undecoded = call->result == (ssize_t)call->size;
+    if (transport->undecoded && transport->reading) {
+        transport_want_receive(transport);
+    }
+    transport_want_send(transport); /* output may have waited for these bytes */
+}
+
+/* Hands the first transfer to its owner, and those behind it that go with it. Returns how many. */
+static size_t hand_over(struct transfer *transfers, size_t count)
+{
+    const struct transport *first = transfers[0].transport;
+    if (first == NULL) {
+        return 1;
+    }
+    if (first->owner->received_many == NULL) {
+        if (transfers[0].call.result != -EAGAIN) {
+            first->owner->received(first->context, transfers[0].call.result);
+        }
+        return 1;
+    }
+    size_t alike = 1;
+    while (alike < count && transfers[alike].transport != NULL &&
+           transfers[alike].transport->owner == first->owner) {
+        alike++;
+    }
+    first->owner->received_many(transfers, alike);
+    return alike;
+}
+
+static void receive_batch(struct transports *all, size_t limit)
+{
+    struct transfer transfers[TRANSPORT_BATCH_MAX];
+    const size_t count = ask_for_room(all, transfers, limit);
+    make_calls(all, IO_RECEIVE, transfers, count);
+    for (size_t i = 0; i < count; i++) {
+        if (transfers[i].transport != NULL && transfers[i].transport->codec != NULL) {
+            decode(transfers[i].transport, &transfers[i].call);
+        }
+    }
+    for (size_t done = 0; done < count;) {
+        done += hand_over(transfers + done, count - done);
+    }
+    for (size_t i = 0; i < count; i++) {
+        end_transfer(&transfers[i]);
+    }
+}
+
+void transports_receive(struct transports *all)
+{
+    if (TORC_UNLIKELY(all->shared == NULL) && all->ready != NULL) {
+        all->shared = malloc(SHARED_BYTES + TRANSPORT_BATCH_MAX * SHARE_GAP);
+    }
+    /* Those that become ready meanwhile wait for the next round. */
+    for (size_t left = all->ready_count; left > 0 && all->shared != NULL;) {
+        const size_t limit = left < TRANSPORT_BATCH_MAX ? left : TRANSPORT_BATCH_MAX;
+        receive_batch(all, limit);
+        left -= limit;
+    }
+}
+
+/* ---- sending ---- */
+
+/* Sets what the call sends. Returns how much of `plain` a codec has accepted, or -errno. */
+static ssize_t prepare_send(struct transport *transport, struct bytes plain, struct io_call *call)
+{
+    struct transport_codec *codec = transport->codec;
+    struct bytes wire = {plain.data, plain.size < SEND_TURN_BYTES ? plain.size : SEND_TURN_BYTES};
+    ssize_t encoded = 0;
+    if (codec != NULL) {
+        if (wire.size > 0 && !transport->blocked && buf_size(&codec->wire_out) < SEND_TURN_BYTES) {
+            encoded = codec->encode(codec, wire);
+        }
+        encoded = codec->wire_out.failed ? -ENOMEM : encoded == -EAGAIN ? 0 : encoded;
+        wire = buf_bytes(&codec->wire_out);
+    }
+    *call = (struct io_call){
+        .fd = transport->fd, .data = (char *)(uintptr_t)wire.data, .size = wire.size};
+    return encoded;
+}
+
+/* After the call. Returns how much of the owner's output has left, or -errno. */
+static ssize_t finish_send(struct transport *transport, const struct io_call *call, ssize_t encoded)
+{
+    struct transport_codec *codec = transport->codec;
+    const ssize_t sent = call->result == -EAGAIN ? 0 : call->result;
+    if (sent < (ssize_t)call->size) {
+        block(transport);
+    }
+    if (codec == NULL || sent < 0) {
+        return sent;
+    }
+    buf_consume(&codec->wire_out, (size_t)sent);
+    if (buf_size(&codec->wire_out) == 0 && !codec->wire_out.failed) {
+        buf_reset(&codec->wire_out, WIRE_KEPT_BYTES);
+    }
+    return encoded;
+}
+
+size_t transport_send_now(struct transport *transport, struct bytes bytes)
+{
+    if (transport->all == NULL || transport->blocked) {
+        return 0;
+    }
+    struct transfer transfer = {.transport = transport};
+    const ssize_t encoded = prepare_send(transport, bytes, &transfer.call);
+    make_calls(transport->all, IO_SEND, &transfer, 1);
+    const ssize_t sent = finish_send(transport, &transfer.call, encoded);
+    return sent > 0 ? (size_t)sent : 0;
+}
+
+/* Tells the owner what has left. True if the transport is to send again in this batch. */
+static bool report_sent(struct transfer *transfer, ssize_t size)
+{
+    struct transport *transport = transfer->transport;
+    if (!transport->owner->sent(transport->context, size) || transfer->transport == NULL ||
+        size <= 0) {
+        return false;
+    }
+    transfer->taken += (size_t)size;
+    if (transfer->taken >= SEND_TURN_BYTES) {
+        block(transport); /* others have their turn first */
+    }
+    return !transport->blocked;
+}
+
+/* One send for each transfer. True if any has more to send. */
+static bool send_once(struct transports *all, struct transfer *transfers, size_t count)
+{
+    ssize_t sizes[TRANSPORT_BATCH_MAX];
+    for (size_t i = 0; i < count; i++) {
+        struct transport *transport = transfers[i].transport;
+        sizes[i] = transport == NULL
+                       ? 0
+                       : prepare_send(transport, transport->owner->output(transport->context),
+                                      &transfers[i].call);
+    }
+    make_calls(all, IO_SEND, transfers, count);
+    /* For all before the first callback, which may send on any of them. */
+    for (size_t i = 0; i < count; i++) {
+        if (transfers[i].transport != NULL) {
+            sizes[i] = finish_send(transfers[i].transport, &transfers[i].call, sizes[i]);
+        }
+    }
+    bool more = false;
+    for (size_t i = 0; i < count; i++) {
+        if (transfers[i].transport != NULL && report_sent(&transfers[i], sizes[i])) {
+            more = true;
+        } else {
+            end_transfer(&transfers[i]);
+        }
+    }
+    return more;
+}
+
+void transports_send(struct transports *all)
+{
+    while (all->sending != NULL) {
+        struct transfer transfers[TRANSPORT_BATCH_MAX];
+        size_t count = 0;
+        while (all->sending != NULL && count < TRANSPORT_BATCH_MAX) {
+            begin_transfer(&transfers[count++], all->sending);
+            leave_sending(all->sending);
+        }
+        while (send_once(all, transfers, count)) {
+        }
+    }
+}
+
+void transports_serve(struct transports *all)
+{
+    while (transports_have_work(all)) {
+        transports_receive(all);
+        transports_send(all);
+    }
+}
+
+void transports_deinit(struct transports *all)
+{
+    io_ring_destroy(all->ring);
+    free(all->shared);
+    *all = (struct transports){0};
+}

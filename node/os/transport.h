@@ -1,0 +1,130 @@
+/*
+ * Moves the bytes of all TCP connections of a thread: clients, links and replication streams. libev
+ * only notes which sockets are ready. Once a round of the loop, transports_receive receives on all
+ * of them together, and transports_send sends for all that have asked (io_batch.h).
+ *
+ *      socket ─► [codec] ─► owner->room, or shared memory ─► owner->received
+ *      socket ◄─ [codec] ◄─ owner->output                 ─► owner->sent
+ *
+ * A callback may close any transport and free its owner: no callback for that one follows.
+ */
+#ifndef TORC_NODE_OS_TRANSPORT_H
+#define TORC_NODE_OS_TRANSPORT_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "node/os/io_batch.h"
+
+#include <ev.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#define TRANSPORT_BATCH_MAX 64           /* sockets in one submission */
+#define TRANSPORT_SHARE_MAX (64u * 1024) /* of shared memory, for one receive */
+
+struct transport;
+
+/* One receive or send of a batch. */
+struct transfer {
+    struct transport *transport; /* NULL: it was closed meanwhile */
+    struct io_call call;
+    bool shared;  /* the bytes were received into memory that the next batch uses again */
+    size_t taken; /* of the owner's output, in this batch */
+};
+
+/* What a kind of connection does with its bytes. `context` is that of transport_open. */
+struct transport_owner {
+    /* Says where the next bytes go: sets `data` and `size`, or leaves them at shared memory, of
+     * which it may ask for less. False: receive nothing now. */
+    bool (*room)(void *context, struct io_call *call);
+    /* Bytes have arrived there. 0: the peer sends no more. Negative: the connection has failed. */
+    void (*received)(void *context, ssize_t size);
+    /* Instead of `received`, for an owner that handles neighbours in a batch together. A result
+     * may also be -EAGAIN here. */
+    void (*received_many)(struct transfer *transfers, size_t count);
+    /* The next bytes to send; may be none. It closes nothing, and changes no other output. */
+    struct bytes (*output)(void *context);
+    /* Follows each `output`: so many of its bytes have left, perhaps 0. Negative: the connection
+     * has failed. True if there is more to send. */
+    bool (*sent)(void *context, ssize_t size);
+    bool urgent; /* its bytes leave before those of others */
+};
+
+/* Stands between the socket and the owner, as TLS does. It works on memory alone. */
+struct transport_codec {
+    struct buf wire_in;  /* received, for `decode` to consume */
+    struct buf wire_out; /* to be sent; both functions may append */
+    /* Like recv and send, but an error is -errno; -EAGAIN: it needs more of the peer's bytes.
+     * `decode` returns less than `size` only if it has no more. */
+    ssize_t (*decode)(struct transport_codec *codec, char *plain, size_t size);
+    ssize_t (*encode)(struct transport_codec *codec, struct bytes plain);
+    void (*destroy)(struct transport_codec *codec); /* with both buffers */
+};
+
+/* The transports of one thread. Zeroed, with `loop` set, it uses recv and send. */
+struct transports {
+    struct ev_loop *loop;
+    struct io_ring *ring;    /* owned; NULL = none */
+    char *shared;            /* owned; NULL until needed */
+    struct transport *ready; /* to receive on, in order of arrival */
+    size_t ready_count;
+    struct transport *sending; /* to send on */
+};
+
+/* Embedded in its owner. Zeroed = closed; functions on a closed transport do nothing. */
+struct transport {
+    struct transports *all; /* NULL = closed */
+    const struct transport_owner *owner;
+    void *context;
+    struct transport_codec *codec; /* owned; NULL = none; set it right after transport_open */
+    struct transfer *transfer;     /* in the batch under way; or NULL */
+    struct transport *ready_next, *ready_previous;     /* `previous` is NULL outside the list */
+    struct transport *sending_next, *sending_previous; /* likewise */
+    int fd;
+    bool reading;
+    bool blocked;   /* nothing is sent until the socket is writable */
+    bool undecoded; /* the codec may hold bytes for which the owner had no room */
+    ev_io reader;
+    ev_io writer;
+};
+
+/* All transports are closed. */
+void transports_deinit(struct transports *all);
+/* Call these two before the loop sleeps, and never from an owner's callback. */
+void transports_receive(struct transports *all);
+void transports_send(struct transports *all);
+/* True if the loop must not sleep. */
+static inline bool transports_have_work(const struct transports *all)
+{
+    return all->ready != NULL || all->sending != NULL;
+}
+/* Both, until no work is left: for a loop that has nothing to do between them. */
+void transports_serve(struct transports *all);
+
+/* Takes over a socket, which may still be connecting, and starts reading. */
+void transport_open(struct transport *transport, struct transports *all, int fd,
+                    const struct transport_owner *owner, void *context);
+void transport_close(struct transport *transport);
+/* The same, but returns the socket open; -1 if there is none. */
+int transport_release(struct transport *transport) TORC_MUST_USE;
+/* Makes the next receive or send fail: for callers that may not close the connection themselves. */
+void transport_abort(struct transport *transport);
+void transport_set_reading(struct transport *transport, bool reading);
+/* Asks the owner for room in the next batch, even if the socket is not readable. */
+void transport_want_receive(struct transport *transport);
+/* Asks the owner for output in the next batch. */
+void transport_want_send(struct transport *transport);
+/* Sends outside a batch, without callbacks, and returns how much has left. The owner must have no
+ * earlier output. A failure shows in the next batch. */
+size_t transport_send_now(struct transport *transport, struct bytes bytes);
+
+/* For `room`: receive at the end of `in`, which gets room for `size` bytes. False: no memory. */
+bool transport_room_in(struct buf *in, size_t size, struct io_call *call) TORC_MUST_USE;
+
+/* True if bytes that count as sent have not reached the socket. `sent` follows when they have. */
+static inline bool transport_holds_output(const struct transport *transport)
+{
+    return transport->codec != NULL && buf_size(&transport->codec->wire_out) > 0;
+}
+
+#endif

@@ -1,0 +1,331 @@
+#include "node/requests/client_batch.h"
+
+#include "base/list.h"
+#include "node/core/worker.h"
+#include "node/requests/connection.h"
+#include "node/requests/dispatch.h"
+#include "node/requests/long_command.h"
+#include "node/requests/named_write.h"
+#include "node/requests/pause.h"
+#include "node/requests/replies.h"
+#include "node/requests/unread.h"
+#include "node/resp/request_text.h"
+
+/* ---- who has to wait ---- */
+
+/* True if the client has read enough of its replies to get more. */
+static inline bool has_read(const struct connection *connection)
+{
+    size_t unread = buf_size(&connection->out);
+    return TORC_LIKELY(unread == 0) || unread_allows(connection->worker->node, unread);
+}
+
+/* True if the replies that the client waits for may come to too much. */
+static inline bool awaits_much(const struct connection *connection)
+{
+    return connection->pending_count * connection->reply_size >= CONNECTION_PENDING_BYTES;
+}
+
+static bool is_paused(const struct connection *connection)
+{
+    return TORC_UNLIKELY(pause_left_ms(connection->worker->node, false) > 0);
+}
+
+bool client_batch_accepts(const struct connection *connection)
+{
+    return connection->awaited == NULL && connection->pending_count < CONNECTION_PENDING_MAX &&
+           !awaits_much(connection) && has_read(connection) && !connection->session.halted;
+}
+
+/* True if another request may be started. */
+static bool may_begin(const struct connection *connection)
+{
+    return client_batch_accepts(connection) && !is_paused(connection);
+}
+
+/* True if the rest of a batch has to wait: for the end of an operation, because the client has left
+ * too much unread, or because others must have their turn. A batch of small replies that are
+ * awaited cannot come to too much. */
+static inline bool must_stop(const struct connection *connection)
+{
+    return connection->awaited != NULL || connection->worker->made >= CONNECTION_TURN_BYTES ||
+           !has_read(connection) ||
+           (connection->reply_size >= CONNECTION_PENDING_BYTES / CONNECTION_BATCH_MAX &&
+            awaits_much(connection));
+}
+
+/* Leaves the client's requests for a later turn. */
+static void stall(struct connection *connection)
+{
+    connection->stalled = !connection->session.close_after_reply;
+    if (connection->stalled && !connection->paused && is_paused(connection)) {
+        connection->paused = true;
+        pause_holds(connection->worker->node, &connection->session);
+    }
+}
+
+/* ---- parsing ---- */
+
+/* Parses at most `limit` requests, and a large one alone. Returns how many. */
+static size_t parse_requests(struct client_input *input, struct prepared *batch, size_t limit)
+{
+    struct connection *connection = input->connection;
+    connection->stalled = false;
+    if (input->made >= CONNECTION_TURN_BYTES || !may_begin(connection)) {
+        stall(connection);
+        input->ended = true;
+    }
+    size_t count = 0;
+    limit = request_is_large(input->size) ? 1 : limit;
+    while (count < limit && !input->ended) {
+        struct request *request = &batch[count].request;
+        enum request_status status =
+            request_parse(&connection->parser, input->data + input->used, input->size - input->used,
+                          &connection->worker->arguments, request);
+        if (TORC_LIKELY(status == REQUEST_COMPLETE || status == REQUEST_EMPTY)) {
+            input->used += request->consumed;
+            input->ended = input->used == input->size;
+            count += status == REQUEST_COMPLETE;
+            continue;
+        }
+        input->ended = true;
+        if (status != REQUEST_MORE) {
+            /* Requests before the error are executed and answered first. */
+            request->error =
+                status == REQUEST_NO_MEMORY ? "Protocol error: out of memory" : request->error;
+            request->count = 0;
+            count++;
+        }
+    }
+    return count;
+}
+
+static void prepare_batch(struct worker *worker, struct prepared *batch, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        batch[i].slot = FRAME_NO_SLOT;
+        if (batch[i].request.count > 0) {
+            dispatch_prepare(worker, &batch[i]);
+        }
+    }
+    for (size_t i = 0; i < count && count > 1; i++) {
+        dispatch_prefetch_table(worker, &batch[i]);
+    }
+    for (size_t i = 0; i < count && count > 1; i++) {
+        dispatch_prefetch_object(worker, &batch[i]);
+    }
+}
+
+/* ---- executing ---- */
+
+/* Executes one client's requests of a batch. Returns how many were executed: fewer if one of them
+ * blocks or closes the connection, or if the rest has to wait. */
+static size_t execute_requests(struct connection *connection, struct prepared *batch, size_t count)
+{
+    struct worker *worker = connection->worker;
+    size_t done = 0;
+    while (done < count && !connection->session.halted) {
+        const struct prepared *prepared = &batch[done++];
+        if (prepared->request.count > 0) {
+            dispatch(connection, prepared);
+        } else {
+            worker->chunk.count++;
+            worker_count_errors(worker, BYTES_LITERAL("ERR "), 1);
+            connection_protocol_error(connection, prepared->request.error);
+        }
+        if (TORC_UNLIKELY(buf_size(&worker->chunk.bytes) >= REPLIES_SENT_MIN)) {
+            worker->made += buf_size(&worker->chunk.bytes);
+            replies_seal(connection); /* so that the chunk does not grow with the batch */
+            if (must_stop(connection)) {
+                break;
+            }
+        } else if (TORC_UNLIKELY(connection->first != NULL) && must_stop(connection)) {
+            break;
+        }
+    }
+    stat_add(&worker->stats.commands, done);
+    stat_add(&connection->session.command_count, done);
+    return done;
+}
+
+/* Keeps requests that were parsed but must wait. They are written anew, because parsing may have
+ * changed their bytes. An invalid request is left out: it was not consumed, and is parsed again. */
+static void keep_rest(struct connection *connection, const struct prepared *batch, size_t count,
+                      struct buf *rest)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (batch[i].request.count > 0) {
+            size_t before = batch[i].named ? NAMED_WRITE_ARGUMENTS : 0;
+            request_append(rest, batch[i].request.count + before, batch[i].argv - before);
+        }
+    }
+    request_parser_deinit(&connection->parser); /* the buffer in which it was parsing has changed */
+    request_parser_init(&connection->parser);
+    stall(connection);
+}
+
+/* Executes a large request, which ends at data + end. True if it was moved out of the input: then
+ * `data` is gone, and connection->in has what comes behind it. */
+static bool execute_large(struct connection *connection, char *data, size_t end,
+                          struct prepared *prepared)
+{
+    struct worker *worker = connection->worker;
+    size_t size = prepared->request.consumed;
+    if (large_request_must_wait_for_upgrade(connection, prepared->request.count)) {
+        return false;
+    }
+    connection->large_request = (struct bytes){data + end - size, size};
+    worker->may_execute = false; /* a helper does it: see long_command.h */
+    (void)execute_requests(connection, prepared, 1);
+    worker->may_execute = worker->has_lease;
+    /* Large requests leave in parts: what follows would overtake it. */
+    connection->awaited =
+        connection->last != NULL && !connection->last->done ? connection->last : NULL;
+    bool taken = connection->large_request.size == 0;
+    connection->large_request = (struct bytes){NULL, 0};
+    return taken;
+}
+
+/* The connection keeps `rest`, and behind it what was not parsed. */
+static void keep_input(const struct client_input *input, struct buf *rest)
+{
+    struct connection *connection = input->connection;
+    struct session *session = &connection->session;
+    struct buf *in = &connection->in;
+    const size_t used = session->close_after_reply ? input->size : input->used;
+    const bool has_rest = buf_size(rest) > 0 || rest->failed;
+    if (TORC_LIKELY(input->borrowed && used == input->size && !has_rest)) {
+        return;
+    }
+    if (input->borrowed || has_rest) {
+        buf_append(rest, input->data + used, input->size - used);
+        buf_deinit(in);
+        *in = *rest;
+    } else {
+        buf_consume(in, used);
+    }
+    if (buf_size(in) == 0 && !in->failed) {
+        buf_reset(in, 0);
+    }
+    if (connection->large.intake.bytes > 0 && buf_size(in) < CONNECTION_READ_TRUST) {
+        large_request_end(connection);
+    }
+    /* For CLIENT LIST. */
+    atomic_store_explicit(&session->input_bytes, buf_size(in), memory_order_relaxed);
+    atomic_store_explicit(&session->input_room, buf_room(in), memory_order_relaxed);
+}
+
+/* Returns how many of the client's requests in the batch were answered or begun. */
+static size_t execute_input(struct client_input *input, struct prepared *batch)
+{
+    struct connection *connection = input->connection;
+    /* A client before it in the batch may have begun a pause. */
+    if (input->count == 0 || is_paused(connection)) {
+        return 0;
+    }
+    if (TORC_UNLIKELY(connection->large.refused)) {
+        large_request_refuse(connection);
+        return 1 + execute_requests(connection, batch + 1, input->count - 1);
+    }
+    if (TORC_LIKELY(!request_is_large(batch->request.consumed))) {
+        return execute_requests(connection, batch, input->count);
+    }
+    if (execute_large(connection, input->data, input->used, batch)) {
+        *input = client_input_kept(connection);
+        input->ended = true;
+        connection->stalled = input->size > 0;
+    }
+    return 1;
+}
+
+static void serve_input(struct client_input *input, struct prepared *batch)
+{
+    struct connection *connection = input->connection;
+    struct worker *worker = connection->worker;
+    struct buf rest = {0};
+    atomic_store_explicit(&connection->session.last_active_ms, worker->now_wall_ms,
+                          memory_order_relaxed);
+    worker->made = input->made;
+    const size_t done = execute_input(input, batch);
+    input->made = worker->made;
+    if (TORC_UNLIKELY(done < input->count && !connection->session.close_after_reply)) {
+        keep_rest(connection, batch + done, input->count - done, &rest);
+        input->ended = true; /* what follows must not overtake them */
+    }
+    replies_seal(connection);
+    if (input->ended) {
+        keep_input(input, &rest);
+    }
+}
+
+/* Fills one batch from the first inputs, and executes it. Returns how many inputs have ended. */
+static size_t run_batch(struct worker *worker, struct client_input *inputs, size_t input_count)
+{
+    struct prepared batch[CONNECTION_BATCH_MAX];
+    size_t count = 0;
+    size_t members = 0;
+    worker->arguments.count = 0;
+    do {
+        struct client_input *input = &inputs[members++];
+        input->count = parse_requests(input, batch + count, CONNECTION_BATCH_MAX - count);
+        count += input->count;
+    } while (inputs[members - 1].ended && members < input_count && count < CONNECTION_BATCH_MAX);
+    prepare_batch(worker, batch, count);
+    worker_begin(worker);
+    struct prepared *next = batch;
+    for (size_t i = 0; i < members; i++) {
+        struct prepared *own = next;
+        next += inputs[i].count;
+        serve_input(&inputs[i], own);
+    }
+    argument_list_trim(&worker->arguments);
+    return inputs[members - 1].ended ? members : members - 1;
+}
+
+struct client_input client_input_kept(struct connection *connection)
+{
+    return (struct client_input){.connection = connection,
+                                 .data = buf_head(&connection->in),
+                                 .size = buf_size(&connection->in)};
+}
+
+void client_batch_run(struct client_input *inputs, size_t count)
+{
+    struct worker *worker = inputs->connection->worker;
+    for (size_t ended = 0; ended < count;) {
+        ended += run_batch(worker, inputs + ended, count - ended);
+    }
+}
+
+/* ---- turns ---- */
+
+void client_batch_resume(struct connection *connection)
+{
+    if (connection->turn_wanted || !may_begin(connection)) {
+        return;
+    }
+    connection->turn_wanted = true;
+    if (connection->paused) {
+        connection->paused = false;
+        pause_lets_go(connection->worker->node, &connection->session);
+    }
+    LIST_APPEND(connection->worker->turns, connection, turn_next, turn_previous);
+}
+
+void client_batch_take_turns(struct worker *worker)
+{
+    const struct connection *last = LIST_LAST(worker->turns, turn_previous);
+    for (bool more = last != NULL; more;) {
+        struct connection *connection = worker->turns;
+        LIST_REMOVE(worker->turns, connection, turn_next, turn_previous);
+        connection->turn_wanted = false;
+        struct client_input input = client_input_kept(connection);
+        if (input.size > 0) {
+            client_batch_run(&input, 1);
+        }
+        connection_want_flush(connection);
+        /* One that makes large replies is the last for now, so that new requests need not wait for
+         * all of them. */
+        more = connection != last && input.made < CONNECTION_TURN_BYTES;
+    }
+}
