@@ -44,7 +44,13 @@ static bool is_lawful(const struct member_fact *fact)
     return view_node_is_lawful(&node);
 }
 
-static void describe(struct view_node *node, const struct member_fact *fact)
+static void describe_tls(struct view_node *node, const struct member_fact *fact, uint16_t level)
+{
+    node->tls_port = level > 0 ? fact->node.tls_port : 0;
+    node->tls_direct_port = level > 0 ? fact->node.tls_direct_port : 0;
+}
+
+static void describe(struct view_node *node, const struct member_fact *fact, uint16_t level)
 {
     node->incarnation = fact->node.incarnation;
     memcpy(node->host, fact->node.host, sizeof(node->host));
@@ -53,6 +59,7 @@ static void describe(struct view_node *node, const struct member_fact *fact)
     node->direct_port = fact->node.direct_port;
     node->http_port = fact->node.http_port;
     node->bus_port = fact->node.bus_port;
+    describe_tls(node, fact, level);
 }
 
 /* A node that left without knowing the present view has served nothing under it. So others may
@@ -97,7 +104,7 @@ static bool restart(const struct membership_input *input, struct view_node *node
     take_down(node, state, epoch);
     node->lost = true;
     if (described) {
-        describe(node, fact);
+        describe(node, fact, input->view->level);
         node->status = node->left_out ? NODE_DOWN : NODE_SYNCING;
         node->leaving = false;
     }
@@ -447,7 +454,7 @@ static bool admit(const struct membership_input *input, struct view *next)
         if (before != NULL && fact->waits) {
             joiner.weight_target = before->weight_current; /* no new share: it takes that place */
         }
-        describe(&joiner, fact);
+        describe(&joiner, fact, input->view->level);
         admitted = view_put_node(next, &joiner) == TORC_OK || admitted;
     }
     return admitted;
@@ -553,14 +560,21 @@ static uint16_t common_level(const struct membership_input *input)
     return common;
 }
 
-/* In a view of its own, which differs in nothing else: what is known of the members is known of all
- * of them. */
+/* In a view of its own, which adds only what the lower level could not express: what is known of
+ * the members is known of all of them. */
 static struct view *raise_level(const struct membership_input *input)
 {
     uint16_t level = common_level(input);
     struct view *next = level > input->view->level ? view_clone(input->view) : NULL;
-    if (next != NULL) {
-        next->level = level;
+    if (next == NULL) {
+        return NULL;
+    }
+    next->level = level;
+    for (size_t i = 0; i < next->node_count; i++) {
+        const struct member_fact *fact = fact_of_run(input, &next->nodes[i]);
+        if (fact != NULL) {
+            describe_tls(&next->nodes[i], fact, level);
+        }
     }
     return next;
 }

@@ -316,7 +316,8 @@ static bool node_is_valid(const struct view *view, const struct view_node *node)
     return view_node_is_lawful(node) &&
            (node->status != NODE_UP || (node->last_up == 0 && !node->lost)) &&
            (!node->left_out || (view_node_is_missing(node) && view->level > 0)) &&
-           node->last_up < view->epoch &&
+           (node->tls_port == 0) == (node->tls_direct_port == 0) &&
+           (node->tls_port == 0 || view->level > 0) && node->last_up < view->epoch &&
            (view->changing || node->weight_target == node->weight_current);
 }
 

@@ -36,6 +36,10 @@ struct view_node {
     uint16_t direct_port;
     uint16_t http_port;
     uint16_t bus_port; /* TCP and UDP */
+    /* Both 0 = no TLS, or a view of level 0. A node without plain ports has its TLS ports in
+     * client_port and direct_port as well, so host:client_port names every node. */
+    uint16_t tls_port;
+    uint16_t tls_direct_port;
     char zone[ZONE_SIZE_MAX + 1];
     enum node_status status;
     bool leaving;          /* leads only slots that no other node that is up owns */
@@ -127,6 +131,16 @@ void view_release(const struct view *view); /* NULL is allowed */
 /* True if a view may have such a node: its texts can be printed, its status is known, and its
  * weights are within the limit. */
 bool view_node_is_lawful(const struct view_node *node);
+/* The ports for a client that uses TLS, or does not. If the node has no port of that kind, the
+ * result is its other one, where the client gets an error. */
+static inline uint16_t view_node_client_port(const struct view_node *node, bool tls)
+{
+    return tls && node->tls_port != 0 ? node->tls_port : node->client_port;
+}
+static inline uint16_t view_node_direct_port(const struct view_node *node, bool tls)
+{
+    return tls && node->tls_direct_port != 0 ? node->tls_direct_port : node->direct_port;
+}
 /* True if the node will not come back, and what it held is gone. It owns nothing then, wherever a
  * ring places slots on it. (A node that is up and being removed keeps its slots until they have
  * moved.) */

@@ -17,6 +17,7 @@
 #define NODE_FLAG_REMOVING 4
 #define NODE_FLAG_LOST 8
 #define NODE_FLAG_LEFT_OUT 16 /* from level 1 on */
+#define NODE_FLAG_TLS 32      /* from level 1 on */
 #define NODE_FLAGS 15         /* of level 0 */
 
 /* Readers of level 0 know nothing of levels. What they get of a view of a higher one has this id
@@ -66,6 +67,7 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     write_u16(out, (uint16_t)view->node_count);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
+        bool has_tls = has_level && node->tls_port != 0;
         buf_append(out, node->id.bytes, NODE_ID_SIZE);
         write_u64(out, node->incarnation);
         write_bytes16(out, bytes_of(node->host));
@@ -79,7 +81,12 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
                                 (node->preferred ? NODE_FLAG_PREFERRED : 0) |
                                 (node->removing ? NODE_FLAG_REMOVING : 0) |
                                 (node->lost ? NODE_FLAG_LOST : 0) |
-                                (has_level && node->left_out ? NODE_FLAG_LEFT_OUT : 0)));
+                                (has_level && node->left_out ? NODE_FLAG_LEFT_OUT : 0) |
+                                (has_tls ? NODE_FLAG_TLS : 0)));
+        if (has_tls) {
+            write_u16(out, node->tls_port);
+            write_u16(out, node->tls_direct_port);
+        }
         write_u64(out, node->last_up);
         write_u32(out, node->weight_asked);
         write_u32(out, node->weight_current);
@@ -123,8 +130,14 @@ static void read_node(struct reader *reader, uint16_t version, bool changing,
     node->removing = (flags & NODE_FLAG_REMOVING) != 0;
     node->lost = (flags & NODE_FLAG_LOST) != 0;
     node->left_out = (flags & NODE_FLAG_LEFT_OUT) != 0;
-    int known = version == VERSION_OF_LEVEL_0 ? NODE_FLAGS : NODE_FLAGS | NODE_FLAG_LEFT_OUT;
+    int known = version == VERSION_OF_LEVEL_0 ? NODE_FLAGS
+                                              : NODE_FLAGS | NODE_FLAG_LEFT_OUT | NODE_FLAG_TLS;
     reader->failed = reader->failed || (flags & ~known) != 0;
+    if ((flags & NODE_FLAG_TLS) != 0) {
+        node->tls_port = read_u16(reader);
+        node->tls_direct_port = read_u16(reader);
+        reader->failed = reader->failed || node->tls_port == 0; /* or there were two encodings */
+    }
     node->last_up = read_u64(reader);
     node->weight_asked = read_u32(reader);
     node->weight_current = read_u32(reader);

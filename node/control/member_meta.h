@@ -5,7 +5,8 @@
  *      u8 version | host | ports: client, direct, http, bus (u16) | zone | u32 weight | u8 flags |
  *      software
  *
- * where host, zone and software are a u16 length and the bytes.
+ * where host, zone and software are a u16 length and the bytes. Released nodes refuse further
+ * fields, so the TLS ports travel at the end of the software text.
  */
 #ifndef TORC_NODE_CONTROL_MEMBER_META_H
 #define TORC_NODE_CONTROL_MEMBER_META_H
@@ -26,7 +27,9 @@ struct member_meta {
     uint16_t client_port;
     uint16_t direct_port;
     uint16_t http_port;
-    uint16_t bus_port;            /* TCP and UDP */
+    uint16_t bus_port; /* TCP and UDP */
+    uint16_t tls_port; /* both 0 = no TLS */
+    uint16_t tls_direct_port;
     char zone[ZONE_SIZE_MAX + 1]; /* "" = none */
     uint32_t weight;              /* thousandths; as its operator has asked */
     bool waits;                   /* --auto-rebalance no: it gets slots only when told to */

@@ -212,6 +212,8 @@ static bool fact_of(const struct gossip_member *member, struct member_fact *fact
                                           .direct_port = meta.direct_port,
                                           .http_port = meta.http_port,
                                           .bus_port = meta.bus_port,
+                                          .tls_port = meta.tls_port,
+                                          .tls_direct_port = meta.tls_direct_port,
                                           .weight_asked = meta.weight},
                                  .waits = meta.waits,
                                  .level = feature_level_read(meta.software),

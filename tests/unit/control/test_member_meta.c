@@ -25,6 +25,8 @@ static void expect_equal(const struct member_meta *a, const struct member_meta *
     ck_assert_uint_eq(a->direct_port, b->direct_port);
     ck_assert_uint_eq(a->http_port, b->http_port);
     ck_assert_uint_eq(a->bus_port, b->bus_port);
+    ck_assert_uint_eq(a->tls_port, b->tls_port);
+    ck_assert_uint_eq(a->tls_direct_port, b->tls_direct_port);
     ck_assert_str_eq(a->zone, b->zone);
     ck_assert_uint_eq(a->weight, b->weight);
     ck_assert_int_eq(a->waits, b->waits);
@@ -166,6 +168,21 @@ START_TEST(test_patched)
 }
 END_TEST
 
+START_TEST(test_tls_ports_end_the_software_text)
+{
+    struct member_meta meta = sample;
+    struct buf encoded = {0};
+    strcpy(meta.software, "10.10.10+level.1");
+    meta.tls_port = 443;
+    ck_assert_int_eq(member_meta_encode(&meta, &encoded), TORC_EINVAL);
+    meta.tls_direct_port = 65535;
+    expect_round_trip(&meta);
+    ck_assert_int_eq(member_meta_encode(&meta, &encoded), TORC_OK);
+    ck_assert_mem_eq(buf_head(&encoded) + buf_size(&encoded) - 14, ".1.tls01bbffff", 14);
+    buf_deinit(&encoded);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("member_meta");
@@ -176,6 +193,7 @@ int main(void)
     tcase_add_test(tests, test_truncations);
     tcase_add_test(tests, test_unlawful);
     tcase_add_test(tests, test_patched);
+    tcase_add_test(tests, test_tls_ports_end_the_software_text);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

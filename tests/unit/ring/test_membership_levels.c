@@ -180,6 +180,17 @@ START_TEST(one_that_was_given_up_comes_back_only_if_it_reads_the_view)
 }
 END_TEST
 
+START_TEST(tls_ports_enter_the_view_with_level_1)
+{
+    struct rig rig;
+    begin(&rig, 0, 1);
+    rig.facts[2].node.tls_port = 6380;
+    rig.facts[2].node.tls_direct_port = 7380;
+    ck_assert_uint_eq(next_of(&rig)->nodes[2].tls_direct_port, 7380);
+    rig_deinit(&rig);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("membership_levels");
@@ -193,6 +204,7 @@ int main(void)
     tcase_add_test(tests, a_joiner_that_is_too_old_is_not_admitted);
     tcase_add_test(tests, a_member_that_restarts_with_old_software_stays_down);
     tcase_add_test(tests, one_that_was_given_up_comes_back_only_if_it_reads_the_view);
+    tcase_add_test(tests, tls_ports_enter_the_view_with_level_1);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

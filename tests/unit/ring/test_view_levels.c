@@ -220,6 +220,28 @@ START_TEST(no_view_has_two_encodings)
 }
 END_TEST
 
+START_TEST(only_readers_of_level_1_get_tls_ports)
+{
+    struct view *view = make_view(0);
+    view->nodes[0].tls_port = 443;
+    view->nodes[0].tls_direct_port = 1443;
+    ck_assert_int_eq(view_seal(view), TORC_EINVAL);
+    view->level = 1;
+    ck_assert_int_eq(view_seal(view), 0);
+    for (uint16_t reader = 0; reader < 2; reader++) {
+        struct buf bytes = encode_for(view, reader);
+        struct view *back = decode(&bytes);
+        ck_assert_uint_eq(view_node_client_port(&back->nodes[0], true), reader == 0 ? 6379 : 443);
+        ck_assert_uint_eq(view_node_direct_port(&back->nodes[0], true), reader == 0 ? 6380 : 1443);
+        ck_assert_uint_eq(view_node_direct_port(&back->nodes[0], false), 6380);
+        expect_stable(&bytes);
+        view_release(back);
+        buf_deinit(&bytes);
+    }
+    view_release(view);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("view_levels");
@@ -229,6 +251,7 @@ int main(void)
     tcase_add_test(tests, what_level_1_added_is_written_from_level_1_on);
     tcase_add_test(tests, readers_of_level_0_get_an_outline);
     tcase_add_test(tests, no_view_has_two_encodings);
+    tcase_add_test(tests, only_readers_of_level_1_get_tls_ports);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
