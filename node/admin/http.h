@@ -1,11 +1,7 @@
 /*
  * The admin port: small read-only answers over HTTP, for probes, scripts and people. libmicrohttpd
- * runs it in a thread of its own, which only reads what any thread may read.
- *
- *      GET /healthz        200 while the process runs
- *      GET /readyz         200 while this node serves and has all its copies, else 503
- *      GET /safe-to-stop   200 if any one node may be stopped now, else 503 and the reasons
- *      GET /view           the view, as JSON
+ * runs it in a thread of its own, which only reads what any thread may read. The paths are in
+ * http_routes.h.
  */
 #ifndef TORC_NODE_ADMIN_HTTP_H
 #define TORC_NODE_ADMIN_HTTP_H
