@@ -176,6 +176,7 @@ static int identify(struct node *node, struct node_state *state)
     if (result != TORC_OK) {
         return result;
     }
+    control->remembers_cluster = state->view != NULL;
     node->id = state->id;
     session_registry_set_node(&node->sessions, &node->id);
     node->incarnation = state->incarnation;

@@ -54,6 +54,7 @@ struct config {
     uint32_t replace_after_s; /* default 600; 0 = never */
     uint32_t leave_timeout_s; /* default 30 */
     enum config_acks acks;
+    bool bootstrap;      /* the first node of `join` founds the cluster if there is none */
     bool auto_rebalance; /* gets its share of the slots when it joins; default yes */
     bool threads_given;  /* somebody has set --threads, */
     bool memory_given;   /* or --memory: see config_machine.h */

@@ -48,6 +48,7 @@ struct control {
     struct ev_loop *loop;
     pthread_t thread;
     struct state_file state_file;
+    bool remembers_cluster; /* the state file had a view; set before other threads start */
     struct settings_driver *settings;
     struct resolver *resolver;
 

@@ -2,9 +2,11 @@
 #include "node/control/control.h"
 
 #include "base/error.h"
+#include "node/control/bootstrap.h"
 #include "node/control/seed_calls.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
+#include "node/os/service_manager.h"
 #include "ring/feature_level.h"
 
 #include <stdio.h>
@@ -19,10 +21,11 @@ enum seed_outcome {
     SEED_NEWER,   /* its cluster uses features that this release does not have */
 };
 
-static struct view *describe_founder(struct control *control)
+static struct view *found_cluster(struct control *control)
 {
     struct node *node = control->node;
     const struct config *config = &node->config;
+    log_info(&node->log, "founding the cluster '%s'", node->config.cluster_name);
     struct view *view = view_create();
     if (view == NULL) {
         return NULL;
@@ -197,6 +200,11 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
         }
         return;
     }
+    if (bootstrap_note_answer(seed, reply)) {
+        joining->ended = true;
+        joining->view = found_cluster(joining->control);
+        return;
+    }
     seed_complain(seed, reason);
     if (outcome == SEED_NEWER) {
         log_error(log, "this release is too old for the cluster to join");
@@ -227,6 +235,7 @@ static struct view *ask_seeds(struct control *control, const struct view *rememb
         log_error(&control->node->log, "out of memory for --join");
         return NULL;
     }
+    bootstrap_explain(&joining.calls);
     ev_timer timer;
     ev_timer_init(&timer, on_time, 0, TICK_SECONDS);
     ev_timer_start(control->loop, &timer);
@@ -242,6 +251,7 @@ static struct view *ask_seeds(struct control *control, const struct view *rememb
 struct view *join_cluster(struct control *control, const struct view *remembered)
 {
     struct node *node = control->node;
+    service_manager_starting(&node->log);
     if (remembered != NULL && remembered->outline && node->config.join[0] == '\0') {
         log_error(&node->log, "this node ran a release that was too old for its cluster, and has "
                               "to join it again: name a node of it with --join");
@@ -252,8 +262,7 @@ struct view *join_cluster(struct control *control, const struct view *remembered
         return fits(control, remembered, NULL) ? view_retain(remembered) : NULL;
     }
     if (node->config.join[0] == '\0') {
-        log_info(&node->log, "founding the cluster '%s'", node->config.cluster_name);
-        return describe_founder(control);
+        return found_cluster(control);
     }
     return ask_seeds(control, remembered);
 }

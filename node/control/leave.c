@@ -12,6 +12,7 @@
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/os/service_manager.h"
 #include "node/store/databases.h"
 #include "ring/quorum.h"
 
@@ -157,6 +158,7 @@ void leave_tick(struct control *control, uint64_t now_ms)
         control->leave_until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
         control->leave_say_ms = now_ms + SAY_PERIOD_MS / 2;
         log_info(&node->log, "leaving: handing the slots over");
+        service_manager_stopping(&node->log, node->config.leave_timeout_s);
     }
     if (self < 0 || (control->said_goodbye && view->nodes[self].status == NODE_DOWN) ||
         twins_is_replaced(control) || (!control->said_goodbye && is_cut_off(node, view))) {

@@ -4,6 +4,7 @@
 #include "node/control/stop_check.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
+#include "node/os/service_manager.h"
 
 /* A node that joins, or was replaced while it was away, gets its share in the next change of the
  * ring. One to which somebody gave weight 0 has all that it is to have. */
@@ -23,10 +24,11 @@ void readiness_update(struct control *control, bool complete)
     bool up = self != NULL && self->status == NODE_UP && self->incarnation == node->incarnation;
     bool ready = up && (atomic_load(&control->ready) ||
                         (complete && has_share(node, view, self) && stop_check_voters(view)));
-    if (ready && !atomic_load(&control->ready)) {
+    bool was_ready = atomic_exchange(&control->ready, ready);
+    if (ready && !was_ready) {
         log_info(&node->log, "this node has all its copies; /readyz answers 200");
+        service_manager_ready(&node->log);
     }
-    atomic_store(&control->ready, ready);
     view_release(view);
 }
 

@@ -27,6 +27,7 @@ struct seed {
     char host[HOST_SIZE_MAX + 1];
     uint16_t port;
     bool foreign; /* for the user of the calls: its last answer was not that of a Torc node */
+    bool is_new;  /* for bootstrap.h: its last answer was that it has no cluster */
     struct redisAsyncContext *connection; /* while a question is under way, or is being answered */
     bool asked;                           /* a question is under way */
     uint64_t deadline_ms;                 /* for its answer */

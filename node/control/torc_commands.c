@@ -31,7 +31,10 @@ void torc_view_command(struct call *call)
     }
     const struct view *view = node_view(node);
     if (view == NULL) {
-        reply_error(call->reply, CALL_NOT_JOINED);
+        /* Only a new node may say that it has no cluster: see bootstrap.h. */
+        reply_error(call->reply, "%s",
+                    node->control->remembers_cluster ? "CLUSTERDOWN the node is starting"
+                                                     : CALL_NOT_JOINED);
         return;
     }
     struct buf encoded = {0};

@@ -1,0 +1,105 @@
+"""What service managers and orchestrators need of a node: sd_notify(3), and --bootstrap."""
+
+import os
+import shutil
+import socket
+
+import pytest
+
+from torc_cluster import PATIENCE, Cluster, Node, listening_socket, slot_of, wait_until
+
+FOUNDING = "founding the cluster"
+NEW = b"-CLUSTERDOWN the node has not joined a cluster yet\r\n"
+
+
+def add_node(cluster, *arguments, notify=""):
+    """Not started yet."""
+    index = len(cluster.nodes)
+    node = Node(cluster, index, cluster.base + index, list(arguments))
+    node.runner = ("env", f"NOTIFY_SOCKET={notify}")
+    cluster.nodes.append(node)
+    return node
+
+
+@pytest.fixture
+def empty():
+    """A cluster without nodes."""
+    cluster = Cluster(0, room=3)
+    Cluster.live.append(cluster)
+    yield cluster
+    cluster.close()
+
+
+@pytest.fixture
+def manager():
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as receiver:
+        receiver.settimeout(20 * PATIENCE)
+        yield receiver
+
+
+def notification(manager):
+    return dict(line.split("=", 1) for line in manager.recv(4096).decode().splitlines())
+
+
+def test_systemd_learns_when_a_node_serves_and_how_long_it_may_need_to_stop(empty, manager):
+    path = str(empty.folder / "notify")
+    manager.bind(path)
+    node = add_node(empty, "--leave-timeout", 86400, notify=path).start()
+    assert "READY" not in notification(manager)
+    assert notification(manager)["READY"] == "1"
+    assert node.ask("SET", "key", "value") == b"OK"
+    assert node.terminate() == 0
+    stopping = notification(manager)
+    assert stopping["STOPPING"] == "1" and int(stopping["EXTEND_TIMEOUT_USEC"]) > 86400 * 10**6
+
+
+@pytest.mark.parametrize("rebalance, copies", [("yes", 2), ("no", 1)])
+def test_a_node_that_joins_is_ready_when_it_has_its_copies(new_cluster, manager, rebalance, copies):
+    cluster = new_cluster(1, room=2)
+    cluster[0].ask("SET", "key", "value")
+    name = f"torc-test-{os.getpid()}"
+    manager.bind("\0" + name)
+    add_node(cluster, *cluster.join_words(), "--auto-rebalance", rebalance, notify="@" + name).start()
+    assert "READY" not in notification(manager)
+    assert notification(manager)["READY"] == "1"
+    assert len(cluster.copies(slot_of("key"))) == copies
+
+
+@pytest.mark.parametrize("name, cause", [
+    ("{}/missing", "No such file"), ("relative", "not supported"), ("{}/" + "x" * 200, "too long"),
+], ids=["missing", "relative", "long"])
+def test_a_wrong_notify_socket_is_logged_and_the_node_serves(empty, name, cause):
+    node = add_node(empty, notify=name.format(empty.folder)).start()
+    wait_until(lambda: node.ask("SET", "key", "value") == b"OK")
+    assert any("NOTIFY_SOCKET" in line and cause in line for line in node.log().splitlines())
+
+
+def test_equal_nodes_found_one_cluster_and_a_founder_without_state_joins_it(empty):
+    join = ",".join(f"127.0.0.1:{empty.base + index}" for index in range(3))
+    nodes = [add_node(empty, "--join", join, "--bootstrap", "yes").start() for _ in range(3)]
+    empty.wait_formed()
+    assert nodes[0].ask("SET", "key", "value") == b"OK"
+    nodes[0].terminate()
+    shutil.rmtree(nodes[0].state_dir)
+    nodes[0].start()
+    wait_until(lambda: nodes[0].ask("GET", "key") == b"value")
+    assert [node.log().count(FOUNDING) for node in nodes] == [1, 0, 0]
+
+
+@pytest.mark.parametrize("bootstrap, first, answer", [
+    ("yes", True, b""),
+    ("yes", True, b"-CLUSTERDOWN the node is starting\r\n"),
+    ("yes", False, NEW),
+    ("no", True, NEW),
+], ids=["a seed is silent", "a seed has state", "another is first", "not asked to"])
+def test_no_cluster_is_founded_if(empty, bootstrap, first, answer):
+    with listening_socket() as seed:
+        seed.settimeout(10 * PATIENCE)
+        addresses = [f"127.0.0.1:{port}" for port in (empty.base, seed.getsockname()[1])]
+        join = ",".join(addresses if first else reversed(addresses))
+        node = add_node(empty, "--join", join, "--bootstrap", bootstrap).start()
+        for _ in range(2):  # the second question shows that the node has judged the first answer
+            with seed.accept()[0] as connection:
+                connection.recv(4096)
+                connection.sendall(answer)
+    assert FOUNDING not in node.log()
