@@ -7,6 +7,7 @@
 #include "node/memory/intake.h"
 #include "node/memory/maintenance.h"
 #include "node/memory/memory.h"
+#include "node/observe/observe.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/pubsub/pubsub.h"
@@ -52,8 +53,8 @@ static const char too_many[] = "-ERR max number of clients reached\r\n";
 
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
-const struct session_filter *const node_filters[] = {&pubsub_filter, &transaction_filter,
-                                                     &tracking_filter, NULL};
+const struct session_filter *const node_filters[] = {&pubsub_filter, &monitor_filter,
+                                                     &transaction_filter, &tracking_filter, NULL};
 
 /* ---- accepting ---- */
 

@@ -15,6 +15,7 @@
 #include "node/core/script_cache.h"
 #include "node/loop.h"
 #include "node/memory/memory.h"
+#include "node/observe/observe.h"
 #include "node/os/clock.h"
 #include "node/os/file_limit.h"
 #include "node/os/net.h"
@@ -59,7 +60,8 @@ static int create_parts(struct node *node)
     if (node->commands == NULL || node->store == NULL || node->incoming_store == NULL ||
         node->tracking == NULL || node->scripts == NULL || node->copy_audit == NULL ||
         node->peers == NULL || node->cluster_text == NULL || node->slots == NULL ||
-        node->workers == NULL || pubsub_create(node) != TORC_OK) {
+        node->workers == NULL || pubsub_create(node) != TORC_OK ||
+        observe_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -109,6 +111,7 @@ static void destroy_parts(struct node *node)
         copy_deinit(&node->slots[i].copy);
         tracking_drop(node, &node->slots[i]);
     }
+    observe_destroy(node);
     tracking_destroy(node->tracking);
     pubsub_destroy(node);
     script_cache_destroy(node->scripts);

@@ -8,8 +8,8 @@ import sys
 from pathlib import Path
 
 NODE = ("node/os node/resp node/store node/rdb node/config node/commands node/core node/bus node/replicas "
-        "node/memory node/requests node/tracking+node/pubsub+node/transactions+node/scripts node/control "
-        "node/admin node/table node")
+        "node/memory node/requests node/tracking+node/pubsub+node/transactions+node/scripts"
+        "+node/observe node/control node/admin node/table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those
 # joined by + may not use each other.

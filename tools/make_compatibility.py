@@ -73,13 +73,17 @@ def reach_of(route: str, flags: str) -> str:
 
 def read_table() -> dict[str, Command]:
     """By name, as clients write it."""
-    source = "".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "node" / "table").glob("*.c")))
+    paths = sorted((ROOT / "node" / "table").glob("*.c"))
+    source = "".join(path.read_text(encoding="utf-8") for path in paths)
     commands = {}
     for name, _, flags, route, _, _, handler, summary in ROW.findall(source):
         reach = reach_of(route, flags)
-        reach = "cluster" if name == "swapdb" else reach  # its handler sends it to every slot
+        reach = "cluster" if name in ("swapdb", "monitor", "slowlog|get") else reach  # by handler
+        summary = "".join(re.findall(r'"([^"]*)"', summary))
+        refused = handler == "refused_command"
         commands[name.upper().replace("|", " ")] = Command(
-            reach, "".join(re.findall(r'"([^"]*)"', summary)), "COMMAND_INTERNAL" in flags, handler == "NULL")
+            reach, summary.replace("Refused", "refused").rstrip(".") if refused else summary,
+            "COMMAND_INTERNAL" in flags, handler == "NULL", refused)
     for name, reason in REFUSED_ROW.findall(source):
         commands["CLUSTER " + name.upper()] = Command("node", f"refused: {reason.rstrip('.')}", refused=True)
     written = len(re.findall(r'\{"[a-z]|PLACED_BY_HAND\("', source))

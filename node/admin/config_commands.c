@@ -183,6 +183,7 @@ static void set_here(struct node *node, const struct setting_edit *pairs, size_t
         }
     }
     buf_deinit(&ignored);
+    node_restart_timing(node);
     atomic_store_explicit(&node->log.level,
                           atomic_load_explicit(&node->config.log_level, memory_order_relaxed),
                           memory_order_relaxed);

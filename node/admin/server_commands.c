@@ -1,6 +1,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/commands/help.h"
+#include "node/config/version.h"
 #include "node/core/node.h"
 #include "node/core/session.h"
 #include "node/resp/number.h"
@@ -56,7 +57,25 @@ void debug_damage_command(struct call *call)
     }
 }
 
-void debug_help_command(struct call *call)
+void lolwut_command(struct call *call)
+{
+    int64_t version = 0;
+    if (call->argc >= 3 && call_argument_is(call, 1, "version") &&
+        !call_argument_int64(call, 2, &version)) {
+        return;
+    }
+    reply_verbatim(call->reply, "txt",
+                   BYTES_LITERAL("   .-=====-.\n"
+                                 "  //       \\\\\n"
+                                 " ||         ||\n"
+                                 "  \\\\       //\n"
+                                 "   '=@   @='\n"
+                                 "Torc " TORC_VERSION
+                                 ", compatible with Redis ver. " REDIS_COMPATIBLE_VERSION "\n"));
+}
+
+/* HELP of DEBUG, LATENCY, MODULE and SLOWLOG. */
+void server_help_command(struct call *call)
 {
     command_reply_help(call, worker_node(call->worker)->commands);
 }

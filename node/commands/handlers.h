@@ -240,7 +240,10 @@
     X(config_rewrite)                                                                              \
     X(config_set)                                                                                  \
     X(debug_damage)                                                                                \
-    X(debug_help)                                                                                  \
+    X(debug_error)                                                                                 \
+    X(debug_log)                                                                                   \
+    X(debug_object)                                                                                \
+    X(debug_protocol)                                                                              \
     X(debug_sleep)                                                                                 \
     X(discard)                                                                                     \
     X(echo)                                                                                        \
@@ -307,6 +310,27 @@
     X(readwrite)                                                                                   \
     X(reset)                                                                                       \
     X(select)                                                                                      \
+    X(lastsave)                                                                                    \
+    X(latency_doctor)                                                                              \
+    X(latency_graph)                                                                               \
+    X(latency_histogram)                                                                           \
+    X(latency_history)                                                                             \
+    X(latency_latest)                                                                              \
+    X(latency_reset)                                                                               \
+    X(lolwut)                                                                                      \
+    X(module_list)                                                                                 \
+    X(monitor)                                                                                     \
+    X(refused)                                                                                     \
+    X(replicaof)                                                                                   \
+    X(role)                                                                                        \
+    X(script_debug)                                                                                \
+    X(server_help)                                                                                 \
+    X(slowlog_get)                                                                                 \
+    X(slowlog_len)                                                                                 \
+    X(slowlog_reset)                                                                               \
+    X(torc_monitor)                                                                                \
+    X(torc_slowlog)                                                                                \
+    X(waitaof)                                                                                     \
     X(shutdown)                                                                                    \
     X(subscribe)                                                                                   \
     X(swapdb)                                                                                      \

@@ -19,7 +19,7 @@ struct access {
 /* As Redis 7.2 has it. Commands that are missing read, or read and update, by their flags. */
 static const struct access accesses[] = {
     {"msetnx setnx", OW | KEY_INSERT, 0},
-    {"mset psetex setex restore", OW | KEY_UPDATE, 0},
+    {"mset psetex setex restore restore-asking", OW | KEY_UPDATE, 0},
     {"sdiffstore sunionstore zdiffstore zinterstore zrangestore zunionstore", OW | KEY_UPDATE,
      RO | KEY_ACCESS},
     {"sinterstore", RW | KEY_UPDATE, RO | KEY_ACCESS},

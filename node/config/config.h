@@ -28,6 +28,8 @@
 
 enum io_choice { IO_AUTO, IO_URING, IO_POLL };
 
+#define CONFIG_OFF UINT64_MAX /* of an option that a negative number turns off */
+
 enum config_acks { ACKS_IN_SYNC, ACKS_PRIMARY };
 
 struct config {
@@ -75,11 +77,22 @@ struct config {
     _Atomic uint32_t tcp_keepalive_s;         /* of clients; default 300; 0 = none */
     _Atomic int latency_tracking;   /* keep the times of commands for INFO latencystats; 0 = no */
     _Atomic uint32_t event_classes; /* notify-keyspace-events: see event_classes.h; default 0 */
+    _Atomic uint64_t slowlog_threshold_us; /* default 10000; CONFIG_OFF = no slow log */
+    _Atomic uint64_t slowlog_count_max;    /* default 128 */
+    _Atomic uint64_t spike_threshold_ms;   /* latency-monitor-threshold; default 0 = off */
     struct percentiles latency_percentiles;
     struct output_limit output_limits[OUTPUT_CLASS_COUNT];
 };
 
 void config_defaults(struct config *config);
+
+/* The shortest time of a command that the slow log or the latency monitor records. */
+static inline uint64_t config_slow_us(const struct config *config)
+{
+    uint64_t log_us = atomic_load_explicit(&config->slowlog_threshold_us, memory_order_relaxed);
+    uint64_t spike_ms = atomic_load_explicit(&config->spike_threshold_ms, memory_order_relaxed);
+    return spike_ms != 0 && spike_ms <= log_us / 1000 ? spike_ms * 1000 : log_us;
+}
 
 enum config_outcome { CONFIG_RUN, CONFIG_EXIT_OK, CONFIG_EXIT_USAGE };
 /* Reads the file of --config first; options override it. Computes the ports and the folder that are

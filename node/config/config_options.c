@@ -165,6 +165,11 @@ int config_option_parse(const struct config_option *option, const struct config_
     struct config_value value = {.text = text};
     bool good = false;
     choices = choices == NULL ? option->choices : choices;
+    int64_t number = 0;
+    if (option->may_be_off && parse_int64(text, &number) && number < 0) {
+        *out = (struct config_value){.number = CONFIG_OFF};
+        return TORC_OK;
+    }
     switch (option->kind) {
     case CONFIG_INTEGER: good = parse_uint64(text, &value.number); break;
     case CONFIG_SIZE: good = config_parse_size(text, &value.number); break;
@@ -279,6 +284,10 @@ void config_option_format(const struct config_option *option, const struct confi
         return;
     }
     uint64_t number = load_number(option, config);
+    if (option->may_be_off && number == CONFIG_OFF) {
+        buf_append_text(out, "-1");
+        return;
+    }
     if (option->kind == CONFIG_WEIGHT) {
         config_format_thousandths(number, out);
         return;

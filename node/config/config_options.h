@@ -65,6 +65,7 @@ struct config_option {
     enum config_storage storage;
     bool changeable; /* CONFIG SET may change it, */
     bool shared;     /* and does so at every node of the cluster */
+    bool may_be_off; /* CONFIG_INTEGER: a negative number stands for CONFIG_OFF */
     size_t offset;   /* into struct config */
     uint64_t min, max;
     const struct config_choice *choices; /* CONFIG_CHOICE */

@@ -164,6 +164,7 @@ static void apply_options(struct settings_driver *driver, const struct settings 
                      (int)buf_size(&option->start), buf_head(&option->start));
         }
     }
+    node_restart_timing(node);
 }
 
 static void apply(struct settings_driver *driver)

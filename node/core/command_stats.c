@@ -71,6 +71,15 @@ void command_stats_time(struct command_stats *stats, const struct command *comma
     count->timed_at = calls + cost->weight;
 }
 
+void command_stats_time_next(struct command_stats *stats, const struct command *command)
+{
+    struct command_cost *cost = cost_of(stats, command);
+    stats->counts[command->number].timed_at = 0;
+    if (cost != NULL) {
+        cost->weight = 1;
+    }
+}
+
 void command_stats_failed(struct command_stats *stats, const struct command *command)
 {
     struct command_cost *cost = cost_of(stats, command);

@@ -76,6 +76,8 @@ static inline void command_stats_called(struct command_stats *stats, const struc
 /* Notes the time of a call, before that is counted. `keep`: also among the latencies. */
 void command_stats_time(struct command_stats *stats, const struct command *command,
                         uint64_t time_ns, bool keep);
+/* After command_stats_time: the next call is timed too. */
+void command_stats_time_next(struct command_stats *stats, const struct command *command);
 void command_stats_failed(struct command_stats *stats, const struct command *command);
 void command_stats_refused(struct command_stats *stats, const struct command *command);
 /* `error` begins with its text, as it is sent or without the '-'. Names beyond ERROR_NAMES_MAX are

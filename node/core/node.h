@@ -32,6 +32,7 @@ struct cluster_text;
 struct control;
 struct helpers;
 struct key_listener;
+struct observe;
 struct operation;
 struct peers;
 struct pubsub;
@@ -88,6 +89,8 @@ struct node {
     bool (*coordinate)(struct operation *operation);
     /* Has the worker publish what a helper's commands have sent: see messages.h. */
     void (*hand_over_messages)(struct worker *helper, struct worker *worker);
+    /* A call has reached config_slow_us. Its slot may be locked. NULL = nobody asks. */
+    void (*note_slow_call)(const struct call *call, uint64_t time_us);
     uint64_t started_ms; /* wall clock */
 
     /* these have their own locks */
@@ -97,6 +100,7 @@ struct node {
     struct slot *slots; /* SLOT_COUNT of them */
     struct handover_stats handovers;
     struct copy_audit *copy_audit;
+    struct observe *observe;
     struct tracking *tracking;
     struct script_cache *scripts;
     struct pubsub *pubsub;                  /* see pubsub/pubsub.h */
@@ -290,6 +294,9 @@ void worker_expect_replies(struct worker *worker, unsigned more);
 struct worker_stats *worker_stats(struct worker *worker);
 /* Makes worker `index` look soon for clients to kill and for the end of a pause. Any thread. */
 void node_wake_worker(struct node *node, unsigned index);
+/* Makes all workers time the next calls of each command. Call it after a change of the counters or
+ * of config_slow_us. Any thread. */
+void node_restart_timing(struct node *node);
 /* Makes the control thread look at what other threads have left for it. Any thread. */
 void node_wake_control(struct node *node);
 /* Stops the node at once. Any thread. */

@@ -13,6 +13,7 @@ void session_registry_init(struct session_registry *registry)
     assert(failed == 0);
     registry->first = NULL;
     registry->count = 0;
+    registry->monitored = false;
     atomic_init(&registry->last_id, 0);
 }
 
@@ -34,6 +35,9 @@ void session_register(struct session_registry *registry, struct session *session
     session->id = atomic_fetch_add_explicit(&registry->last_id, 1, memory_order_relaxed) + 1;
     LIST_APPEND(registry->first, session, next, previous);
     registry->count++;
+    if (registry->monitored) {
+        atomic_fetch_or(&session->modes, SESSION_MONITORED);
+    }
     pthread_mutex_unlock(&registry->lock);
 }
 
@@ -43,6 +47,20 @@ void session_unregister(struct session_registry *registry, struct session *sessi
     assert(registry->count > 0);
     LIST_REMOVE(registry->first, session, next, previous);
     registry->count--;
+    pthread_mutex_unlock(&registry->lock);
+}
+
+void session_registry_set_monitored(struct session_registry *registry, bool monitored)
+{
+    pthread_mutex_lock(&registry->lock);
+    registry->monitored = monitored;
+    for (struct session *session = registry->first; session != NULL; session = session->next) {
+        if (monitored) {
+            atomic_fetch_or(&session->modes, SESSION_MONITORED);
+        } else {
+            atomic_fetch_and(&session->modes, ~(unsigned)SESSION_MONITORED);
+        }
+    }
     pthread_mutex_unlock(&registry->lock);
 }
 

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 struct command;
+struct monitor;
 struct subscription;
 struct tracker;
 struct transaction;
@@ -50,6 +51,8 @@ enum session_mode {
     SESSION_REDIRECTED_TO = 1 << 8,   /* it gets the invalidations of other clients */
     SESSION_MULTI = 1 << 9,           /* between MULTI and EXEC or DISCARD */
     SESSION_DATABASE = 1 << 10,       /* `database` is not 0 */
+    SESSION_MONITOR = 1 << 14,        /* it has sent MONITOR */
+    SESSION_MONITORED = 1 << 15,      /* monitors see its commands; set by other threads too */
 };
 
 /* On which RESP2 clients are told that keys have changed which they cache: see tracking/. */
@@ -76,6 +79,7 @@ struct session {
     bool no_touch;
     bool counts_nodes;               /* it adds up what DBSIZE says of each node: see dispatch.c */
     bool readonly;                   /* READONLY: a replica may answer its reads */
+    struct monitor *monitor;         /* see observe/monitor.c; NULL = it is none */
     struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
     struct subscription *subscribed[LISTEN_KINDS]; /* see pubsub/subscriptions.h */
@@ -148,6 +152,7 @@ struct session_registry {
     pthread_mutex_t lock;
     struct session *first; /* lock */
     size_t count;          /* lock */
+    bool monitored;        /* lock */
     _Atomic uint64_t last_id;
 };
 
@@ -160,6 +165,8 @@ void session_registry_deinit(struct session_registry *registry);
 /* Lists the session and gives it an id. The caller has set all other constant fields. */
 void session_register(struct session_registry *registry, struct session *session);
 void session_unregister(struct session_registry *registry, struct session *session);
+/* Sets or clears SESSION_MONITORED of all sessions, also of those that come later. */
+void session_registry_set_monitored(struct session_registry *registry, bool monitored);
 size_t session_count(struct session_registry *registry);
 
 #endif

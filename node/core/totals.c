@@ -193,6 +193,14 @@ void node_stats_reset(struct node *node)
     sum_errors(node, &base->errors);
     base->objects_freed = count_freed(node);
     pthread_mutex_unlock(&base->lock);
+    node_restart_timing(node);
+}
+
+void node_restart_timing(struct node *node)
+{
+    if (atomic_load(&node->stopping)) {
+        return; /* some workers may be gone */
+    }
     for (unsigned i = 0; i < node->worker_count; i++) {
         atomic_store(&node->workers[i]->stats_reset, true);
         worker_wake(node->workers[i]);

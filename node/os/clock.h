@@ -37,6 +37,13 @@ static inline uint64_t clock_wall_ms(void)
     return clock_ms(CLOCK_REALTIME);
 }
 
+static inline uint64_t clock_wall_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
 static inline uint64_t clock_lease_ms(void)
 {
     return clock_ms(CLOCK_BOOTTIME);

@@ -71,6 +71,7 @@ static void describe(struct buf *out, struct session *session, uint64_t now_ms)
     bool multi = (tracking & SESSION_MULTI) != 0;
     char flags[12] = "";
     strcat(flags, session->access == ACCESS_BUS ? "S" : "");
+    strcat(flags, (tracking & SESSION_MONITOR) != 0 ? "O" : "");
     strcat(flags, subscribed ? "P" : "");
     strcat(flags, multi ? "x" : "");
     strcat(flags, blocked ? "b" : "");

@@ -16,6 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
+
 static struct bytes reply_from(const struct call *call, size_t before)
 {
     const struct buf *out = call->reply->out;
@@ -53,15 +55,36 @@ static inline void count_call(struct worker *worker, const struct call *call, si
     }
 }
 
+/* True if any call of the command may reach `slow_us`, so that a sample would miss slow ones. A
+ * worker hands long commands on keys to a helper: see call_defer. */
+static bool may_be_slow(const struct worker *worker, const struct command *command,
+                        uint64_t slow_us)
+{
+    const bool unbounded = (command->flags & COMMAND_BATCH) != 0 ||
+                           (command->first_key == 0 && (command->flags & COMMAND_FAST) == 0);
+    return slow_us != CONFIG_OFF && (worker->is_helper || unbounded || slow_us < UNDEFERRED_US_MAX);
+}
+
 static void call_and_time(struct worker *worker, struct call *call)
 {
-    const struct config *config = &worker->node->config;
+    const struct node *node = worker->node;
+    struct command_stats *stats = &worker->command_stats;
     uint64_t started_ns = clock_monotonic_ns();
     call->command->handler(call);
-    if (!call->deferred) {
-        bool keep = atomic_load_explicit(&config->latency_tracking, memory_order_relaxed) != 0;
-        command_stats_time(&worker->command_stats, call->command, clock_monotonic_ns() - started_ns,
-                           keep);
+    if (call->deferred) {
+        return;
+    }
+    const uint64_t time_ns = clock_monotonic_ns() - started_ns;
+    const uint64_t slow_us = config_slow_us(&node->config);
+    if (command_stats_due(stats, call->command)) {
+        bool keep = atomic_load_explicit(&node->config.latency_tracking, memory_order_relaxed) != 0;
+        command_stats_time(stats, call->command, time_ns, keep);
+    }
+    if (may_be_slow(worker, call->command, slow_us)) {
+        command_stats_time_next(stats, call->command);
+    }
+    if (time_ns / 1000 >= slow_us && node->note_slow_call != NULL) {
+        node->note_slow_call(call, time_ns / 1000);
     }
 }
 
@@ -522,7 +545,11 @@ void execute_held(struct worker *worker, struct slot *slot, const struct executi
     if (execution->database != 0 && !enter_database(&call, execution->database)) {
         return;
     }
-    call_handler(worker, &call);
+    if ((call.command->flags & COMMAND_FAST) != 0) {
+        call_handler(worker, &call);
+    } else {
+        call_and_time(worker, &call); /* it cannot defer, so it may be slow */
+    }
     if (call.changes > 0) {
         note_effects(worker, slot, execution, &call);
     }

@@ -8,6 +8,7 @@
 #include "node/requests/operation.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 struct long_command {
@@ -116,6 +117,8 @@ bool long_command_begin(struct operation *operation)
         command->session.readonly = asker->readonly;
         command->session.no_touch = asker->no_touch;
         command->session.protocol = asker->protocol;
+        memcpy(command->session.address, asker->address, sizeof(asker->address));
+        memcpy(command->session.name, asker->name, sizeof(asker->name));
     }
     command->operation = operation;
     command->task = (struct task){.slot = operation->slot,

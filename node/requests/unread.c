@@ -25,8 +25,9 @@ bool unread_allows(const struct node *node, size_t unread)
 static const struct output_limit *limit_of(const struct connection *connection)
 {
     const struct config *config = &connection->worker->node->config;
-    return &config->output_limits[session_is_subscribed(&connection->session) ? OUTPUT_PUBSUB
-                                                                              : OUTPUT_NORMAL];
+    const struct session *session = &connection->session;
+    const bool listens = session_is_subscribed(session) || session->monitor != NULL;
+    return &config->output_limits[listens ? OUTPUT_PUBSUB : OUTPUT_NORMAL];
 }
 
 static void log_closing(const struct connection *connection, const char *why)

@@ -17,6 +17,8 @@
     X(connection)                                                                                  \
     X(pubsub)                                                                                      \
     X(server)                                                                                      \
+    X(observe)                                                                                     \
+    X(absent)                                                                                      \
     X(cluster)
 
 #define DECLARE_ROWS(family) extern const struct command family##_rows[];

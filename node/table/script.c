@@ -25,6 +25,8 @@ static const struct command function_subcommands[] = {
 };
 
 static const struct command script_subcommands[] = {
+    {"script|debug", 3, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, script_debug_command,
+     "Refused: Torc has no debugger for scripts.", "3.2.0", "O(1)", NULL},
     {"script|exists", -3, 0, ROUTE_ALL_MAX, NO_KEY, GROUP_SCRIPTING, script_exists_command,
      "Tells which scripts are known.", "2.6.0", "O(N) where N is the number of scripts asked for.",
      NULL},

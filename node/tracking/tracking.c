@@ -17,6 +17,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The other modes of a session belong to other features. */
+#define TRACKING_MODES                                                                             \
+    ((unsigned)(SESSION_TRACKING | SESSION_BCAST | SESSION_OPTIN | SESSION_OPTOUT |                \
+                SESSION_NOLOOP | SESSION_CACHING | SESSION_REDIRECT_BROKEN))
+
 #define TOLD_BY_KEY_MAX 64 /* for more keys, clients are told that all have changed */
 
 struct tracker {
@@ -207,9 +212,9 @@ int tracking_begin(struct node *node, struct session *session,
     spin_unlock(&tracking->lock);
     free(before); /* the prefixes' bytes now belong to the new array */
     session->tracker = tracker;
-    unsigned others = atomic_load(&session->modes) & (SESSION_SUBSCRIBED | SESSION_REDIRECTED_TO);
     atomic_store(&session->redirect, options->redirect);
-    atomic_store(&session->modes, others | SESSION_TRACKING | options->flags);
+    atomic_fetch_or(&session->modes, SESSION_TRACKING | options->flags);
+    atomic_fetch_and(&session->modes, ~TRACKING_MODES | SESSION_TRACKING | options->flags);
     return TORC_OK;
 }
 
@@ -221,7 +226,7 @@ void tracking_end(struct node *node, struct session *session)
         return;
     }
     session->tracker = NULL;
-    atomic_fetch_and(&session->modes, SESSION_SUBSCRIBED | SESSION_REDIRECTED_TO);
+    atomic_fetch_and(&session->modes, ~TRACKING_MODES);
     atomic_store(&session->redirect, 0);
     spin_lock(&tracking->lock);
     atomic_store(&tracker->id, 0);

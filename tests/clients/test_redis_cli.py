@@ -1,9 +1,10 @@
 """redis-cli: plain, following redirections, and its own check of a cluster."""
 
 import random
+import re
 import subprocess
 
-from torc_cluster import PATIENCE
+from torc_cluster import PATIENCE, key_for, wait_until
 
 LIMIT = 30 * PATIENCE
 
@@ -107,3 +108,56 @@ used_memory_rss
 def test_info_has_what_monitoring_reads(cluster):
     names = {line.split(":")[0] for line in redis_cli(cluster[0].port, "info").splitlines()}
     assert set(MONITORED.split()) <= names
+
+
+def fill(cluster):
+    """300 small keys. Returns a name for one more, which the first node does not lead."""
+    cluster[0].client().mset({f"small:{number}": "v" for number in range(300)})
+    primaries = cluster.primaries()
+    return key_for(lambda slot: primaries[slot] is cluster[2])
+
+
+def first_lines(port, count, *words):
+    """Of a mode that never ends."""
+    command = ["timeout", str(LIMIT), "stdbuf", "-oL", "redis-cli", "-p", str(port), "-i", "0.05", *words]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        lines = [process.stdout.readline() for _ in range(count)]
+        process.terminate()
+    return lines
+
+
+def test_bigkeys_and_memkeys_see_each_key_of_the_cluster_once(cluster):
+    key = fill(cluster)
+    cluster[0].ask("SET", key, "v" * 5000)
+    for mode, size in (("--bigkeys", 5000), ("--memkeys", cluster[2].ask("MEMORY", "USAGE", key))):
+        report = redis_cli(cluster[0].port, mode)
+        assert "Sampled 301 keys" in report
+        assert re.search(rf"Biggest string found \W+{key}\W+ has {size} bytes", report), report
+
+
+def test_hotkeys_finds_the_hot_key_of_another_node(cluster):
+    client = cluster[0].client()
+    key = fill(cluster)
+    client.config_set("maxmemory-policy", "allkeys-lfu")
+    try:
+        names = client.keys()
+        wait_until(lambda: [client.object("FREQ", name) for name in names], what="all nodes count accesses")
+        client.flushall()
+        fill(cluster)
+        client.set(key, "v")
+        client.mget([key] * 2000)
+        report = redis_cli(cluster[0].port, "--hotkeys")
+    finally:
+        client.config_set("eviction", "s3fifo")
+    assert "Sampled 301 keys" in report
+    assert re.search(r'hot key found with counter: \d+\s+keyname: "(.*)"', report)[1] == key
+
+
+def test_stat_counts_the_keys_of_the_cluster(cluster):
+    fill(cluster)
+    wait_until(lambda: first_lines(cluster[0].port, 3, "--stat")[2].split()[0] == "300", what="300 keys")
+
+
+def test_latency_history(cluster):
+    least, most, mean, samples = first_lines(cluster[0].port, 1, "--latency-history")[0].split()
+    assert float(least) <= float(mean) <= float(most) and int(samples) > 0

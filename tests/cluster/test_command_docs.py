@@ -27,8 +27,8 @@ def comparable(specs):
 def test_keys_are_described_as_in_redis(cluster, redis_server):
     ours = described(cluster[0].port)
     theirs = described(redis_server)
-    # Redis routes shard channels as if they were keys; here any node takes them.
-    both = ours.keys() & theirs.keys() - {"spublish", "ssubscribe", "sunsubscribe"}
+    # Redis routes shard channels as if they were keys; here any node takes them. MIGRATE is refused.
+    both = ours.keys() & theirs.keys() - {"spublish", "ssubscribe", "sunsubscribe", "migrate"}
     assert len(both) > 150
     different = {name: (ours[name], theirs[name]) for name in sorted(both)
                  if comparable(ours[name]) != comparable(theirs[name])}

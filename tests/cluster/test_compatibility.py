@@ -10,6 +10,8 @@ LEFT_OUT = (
     "auth", "client|caching", "client|kill", "client|pause", "client|reply", "client|unblock", "cluster|",
     "command|getkeys", "config|rewrite", "config|set", "debug", "exec", "hello", "multi", "quit", "reset",
     "psubscribe", "punsubscribe", "shutdown", "ssubscribe", "subscribe", "sunsubscribe", "unsubscribe",
+    "bgrewriteaof", "bgsave", "failover", "migrate", "module|load", "module|unload", "monitor", "psync",
+    "replconf", "replicaof", "save", "script|debug", "slaveof", "sync",
 )
 DIFFERENT = {("ASKING",), ("READONLY",), ("READWRITE",)}
 VALUES = {"key": "k", "string": "a", "integer": "1", "double": "1", "pattern": "*", "unix-time": "9999999999"}

@@ -619,7 +619,6 @@ START_TEST(test_set_without_effect)
         {"save", "3600 1", ""},
         {"appendonly", "yes", "no"},
         {"appendfsync", "always", "no"},
-        {"slowlog-max-len", "128", "0"},
         {"stop-writes-on-bgsave-error", "yes", "no"},
         {"lazyfree-lazy-expire", "no", "yes"},
     };

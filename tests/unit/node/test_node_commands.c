@@ -538,13 +538,12 @@ START_TEST(test_command_docs)
     expect_part(fixture, "COMMAND DOCS get nothing", "*2\r\n$3\r\nget\r\n*8\r\n$7\r\nsummary\r\n");
     expect_part(fixture, "COMMAND DOCS debug", "$5\r\ngroup\r\n$6\r\nserver\r\n");
     expect_part(fixture, "COMMAND DOCS debug",
-                "$11\r\nsubcommands\r\n*6\r\n$12\r\ndebug|damage\r\n");
-    EXPECT("DEBUG HELP", "*7\r\n+DEBUG <subcommand> [<argument> ...]. Subcommands are:\r\n"
-                         "+DAMAGE\r\n"
-                         "+    Deletes a key from the node's copy of a slot that another node "
-                         "leads.\r\n"
-                         "+HELP\r\n+    Lists the subcommands.\r\n"
-                         "+SLEEP\r\n+    Stops a worker for a time.\r\n");
+                "$11\r\nsubcommands\r\n*14\r\n$12\r\ndebug|damage\r\n");
+    EXPECT("SLOWLOG HELP", "*9\r\n+SLOWLOG <subcommand> [<argument> ...]. Subcommands are:\r\n"
+                           "+GET\r\n+    Returns the latest slow commands.\r\n"
+                           "+HELP\r\n+    Lists the subcommands.\r\n"
+                           "+LEN\r\n+    Returns the number of entries in the slow log.\r\n"
+                           "+RESET\r\n+    Empties the slow log.\r\n");
     expect_part(fixture, "CLIENT HELP", "+NO-EVICT\r\n+    ");
     expect_part(fixture, "CLUSTER HELP", "+CLUSTER <subcommand>");
     expect_part(fixture, "CONFIG HELP", "+RESETSTAT\r\n");

@@ -1,0 +1,119 @@
+/* The subcommands of DEBUG that change nothing. Tools and the tests of client libraries use them.
+ */
+#include "node/commands/common.h"
+#include "node/commands/handlers.h"
+#include "node/core/node.h"
+#include "node/rdb/rdb.h"
+#include "node/resp/escape.h"
+
+#include <stdio.h>
+
+#define TEXT_SIZE_MAX 200  /* of a client's text in the log or in an error */
+#define DUMP_FRAME_SIZE 11 /* type, version and checksum around the value in a dump of Redis */
+#define LRU_CLOCK_MASK 0xffffff
+
+static struct bytes cut(struct bytes text)
+{
+    return (struct bytes){text.data, text.size < TEXT_SIZE_MAX ? text.size : TEXT_SIZE_MAX};
+}
+
+void debug_error_command(struct call *call)
+{
+    const struct bytes text = cut(call->argv[2]);
+    reply_error(call->reply, "%.*s", (int)text.size, text.data);
+}
+
+void debug_log_command(struct call *call)
+{
+    struct buf text = {0};
+    buf_append_text(&text, "DEBUG LOG: ");
+    escape_append(&text, cut(call->argv[2]));
+    if (text.failed) {
+        call_reply_no_memory(call);
+    } else {
+        log_warning(&worker_node(call->worker)->log, "%.*s", (int)buf_size(&text), buf_head(&text));
+        reply_ok(call->reply);
+    }
+    buf_deinit(&text);
+}
+
+/* The address of the value is not given away. The idle time is -1 if the policy keeps none. */
+static void reply_object(struct call *call, const struct object *object, size_t serialized_size)
+{
+    char line[TEXT_SIZE_MAX];
+    uint64_t idle_ms = 0;
+    const bool known = keyspace_idle_ms(call->keys, object, call->now_ms, &idle_ms);
+    snprintf(line, sizeof(line),
+             "Value at:0x0 refcount:1 encoding:%s serializedlength:%zu lru:%lld "
+             "lru_seconds_idle:%lld",
+             object_encoding_name(object), serialized_size,
+             known ? (long long)((call->now_ms - idle_ms) / 1000 & LRU_CLOCK_MASK) : -1,
+             known ? (long long)(idle_ms / 1000) : -1);
+    reply_simple(call->reply, line);
+}
+
+void debug_object_command(struct call *call)
+{
+    struct object *object = find_unnoticed(call, call->argv[2], call->hash);
+    struct buf portable = {0};
+    struct buf rdb = {0};
+    if (object == NULL) {
+        reply_error(call->reply, "ERR no such key");
+        return;
+    }
+    if (call_defer_bytes(call, object_memory(object))) {
+        return;
+    }
+    object_dump(object, &portable);
+    if (!portable.failed) {
+        rdb_from_object(buf_bytes(&portable), &rdb);
+    }
+    if (portable.failed || rdb.failed) {
+        call_reply_no_memory(call);
+    } else {
+        reply_object(call, object, buf_size(&rdb) - DUMP_FRAME_SIZE);
+    }
+    buf_deinit(&portable);
+    buf_deinit(&rdb);
+}
+
+/* The numbers 0 to 2; in a map, each with whether it is 1. */
+static void reply_sample_members(struct reply_writer *reply,
+                                 void (*begin)(struct reply_writer *reply, size_t count))
+{
+    begin(reply, 3);
+    for (int i = 0; i < 3; i++) {
+        reply_integer(reply, i);
+        if (begin == reply_map) {
+            reply_boolean(reply, i == 1);
+        }
+    }
+}
+
+/* A sample of each type of reply, with the values that tests of client libraries expect. */
+void debug_protocol_command(struct call *call)
+{
+    struct reply_writer *reply = call->reply;
+    if (call_argument_is(call, 2, "string")) {
+        reply_bulk_text(reply, "Hello World");
+    } else if (call_argument_is(call, 2, "integer")) {
+        reply_integer(reply, 12345);
+    } else if (call_argument_is(call, 2, "double")) {
+        reply_double(reply, 3.141);
+    } else if (call_argument_is(call, 2, "null")) {
+        reply_null(reply);
+    } else if (call_argument_is(call, 2, "array")) {
+        reply_sample_members(reply, reply_array);
+    } else if (call_argument_is(call, 2, "set")) {
+        reply_sample_members(reply, reply_set);
+    } else if (call_argument_is(call, 2, "map")) {
+        reply_sample_members(reply, reply_map);
+    } else if (call_argument_is(call, 2, "verbatim")) {
+        reply_verbatim(reply, "txt", BYTES_LITERAL("This is a verbatim\nstring"));
+    } else if (call_argument_is(call, 2, "true") || call_argument_is(call, 2, "false")) {
+        reply_boolean(reply, call_argument_is(call, 2, "true"));
+    } else {
+        reply_error(reply, "ERR the type must be string, integer, double, null, array, set, map, "
+                           "verbatim, true or false");
+    }
+}

@@ -1,0 +1,81 @@
+#include "node/observe/monitored.h"
+
+#include "node/commands/call.h"
+#include "node/commands/handlers.h"
+#include "node/core/node.h"
+#include "node/observe/observe.h"
+#include "node/os/clock.h"
+#include "node/requests/dispatch.h"
+
+#define FEED_UNREAD_MS 5000 /* then the feed stops */
+
+static void begin_line(struct buf *out, unsigned database, const char *address)
+{
+    const uint64_t now_us = clock_wall_us();
+    buf_append_format(out, "+%llu.%06u [%u %s]", (unsigned long long)(now_us / 1000000),
+                      (unsigned)(now_us % 1000000), database, address);
+}
+
+void monitored_add(struct node *node, const struct session *session,
+                   const struct prepared *prepared)
+{
+    struct observe *observe = node->observe;
+    struct shown_command shown;
+    struct buf line = {0};
+    if ((prepared->command->flags & (COMMAND_ADMIN | COMMAND_INTERNAL)) != 0 ||
+        !shown_command_init(&shown, prepared->command, prepared->argv, prepared->request.count)) {
+        return;
+    }
+    begin_line(&line, atomic_load(&session->database), session->address);
+    shown_command_write_quoted(&shown, &line);
+    buf_append_text(&line, "\r\n");
+    const uint64_t now_ms = clock_monotonic_ms();
+    pthread_mutex_lock(&observe->feed_lock);
+    if (now_ms < observe->feed_until_ms && !line.failed) {
+        monitor_feed_add(&observe->feed, buf_bytes(&line));
+    } else if (observe->feed_until_ms != 0) {
+        observe->feed_until_ms = 0;
+        monitor_feed_stop(&observe->feed);
+        session_registry_set_monitored(&node->sessions, false);
+    }
+    pthread_mutex_unlock(&observe->feed_lock);
+    buf_deinit(&line);
+}
+
+void monitored_read(struct node *node, uint64_t *position, struct buf *out)
+{
+    struct observe *observe = node->observe;
+    bool lost = false;
+    pthread_mutex_lock(&observe->feed_lock);
+    if (observe->feed_until_ms == 0) {
+        monitor_feed_start(&observe->feed, clock_wall_us());
+        session_registry_set_monitored(&node->sessions, true);
+    }
+    observe->feed_until_ms = clock_monotonic_ms() + FEED_UNREAD_MS;
+    const struct bytes lines = monitor_feed_read(&observe->feed, position, &lost);
+    if (lost) {
+        begin_line(out, 0, UNKNOWN_CLIENT);
+        buf_append_text(out, " \"(lines were lost)\"\r\n");
+    }
+    buf_append(out, lines.data, lines.size);
+    pthread_mutex_unlock(&observe->feed_lock);
+}
+
+void torc_monitor_command(struct call *call)
+{
+    int64_t from = 0;
+    if (!call_argument_int64(call, 1, &from)) {
+        return;
+    }
+    struct buf lines = {0};
+    uint64_t position = (uint64_t)from;
+    monitored_read(worker_node(call->worker), &position, &lines);
+    if (lines.failed) {
+        call_reply_no_memory(call);
+    } else {
+        reply_array(call->reply, 2);
+        reply_bulk_integer(call->reply, (int64_t)position);
+        reply_bulk(call->reply, buf_bytes(&lines));
+    }
+    buf_deinit(&lines);
+}

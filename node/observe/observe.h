@@ -1,0 +1,37 @@
+/*
+ * What operators can see of the commands that clients send: the slow log, latency spikes, and
+ * MONITOR. None of them costs a fast command anything until an operator asks for it. The node owns
+ * this state; any thread, under the lock above each group of fields.
+ */
+#ifndef TORC_NODE_OBSERVE_OBSERVE_H
+#define TORC_NODE_OBSERVE_OBSERVE_H
+
+#include "base/attributes.h"
+#include "node/core/filter.h"
+#include "node/observe/monitor_feed.h"
+#include "node/observe/slowlog.h"
+#include "node/observe/spikes.h"
+
+#include <pthread.h>
+#include <stdint.h>
+
+#define OBSERVE_LEVEL 1      /* feature level of nodes that know torc.slowlog and torc.monitor */
+#define UNKNOWN_CLIENT "?:0" /* as in Redis; client libraries expect a colon and a number */
+
+struct observe {
+    pthread_mutex_t slow_lock; /* may be taken under a slot's lock */
+    struct slowlog slowlog;
+    struct spikes spikes[SPIKE_EVENTS];
+
+    pthread_mutex_t feed_lock; /* the lock of the session registry is taken under it */
+    struct monitor_feed feed;
+    uint64_t feed_until_ms; /* it stops then, unless a monitor reads it; monotonic; 0 = stopped */
+};
+
+int observe_create(struct node *node) TORC_MUST_USE; /* 0 or TORC_ENOMEM */
+void observe_destroy(struct node *node);             /* after the workers */
+
+/* Feeds monitors. List it behind the filters that refuse commands, and before those that queue. */
+extern const struct session_filter monitor_filter;
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * A command as the slow log and MONITOR show it: without passwords, cut to a bounded size, and
+ * under the name that clients know if it came from another node. Pure.
+ */
+#ifndef TORC_NODE_OBSERVE_SHOWN_COMMAND_H
+#define TORC_NODE_OBSERVE_SHOWN_COMMAND_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "node/commands/command.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Its words are those of `head`, then those of `rest`. All are borrowed. */
+struct shown_command {
+    const struct command *command;
+    struct bytes head[3];
+    size_t head_count;
+    const struct bytes *rest;
+    size_t rest_count;
+};
+
+/* The command accepts `argc` arguments. False: it is the nodes' own business, and is not shown. */
+bool shown_command_init(struct shown_command *shown, const struct command *command,
+                        const struct bytes *argv, size_t argc) TORC_MUST_USE;
+/* Appends a RESP array of at most 32 words of 128 bytes, as in Redis's slow log. */
+void shown_command_write_array(const struct shown_command *shown, struct buf *out);
+/* Appends each word in quotes behind a space, in printable ASCII. What exceeds SHOWN_LINE_BYTES
+ * before escaping is left out. */
+#define SHOWN_LINE_BYTES (64u * 1024)
+void shown_command_write_quoted(const struct shown_command *shown, struct buf *out);
+
+#endif

@@ -1,0 +1,230 @@
+"""SLOWLOG, LATENCY, MONITOR, and the other commands with which operators look at a cluster."""
+
+import contextlib
+import re
+
+import pytest
+import redis
+
+from torc_cluster import PATIENCE, Raw, encode, key_for, pairs, wait_until
+
+LONG_SCRIPT = """
+local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end
+local stop = now() + ARGV[1]
+while now() < stop do end
+"""
+
+
+@pytest.fixture
+def observed(cluster):
+    """The shared nodes with empty logs; their options are restored afterwards."""
+    assert cluster[0].ask("SLOWLOG", "RESET") == b"OK"
+    cluster[0].ask("LATENCY", "RESET")
+    yield cluster
+    configure(cluster, "slowlog-log-slower-than", 10000, "slowlog-max-len", 128,
+              "latency-monitor-threshold", 0)
+
+
+def configure(cluster, *words):
+    assert cluster[0].ask("CONFIG", "SET", *words) == b"OK"
+
+
+def key_of_each_node(cluster):
+    primaries = cluster.primaries()
+    return [key_for(lambda slot: primaries[slot] is node).encode() for node in cluster.nodes]
+
+
+def logged(node, name, direct=False):
+    """The entries of a command, oldest first."""
+    return [entry for entry in node.ask("SLOWLOG", "GET", -1, direct=direct)[::-1] if entry[3][0] == name]
+
+
+def repeat(raw, count, *words):
+    raw.send(encode(*words) * count)
+    return [raw.reply() for _ in range(count)]
+
+
+@contextlib.contextmanager
+def monitor(port):
+    with Raw(port) as raw:
+        assert raw.command("MONITOR") == b"OK"
+        yield raw
+
+
+def next_line(raw):
+    """(database, address, command)"""
+    return re.fullmatch(r"\d{10}\.\d{6} \[(\d+) (\S+)\] (.*)", raw.reply().decode("ascii")).groups()
+
+
+def address_of(raw):
+    return "%s:%d" % raw.socket.getsockname()
+
+
+def test_one_slow_call_among_many_fast_ones_is_logged(observed):
+    key = key_of_each_node(observed)[0]
+    with observed[0].raw() as raw:
+        raw.command("CLIENT", "SETNAME", "report")
+        for words, long in (((b"EVAL", LONG_SCRIPT.encode(), b"1", key), b"20000"),
+                            ((b"DEBUG", b"SLEEP"), b"0.02")):
+            repeat(raw, 300, *words, 0)
+            raw.command(*words, long)
+            _, _, time_us, shown, address, name = logged(observed[2], words[0])[-1]
+            assert time_us >= 20000 and shown[2:] == [*words[2:], long]
+            assert (address.decode(), name) == (address_of(raw), b"report")
+
+
+def test_the_client_port_merges_the_slow_logs(observed):
+    keys = key_of_each_node(observed)
+    with observed[0].raw() as raw:
+        for key in keys:
+            repeat(raw, 3000, "GET", key)  # from here on only a sample is timed
+        raw.command("SLOWLOG", "RESET")
+        configure(observed, "slowlog-log-slower-than", 0)
+        for key in keys * 3:
+            raw.command("GET", key)
+    configure(observed, "slowlog-log-slower-than", -1)
+    assert observed[2].ask("CONFIG", "GET", "slowlog-log-slower-than")[1] == b"-1"
+    assert [entry[3][1] for entry in logged(observed[1], b"GET")] == keys * 3
+    assert [entry[3][1] for entry in logged(observed[1], b"GET", direct=True)] == [keys[1]] * 3
+    everything = observed[1].ask("SLOWLOG", "GET", -1)
+    assert observed[2].ask("SLOWLOG", "LEN") == len(everything)
+    with observed[2].raw() as raw:
+        raw.send(encode("HELLO", 3) + encode("SLOWLOG", "GET", 2) + encode("QUIT"))
+        assert b"\r\n*2\r\n*6\r\n:%d\r\n" % everything[0][0] in raw.rest()
+    configure(observed, "slowlog-max-len", 1)
+    assert len(observed[2].client().slowlog_get()) == 3
+    observed[2].ask("SLOWLOG", "RESET")
+    assert observed[0].ask("SLOWLOG", "GET") == []
+    assert "greater than or equal to -1" in str(observed[0].ask("SLOWLOG", "GET", -2))
+
+
+def test_a_transaction_is_logged_once_with_its_keys(observed):
+    configure(observed, "slowlog-log-slower-than", 0)
+    observed[0].client().pipeline().incr("{t}a").incr("{t}b").execute()
+    assert [entry[3] for entry in logged(observed[0], b"EXEC")] == [[b"EXEC", b"{t}a", b"{t}b"]]
+
+
+def test_commands_are_shown_as_in_redis(observed, redis_server):
+    requests = [("RPUSH", "k", *range(count)) for count in (30, 31, 40)]
+    requests += [("RPUSH", "k", "x" * 128, "y" * 129, "", bytes(range(256))), ("AUTH", "ann", "hunter2"),
+                 ("HELLO", 2, "AUTH", "ann", "hunter2")]
+    seen = []
+    for port in (observed[0].port, redis_server):
+        with monitor(port) as lines, Raw(port) as raw:
+            raw.command("CONFIG", "SET", "slowlog-log-slower-than", 0)
+            for request in requests:
+                raw.command(*request)
+            seen.append(([entry[3] for entry in raw.command("SLOWLOG", "GET", len(requests))],
+                         [next_line(lines)[2] for _ in requests]))
+    assert seen[0] == seen[1]
+    observed[0].ask("CONFIG", "SET", "requirepass", "hunter2", "no-such-option", 1)
+    assert logged(observed[0], b"CONFIG")[-1][3][2:4] == [b"requirepass", b"(redacted)"]
+
+
+def test_latency_spikes(observed):
+    node = observed[0]
+    node.ask("DEBUG", "SLEEP", 0.02)
+    assert node.ask("LATENCY", "LATEST") == []
+    assert b"is off" in node.ask("LATENCY", "DOCTOR")
+    configure(observed, "latency-monitor-threshold", 15, "slowlog-log-slower-than", -1)
+    node.ask("DEBUG", "SLEEP", 0.02)
+    configure(observed, "latency-monitor-threshold", 0)
+    name, at, latest_ms, worst_ms = node.ask("LATENCY", "LATEST")[0]
+    assert name == b"command" and worst_ms >= 20
+    assert node.ask("LATENCY", "HISTORY", "command")[-1] == [at, latest_ms]
+    assert b"%d ms ####" % worst_ms in node.ask("LATENCY", "GRAPH", "command")
+    assert b"the worst %d ms" % worst_ms in node.ask("LATENCY", "DOCTOR")
+    assert node.ask("LATENCY", "RESET", "other") == 0
+    assert node.ask("LATENCY", "RESET", "command") == 1
+    assert node.ask("LATENCY", "HISTORY", "command") == []
+
+
+def test_latency_histogram(cluster):
+    with cluster[0].raw() as raw:
+        raw.command("CONFIG", "RESETSTAT")
+        repeat(raw, 5, "PING")
+        repeat(raw, 3, "DEBUG", "SLEEP", 0.005)
+        found = pairs(raw.command("LATENCY", "HISTOGRAM", "DEBUG", "debug|sleep", "nothing", "get"))
+        assert list(found) == [b"debug|sleep"]
+        _, calls, _, buckets = found[b"debug|sleep"]
+        assert calls == buckets[-1] == 3
+        assert set(buckets[::2]) <= {(1024 << power) // 1000 for power in range(13, 27)}
+        assert pairs(raw.command("LATENCY", "HISTOGRAM"))[b"ping"][1] == 5
+
+
+def test_monitor_shows_the_clients_of_all_nodes_or_of_one(cluster):
+    with cluster[1].raw() as early, monitor(cluster[0].port) as of_all, \
+            monitor(cluster[2].direct_port) as of_one, cluster[2].raw() as late:
+        for words in (("SELECT", 3), ("CLIENT", "TRACKING", "ON"), ("CLIENT", "TRACKING", "OFF"), ("MULTI",),
+                      ("MSET", "a", 1, "b", 2), ("EXEC",)):
+            early.command(*words)
+            database = "0" if words[0] == "SELECT" else "3"
+            assert next_line(of_all) == (database, address_of(early), " ".join(f'"{word}"' for word in words))
+        late.send(b"".join(encode("GET", number) for number in range(500)))
+        for lines in (of_all, of_one):
+            assert [next_line(lines)[2] for _ in range(500)] == [f'"GET" "{number}"' for number in range(500)]
+        assert cluster[1].ask("CLIENT", "LIST").count(b"flags=O") == 2
+        assert "cannot use keys" in str(of_one.command("GET", "a"))
+        assert of_one.command("RESET") == b"RESET"
+        assert cluster[1].ask("CLIENT", "LIST").count(b"flags=O") == 1
+        assert cluster[1].ask("GET", "a") is None  # tracking has not taken the client out of its database
+
+
+def test_monitor_cuts_long_commands(cluster):
+    with monitor(cluster[0].port) as lines:
+        cluster[1].ask("SET", "k", "v" * 100000, "EX", 5)
+        assert re.fullmatch(r'"SET" "k" "v{65526}\.\.\. \(34474 more bytes\)" "\.\.\. \(2 more arguments\)"',
+                            next_line(lines)[2])
+
+
+def test_monitors_that_leave_or_do_not_read_and_a_node_that_dies(new_cluster):
+    cluster = new_cluster(3, ["--client-output-buffer-limit", "pubsub 1mb 0 0", "--lease-ms", 1000])
+    for _ in range(20):
+        with cluster[0].raw() as raw:
+            raw.send(encode("MONITOR"))
+    with monitor(cluster[0].port):
+        wait_until(lambda: cluster[1].ask("ECHO", bytes(60000)) and cluster[2].ask("ECHO", bytes(60000))
+                   and b"flags=O" not in cluster[0].ask("CLIENT", "LIST"), what="the monitor is closed")
+    with monitor(cluster[0].port) as lines:
+        cluster[2].kill()
+        cluster[1].ask("ECHO", "still")
+        assert next_line(lines)[2] == '"ECHO" "still"'
+        cluster[2].start()
+        wait_until(lambda: next_line(lines)[2] == '"(lines were lost)"', what="the monitor learns of the gap")
+        for node in cluster.nodes:
+            node.expected_to_end = True
+            with node.raw() as raw:
+                raw.send(encode("SHUTDOWN", "NOW"))
+                assert node.process.wait(timeout=10 * PATIENCE) == 0
+
+
+@pytest.mark.parametrize("request_text, reason", [
+    ("SAVE", "no keys to disk"), ("BGSAVE SCHEDULE", "no keys to disk"), ("BGREWRITEAOF", "no keys to disk"),
+    ("WAITAOF 1 0 0", "numlocal"), ("WAITAOF 0 1 0", "numreplicas"), ("WAITAOF 0 0 -1", "negative"),
+    ("MODULE LOAD a", "no modules"), ("MODULE LOADEX a", "no modules"), ("MODULE UNLOAD a", "no modules"),
+    ("REPLICAOF 127.0.0.1 0", "--join"), ("SLAVEOF 127.0.0.1 0", "--join"), ("FAILOVER", "CLUSTER FAILOVER"),
+    ("SYNC", "DUMP"), ("PSYNC ? -1", "DUMP"), ("REPLCONF", "DUMP"), ("MIGRATE 127.0.0.1 0 k 0 1", "DUMP"),
+    ("SCRIPT DEBUG YES", "no debugger"), ("DEBUG OBJECT absent", "no such key"),
+    ("DEBUG PROTOCOL x", "verbatim"),
+])
+def test_a_refusal_names_its_reason(shared, request_text, reason):
+    reply = shared.take()[0].ask(*request_text.split())
+    assert isinstance(reply, redis.ResponseError) and reason in str(reply)
+
+
+def test_questions_get_true_answers(cluster):
+    node = cluster[0]
+    info = node.client().info()
+    assert node.ask("LASTSAVE") == info["rdb_last_save_time"]
+    assert node.ask("ROLE") == [b"master", info["master_repl_offset"], []]
+    assert node.ask("MODULE", "LIST") == []
+    assert node.ask("WAITAOF", 0, 0, 0) == [0, 0]
+    assert node.ask("REPLICAOF", "NO", "ONE") == node.ask("SCRIPT", "DEBUG", "NO") == b"OK"
+    assert node.ask("LOLWUT").decode().endswith(f"Redis ver. {info['redis_version']}\n")
+    assert node.ask("DEBUG", "PROTOCOL", "map") == [0, 0, 1, 1, 2, 0]
+    assert str(node.ask("DEBUG", "ERROR", "MINE a\r\n+b")) == "MINE a  +b"
+    assert node.ask("DEBUG", "LOG", "one\nline") == b"OK" and "DEBUG LOG: one\\nline" in node.log()
+    node.ask("SET", "source", "hello")
+    for key in key_of_each_node(cluster):
+        assert node.ask("RESTORE-ASKING", key, 0, node.ask("DUMP", "source")) == b"OK"
+        assert node.client().debug_object(key)["serializedlength"] == 6

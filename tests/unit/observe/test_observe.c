@@ -1,0 +1,137 @@
+/* The pure parts of observe/: what is shown of a command, the slow log, spikes and the feed. */
+#include "node/observe/observe.h"
+
+#include "base/prng.h"
+
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WORDS_MAX 16
+
+static const struct {
+    const char *name, *sent, *shown;
+} examples[] = {
+    {"auth", "AUTH ann pw", "AUTH (redacted) (redacted)"},
+    {"hello", "HELLO 3 aUth ann pw SETNAME x", "HELLO 3 aUth (redacted) (redacted) SETNAME x"},
+    {"acl|setuser", "ACL SETUSER ann >pw", "ACL SETUSER (redacted) (redacted)"},
+    {"acl|dryrun", "ACL DRYRUN ann AUTH pw", "ACL DRYRUN ann AUTH (redacted)"},
+    {"config|set", "CONFIG SET hz 1 RequirePass pw", "CONFIG SET hz 1 RequirePass (redacted)"},
+    {"migrate", "MIGRATE AUTH2 ann pw COPY", "MIGRATE AUTH2 (redacted) (redacted) COPY"},
+    {"set", "SET auth value", "SET auth value"},
+    {"torc.eval", "torc.eval text 1 1 key a", "EVAL text 1 key a"},
+    {"torc.fcall.read", "torc.fcall.read f 0 1 key a", "FCALL f 0 a"},
+};
+
+START_TEST(commands_are_shown_as_sent_but_for_passwords)
+{
+    const bool internal = strncmp(examples[_i].name, "torc.", 5) == 0;
+    const struct command command = {.name = examples[_i].name,
+                                    .flags = internal ? COMMAND_INTERNAL : 0};
+    struct bytes argv[WORDS_MAX];
+    size_t argc = 0;
+    for (const char *at = examples[_i].sent; *at != '\0'; at += strspn(at, " ")) {
+        argv[argc] = (struct bytes){at, strcspn(at, " ")};
+        at += argv[argc++].size;
+    }
+    struct shown_command shown;
+    struct buf out = {0};
+    char plain[128] = "";
+    ck_assert(shown_command_init(&shown, &command, argv, argc));
+    shown_command_write_quoted(&shown, &out);
+    for (size_t i = 1, size = 0; i < buf_size(&out); i++) {
+        if (buf_head(&out)[i] != '"') {
+            plain[size++] = buf_head(&out)[i];
+        }
+    }
+    ck_assert_str_eq(plain, examples[_i].shown);
+    buf_deinit(&out);
+}
+END_TEST
+
+START_TEST(the_slow_log_is_bounded_and_its_ids_grow)
+{
+    static char name[4096];
+    const struct command command = {.name = "ping"};
+    struct shown_command shown;
+    struct slowlog log = {0};
+    memset(name, 'n', sizeof(name) - 1);
+    ck_assert(shown_command_init(&shown, &command, &BYTES_LITERAL("PING"), 1));
+    for (uint64_t i = 0; i < 3000; i++) {
+        slowlog_add(&log, &(struct slow_call){&shown, 5000 - i, 1, UNKNOWN_CLIENT, name});
+        slowlog_trim(&log, UINT64_MAX);
+    }
+    ck_assert_uint_eq(log.last_id, 7999);
+    ck_assert_uint_le(log.bytes, SLOWLOG_BYTES_MAX);
+    ck_assert_uint_gt(log.count, 2000);
+    slowlog_trim(&log, 0);
+    ck_assert_uint_eq(log.bytes, 0);
+}
+END_TEST
+
+START_TEST(spikes_keep_the_worst_of_the_latest_seconds)
+{
+    struct spikes spikes = {0};
+    for (uint64_t second = 0; second < 200; second++) {
+        spikes_add(&spikes, (struct spike){second, 1});
+        spikes_add(&spikes, (struct spike){second, 1000 - second});
+        spikes_add(&spikes, (struct spike){second, 2});
+    }
+    ck_assert_uint_eq(spikes.count, SPIKES_KEPT);
+    ck_assert_uint_eq(spikes.kept[0].at_s, 40);
+    ck_assert_uint_eq(spikes.kept[0].time_ms, 960);
+    ck_assert_uint_eq(spikes.worst_ms, 1000);
+}
+END_TEST
+
+START_TEST(a_monitor_gets_each_line_once_or_learns_of_the_loss)
+{
+    static char line[65536];
+    struct monitor_feed feed = {0};
+    struct prng prng;
+    uint64_t position = FEED_FROM_NOW;
+    unsigned long expected = 0, written = 0, losses = 0;
+    prng_init(&prng, 1);
+    monitor_feed_start(&feed, 1);
+    for (int round = 0; round < 100; round++) {
+        bool lost = false;
+        const struct bytes lines = monitor_feed_read(&feed, &position, &lost);
+        losses += lost;
+        for (const char *at = lines.data, *end = at + lines.size; at < end; lost = false) {
+            const unsigned long number = strtoul(at, NULL, 10);
+            ck_assert(lost ? number > expected : number == expected);
+            expected = number + 1;
+            at = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;
+        }
+        for (uint64_t count = round % 25 == 1 ? 200 : prng_below(&prng, 9); count > 0; count--) {
+            snprintf(line, sizeof(line), "%-*lu\n", (int)prng_below(&prng, 65000), written++);
+            monitor_feed_add(&feed, bytes_of(line));
+        }
+        ck_assert_uint_le(buf_size(&feed.lines), FEED_BYTES_MAX);
+    }
+    ck_assert_uint_ge(losses, 4);
+    bool lost = false;
+    monitor_feed_stop(&feed);
+    monitor_feed_start(&feed, 1);
+    ck_assert_uint_eq(monitor_feed_read(&feed, &position, &lost).size, 0);
+    ck_assert(lost);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("observe");
+    TCase *tests = tcase_create("observe");
+    tcase_add_loop_test(tests, commands_are_shown_as_sent_but_for_passwords, 0,
+                        sizeof(examples) / sizeof(examples[0]));
+    tcase_add_test(tests, the_slow_log_is_bounded_and_its_ids_grow);
+    tcase_add_test(tests, spikes_keep_the_worst_of_the_latest_seconds);
+    tcase_add_test(tests, a_monitor_gets_each_line_once_or_learns_of_the_loss);
+    suite_add_tcase(suite, tests);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? 0 : 1;
+}
