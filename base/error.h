@@ -25,7 +25,8 @@
     X(TORC_EREPLY, -17, "the server answered with an error")                                       \
     X(TORC_EOVERLOAD, -18, "too much outstanding work")                                            \
     X(TORC_EUNAVAILABLE, -19, "the node is left alone after failures")                             \
-    X(TORC_EUNSUPPORTED, -20, "the server does not know how to do that")
+    X(TORC_EUNSUPPORTED, -20, "the server does not know how to do that")                           \
+    X(TORC_ETLS, -21, "the TLS handshake was rejected")
 
 enum torc_error {
     TORC_OK = 0,

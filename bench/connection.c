@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #define CONNECT_TIMEOUT_S 2.0
+#define HANDSHAKE_TIMEOUT_S 20.0    /* thousands of clients begin theirs at once */
 #define SILENCE_TIMEOUT_MS 5000     /* sent bytes that the peer's kernel does not confirm */
 #define OUTPUT_KEEP_SIZE (1u << 20) /* capacity kept after a connection broke */
 #define RING_CAPACITY_MIN 16
@@ -81,6 +82,8 @@ static void close_socket(struct connection *connection)
     ev_io_stop(loop, &connection->readable);
     ev_io_stop(loop, &connection->writable);
     ev_timer_stop(loop, &connection->timer);
+    client_tls_destroy(connection->tls);
+    connection->tls = NULL;
     if (connection->fd >= 0) {
         (void)close(connection->fd);
         connection->fd = -1;
@@ -103,6 +106,22 @@ static void break_down(struct connection *connection, const char *reason)
         events->lost(connection, &operation);
     }
     events->down(connection, reason, was_up);
+}
+
+/* After a failed send, receive or handshake. */
+static void break_down_by_error(struct connection *connection)
+{
+    (void)snprintf(connection->refusal, sizeof(connection->refusal), "%s",
+                   connection->tls != NULL ? client_tls_failure(connection->tls)
+                                           : error_text(errno));
+    break_down(connection, connection->refusal);
+}
+
+static void set_timer(struct connection *connection, double seconds)
+{
+    ev_timer_stop(connection->context->loop, &connection->timer);
+    ev_timer_set(&connection->timer, seconds, 0.0);
+    ev_timer_start(connection->context->loop, &connection->timer);
 }
 
 static void become_up(struct connection *connection)
@@ -131,9 +150,9 @@ void connection_flush(struct connection *connection)
         break_down(connection, "out of memory");
         return;
     }
-    ssize_t size = send(connection->fd, buf_head(out), buf_size(out), MSG_NOSIGNAL);
+    ssize_t size = client_tls_send_bytes(connection->tls, connection->fd, buf_bytes(out));
     if (size < 0 && errno != EAGAIN && errno != EINTR) {
-        break_down(connection, error_text(errno));
+        break_down_by_error(connection);
         return;
     }
     if (size > 0) {
@@ -143,6 +162,60 @@ void connection_flush(struct connection *connection)
     if (buf_size(out) > 0) {
         ev_io_start(context->loop, &connection->writable);
     }
+}
+
+static void wait_for(struct connection *connection, ev_io *watcher)
+{
+    ev_io_stop(connection->context->loop, &connection->readable);
+    ev_io_stop(connection->context->loop, &connection->writable);
+    ev_io_start(connection->context->loop, watcher);
+}
+
+/* The login is no part of what is measured, so the connection is up only after it. */
+static void log_in(struct connection *connection)
+{
+    struct buf request = {0};
+    if (connection->context->credentials->password == NULL) {
+        become_up(connection);
+        return;
+    }
+    connection->state = CONNECTION_LOGIN;
+    wait_for(connection, &connection->readable);
+    credentials_write_auth(connection->context->credentials, &request);
+    /* A new socket has room for all of it. */
+    if (request.failed ||
+        client_tls_send_bytes(connection->tls, connection->fd, buf_bytes(&request)) !=
+            (ssize_t)buf_size(&request)) {
+        break_down_by_error(connection);
+    }
+    buf_deinit(&request);
+}
+
+static void advance_handshake(struct connection *connection)
+{
+    switch (client_tls_handshake(connection->tls)) {
+    case HANDSHAKE_DONE: log_in(connection); break;
+    case HANDSHAKE_READS: wait_for(connection, &connection->readable); break;
+    case HANDSHAKE_WRITES: wait_for(connection, &connection->writable); break;
+    case HANDSHAKE_FAILED: break_down_by_error(connection); break;
+    }
+}
+
+static void on_connected(struct connection *connection)
+{
+    const struct client_tls_context *tls = connection->context->credentials->tls;
+    if (tls == NULL) {
+        log_in(connection);
+        return;
+    }
+    connection->tls = client_tls_create(tls, connection->fd, connection->address.host);
+    if (connection->tls == NULL) {
+        break_down(connection, "out of memory");
+        return;
+    }
+    connection->state = CONNECTION_HANDSHAKE;
+    set_timer(connection, HANDSHAKE_TIMEOUT_S);
+    advance_handshake(connection);
 }
 
 static void on_writable(struct ev_loop *loop, ev_io *watcher, int revents)
@@ -155,6 +228,10 @@ static void on_writable(struct ev_loop *loop, ev_io *watcher, int revents)
         connection_flush(connection);
         return;
     }
+    if (connection->state == CONNECTION_HANDSHAKE) {
+        advance_handshake(connection);
+        return;
+    }
     int error_number = 0;
     socklen_t size = sizeof(error_number);
     if (getsockopt(connection->fd, SOL_SOCKET, SO_ERROR, &error_number, &size) != 0) {
@@ -164,7 +241,7 @@ static void on_writable(struct ev_loop *loop, ev_io *watcher, int revents)
         break_down(connection, error_text(error_number));
         return;
     }
-    become_up(connection);
+    on_connected(connection);
 }
 
 /* Keeps the text of an error that answers no request. */
@@ -200,20 +277,44 @@ static int take_replies(struct connection *connection)
     }
 }
 
+static void read_login_reply(struct connection *connection, struct bytes bytes)
+{
+    const struct reply *reply = NULL;
+    if (reply_reader_feed(&connection->reader, bytes) != TORC_OK ||
+        reply_reader_next(&connection->reader, &reply) != TORC_OK) {
+        break_down(connection, "the server does not speak RESP");
+    } else if (reply != NULL && refuse(connection, reply) == TORC_EREPLY) {
+        break_down(connection, connection->refusal);
+    } else if (reply != NULL) {
+        become_up(connection);
+    }
+}
+
 static void on_readable(struct ev_loop *loop, ev_io *watcher, int revents)
 {
     struct connection *connection = watcher->data;
     struct connection_context *context = connection->context;
-    (void)loop;
     (void)revents;
-    ssize_t size = recv(connection->fd, context->read_buffer, context->read_size, 0);
+    if (connection->state == CONNECTION_HANDSHAKE) {
+        advance_handshake(connection);
+        return;
+    }
+    ssize_t size = client_tls_receive(connection->tls, connection->fd, context->read_buffer,
+                                      context->read_size);
     context->now_ns = clock_now_ns();
     if (size <= 0) {
         if (size == 0) {
             break_down(connection, "closed by the server");
         } else if (errno != EAGAIN && errno != EINTR) {
-            break_down(connection, error_text(errno));
+            break_down_by_error(connection);
         }
+        return;
+    }
+    if (client_tls_has_more(connection->tls)) {
+        ev_feed_event(loop, watcher, EV_READ);
+    }
+    if (connection->state == CONNECTION_LOGIN) {
+        read_login_reply(connection, (struct bytes){context->read_buffer, (size_t)size});
         return;
     }
     context->stats->bytes_in += (uint64_t)size;
@@ -246,7 +347,7 @@ static void on_timer(struct ev_loop *loop, ev_timer *watcher, int revents)
     (void)loop;
     (void)revents;
     connection->context->now_ns = clock_now_ns();
-    if (connection->state == CONNECTION_CONNECTING) {
+    if (connection->state != CONNECTION_CLOSED) {
         break_down(connection, "timed out");
     } else if (connection->failure != NULL) {
         const char *reason = connection->failure;
@@ -291,13 +392,6 @@ void connection_destroy(struct connection *connection)
     buf_deinit(&connection->out);
     free(connection->ring);
     free(connection);
-}
-
-static void set_timer(struct connection *connection, double seconds)
-{
-    ev_timer_stop(connection->context->loop, &connection->timer);
-    ev_timer_set(&connection->timer, seconds, 0.0);
-    ev_timer_start(connection->context->loop, &connection->timer);
 }
 
 /* A non-blocking socket on its way to one of the host's addresses, another one at each attempt.

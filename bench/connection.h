@@ -14,6 +14,7 @@
 #include "bench/address.h"
 #include "bench/reply.h"
 #include "bench/stats.h"
+#include "client/secure/credentials.h"
 
 #include <ev.h>
 #include <stdbool.h>
@@ -51,6 +52,7 @@ struct connection_events {
 /* What the connections of one worker share. */
 struct connection_context {
     struct ev_loop *loop;
+    const struct credentials *credentials;
     const struct connection_events *events;
     struct stats *stats; /* bytes_in and bytes_out are counted here */
     char *read_buffer;
@@ -62,6 +64,8 @@ struct connection_context {
 enum connection_state {
     CONNECTION_CLOSED,
     CONNECTION_CONNECTING,
+    CONNECTION_HANDSHAKE, /* only with TLS */
+    CONNECTION_LOGIN,     /* only with a password: AUTH was sent */
     CONNECTION_UP,
 };
 
@@ -72,13 +76,14 @@ struct connection {
     enum connection_state state;
     unsigned attempts; /* since it was last up */
     bool ever_up;
-    bool dirty; /* owner's mark: has something to flush */
-    int fd;     /* -1 when closed */
+    bool dirty;             /* owner's mark: has something to flush */
+    int fd;                 /* -1 when closed */
+    struct client_tls *tls; /* NULL = plain */
     ev_io readable;
     ev_io writable;
-    ev_timer timer;      /* CONNECTING: time-out; CLOSED: retry */
+    ev_timer timer;      /* until UP: time-out; CLOSED: retry */
     const char *failure; /* CLOSED: why opening failed at once; reported by the timer */
-    char refusal[REPLY_ERROR_SIZE_MAX + 1]; /* an error that the server sent unasked */
+    char refusal[REPLY_ERROR_SIZE_MAX + 1]; /* why the server or TLS has ended it */
     struct reply_reader reader;
     struct buf out;         /* unsent requests */
     struct operation *ring; /* waiting for replies, oldest at head; capacity is a power of two */

@@ -56,7 +56,7 @@ static int probe_seeds(struct run *run)
     char error[TOPOLOGY_ERROR_SIZE];
     for (size_t i = 0; i < run->options->seeds.count; i++) {
         struct address address = run->options->seeds.items[i];
-        if (topology_probe(&address, error) != TORC_OK) {
+        if (topology_probe(&address, &run->credentials, error) != TORC_OK) {
             complain(error);
             continue;
         }
@@ -69,13 +69,13 @@ static int probe_seeds(struct run *run)
 static int fetch_map(const struct run *run, struct slot_map *map, char error[TOPOLOGY_ERROR_SIZE])
 {
     for (size_t i = 0; i < run->seeds.count; i++) {
-        if (topology_slots(&run->seeds.items[i], map, error) == TORC_OK) {
+        if (topology_slots(&run->seeds.items[i], &run->credentials, map, error) == TORC_OK) {
             return TORC_OK;
         }
     }
     /* Only the main thread changes run->map, so it may read it without the mutex. */
     for (size_t i = 0; i < run->map.server_count; i++) {
-        if (topology_slots(&run->map.servers[i], map, error) == TORC_OK) {
+        if (topology_slots(&run->map.servers[i], &run->credentials, map, error) == TORC_OK) {
             return TORC_OK;
         }
     }
@@ -251,6 +251,13 @@ static int prepare_workload(struct run *run)
 static int prepare_servers(struct run *run)
 {
     char error[TOPOLOGY_ERROR_SIZE];
+    const struct login_options *login = &run->options->login;
+    const struct torc_options given = {
+        .seeds = run->options->servers, .user = login->user, .password = login->password};
+    if (credentials_init(&run->credentials, &given, &login->security, error) != TORC_OK) {
+        complain(error);
+        return EXIT_USAGE;
+    }
     if (probe_seeds(run) != TORC_OK) {
         return EXIT_CONNECT;
     }
@@ -420,6 +427,7 @@ int main(int argc, char **argv)
     (void)pthread_mutex_destroy(&run->mutex);
     slot_map_deinit(&run->map);
     request_format_deinit(&run->format);
+    credentials_deinit(&run->credentials);
     trace_deinit(&run->trace);
     (void)close(run->wake_fd);
 done:

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "bench/request.h"
+#include "client/secure/url.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -54,8 +55,8 @@ const char *options_help(void)
            "                           direct: each key to the owner of its slot\n"
            "      --clients N          concurrent clients (32)\n"
            "      --threads N          threads of torc-bench (1)\n"
-           "      --pipeline N         unanswered operations a client may have (1)\n"
-           "Workload\n"
+           "      --pipeline N         unanswered operations a client may have "
+           "(1)\n" LOGIN_OPTIONS_HELP "Workload\n"
            "      --keys N             keys in the key space (1000000)\n"
            "      --size B             bytes of a value (64)\n"
            "      --ratio SET:GET      mix of operations (1:9)\n"
@@ -189,13 +190,24 @@ static int take_dist(const struct parse *parse)
 
 static int take_servers(const struct parse *parse)
 {
-    int result = address_list_parse(&parse->options->seeds, bytes_of(optarg));
+    struct url_list urls;
+    const char *reason = NULL;
+    int result = url_list_parse(&urls, optarg, &reason);
+    if (result == TORC_OK) {
+        result = address_list_parse(&parse->options->seeds, bytes_of(buf_head(&urls.hosts)));
+    }
+    url_list_deinit(&urls);
+    parse->options->servers = optarg;
+    if (reason != NULL) {
+        return FAIL(parse->error, "-s: %s", reason);
+    }
     if (result == TORC_ETOOBIG) {
         return FAIL(parse->error, "-s: more than %d servers", ADDRESS_LIST_MAX);
     }
     if (result != TORC_OK) {
         return FAIL(parse->error,
-                    "-s: '%s' is not HOST:PORT[,HOST:PORT...] with ports from 1 to 65535", optarg);
+                    "-s: '%s' is not HOST:PORT[,HOST:PORT...] with ports from 1 to 65535",
+                    url_without_login(optarg));
     }
     return TORC_OK;
 }
@@ -229,6 +241,9 @@ static int take_prefix(const struct parse *parse)
 static int take_option(struct parse *parse, int code)
 {
     struct bench_options *options = parse->options;
+    if (login_options_set(&options->login, code, optarg)) {
+        return TORC_OK;
+    }
     switch (code) {
     case OPTION_SERVER: return take_servers(parse);
     case OPTION_MODE: return take_mode(parse);
@@ -329,9 +344,11 @@ int options_parse(struct bench_options *options, int argc, char **argv,
         {"quiet", no_argument, NULL, OPTION_QUIET},
         {"help", no_argument, NULL, OPTION_HELP},
         {"version", no_argument, NULL, OPTION_VERSION},
+        LOGIN_OPTION_ROWS,
         {NULL, 0, NULL, 0},
     };
     *options = (struct bench_options){
+        .login = LOGIN_DEFAULTS,
         .clients = 32,
         .threads = 1,
         .pipeline = 1,
@@ -350,8 +367,9 @@ int options_parse(struct bench_options *options, int argc, char **argv,
             return FAIL(error, "%s: needs a value", argv[optind - 1]);
         }
         if (code == '?') {
+            char name[OPTION_NAME_SIZE];
             return FAIL(error, "%s: no such option, or it takes no value; --help lists them",
-                        argv[optind - 1]);
+                        refused_option_name(argv, name));
         }
         int result = take_option(&parse, code);
         if (result != TORC_OK) {
@@ -359,7 +377,8 @@ int options_parse(struct bench_options *options, int argc, char **argv,
         }
     }
     if (optind < argc) {
-        return FAIL(error, "'%s': not an option; --help lists them", argv[optind]);
+        return FAIL(error, "'%s': not an option; --help lists them",
+                    url_without_login(argv[optind]));
     }
     return settle(&parse);
 }

@@ -6,6 +6,7 @@
 
 #include "base/attributes.h"
 #include "bench/address.h"
+#include "client/secure/login_options.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,6 +24,8 @@ enum bench_mode {
 
 struct bench_options {
     struct address_list seeds;
+    const char *servers; /* as given, perhaps with a password; borrowed from argv */
+    struct login_options login;
     enum bench_mode mode;
     unsigned clients;
     unsigned threads;

@@ -12,6 +12,7 @@
 #include "bench/stats.h"
 #include "bench/trace.h"
 #include "bench/zipf.h"
+#include "client/secure/credentials.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -24,11 +25,12 @@
 struct run {
     /* Read-only while workers run. */
     const struct bench_options *options;
+    struct credentials credentials;
     struct request_format format;
     struct trace trace;        /* count 0 = none */
     size_t trace_limit;        /* requests of it to replay */
     struct zipf zipf;          /* when options->zipf_exponent > 0 */
-    struct address_list seeds; /* those that answered, numeric */
+    struct address_list seeds; /* those that answered; numeric without TLS */
     pthread_barrier_t barrier; /* workers only, between the phases */
     int wake_fd;               /* eventfd: wakes the main thread */
 

@@ -8,17 +8,20 @@
 #include "base/attributes.h"
 #include "bench/address.h"
 #include "bench/slot_map.h"
+#include "client/secure/credentials.h"
 
-#define TOPOLOGY_ERROR_SIZE 512
+#define TOPOLOGY_ERROR_SIZE 768
 
-/* Connects and sends PING; any RESP answer will do. On success the host is replaced by the number
- * that answered, so that later connections need not resolve it.
- * 0, or TORC_ECONNECT or TORC_EPROTOCOL with a sentence in `error` that names the address. */
-int topology_probe(struct address *address, char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
+/* Connects, logs in and sends PING; any RESP answer will do that does not demand a password or TLS.
+ * Without TLS the host is then replaced by the number that answered, so that later connections need
+ * not resolve it. 0, or TORC_ECONNECT, TORC_EPROTOCOL or TORC_EREPLY with a sentence in `error`
+ * that names the address. */
+int topology_probe(struct address *address, const struct credentials *credentials,
+                   char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
 
 /* Fills the map by CLUSTER SLOTS. 0, or TORC_ECONNECT, TORC_EREPLY, TORC_EPROTOCOL, TORC_ENOMEM,
  * TORC_ETOOBIG with a sentence in `error`. */
-int topology_slots(const struct address *address, struct slot_map *map,
-                   char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
+int topology_slots(const struct address *address, const struct credentials *credentials,
+                   struct slot_map *map, char error[TOPOLOGY_ERROR_SIZE]) TORC_MUST_USE;
 
 #endif

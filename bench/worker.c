@@ -317,6 +317,7 @@ int worker_init(struct worker *worker, struct run *run, unsigned index)
     worker->loop = ev_loop_new(EVFLAG_AUTO);
     worker->context = (struct connection_context){
         .loop = worker->loop,
+        .credentials = &run->credentials,
         .events = answer_events(),
         .stats = &worker->stats,
         .read_buffer = malloc(READ_SIZE),

@@ -2,31 +2,33 @@
 include(CMakePackageConfigHelpers)
 include(${PROJECT_SOURCE_DIR}/cmake/layer.cmake)
 
-# libtorc in three layers; each may use those before it: rules <- engine <- api.
-foreach(layer rules engine api)
+# libtorc in four layers; each may use those before it: secure, rules <- engine <- api.
+foreach(layer secure rules engine api)
   file(GLOB sources CONFIGURE_DEPENDS ${layer}/*.c)
   add_library(torc_client_${layer} STATIC ${sources})
   set_target_properties(torc_client_${layer} PROPERTIES C_VISIBILITY_PRESET hidden)
   target_include_directories(torc_client_${layer} PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 endforeach()
+target_link_libraries(torc_client_secure PUBLIC torc_base PkgConfig::HIREDIS PkgConfig::OPENSSL Threads::Threads)
 target_link_libraries(torc_client_rules PUBLIC torc_ring torc_base PkgConfig::HIREDIS m)
-target_link_libraries(torc_client_engine PUBLIC torc_client_rules PkgConfig::XXHASH Threads::Threads)
+target_link_libraries(torc_client_engine PUBLIC torc_client_rules torc_client_secure PkgConfig::XXHASH)
 target_link_libraries(torc_client_api PUBLIC torc_client_engine)
 target_compile_definitions(torc_client_api PRIVATE TORC_VERSION="${PROJECT_VERSION}")
-foreach(layer rules engine api)
+foreach(layer secure rules engine api)
   torc_check_layer(torc_client_${layer})
 endforeach()
 # The library is given away: neither its asserts nor its debug information name folders of this machine. Only
 # reports of coverage need them.
 if(NOT TORC_COVERAGE)
-  foreach(part torc_base torc_ring torc_client_rules torc_client_engine torc_client_api)
+  foreach(part torc_base torc_ring torc_client_secure torc_client_rules torc_client_engine torc_client_api)
     target_compile_options(${part} PRIVATE -ffile-prefix-map=${PROJECT_SOURCE_DIR}=torc
                            -ffile-prefix-map=${PROJECT_BINARY_DIR}=torc/build)
   endforeach()
 endif()
 
 # What users link is made of the same objects; only the names in exports.txt are to be seen in it.
-set(objects $<TARGET_OBJECTS:torc_client_rules> $<TARGET_OBJECTS:torc_client_engine>
+set(objects $<TARGET_OBJECTS:torc_client_secure>
+    $<TARGET_OBJECTS:torc_client_rules> $<TARGET_OBJECTS:torc_client_engine>
     $<TARGET_OBJECTS:torc_client_api> $<TARGET_OBJECTS:torc_ring> $<TARGET_OBJECTS:torc_base>)
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${exports})
@@ -47,7 +49,8 @@ target_link_options(torc PRIVATE -Wl,--version-script=${CMAKE_CURRENT_BINARY_DIR
 if(NOT TORC_SANITIZE AND NOT TORC_FUZZ)
   target_link_options(torc PRIVATE -Wl,-z,defs)
 endif()
-target_link_libraries(torc PUBLIC PkgConfig::HIREDIS PRIVATE PkgConfig::XXHASH Threads::Threads m)
+target_link_libraries(torc PUBLIC PkgConfig::HIREDIS PRIVATE PkgConfig::XXHASH PkgConfig::OPENSSL
+                      Threads::Threads m)
 
 # One object with all other names made local, so that a static link cannot collide with a program's own
 # "crc16" or "buf_append".
@@ -60,7 +63,8 @@ add_library(torc_archive STATIC ${merged})
 set_target_properties(torc_archive PROPERTIES OUTPUT_NAME torc EXPORT_NAME static LINKER_LANGUAGE C)
 set_source_files_properties(${merged} PROPERTIES EXTERNAL_OBJECT TRUE GENERATED TRUE)
 target_include_directories(torc_archive PUBLIC ${public_include})
-target_link_libraries(torc_archive PUBLIC PkgConfig::HIREDIS PkgConfig::XXHASH Threads::Threads m)
+target_link_libraries(torc_archive PUBLIC PkgConfig::HIREDIS PkgConfig::XXHASH PkgConfig::OPENSSL
+                      Threads::Threads m)
 
 # The names that find_package gives them, for projects that contain this one.
 add_library(torc::torc ALIAS torc)

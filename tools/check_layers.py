@@ -19,7 +19,7 @@ ORDER = [
     "base node/resp",
     "base node/store",
     "base ring replication " + NODE,
-    "base ring torc client/rules client/engine client/api client/ring+client/examples",
+    "base ring torc client/secure+client/rules client/engine client/api client/ring+client/examples",
 ]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')

@@ -7,7 +7,9 @@
 #include "client/api/submit.h"
 #include "client/engine/clock.h"
 #include "client/engine/engine.h"
+#include "client/secure/credentials.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -62,7 +64,37 @@ static int wait_for_topology(struct torc *handle)
     return result;
 }
 
+static int read_options(struct torc *handle, const struct torc_options *options,
+                        const struct torc_security *security, char error[ERROR_TEXT_SIZE])
+{
+    static_assert(ERROR_TEXT_SIZE >= SECURITY_ERROR_SIZE, "both write to `error`");
+    static const struct torc_security defaults;
+    struct credentials credentials;
+    if (options == NULL || options->seeds == NULL) {
+        return client_options_read(&handle->options, options, error); /* it names what is missing */
+    }
+    int result =
+        credentials_init(&credentials, options, security != NULL ? security : &defaults, error);
+    if (result == TORC_OK) {
+        struct torc_options resolved = *options;
+        resolved.seeds = credentials.seeds;
+        resolved.user = credentials.user;
+        resolved.password = credentials.password;
+        result = client_options_read(&handle->options, &resolved, error);
+        handle->tls = credentials.tls;
+        credentials.tls = NULL;
+    }
+    credentials_deinit(&credentials);
+    return result;
+}
+
 int torc_connect(const struct torc_options *options, struct torc **out)
+{
+    return torc_connect_secure(options, NULL, out);
+}
+
+int torc_connect_secure(const struct torc_options *options, const struct torc_security *security,
+                        struct torc **out)
 {
     char text[ERROR_TEXT_SIZE];
     if (out == NULL) {
@@ -80,7 +112,7 @@ int torc_connect(const struct torc_options *options, struct torc **out)
     prng_init(&handle->prng, handle->instance_id);
     retry_budget_init(&handle->budget, clock_now_ms());
     last_error_begin(handle);
-    int result = client_options_read(&handle->options, options, text);
+    int result = read_options(handle, options, security, text);
     handle->loads = loads_create();
     if (handle->loads == NULL) {
         result = TORC_ENOMEM;
@@ -122,6 +154,7 @@ void torc_close(struct torc *handle)
     slot_order_deinit(&handle->slot_order);
     discovery_deinit(&handle->discovery);
     nodes_deinit(&handle->nodes);
+    client_tls_context_destroy(handle->tls);
     near_cache_destroy(handle->near_cache);
     routing_deinit(&handle->routing);
     free(handle->primary_nodes);

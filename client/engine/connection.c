@@ -37,6 +37,8 @@ void connection_destroy(struct connection *connection)
 void connection_close(struct connection *connection)
 {
     assert(!connection->flushing && !connection->receiving);
+    client_tls_destroy(connection->tls);
+    connection->tls = NULL;
     if (connection->fd >= 0) {
         close(connection->fd);
         connection->fd = -1;
@@ -90,6 +92,18 @@ static void fail_with_errno(struct connection *connection, int error, const char
     char text[CONNECTION_ERROR_SIZE];
     errno_text(text, what, number);
     connection_fail(connection, error, text);
+}
+
+/* Sending or receiving has failed with errno `number`. Returns the error, and its text. */
+static int explain_break(const struct connection *connection, int number,
+                         char text[CONNECTION_ERROR_SIZE])
+{
+    if (connection->tls == NULL) {
+        errno_text(text, "the connection broke", number);
+        return TORC_ECLOSED;
+    }
+    (void)snprintf(text, CONNECTION_ERROR_SIZE, "%s", client_tls_failure(connection->tls));
+    return client_tls_rejected(connection->tls) ? TORC_ETLS : TORC_ECLOSED;
 }
 
 static int watch(const struct torc *handle, struct connection *connection, int operation,
@@ -173,6 +187,27 @@ static void try_next_address(struct torc *handle, struct connection *connection,
     try_addresses(handle, connection, number);
 }
 
+static void become_open(struct connection *connection)
+{
+    connection->state = CONNECTION_OPEN;
+    connection->received_ms = clock_now_ms();
+}
+
+static void advance_handshake(struct torc *handle, struct connection *connection)
+{
+    const enum handshake step = client_tls_handshake(connection->tls);
+    const uint32_t events = step == HANDSHAKE_WRITES ? EPOLLOUT : EPOLLIN;
+    if (step == HANDSHAKE_FAILED) {
+        connection_fail(connection,
+                        client_tls_rejected(connection->tls) ? TORC_ETLS : TORC_ECONNECT,
+                        client_tls_failure(connection->tls));
+    } else if (watch(handle, connection, EPOLL_CTL_MOD, events) != 0) {
+        fail_with_errno(connection, TORC_ECONNECT, "cannot connect", errno);
+    } else if (step == HANDSHAKE_DONE) {
+        become_open(connection);
+    }
+}
+
 static void advance_connecting(struct torc *handle, struct connection *connection)
 {
     struct pollfd poll_fd = {.fd = connection->fd, .events = POLLOUT};
@@ -194,8 +229,17 @@ static void advance_connecting(struct torc *handle, struct connection *connectio
     freeaddrinfo(connection->addresses);
     connection->addresses = NULL;
     connection->address = NULL;
-    connection->state = CONNECTION_OPEN;
-    connection->received_ms = clock_now_ms();
+    if (handle->tls == NULL) {
+        become_open(connection);
+        return;
+    }
+    connection->tls =
+        client_tls_create(handle->tls, connection->fd, connection->node->endpoint.host);
+    if (connection->tls == NULL) {
+        connection_fail(connection, TORC_ENOMEM, NULL);
+    } else {
+        advance_handshake(handle, connection);
+    }
 }
 
 void connection_advance(struct torc *handle, struct connection *connection)
@@ -206,6 +250,8 @@ void connection_advance(struct torc *handle, struct connection *connection)
             connection->resolution = NULL;
             on_resolved(handle, connection, failed);
         }
+    } else if (connection->state == CONNECTION_CONNECTING && connection->tls != NULL) {
+        advance_handshake(handle, connection);
     } else if (connection->state == CONNECTION_CONNECTING) {
         advance_connecting(handle, connection);
     }
@@ -214,6 +260,8 @@ void connection_advance(struct torc *handle, struct connection *connection)
         if (connection->state == CONNECTION_RESOLVING) {
             connection_fail(connection, TORC_ERESOLVE,
                             "cannot resolve the host name: no answer in time");
+        } else if (connection->tls != NULL) {
+            connection_fail(connection, TORC_ECONNECT, CLIENT_TLS_NO_ANSWER);
         } else {
             fail_with_errno(connection, TORC_ECONNECT, "cannot connect", ETIMEDOUT);
         }
@@ -284,6 +332,9 @@ static void fill_batch(struct torc *handle, struct connection *connection, struc
     batch->size = 0;
     size_t greeted = (size_t)connection->sent_bytes;
     add_part(batch, connection->greeting.bytes, connection->greeting.size, &greeted);
+    if (connection->greeting.authenticates) {
+        return; /* if AUTH is refused, calls behind it would be executed as the default user */
+    }
     struct call *call = connection->sending;
     while (batch->call_count < FLUSH_CALLS_MAX && batch->size < FLUSH_SIZE_MAX) {
         size_t skip = 0;
@@ -336,7 +387,7 @@ void connection_flush(struct torc *handle, struct connection *connection)
         const int fd = connection->fd;
         const struct msghdr message = {.msg_iov = batch.parts, .msg_iovlen = batch.part_count};
         handle_unlock(handle);
-        const ssize_t size = sendmsg(fd, &message, MSG_NOSIGNAL);
+        const ssize_t size = client_tls_send(connection->tls, fd, &message);
         const int number = errno;
         handle_lock(handle);
         for (size_t i = 0; i < batch.call_count; i++) {
@@ -346,7 +397,8 @@ void connection_flush(struct torc *handle, struct connection *connection)
             break;
         }
         if (size < 0 && number != EAGAIN && number != EWOULDBLOCK && number != EINTR) {
-            fail_with_errno(connection, TORC_ECLOSED, "the connection broke", number);
+            char text[CONNECTION_ERROR_SIZE];
+            connection_fail(connection, explain_break(connection, number, text), text);
             break;
         }
         note_sent(connection, size > 0 ? (size_t)size : 0);
@@ -369,7 +421,7 @@ void connection_flush(struct torc *handle, struct connection *connection)
 static int read_once(struct connection *connection, bool *more, char text[CONNECTION_ERROR_SIZE])
 {
     char bytes[RECEIVE_SIZE];
-    const ssize_t size = recv(connection->fd, bytes, sizeof(bytes), 0);
+    const ssize_t size = client_tls_receive(connection->tls, connection->fd, bytes, sizeof(bytes));
     if (size > 0) {
         *more = (size_t)size == sizeof(bytes);
         connection->unparsed = true;
@@ -384,8 +436,7 @@ static int read_once(struct connection *connection, bool *more, char text[CONNEC
         return TORC_ECLOSED;
     }
     if (errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR) {
-        errno_text(text, "the connection broke", errno);
-        return TORC_ECLOSED;
+        return explain_break(connection, errno, text);
     }
     return TORC_OK;
 }
@@ -415,6 +466,6 @@ int connection_receive(struct connection *connection, redisReply **replies, size
             replies[(*count)++] = reply;
         }
     }
-    *more = *more || connection->unparsed;
+    *more = *more || connection->unparsed || client_tls_has_more(connection->tls);
     return TORC_OK;
 }

@@ -18,13 +18,14 @@
 #include "client/engine/node.h"
 #include "client/engine/resolver.h"
 #include "client/rules/limits.h"
+#include "client/secure/client_tls.h"
 
 #define CONNECTION_ERROR_SIZE 160
 
 enum connection_state {
     CONNECTION_CLOSED,
     CONNECTION_RESOLVING,
-    CONNECTION_CONNECTING,
+    CONNECTION_CONNECTING, /* includes the TLS handshake */
     CONNECTION_OPEN,
 };
 
@@ -32,6 +33,7 @@ struct connection {
     struct node *node; /* to which it belongs */
     enum connection_state state;
     int fd;
+    struct client_tls *tls;        /* NULL until TCP has connected, and without TLS */
     struct resolution *resolution; /* RESOLVING */
     struct addrinfo *addresses;    /* CONNECTING */
     struct addrinfo *address;      /* the one that is being tried */
@@ -72,7 +74,7 @@ void connection_close(struct connection *connection);
 /* Starts to connect. It may have failed when this returns, with TORC_ENOMEM, TORC_ERESOLVE or
  * TORC_ECONNECT. */
 void connection_open(struct torc *handle, struct connection *connection);
-/* Continues to connect. It may have failed when this returns, as above. */
+/* Continues to connect. It may have failed when this returns, as above or with TORC_ETLS. */
 void connection_advance(struct torc *handle, struct connection *connection);
 /* To be called before an idle connection is used again. Marks it as failed, with error 0, if the
  * node has closed it, or has sent something that is no report of changes. */
@@ -84,8 +86,8 @@ void connection_flush(struct torc *handle, struct connection *connection);
 
 /* Called without the lock, while `receiving`. Reads once, unless the reader holds replies already,
  * and parses up to REPLIES_AT_ONCE replies, which the caller frees. *more: there may be more to
- * parse or read. 0, TORC_ECLOSED, TORC_EPROTOCOL, TORC_ENOMEM, with the reason in text; the replies
- * that are returned are good in any case. */
+ * parse or read. 0, TORC_ECLOSED, TORC_ETLS, TORC_EPROTOCOL, TORC_ENOMEM, with the reason in text;
+ * the replies that are returned are good in any case. */
 int connection_receive(struct connection *connection, redisReply **replies, size_t *count,
                        bool *more, char text[CONNECTION_ERROR_SIZE]) TORC_MUST_USE;
 

@@ -103,7 +103,7 @@ static int read_topology(const struct torc *handle, struct call *call, struct to
         struct view *view = NULL;
         result = view_decode(&view, reply_bytes(reply), known == NULL ? NULL : known->view);
         if (result == TORC_OK) {
-            result = topology_of_view(out, view);
+            result = topology_of_view(out, view, handle->tls != NULL);
             view_release(view);
         }
     } else {

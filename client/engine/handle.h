@@ -26,7 +26,8 @@
  *      node, connection, greeting, resolver      sockets
  *      query           questions to particular nodes, for tools
  *
- * The lock is never held during a read, a write or a wait.
+ * The lock is never held during a read, a write or a wait, except for the steps of a TLS
+ * handshake, which do not block.
  */
 #ifndef TORC_CLIENT_ENGINE_HANDLE_H
 #define TORC_CLIENT_ENGINE_HANDLE_H
@@ -66,6 +67,7 @@ struct gather {
 struct torc {
     /* set by torc_connect, read-only after that */
     struct client_options options;
+    struct client_tls_context *tls; /* NULL = plain TCP */
     bool options_valid;
     uint64_t instance_id; /* differs from that of an earlier handle at the same address */
     int epoll_fd;         /* all sockets and the two below; a program's event loop may poll it */

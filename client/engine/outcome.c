@@ -165,6 +165,8 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
             char text[CONNECTION_ERROR_SIZE];
             (void)snprintf(text, sizeof(text), "AUTH: %.140s", reason);
             connection_fail(connection, TORC_EREPLY, text);
+        } else {
+            dispatch_schedule_flush(handle, connection); /* calls may have waited for AUTH */
         }
         torc_reply_free(reply);
         return;
@@ -253,7 +255,8 @@ void outcome_connection_failed(struct torc *handle, struct connection *connectio
     if (node->use == NODE_TRACKED) {
         near_cache_connection_lost(handle, node);
     }
-    if (error != TORC_OK && is_failure_of_node(error)) {
+    /* After TORC_ETLS its calls fail at once, but the address may belong to another server now. */
+    if (error == TORC_ETLS || (error != TORC_OK && is_failure_of_node(error))) {
         const struct breaker before = node->breaker;
         breaker_failed(&node->breaker, clock_now_ms(), handle->options.breaker_failures,
                        handle->options.breaker_open_ms, &handle->prng);

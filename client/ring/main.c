@@ -1,6 +1,7 @@
 /* torc-ring: shows the ring, and changes it. Options, the view through libtorc, then the verb. */
 #include "base/error.h"
 #include "client/ring/verb.h"
+#include "client/secure/url.h"
 #include "torc/torc.h"
 
 #include <stdio.h>
@@ -51,22 +52,27 @@ int main(int argc, char **argv)
         return fflush(stdout) == 0 ? EXIT_WELL : EXIT_PROBLEM;
     }
     const struct torc_options connect = {.seeds = options.seeds,
+                                         .user = options.login.user,
+                                         .password = options.login.password,
                                          .connect_timeout_ms = CONNECT_TIMEOUT_MS,
                                          .timeout_ms = VIEW_TIMEOUT_MS};
     struct session session = {.options = &options, .terminal = isatty(STDOUT_FILENO) == 1};
     session.look = (struct look){.colour = session.terminal && getenv("NO_COLOR") == NULL,
                                  .unicode = shows_unicode()};
     enum exit_code code;
-    int result = torc_connect(&connect, &session.handle);
+    const char *seeds = url_without_login(options.seeds);
+    int result = torc_connect_secure(&connect, &options.login.security, &session.handle);
     if (result == TORC_EINVAL || result == TORC_ETOOBIG) {
-        code = session_refuse(EXIT_USAGE, "-s: %s", torc_error(session.handle));
+        const char *text = torc_error(session.handle);
+        const bool of_seeds = strncmp(text, "seeds", strlen("seeds")) == 0;
+        code = session_refuse(EXIT_USAGE, "%s%s", of_seeds ? "-s: " : "", text);
     } else if (result != TORC_OK) {
-        code = session_refuse(EXIT_UNREACHABLE, "cannot read the ring from %s: %s", options.seeds,
+        code = session_refuse(EXIT_UNREACHABLE, "cannot read the ring from %s: %s", seeds,
                               session.handle == NULL ? torc_strerror(result)
                                                      : torc_error(session.handle));
     } else if (!session_read_view(&session)) {
         code = session_refuse(EXIT_UNREACHABLE,
-                              "cannot read the ring from %s: this is no Torc node", options.seeds);
+                              "cannot read the ring from %s: this is no Torc node", seeds);
     } else {
         code = run(&session);
     }

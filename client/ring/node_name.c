@@ -20,6 +20,7 @@ static int find_address(const struct view *view, const char *name, size_t *index
         const struct view_node *node = &view->nodes[i];
         bool listens = strcasecmp(node->host, endpoint.host) == 0 &&
                        (endpoint.port == node->client_port || endpoint.port == node->direct_port ||
+                        endpoint.port == node->tls_port || endpoint.port == node->tls_direct_port ||
                         endpoint.port == node->http_port || endpoint.port == node->bus_port);
         /* A node that was started anew without its state has the address of one that is gone. */
         if (listens && (!found || view->nodes[*index].status == NODE_DOWN)) {

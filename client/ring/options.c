@@ -2,12 +2,15 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "client/secure/url.h"
 
 #include <getopt.h>
 #include <stdio.h>
 #include <string.h>
 
-#define ACCEPTED_OPTIONS "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --help, --version"
+#define ACCEPTED_OPTIONS                                                                           \
+    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --user, --password[-file], "                 \
+    "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check"
 #define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance"
@@ -81,7 +84,7 @@ const char *ring_options_help(void)
            "      --watch          after a change has begun, go on as watch\n"
            "  -h, --help           print this and exit\n"
            "      --version        print the version and exit\n"
-           "\n"
+           "\n" LOGIN_OPTIONS_HELP "\n"
            "Exit codes: 0 all is well; 1 a problem was found; 2 wrong usage; 3 cannot\n"
            "connect; 4 refused, or not what was asked for; 5 not confirmed; 6 not begun\n"
            "in time. Colour only on a terminal, and not if NO_COLOR is set.\n"
@@ -215,7 +218,7 @@ static int parse_bare(struct ring_options *out, enum ring_verb verb, const struc
     out->verb = verb;
     if (words->count > 1) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: unexpected argument '%.100s'", words->words[0],
-                       words->words[1]);
+                       url_without_login(words->words[1]));
         return TORC_EINVAL;
     }
     return TORC_OK;
@@ -260,7 +263,7 @@ static int parse_verb(struct ring_options *out, struct words words, char error[R
         return TORC_OK;
     }
     (void)snprintf(error, RING_ERROR_SIZE, "unknown verb '%.100s'; accepted: " ACCEPTED_VERBS,
-                   verb);
+                   url_without_login(verb));
     return TORC_EINVAL;
 }
 
@@ -290,17 +293,28 @@ static int check(const struct ring_options *options, const struct words *words,
 int ring_options_parse(struct ring_options *out, int argc, char **argv, char error[RING_ERROR_SIZE])
 {
     static const struct option long_options[] = {
-        {"server", required_argument, NULL, 's'}, {"by", required_argument, NULL, 'b'},
-        {"json", no_argument, NULL, 'j'},         {"yes", no_argument, NULL, 'y'},
-        {"watch", no_argument, NULL, 'w'},        {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'v'},      {NULL, 0, NULL, 0},
+        {"server", required_argument, NULL, 's'},
+        {"by", required_argument, NULL, 'b'},
+        {"json", no_argument, NULL, 'j'},
+        {"yes", no_argument, NULL, 'y'},
+        {"watch", no_argument, NULL, 'w'},
+        {"help", no_argument, NULL, 'h'},
+        {"version", no_argument, NULL, 'v'},
+        LOGIN_OPTION_ROWS,
+        {NULL, 0, NULL, 0},
     };
     struct words words = {.count = 0};
-    *out = (struct ring_options){.verb = RING_STATUS};
+    const char *accepted = NULL; /* the last good word: getopt stays behind it within "-xy" */
+    *out = (struct ring_options){.verb = RING_STATUS, .login = LOGIN_DEFAULTS};
     opterr = 0;
     optind = 0;
     for (int code; (code = getopt_long(argc, argv, ":s:h", long_options, NULL)) != -1;) {
         const char *word = argv[optind - 1];
+        accepted = code != '?' ? word : accepted;
+        char name[OPTION_NAME_SIZE];
+        if (login_options_set(&out->login, code, optarg)) {
+            continue;
+        }
         switch (code) {
         case 's': out->seeds = optarg; break;
         case 'b': words.by = optarg; break;
@@ -311,14 +325,17 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         case 'v': out->version = true; return TORC_OK;
         case ':':
             (void)snprintf(error, RING_ERROR_SIZE, "%.100s: a value is missing; accepted: %s", word,
-                           optopt == 'b' ? ACCEPTED_BALANCES : "HOST:PORT");
+                           optopt == 'b'   ? ACCEPTED_BALANCES
+                           : optopt == 's' ? "HOST:PORT"
+                                           : "see --help");
             return TORC_EINVAL;
         default:
-            if (optopt != 0 && strchr(word, '=') != NULL) {
+            if (optopt != 0 && strchr(word, '=') != NULL && word != accepted) {
                 (void)snprintf(error, RING_ERROR_SIZE, "%.100s: takes no value", word);
             } else {
                 (void)snprintf(error, RING_ERROR_SIZE,
-                               "unknown option '%.100s'; accepted: " ACCEPTED_OPTIONS, word);
+                               "unknown option '%.100s'; accepted: " ACCEPTED_OPTIONS,
+                               refused_option_name(argv, name));
             }
             return TORC_EINVAL;
         }

@@ -5,6 +5,7 @@
 #define TORC_CLIENT_RING_OPTIONS_H
 
 #include "base/attributes.h"
+#include "client/secure/login_options.h"
 #include "ring/node_id.h"
 
 #include <stdbool.h>
@@ -40,6 +41,7 @@ struct change_request {
 struct ring_options {
     enum ring_verb verb;
     const char *seeds; /* as given: "host:port,..."; checked by torc_connect. Borrowed from argv */
+    struct login_options login;
     bool json;
     bool yes;   /* changing verbs: do not ask */
     bool watch; /* changing verbs: go on as RING_WATCH does */

@@ -113,7 +113,7 @@ struct asked {
     size_t count;
 };
 
-static bool asked_init(struct asked *asked, const struct question *question)
+static bool asked_init(struct asked *asked, const struct question *question, bool tls)
 {
     const struct view *view = question->view;
     const size_t room = view->node_count + 1;
@@ -128,7 +128,7 @@ static bool asked_init(struct asked *asked, const struct question *question)
     for (size_t i = 0; i < view->node_count; i++) {
         if (question->wanted == NULL || question->wanted[i]) {
             endpoint_set(&asked->endpoints[asked->count], view->nodes[i].host,
-                         view->nodes[i].direct_port);
+                         view_node_direct_port(&view->nodes[i], tls));
             asked->nodes[asked->count++] = i;
         }
     }
@@ -149,7 +149,7 @@ int session_ask(struct session *session, const struct question *question, struct
     struct asked asked;
     int result = TORC_ENOMEM;
     *out = (struct answers){.replies = calloc(count + 1, sizeof(redisReply *)), .count = count};
-    if (asked_init(&asked, question) && out->replies != NULL) {
+    if (asked_init(&asked, question, session->handle->tls != NULL) && out->replies != NULL) {
         result = query_nodes(session->handle, asked.endpoints, asked.count, question->argv,
                              question->argc, question->timeout_ms, asked.replies, asked.errors);
     }
@@ -265,7 +265,8 @@ int session_tell(struct session *session, const struct bytes *argv, size_t argc,
         if (node->status == NODE_DOWN) {
             continue;
         }
-        endpoint_set(&endpoint, node->host, node->client_port);
+        endpoint_set(&endpoint, node->host,
+                     view_node_client_port(node, session->handle->tls != NULL));
         result = query_node(session->handle, &endpoint, argv, argc, TELL_TIMEOUT_MS, &reply);
         if (result == TORC_OK) {
             const bool refused = reply->type == REDIS_REPLY_ERROR;

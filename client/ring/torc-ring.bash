@@ -3,7 +3,7 @@
 
 _torc_ring_nodes() {
     # JSON of torc-ring has one member a line; the host stands above its client port.
-    timeout 2 "${COMP_WORDS[0]}" -s "$1" status --json 2>/dev/null </dev/null |
+    timeout 2 "${COMP_WORDS[0]}" -s "$@" status --json 2>/dev/null </dev/null |
         sed -n 's/^ *"host": "\(.*\)",$/\1/p; s/^ *"port": \([0-9]*\),$/\1/p' |
         while read -r host && read -r port; do
             case $host in
@@ -16,7 +16,7 @@ _torc_ring_nodes() {
 _torc_ring() {
     local changes='add drain weight remove rebalance'
     local verbs="status slots plan $changes cancel watch check"
-    local word servers='' verb='' change='' node='' skip='' i
+    local word servers='' verb='' change='' node='' skip='' login=() i
     COMPREPLY=()
 
     # A host and its port are one word here, whatever COMP_WORDBREAKS says.
@@ -28,6 +28,7 @@ _torc_ring() {
         word=${words[i]}
         if [ -n "$skip" ]; then
             [ "$skip" != servers ] || servers=$word
+            [[ $skip != file && $skip != text ]] || login+=("${words[i - 1]}" "$word")
             skip=''
             continue
         fi
@@ -35,6 +36,9 @@ _torc_ring() {
         -s | --server) skip=servers ;;
         --server=*) servers=${word#*=} ;;
         --by) skip=by ;;
+        --password-file | --tls-ca | --tls-cert | --tls-key) skip='file' ;;
+        --user | --password | --tls-name) skip=text ;;
+        --tls | --tls-*=* | --user=* | --password*=*) login+=("$word") ;;
         -*) ;;
         *)
             if [ -z "$verb" ]; then
@@ -52,10 +56,15 @@ _torc_ring() {
     local choices=''
     if [ "$skip" = by ]; then
         choices='bytes ops slots'
-    elif [ "$skip" = servers ]; then
+    elif [ "$skip" = file ]; then
+        compopt -o filenames 2>/dev/null
+        mapfile -t COMPREPLY < <(compgen -f -- "$current")
+        return
+    elif [ -n "$skip" ]; then
         return
     elif [[ $current == -* ]]; then
         choices='--server --json --help --version'
+        choices+=' --user --password --password-file --tls --tls-ca --tls-cert --tls-key --tls-name'
         [ "$change" != rebalance ] || choices+=' --by'
         if [ "$verb" = cancel ] || { [ -n "$change" ] && [ "$verb" != plan ]; }; then
             choices+=' --yes --watch'
@@ -67,7 +76,7 @@ _torc_ring() {
     elif [ "$change" = rebalance ]; then
         choices='--by'
     elif [ -n "$change" ] && [ -z "$node" ] && [ -n "$servers" ]; then
-        choices=$(_torc_ring_nodes "$servers")
+        choices=$(_torc_ring_nodes "$servers" "${login[@]}")
     fi
     mapfile -t COMPREPLY < <(compgen -W "$choices" -- "$current")
 

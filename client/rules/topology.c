@@ -49,7 +49,7 @@ static size_t find_set(struct topology *topology, const struct topology_set *wan
     return topology->set_count++;
 }
 
-int topology_of_view(struct topology **out, const struct view *view)
+int topology_of_view(struct topology **out, const struct view *view, bool tls)
 {
     /* With many nodes there are about as many sets as slots, so each slot gets its own without a
      * search. */
@@ -63,8 +63,8 @@ int topology_of_view(struct topology **out, const struct view *view)
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *from = &view->nodes[i];
         struct topology_node *node = &topology->nodes[i];
-        endpoint_set(&node->direct, from->host, from->direct_port);
-        endpoint_set(&node->any, from->host, from->client_port);
+        endpoint_set(&node->direct, from->host, view_node_direct_port(from, tls));
+        endpoint_set(&node->any, from->host, view_node_client_port(from, tls));
         memcpy(node->zone, from->zone, sizeof(node->zone));
         node->serves_any = from->status == NODE_UP;
     }

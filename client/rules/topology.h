@@ -49,7 +49,7 @@ struct topology {
 };
 
 /* The caller destroys *out. 0 or TORC_ENOMEM. */
-int topology_of_view(struct topology **out, const struct view *view) TORC_MUST_USE;
+int topology_of_view(struct topology **out, const struct view *view, bool tls) TORC_MUST_USE;
 /* From a reply to CLUSTER SLOTS. `host` is that of the node that replied, for nodes that do not
  * know their own. 0, TORC_ENOMEM, TORC_EPROTOCOL (not such a reply), TORC_EAGAIN (no slot is served
  * yet). */

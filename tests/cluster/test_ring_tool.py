@@ -194,15 +194,21 @@ def complete(line, breaks=" :"):
     return done.stdout.split()
 
 
+OPTIONS = ("--server --json --help --version "
+           "--user --password --password-file --tls --tls-ca --tls-cert --tls-key --tls-name")
+
+
 @pytest.mark.parametrize("line, offered", [
     ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check"),
     ("torc-ring -s 127.0.0.1:1 st", "status"),
     ("torc-ring --server 127.0.0.1:1 plan re", "remove rebalance"),
     ("torc-ring -s 127.0.0.1:1 rebalance ", "--by"),
     ("torc-ring -s 127.0.0.1:1 plan rebalance --by ", "bytes ops slots"),
-    ("torc-ring status --", "--server --json --help --version"),
-    ("torc-ring drain x --", "--server --json --help --version --yes --watch"),
-    ("torc-ring plan rebalance --", "--server --json --help --version --by"),
+    ("torc-ring --user ann --tls sta", "status"),
+    ("torc-ring --tls-ca /dev/nul", "/dev/null"),
+    ("torc-ring status --", OPTIONS),
+    ("torc-ring drain x --", OPTIONS + " --yes --watch"),
+    ("torc-ring plan rebalance --", OPTIONS + " --by"),
     ("torc-ring drain ", ""),
     ("torc-ring -s ", ""),
 ])

@@ -97,7 +97,8 @@ enum torc_read_from {
 /* Zero in a field means its default. */
 struct torc_options {
     const char *seeds; /* "host:port,host:port": any ports of any nodes; required. An IPv6 address
-                          stands in brackets. Copied. */
+                          stands in brackets. Each may be a URL, redis://[user:password@]host:port,
+                          or rediss://... for TLS. Copied. */
     int connect_timeout_ms; /* for a connection, the host's name included; default 1000 */
     int timeout_ms;         /* for one call as a whole, retries included; default 5000 */
     int attempt_timeout_ms; /* without an answer for so long a connection is given up, and what may
@@ -126,6 +127,22 @@ struct torc_options {
     void *fallback_context;  /* borrowed until torc_close */
 };
 
+/*
+ * TLS, and further sources of the login. Zero in a field means its default. The files are PEM, and
+ * are read once, by torc_connect_secure. The password is the first there is of: that of struct
+ * torc_options, password_file, that of a URL, the environment.
+ */
+struct torc_security {
+    int tls;               /* 1: use TLS. So do a rediss:// seed and each of the next four fields */
+    const char *ca_file;   /* the authorities to trust; default: those of the system */
+    const char *cert_file; /* the client's certificate and its chain; default: none */
+    const char *key_file;  /* its key, not encrypted; default: cert_file */
+    const char *server_name;   /* that every node's certificate must have; default: its host */
+    const char *password_file; /* its first line is the password */
+    int use_environment;       /* 1: TORC_USER and TORC_PASSWORD are the default login */
+    const void *reserved[4];   /* for later releases; must be NULL */
+};
+
 /* Of one command. Zero in a field means its default. */
 struct torc_call_options {
     enum torc_read_from read_from;
@@ -152,9 +169,13 @@ TORC_API const char *torc_version(void);
  * 0; TORC_EINVAL (options: what is wrong is in the text, and such a handle stays unusable),
  * TORC_ENOMEM; TORC_ECONNECT, TORC_ERESOLVE, TORC_ECLOSED, TORC_ETIMEOUT,
  * TORC_EPROTOCOL (of the last seed); TORC_EREPLY: it answered with an error; TORC_EIO: there are no
- * more descriptors.
+ * more descriptors; TORC_ETLS: a certificate was rejected, or the port has no TLS.
  */
 TORC_API int torc_connect(const struct torc_options *options, struct torc **out);
+/* The same with `security`, which is borrowed until it returns and may be NULL. TORC_EINVAL also if
+ * one of its files cannot be used. */
+TORC_API int torc_connect_secure(const struct torc_options *options,
+                                 const struct torc_security *security, struct torc **out);
 
 /* Closes all connections and frees the handle. No other thread may be using it, and it may not be
  * called by a callback. Callbacks of commands that are on their way are called with TORC_ECLOSED

@@ -21,7 +21,7 @@ static void set_up(void)
     memset(&handle, 0, sizeof(handle));
     handle.options.connections_per_node = 1;
     handle.options.read_from = TORC_READ_PRIMARY;
-    ck_assert_int_eq(topology_of_view(&topology, view), 0);
+    ck_assert_int_eq(topology_of_view(&topology, view, false), 0);
     view_release(view);
     ck_assert_int_eq(dispatch_use_topology(&handle, topology), 0);
     call = call_create(argv, 2, 0);

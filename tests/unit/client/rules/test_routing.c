@@ -11,7 +11,7 @@ static struct routing routing;
 static void offer(struct view *view, enum routing_verdict expected)
 {
     struct topology *topology;
-    ck_assert_int_eq(topology_of_view(&topology, view), TORC_OK);
+    ck_assert_int_eq(topology_of_view(&topology, view, false), TORC_OK);
     view_release(view);
     ck_assert_int_eq(routing_compare(&routing, topology), expected);
     if (expected == ROUTING_NEWER) {

@@ -21,7 +21,7 @@ START_TEST(of_a_view)
 {
     struct view *view = made_view(1, 3, 2, 2);
     struct topology *topology;
-    ck_assert_int_eq(topology_of_view(&topology, view), TORC_OK);
+    ck_assert_int_eq(topology_of_view(&topology, view, false), TORC_OK);
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot += 7) {
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners(view, slot, owners);
@@ -41,7 +41,7 @@ START_TEST(of_a_large_view)
 {
     struct view *view = made_view(1, 40, 3, 0);
     struct topology *topology;
-    ck_assert_int_eq(topology_of_view(&topology, view), TORC_OK);
+    ck_assert_int_eq(topology_of_view(&topology, view, false), TORC_OK);
     for (uint16_t slot = 0; slot < SLOT_COUNT; slot += 31) {
         uint16_t owners[COPIES_MAX];
         ck_assert_uint_eq(topology_owners(topology, slot)->count, view_owners(view, slot, owners));
@@ -57,7 +57,7 @@ START_TEST(any_goes_round_those_that_are_up)
     unsigned seen[4] = {0};
     struct view *view = made_view(1, 3, 2, 2);
     struct topology *topology;
-    ck_assert_int_eq(topology_of_view(&topology, view), TORC_OK);
+    ck_assert_int_eq(topology_of_view(&topology, view, false), TORC_OK);
     for (size_t turn = SIZE_MAX - 2; turn != 3; turn++) {
         const size_t node = topology_any(topology, turn);
         ck_assert_uint_lt(node, 3);
@@ -80,7 +80,7 @@ START_TEST(knows_the_ports_of_nodes)
     } cases[] = {{"n2", 7002, true}, {"n2", 8002, true}, {"n2", 8003, false}, {"n4", 7002, false}};
     struct view *view = made_view(1, 3, 2, 0);
     struct topology *topology;
-    ck_assert_int_eq(topology_of_view(&topology, view), TORC_OK);
+    ck_assert_int_eq(topology_of_view(&topology, view, false), TORC_OK);
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct endpoint endpoint;
         endpoint_set(&endpoint, cases[i].host, cases[i].port);

@@ -1,0 +1,105 @@
+#include "client/secure/credentials.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static const char *unless_empty(const char *text)
+{
+    return text == NULL || text[0] == '\0' ? NULL : text;
+}
+
+/* Reads the first line. NULL, or what is wrong. */
+static const char *read_password(const char *path, char out[LOGIN_TEXT_SIZE])
+{
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return strerrordesc_np(errno);
+    }
+    (void)setvbuf(file, NULL, _IONBF, 0); /* leaves no copy in freed memory */
+    size_t size = fread(out, 1, LOGIN_TEXT_SIZE, file);
+    const int number = ferror(file) ? errno : 0;
+    (void)fclose(file);
+    if (number != 0) {
+        return strerrordesc_np(number);
+    }
+    const char *end = memchr(out, '\n', size);
+    size = end != NULL ? (size_t)(end - out) : size;
+    if (size == LOGIN_TEXT_SIZE || memchr(out, '\0', size) != NULL) {
+        return "its first line is too long, or is not text";
+    }
+    size -= size > 0 && out[size - 1] == '\r';
+    out[size] = '\0';
+    return size == 0 ? "its first line is empty" : NULL;
+}
+
+static int choose_login(struct credentials *out, const struct torc_options *options,
+                        const struct torc_security *security, char error[SECURITY_ERROR_SIZE])
+{
+    if (options->password == NULL && security->password_file != NULL) {
+        const char *wrong = read_password(security->password_file, out->storage.password);
+        if (wrong != NULL) {
+            (void)snprintf(error, SECURITY_ERROR_SIZE, "cannot read a password from '%.300s': %s",
+                           security->password_file, wrong);
+            return TORC_EINVAL;
+        }
+    }
+    out->user = options->user != NULL ? options->user : unless_empty(out->storage.user);
+    out->password =
+        options->password != NULL ? options->password : unless_empty(out->storage.password);
+    if (security->use_environment && out->user == NULL) {
+        out->user = unless_empty(secure_getenv("TORC_USER"));
+    }
+    if (security->use_environment && out->password == NULL) {
+        out->password = unless_empty(secure_getenv("TORC_PASSWORD"));
+    }
+    if (out->user != NULL && out->password == NULL) {
+        (void)snprintf(error, SECURITY_ERROR_SIZE, "password: required with user");
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
+/* Whoever names a certificate expects TLS, and must not get plain text. */
+static bool wants_tls(const struct torc_security *security)
+{
+    return security->tls || security->ca_file != NULL || security->cert_file != NULL ||
+           security->key_file != NULL || security->server_name != NULL;
+}
+
+int credentials_init(struct credentials *out, const struct torc_options *options,
+                     const struct torc_security *security, char error[SECURITY_ERROR_SIZE])
+{
+    const char *reason = NULL;
+    memset(out, 0, sizeof(*out));
+    int result = url_list_parse(&out->storage, options->seeds, &reason);
+    out->seeds = buf_head(&out->storage.hosts);
+    if (result == TORC_EINVAL) {
+        (void)snprintf(error, SECURITY_ERROR_SIZE, "seeds: %s", reason);
+    }
+    if (result == TORC_OK) {
+        result = choose_login(out, options, security, error);
+    }
+    if (result == TORC_OK && (out->storage.scheme == URL_TLS || wants_tls(security))) {
+        result = client_tls_context_create(&out->tls, security, error);
+    }
+    if (result == TORC_ENOMEM) {
+        (void)snprintf(error, SECURITY_ERROR_SIZE, "%s", torc_strerror(result));
+    }
+    return result;
+}
+
+void credentials_deinit(struct credentials *credentials)
+{
+    client_tls_context_destroy(credentials->tls);
+    url_list_deinit(&credentials->storage);
+}
+
+void credentials_write_auth(const struct credentials *credentials, struct buf *out)
+{
+    buf_append_format(out, "*%d\r\n$4\r\nAUTH\r\n", credentials->user != NULL ? 3 : 2);
+    if (credentials->user != NULL) {
+        buf_append_format(out, "$%zu\r\n%s\r\n", strlen(credentials->user), credentials->user);
+    }
+    buf_append_format(out, "$%zu\r\n%s\r\n", strlen(credentials->password), credentials->password);
+}

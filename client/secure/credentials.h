@@ -1,0 +1,29 @@
+/*
+ * Where to connect, as whom, and whether by TLS: what options, URLs, files and the environment say
+ * together. For libtorc and the tools. Constant once it is made; any thread.
+ */
+#ifndef TORC_CLIENT_SECURE_CREDENTIALS_H
+#define TORC_CLIENT_SECURE_CREDENTIALS_H
+
+#include "client/secure/client_tls.h"
+#include "client/secure/url.h"
+
+/* The texts are borrowed from the options, the environment or `storage`. Zeroed = plain. */
+struct credentials {
+    const char *seeds;              /* "host:port,host:port" */
+    const char *user;               /* NULL = the default user */
+    const char *password;           /* NULL = no AUTH */
+    struct client_tls_context *tls; /* owned; NULL = no TLS */
+    struct url_list storage;
+};
+
+/* Reads seeds, user and password of the options. 0, or TORC_EINVAL or TORC_ENOMEM with a sentence
+ * in `error` that has no password. Call credentials_deinit in any case. */
+int credentials_init(struct credentials *out, const struct torc_options *options,
+                     const struct torc_security *security,
+                     char error[SECURITY_ERROR_SIZE]) TORC_MUST_USE;
+void credentials_deinit(struct credentials *credentials);
+/* Appends the request AUTH. There must be a password. */
+void credentials_write_auth(const struct credentials *credentials, struct buf *out);
+
+#endif

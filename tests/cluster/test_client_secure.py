@@ -1,0 +1,167 @@
+"""Passwords, TLS and URLs in libtorc, torc-ring and torc-bench: with Redis, and with peers that misbehave."""
+
+import contextlib
+import os
+import socket
+import ssl
+import subprocess
+import threading
+
+import pytest
+
+from torc_cluster import BENCH, BUILD, PATIENCE, ROOT, Raw, free_port_base, listening_socket, wait_until
+
+PASSWORD = "hunter2,@%/"
+IN_URL = "hunter2%2C%40%25%2f"
+ETLS = -21
+PROGRAMS = {
+    "libtorc": [BUILD / "tests" / "programs" / "client-secure"],
+    "torc-ring": [BUILD / "client" / "torc-ring", "status", "-s"],
+    "torc-bench": [BENCH, "--keys", 50, "--requests", 200, "--clients", 2, "-s"],
+}
+CA = "--tls-ca ca.crt"
+CLIENT = f"{CA} --tls-cert client.crt --tls-key client.key"
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory):
+    """Certificates, those of a second authority in other/, and a file with the password."""
+    folder = tmp_path_factory.mktemp("secure")
+    for place in (folder, folder / "other"):
+        subprocess.run([ROOT / "tools" / "make_certificates.sh", place], check=True)
+    sign = "x509 -req -in node.csr -CA ca.crt -CAkey ca.key"
+    for words in ("req -new -key node.key -subj /CN=node -addext subjectAltName=IP:127.0.0.1 -out node.csr",
+                  f"{sign} -copy_extensions copy -days -1 -out expired.crt", f"{sign} -out nameless.crt",
+                  "pkey -in client.key -aes128 -passout pass:phrase -out locked.key"):
+        subprocess.run(["openssl", *words.split()], cwd=folder, check=True, capture_output=True)
+    (folder / "half.crt").write_text((folder / "client.crt").read_text()[:300])
+    (folder / "password").write_text(PASSWORD + "\n")
+    (folder / "empty").write_text("\r\n")
+    return folder
+
+
+def run(files, program, words, **environment):
+    """(exit code, output). Whatever happens, the password is not printed."""
+    done = subprocess.run([*map(str, program), *words.split()], cwd=files, env=os.environ | environment,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, timeout=30 * PATIENCE, check=False)
+    assert "hunter2" not in done.stdout
+    return done.returncode, done.stdout
+
+
+def succeed(files, program, words, **environment):
+    code, text = run(files, program, words, **environment)
+    assert code == 0, text
+    return text
+
+
+def all_fail(files, words, cause, exit_code):
+    for name, program in PROGRAMS.items():
+        code, text = run(files, program, words)
+        assert cause in text and code == (1 if name == "libtorc" else exit_code), (name, code, text)
+
+
+@contextlib.contextmanager
+def peer(serve):
+    """The port of a server that calls serve(connection) for one connection after the other."""
+    def accept_all():
+        with contextlib.suppress(OSError):
+            while True:
+                with server.accept()[0] as connection, contextlib.suppress(OSError):
+                    connection.settimeout(10 * PATIENCE)
+                    serve(connection)
+
+    with listening_socket() as server:
+        thread = threading.Thread(target=accept_all)
+        thread.start()
+        try:
+            yield server.getsockname()[1]
+        finally:
+            server.shutdown(socket.SHUT_RDWR)
+            thread.join()
+
+
+@pytest.mark.parametrize("protocol", ["TLSv1.2", "TLSv1.3"])
+def test_redis_with_tls_and_a_password(files, protocol):
+    port = free_port_base(2)
+    words = (f"--bind 127.0.0.1 --port {port + 1} --tls-port {port} --tls-protocols {protocol} "
+             f"--tls-cert-file node.crt --tls-key-file node.key --tls-ca-cert-file ca.crt "
+             f"--requirepass {PASSWORD}")
+    with subprocess.Popen(["redis-server", *words.split()], cwd=files, stdout=subprocess.DEVNULL) as server:
+        try:
+            wait_until(lambda: Raw(port + 1).command("PING"), what="redis-server listens")
+            url = f"rediss://:{IN_URL}@localhost:{port}"
+            succeed(files, PROGRAMS["libtorc"], f"{url} {CLIENT}")
+            succeed(files, PROGRAMS["torc-bench"], f"{url} {CLIENT} --size 200000 --pipeline 40")
+            all_fail(files, f"{url} {CA}", "asks for a client certificate", 3)
+        finally:
+            server.kill()
+
+
+@pytest.mark.parametrize("certificate, words, cause", [
+    ("expired.crt", f"127.0.0.1:%d {CA}", "certificate has expired"),
+    ("nameless.crt", f"127.0.0.1:%d {CA}", "IP address mismatch"),
+    ("nameless.crt", f"localhost:%d {CA}", "hostname mismatch"),
+    ("node.crt", f"127.0.0.1:%d {CA} --tls-name cache.example", "hostname mismatch"),
+    ("node.crt", "127.0.0.1:%d --tls-ca other/ca.crt", "issuer certificate"),
+    ("node.crt", "127.0.0.1:%d --tls", "issuer certificate"),
+])
+def test_a_server_with_a_bad_certificate_gets_no_password(files, certificate, words, cause):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(files / certificate, files / "node.key")
+    received = []
+    with peer(lambda plain: received.append(context.wrap_socket(plain, server_side=True).recv())) as port:
+        all_fail(files, words % port + " --password-file password", cause, 3)
+        assert run(files, PROGRAMS["libtorc"], words % port)[1].startswith(f"{ETLS} ")
+    assert received == []
+
+
+@pytest.mark.parametrize("answer", [b"", b"-ERR unknown command\r\n", b"\x16\x03\x03\x00\x7a\x02"])
+def test_a_broken_handshake(files, answer):
+    with peer(lambda connection: connection.recv(4096) and connection.sendall(answer)) as port:
+        all_fail(files, f"127.0.0.1:{port} {CA}", "is this a TLS port?", 3)
+
+
+def test_a_handshake_without_an_answer_ends(files):
+    with listening_socket() as silent:
+        code, text = run(files, PROGRAMS["torc-ring"], f"127.0.0.1:{silent.getsockname()[1]} {CA}")
+    assert code == 3 and "no answer to the TLS handshake" in text
+
+
+def test_no_command_is_sent_before_the_login_is_accepted(files):
+    received = []
+
+    def refuse(connection):
+        received.append(connection.recv(4096))
+        connection.sendall(b"-WRONGPASS no\r\n")
+
+    with peer(refuse) as port:
+        all_fail(files, f"redis://ann:pw@127.0.0.1:{port}", "WRONGPASS", 3)
+    assert set(received) == {b"*3\r\n$4\r\nAUTH\r\n$3\r\nann\r\n$2\r\npw\r\n"}
+
+
+@pytest.mark.parametrize("words, cause", [
+    ("http://:hunter2@HERE", "a URL is"), ("redis://ann:hunter2", "a URL is"),
+    ("redis://:a,hunter2@HERE", "%2C"), ("redis://HERE?password=hunter2", "a URL is"),
+    ("redis://:hunter2%@HERE", "%25"), ("redis://:hunter2%00@HERE", "not 00"),
+    ("redis://:hunter2@HERE/1", "database 0"), ("redis://HERE,rediss://HERE", "mixed"),
+    ("redis://:hunter22@HERE,redis://:hunter2@HERE", "different logins"),
+    ("redis://:hunter2@127.0.0.1:70000", "70000"), ("redis://hunter2@HERE", "required with user"),
+    pytest.param(f"redis://:{'hunter2' * 600}@HERE", "too long", id="long"),
+    ("HERE --password-file absent", "'absent': No such file"), ("HERE --password-file empty", "is empty"),
+    ("HERE --password-file other", "Is a directory"), ("HERE --password-file /dev/zero", "not text"),
+    ("HERE --tls-ca absent", "No such file"), ("HERE --tls-ca password", "as CA certificates"),
+    (f"HERE {CA} --tls-cert half.crt", "'half.crt' as a certificate"),
+    (f"HERE {CLIENT} --tls-key node.key", "mismatch"), (f"HERE {CLIENT} --tls-key locked.key", "unencrypted"),
+    ("HERE --tls-key client.key", "needs a certificate"),
+])
+def test_bad_options_are_named(files, words, cause):
+    with listening_socket() as here:
+        all_fail(files, words.replace("HERE", f"127.0.0.1:{here.getsockname()[1]}"), cause, 2)
+
+
+@pytest.mark.parametrize("words", ["--pass=hunter2", "-ahunter2", "--password=hunter2 -xy",
+                                   "redis://:hunter2@127.0.0.1"])
+def test_a_usage_error_does_not_print_the_password(files, words):
+    for name in ("torc-ring", "torc-bench"):
+        assert run(files, PROGRAMS[name][:1], words)[0] == 2
