@@ -13,6 +13,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/pubsub_hooks.h"
 #include "node/replicas/stream_sender.h"
+#include "node/requests/admission.h"
 #include "node/requests/blocking.h"
 #include "node/requests/bus_server.h"
 #include "node/requests/client_batch.h"
@@ -49,8 +50,6 @@
 #define ACCEPTS_PER_EVENT 64
 #define ACCEPT_PAUSE_MS 100 /* when file descriptors have run out */
 
-static const char too_many[] = "-ERR max number of clients reached\r\n";
-
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
 const struct session_filter *const node_filters[] = {&pubsub_filter, &monitor_filter,
@@ -58,23 +57,13 @@ const struct session_filter *const node_filters[] = {&pubsub_filter, &monitor_fi
 
 /* ---- accepting ---- */
 
-static void admit(struct worker *worker, enum listener_kind kind, int fd)
+static void set_accepting(struct worker *worker, bool accepting)
 {
-    struct node *node = worker->node;
-    if (kind == LISTEN_BUS) {
-        bus_connection_open(worker, fd);
-        return;
+    for (int kind = 0; kind < LISTENER_COUNT; kind++) {
+        if (worker->listeners[kind].fd >= 0) {
+            (accepting ? ev_io_start : ev_io_stop)(worker->loop, &worker->listeners[kind].watcher);
+        }
     }
-    if (session_count(&node->sessions) >=
-        atomic_load_explicit(&node->config.clients_max, memory_order_relaxed)) {
-        ssize_t ignored = send(fd, too_many, sizeof(too_many) - 1, MSG_NOSIGNAL);
-        (void)ignored; /* it is closed in any case */
-        close(fd);
-        stat_add(&worker->stats.connections_rejected, 1);
-        return;
-    }
-    stat_add(&worker->stats.connections_accepted, 1);
-    connection_open(worker, fd, kind == LISTEN_CLIENT ? ACCESS_ANY : ACCESS_DIRECT);
 }
 
 static void pause_accepting(struct worker *worker)
@@ -83,9 +72,7 @@ static void pause_accepting(struct worker *worker)
                 "cannot accept more connections: %s; raise the limit on open files (ulimit -n)",
                 strerror(errno));
     worker->accept_paused_until_ms = clock_monotonic_ms() + ACCEPT_PAUSE_MS;
-    for (int kind = 0; kind < LISTENER_COUNT; kind++) {
-        ev_io_stop(worker->loop, &worker->listeners[kind].watcher);
-    }
+    set_accepting(worker, false);
 }
 
 static void on_acceptable(struct ev_loop *loop, ev_io *watcher, int events)
@@ -96,7 +83,7 @@ static void on_acceptable(struct ev_loop *loop, ev_io *watcher, int events)
     for (int i = 0; i < ACCEPTS_PER_EVENT; i++) {
         int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
-            admit(listener->worker, listener->kind, fd);
+            admission_begin(listener, fd);
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
             pause_accepting(listener->worker);
             return;
@@ -109,10 +96,15 @@ static void on_acceptable(struct ev_loop *loop, ev_io *watcher, int events)
 int worker_listen(struct worker *worker)
 {
     const struct config *config = &worker->node->config;
-    static const char *const names[] = {"--port", "--direct-port", "--bus-port"};
-    const uint16_t ports[] = {config->port, config->direct_port, config->bus_port};
+    static const char *const names[] = {"--port", "--direct-port", "--bus-port", "--tls-port",
+                                        "--tls-direct-port"};
+    const uint16_t ports[] = {config->port, config->direct_port, config->bus_port, config->tls_port,
+                              config->tls_direct_port};
     for (int kind = 0; kind < LISTENER_COUNT; kind++) {
         struct listener *listener = &worker->listeners[kind];
+        if (ports[kind] == 0) {
+            continue;
+        }
         /* The first worker makes sure that no other process listens there. */
         int result = worker->index == 0 ? net_probe_free(config->bind, ports[kind]) : TORC_OK;
         if (result == TORC_OK) {
@@ -162,6 +154,9 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
         worker_follow_view(worker);
         operations_tick(worker, clock_monotonic_ms());
         bus_connections_tick(worker, clock_monotonic_ms());
+    }
+    if (!mailbox_is_empty(&worker->arrivals)) {
+        admission_collect(worker);
     }
     if (atomic_exchange(&worker->stats_reset, false)) {
         command_stats_restart(&worker->command_stats);
@@ -344,6 +339,7 @@ static void drop_failed_ring(struct worker *worker)
 
 static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
 {
+    (void)loop;
     (void)events;
     struct worker *worker = watcher->data;
     uint64_t now_ms = clock_monotonic_ms();
@@ -393,9 +389,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     links_expire(worker->links, now_ms);
     if (worker->accept_paused_until_ms != 0 && now_ms >= worker->accept_paused_until_ms) {
         worker->accept_paused_until_ms = 0;
-        for (int kind = 0; kind < LISTENER_COUNT; kind++) {
-            ev_io_start(loop, &worker->listeners[kind].watcher);
-        }
+        set_accepting(worker, true);
     }
     uint64_t pause_until = atomic_load(&worker->node->pause_until_ms);
     if (pause_until != worker->pause_seen_ms && pause_until <= worker->now_wall_ms) {

@@ -22,6 +22,8 @@
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
+#include "node/requests/admission.h"
+#include "node/security/credentials.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
@@ -95,6 +97,7 @@ static int create_parts(struct node *node)
 
 static void destroy_parts(struct node *node)
 {
+    admission_stop(node);
     if (node->control != NULL) {
         settings_driver_stop(node->control);
     }
@@ -103,6 +106,7 @@ static void destroy_parts(struct node *node)
     }
     helpers_destroy(node->helpers);
     control_destroy(node->control);
+    credentials_destroy(node->credentials);
     view_release(node->view);
     settings_release(node->settings);
     peers_destroy(node->peers);
@@ -200,7 +204,8 @@ static void find_announce(struct node *node)
 
 static int listen_everywhere(struct node *node)
 {
-    int result = TORC_OK;
+    node->credentials = credentials_create(&node->config, &node->log, node->announce);
+    int result = node->credentials == NULL ? TORC_EINVAL : admission_start(node);
     for (unsigned i = 0; i < node->worker_count && result == TORC_OK; i++) {
         result = worker_listen(node->workers[i]);
     }
@@ -376,7 +381,7 @@ int main(int argc, char **argv)
         return outcome == CONFIG_EXIT_OK ? 0 : EXIT_BAD_USAGE;
     }
     char name[32];
-    snprintf(name, sizeof(name), "torc-node %u", node.config.port);
+    snprintf(name, sizeof(name), "torc-node %u", config_main_port(&node.config));
     log_init(&node.log, STDERR_FILENO, (enum log_level)node.config.log_level, name);
     if (block_signals() != 0) {
         return EXIT_RUNTIME_FAILURE;

@@ -7,7 +7,8 @@ import re
 import sys
 from pathlib import Path
 
-NODE = ("node/os node/resp node/store node/rdb node/config node/commands node/core node/bus node/replicas "
+NODE = ("node/os node/resp node/store node/rdb node/config node/security "
+        "node/commands node/core node/bus node/replicas "
         "node/memory node/requests node/tracking+node/pubsub+node/transactions+node/scripts"
         "+node/observe node/control node/admin node/table node")
 

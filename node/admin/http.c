@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/admin/http_routes.h"
+#include "node/admin/https.h"
 #include "node/core/node.h"
 #include "node/os/net.h"
 
@@ -24,6 +25,7 @@ struct http {
     struct node *node;
     struct http_routes routes;
     struct MHD_Daemon *daemon;
+    struct https *https; /* NULL = the node has no TLS */
 };
 
 /* Copies the body. */
@@ -79,7 +81,35 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
         *request = http; /* libmicrohttpd closes the connection after a reply to the first call */
         return MHD_YES;
     }
+    const char *refusal = https_refusal(http->https, connection, url);
+    if (refusal != NULL) {
+        return answer_text(connection, MHD_HTTP_FORBIDDEN, refusal);
+    }
     return answer_route(http, connection, url);
+}
+
+/* `fd` is the listening socket; -1 = another thread adds the connections. */
+static struct MHD_Daemon *start_daemon(struct http *http, int fd)
+{
+    /* With epoll: select() refuses descriptors from 1024 on, which a thousand clients use up. */
+    const unsigned flags =
+        MHD_USE_EPOLL_INTERNAL_THREAD | (fd < 0 ? MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ITC : 0);
+    return MHD_start_daemon(flags, 0, NULL, NULL, on_request, http, MHD_OPTION_CONNECTION_LIMIT,
+                            (unsigned)HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
+                            (unsigned)HTTP_IDLE_SECONDS,
+                            fd < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_END);
+}
+
+static struct MHD_Daemon *start_with_tls(struct http *http, int fd)
+{
+    http->https = https_create(http->node->credentials);
+    struct MHD_Daemon *daemon = http->https == NULL ? NULL : start_daemon(http, -1);
+    if (daemon != NULL && https_start(http->https, fd, daemon) == TORC_OK) {
+        return daemon;
+    }
+    MHD_stop_daemon(daemon);
+    https_destroy(http->https);
+    return NULL;
 }
 
 struct http *http_start(struct node *node)
@@ -93,13 +123,8 @@ struct http *http_start(struct node *node)
     http->node = node;
     http->routes.node = node;
     int result = net_listen(config->bind, config->http_port, false, &fd);
-    /* With epoll: select() refuses descriptors from 1024 on, which a thousand clients use up. */
     if (result == TORC_OK) {
-        http->daemon =
-            MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD, 0, NULL, NULL, on_request, http,
-                             MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT,
-                             (unsigned)HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-                             (unsigned)HTTP_IDLE_SECONDS, MHD_OPTION_END);
+        http->daemon = config->tls_port == 0 ? start_daemon(http, fd) : start_with_tls(http, fd);
     }
     if (http->daemon == NULL) {
         log_error(&node->log, "cannot listen on %s port %u (--http-port): %s", config->bind,
@@ -117,7 +142,9 @@ struct http *http_start(struct node *node)
 void http_stop(struct http *http)
 {
     if (http != NULL) {
+        https_stop(http->https);
         MHD_stop_daemon(http->daemon);
+        https_destroy(http->https);
         free(http);
     }
 }

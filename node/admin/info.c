@@ -20,6 +20,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/requests/unread.h"
 #include "node/scripts/library_set.h"
+#include "node/security/credentials.h"
 #include "node/tracking/tracking.h"
 
 #include <stddef.h>
@@ -58,7 +59,7 @@ static void write_server(struct buf *out, struct node *node, const struct call *
                       "config_file:%s\r\n",
                       session_mode_shown(call->session), system.sysname, system.release,
                       system.machine, 8 * sizeof(void *), (long)getpid(), id,
-                      (unsigned long long)node->incarnation, node->config.port,
+                      (unsigned long long)node->incarnation, config_main_port(&node->config),
                       (unsigned long long)call->now_ms * 1000, (unsigned long long)uptime_s,
                       (unsigned long long)uptime_s / 86400, node->worker_count > 1 ? 1 : 0,
                       atomic_load(&node->uses_uring) ? "uring" : "poll", node->config.config_file);
@@ -439,6 +440,14 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       STAT(node, check_ranges_compared), STAT(node, check_ranges_differing));
 }
 
+static void write_security(struct buf *out, struct node *node, const struct call *call)
+{
+    (void)call;
+    if (node->credentials != NULL) {
+        credentials_write_info(node->credentials, out);
+    }
+}
+
 static const struct {
     const char *name;  /* as requested */
     const char *title; /* as shown */
@@ -458,6 +467,7 @@ static const struct {
     {"cluster", "Cluster", write_cluster, false},
     {"torc", "Torc", write_torc, false},
     {"migration", "Migration", write_migration, false},
+    {"security", "Security", write_security, false},
     {"keyspace", "Keyspace", info_write_keyspace, false}, /* the last one */
 };
 

@@ -7,7 +7,9 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
-#include "node/os/net.h"
+#include "node/security/credentials.h"
+#include "node/security/port_policy.h"
+#include "node/security/tunnel.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -147,7 +149,8 @@ static int link_connect(struct link *link)
                           .incarnation = link->node->incarnation};
     view_release(view);
     int fd = -1;
-    if (net_connect(&address, &fd) != TORC_OK) {
+    struct transport_codec *codec = NULL;
+    if (tunnel_connect_bus(link->node->credentials, &address, &fd, &codec) != TORC_OK) {
         link->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
         return TORC_ECONNECT;
     }
@@ -156,6 +159,7 @@ static int link_connect(struct link *link)
     link->opened_ms = clock_monotonic_ms();
     link->sent = link->received = link->seen = 0;
     transport_open(&link->transport, link->transports, fd, &link_owner, link);
+    transport_set_codec(&link->transport, codec);
     transport_want_send(&link->transport);
     return TORC_OK;
 }
@@ -322,6 +326,19 @@ static bool accept_part(struct link *link, const struct frame *part)
     return true;
 }
 
+/* Most refusals pass by themselves. One for lack of the secret needs the operator. */
+static void log_refusal(const struct link *link, struct bytes why)
+{
+    struct credentials *credentials = link->node->credentials;
+    const bool warn =
+        bytes_equal(why, BYTES_LITERAL(BUS_REQUIRES_SECRET)) &&
+        !credentials_have_secret(credentials) &&
+        refusals_is_new(&credentials->refusals, &(struct gossip_address){0}, BUS_REQUIRES_SECRET);
+    log_write(&link->node->log, warn ? LOG_ERROR : LOG_DEBUG,
+              "bus: a peer refused the connection: %.*s%s", (int)why.size, why.data,
+              warn ? "; start this node with --secret-file" : "");
+}
+
 /* Handles one frame from the peer. False: the link is broken and must not be touched any more. */
 static bool accept_frame(struct link *link, const struct frame *frame)
 {
@@ -336,8 +353,7 @@ static bool accept_frame(struct link *link, const struct frame *frame)
             }
         }
         if (frame->kind == FRAME_REFUSED) {
-            log_debug(&link->node->log, "bus: a peer refused the connection: %.*s",
-                      (int)frame->payload.size, frame->payload.data);
+            log_refusal(link, frame->payload);
         }
         /* Another node answers at this address, so the right node has executed nothing that we
          * sent. */

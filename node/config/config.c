@@ -36,6 +36,11 @@ static const struct config_choice redis_log_levels[] = {
     {"warning", LOG_WARNING}, {"nothing", LOG_ERROR}, {NULL, 0},
 };
 
+static const struct config_choice redis_tls_clients[] = {{"no", TLS_CLIENTS_NO},
+                                                         {"optional", TLS_CLIENTS_OPTIONAL},
+                                                         {"yes", TLS_CLIENTS_REQUIRED},
+                                                         {NULL, 0}};
+
 static const struct config_alias aliases[] = {
     {"maxmemory", "memory", NULL},
     {"maxmemory-policy", "eviction", REDIS_POLICIES},
@@ -51,6 +56,11 @@ static const struct config_alias aliases[] = {
     {"cluster-announce-port", "announce-direct-port", NULL},
     {"cluster-announce-bus-port", "announce-bus-port", NULL},
     {"cluster-node-timeout", "lease-ms", NULL},
+    {"cluster-announce-tls-port", "announce-tls-direct-port", NULL},
+    {"tls-cert-file", "tls-cert", NULL},
+    {"tls-key-file", "tls-key", NULL},
+    {"tls-ca-cert-file", "tls-ca", NULL},
+    {"tls-auth-clients", "tls-clients", redis_tls_clients},
 };
 
 static const struct config_fixed fixed[] = {
@@ -77,7 +87,6 @@ static const struct config_fixed fixed[] = {
     {"requirepass", "", true},
     {"save", "", false},
     {"stop-writes-on-bgsave-error", "no", false},
-    {"tls-port", "0", true},
     {"unixsocket", "", true},
 };
 

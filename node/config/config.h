@@ -31,10 +31,12 @@ enum io_choice { IO_AUTO, IO_URING, IO_POLL };
 #define CONFIG_OFF UINT64_MAX /* of an option that a negative number turns off */
 
 enum config_acks { ACKS_IN_SYNC, ACKS_PRIMARY };
+enum tls_clients { TLS_CLIENTS_NO, TLS_CLIENTS_OPTIONAL, TLS_CLIENTS_REQUIRED };
+enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT };
 
 struct config {
     /* constant after start */
-    uint16_t port;                       /* client; default 7001 */
+    uint16_t port;                       /* client; default 7001; 0 = TLS only */
     uint16_t direct_port;                /* default port + 1000 */
     uint16_t http_port;                  /* default port + 2000 */
     uint16_t bus_port;                   /* default port + 10000 */
@@ -62,6 +64,17 @@ struct config {
     bool memory_given;   /* or --memory: see config_machine.h */
     bool keeps_older;    /* --last-copy-lost older; the cluster has its founder's value */
 
+    uint16_t tls_port;        /* 0 = no TLS, as the next three */
+    uint16_t tls_direct_port; /* default tls_port + 1000 */
+    uint16_t announce_tls_port;
+    uint16_t announce_tls_direct_port;
+    unsigned tls_clients; /* enum tls_clients */
+    char tls_cert[CONFIG_PATH_SIZE_MAX + 1];
+    char tls_key[CONFIG_PATH_SIZE_MAX + 1];
+    char tls_ca[CONFIG_PATH_SIZE_MAX + 1];
+    char secret_file[CONFIG_PATH_SIZE_MAX + 1]; /* "" = the node has no secret */
+    _Atomic int secret_mode;                    /* enum secret_mode; CONFIG SET may change it */
+
     _Atomic uint32_t databases; /* default 16; once in a cluster, the value of its founder */
 
     /* CONFIG SET may change these at any time: relaxed atomics, any thread */
@@ -85,6 +98,11 @@ struct config {
 };
 
 void config_defaults(struct config *config);
+/* The port that names the node: --port, or --tls-port if that is 0. */
+static inline uint16_t config_main_port(const struct config *config)
+{
+    return config->port != 0 ? config->port : config->tls_port;
+}
 
 /* The shortest time of a command that the slow log or the latency monitor records. */
 static inline uint64_t config_slow_us(const struct config *config)

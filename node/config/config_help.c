@@ -53,6 +53,7 @@ void config_help(struct buf *out)
     static const char *const titles[CONFIG_GROUP_COUNT] = {
         [CONFIG_GROUP_ADDRESS] = "Addresses",
         [CONFIG_GROUP_CLUSTER] = "Cluster",
+        [CONFIG_GROUP_ENCRYPTION] = "Cluster secret and TLS",
         [CONFIG_GROUP_RESOURCE] = "Resources",
         [CONFIG_GROUP_OPERATION] = "Operation",
     };

@@ -2,6 +2,7 @@
 #include "node/config/config.h"
 #include "node/config/config_file.h"
 #include "node/config/config_options.h"
+#include "node/config/config_ports.h"
 #include "node/config/redis_names.h"
 #include "node/config/version.h"
 
@@ -13,6 +14,7 @@
 #define PROGRAM "torc-node"
 #define MEMORY_PLAUSIBLE_MIN (1 << 20)
 #define NOT_GIVEN UINT64_MAX /* no option accepts this number of bytes */
+#define CHOICE_NOT_GIVEN 255
 
 /* Applies the value of an option. `where` says where it comes from: "--acks" or "FILE:3: acks". */
 static bool apply(struct config *config, const char *where, const struct config_option *option,
@@ -87,10 +89,14 @@ static bool apply_line(struct config *config, struct file *file, const struct co
     if (option == NULL) {
         return leave_out(file, line, out);
     }
-    if (line->value.size == 0 && option->min > 0) {
+    if (line->value.size == 0 && (option->min > 0 || option->storage == STORE_U16)) {
         buf_append_format(out, PROGRAM ": %s:%u: %s needs a value\n", file->path, line->number,
                           option->name);
         return false;
+    }
+    if (bytes_equal_nocase(line->name, "tls-ca-cert-file") &&
+        config->tls_clients == CHOICE_NOT_GIVEN) {
+        config->tls_clients = TLS_CLIENTS_REQUIRED; /* a redis.conf relies on Redis's default */
     }
     bool is_bind = strcmp(option->name, "bind") == 0;
     char where[CONFIG_PATH_SIZE_MAX + 64];
@@ -244,38 +250,17 @@ static bool apply_argument(struct config *config, const struct argument *argumen
     return apply(config, where, option, NULL, bytes_of(argument->value), out);
 }
 
-struct derived_port {
-    const char *name;
-    uint16_t *port;
-    unsigned offset;
-};
-
-static bool derive_ports(struct config *config, struct buf *out)
+/* Sets the defaults of the choices that were not given. */
+static bool finish_encryption(struct config *config, struct buf *out)
 {
-    const struct derived_port ports[] = {
-        {"port", &config->port, 0},
-        {"direct-port", &config->direct_port, CONFIG_DIRECT_PORT_OFFSET},
-        {"http-port", &config->http_port, CONFIG_HTTP_PORT_OFFSET},
-        {"bus-port", &config->bus_port, CONFIG_BUS_PORT_OFFSET},
-    };
-    for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++) {
-        unsigned port = *ports[i].port == 0 ? config->port + ports[i].offset : *ports[i].port;
-        if (port > UINT16_MAX) {
-            buf_append_format(out,
-                              PROGRAM ": --%s: port %u + %u is past %u; give --%s, or a --port up "
-                                      "to %u\n",
-                              ports[i].name, config->port, ports[i].offset, UINT16_MAX,
-                              ports[i].name, UINT16_MAX - ports[i].offset);
-            return false;
-        }
-        *ports[i].port = (uint16_t)port;
-        for (size_t j = 0; j < i; j++) {
-            if (*ports[j].port == port) {
-                buf_append_format(out, PROGRAM ": --%s: %u is taken by --%s already\n",
-                                  ports[i].name, port, ports[j].name);
-                return false;
-            }
-        }
+    if (config->tls_clients == CHOICE_NOT_GIVEN) {
+        config->tls_clients = TLS_CLIENTS_NO;
+    }
+    if (config->secret_mode == CHOICE_NOT_GIVEN) {
+        config->secret_mode = SECRET_REQUIRE;
+    } else if (config->secret_file[0] == '\0') {
+        buf_append_text(out, PROGRAM ": --secret-mode needs --secret-file\n");
+        return false;
     }
     return true;
 }
@@ -289,20 +274,6 @@ static void warn_of_little_memory(const struct config *config, struct buf *out)
                           PROGRAM ": warning: --memory is %llu bytes, which no key fits into; "
                                   "megabytes are written 512mb\n",
                           (unsigned long long)bytes);
-    }
-}
-
-/* Others reach a port by its own number, unless something between them changes it. */
-static void derive_announced_ports(struct config *config)
-{
-    if (config->announce_port == 0) {
-        config->announce_port = config->port;
-    }
-    if (config->announce_direct_port == 0) {
-        config->announce_direct_port = config->direct_port;
-    }
-    if (config->announce_bus_port == 0) {
-        config->announce_bus_port = config->bus_port;
     }
 }
 
@@ -331,6 +302,8 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     config->direct_port = config->http_port = config->bus_port = 0;
     config->announce_port = config->announce_direct_port = config->announce_bus_port = 0;
     config->state_dir[0] = '\0';
+    config->tls_clients = CHOICE_NOT_GIVEN;
+    config->secret_mode = CHOICE_NOT_GIVEN;
     struct argument argument;
     for (int i = 1; i < argc; i++) {
         if (asks_for_text(argv[i])) {
@@ -352,7 +325,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
         }
         i += argument.joined == NULL ? 1 : 0;
     }
-    if (!derive_ports(config, out)) {
+    if (!finish_encryption(config, out) || !config_derive_ports(config, out)) {
         return CONFIG_EXIT_USAGE;
     }
     config->threads_given = config->threads != 0;
@@ -360,9 +333,9 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     config->threads = config->threads_given ? config->threads : threads;
     config->memory_bytes_max = config->memory_given ? config->memory_bytes_max : 0;
     warn_of_little_memory(config, out);
-    derive_announced_ports(config);
     if (config->state_dir[0] == '\0') {
-        snprintf(config->state_dir, sizeof(config->state_dir), "./torc-%u", config->port);
+        snprintf(config->state_dir, sizeof(config->state_dir), "./torc-%u",
+                 config_main_port(config));
     }
     return CONFIG_RUN;
 }

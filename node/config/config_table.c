@@ -19,6 +19,14 @@ static const struct config_choice acks_choices[] = {
 static const struct config_choice io_choices[] = {
     {"auto", IO_AUTO}, {"uring", IO_URING}, {"poll", IO_POLL}, {NULL, 0}};
 
+static const struct config_choice secret_mode_choices[] = {
+    {"require", SECRET_REQUIRE}, {"accept", SECRET_ACCEPT}, {NULL, 0}};
+
+static const struct config_choice tls_clients_choices[] = {{"no", TLS_CLIENTS_NO},
+                                                           {"optional", TLS_CLIENTS_OPTIONAL},
+                                                           {"required", TLS_CLIENTS_REQUIRED},
+                                                           {NULL, 0}};
+
 static const struct config_choice last_copy_choices[] = {{"empty", 0}, {"older", 1}, {NULL, 0}};
 
 static const struct config_choice yes_choices[] = {{"yes", 1}, {"no", 0}, {NULL, 0}};
@@ -136,15 +144,21 @@ static bool check_join(struct bytes text)
 }
 
 #define AT(member) .offset = offsetof(struct config, member)
+#define CREDENTIALS_FILE                                                                           \
+    .argument = "FILE", .group = CONFIG_GROUP_ENCRYPTION, .kind = CONFIG_TEXT,                     \
+    .storage = STORE_CHARS, .max = CONFIG_PATH_SIZE_MAX, .initial = ""
+#define PORT_OR_ZERO .kind = CONFIG_INTEGER, .storage = STORE_U16, .max = UINT16_MAX
+#define TLS_PORT .argument = "PORT", .group = CONFIG_GROUP_ENCRYPTION, PORT_OR_ZERO
 #define PORT_NUMBER .kind = CONFIG_INTEGER, .storage = STORE_U16, .min = 1, .max = UINT16_MAX
 
 static const struct config_option options[] = {
     {.name = "port",
      .argument = "PORT",
-     PORT_NUMBER,
+     PORT_OR_ZERO,
      AT(port),
      .initial = "7001",
-     .help = "client port: any client reaches any key here (default 7001)"},
+     .help = "client port: any client reaches any key here; 0 leaves only the TLS ports (default "
+             "7001)"},
     {.name = "direct-port",
      .argument = "PORT",
      PORT_NUMBER,
@@ -334,6 +348,59 @@ static const struct config_option options[] = {
      .initial = "yes",
      .help = "yes: the node takes its share of the keys when it joins; no: it waits for "
              "torc-ring add (default yes)"},
+    {.name = "secret-file",
+     CREDENTIALS_FILE,
+     AT(secret_file),
+     .help = "holds the cluster secret, which authenticates and encrypts all traffic between "
+             "nodes; two lines during a rotation (default none)"},
+    {.name = "secret-mode",
+     .argument = "MODE",
+     .group = CONFIG_GROUP_ENCRYPTION,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(secret_mode),
+     .choices = secret_mode_choices,
+     .changeable = true,
+     .initial = "require",
+     .help = "require refuses nodes without the secret; accept admits them, while a running "
+             "cluster gets its first secret (default require)"},
+    {.name = "tls-port",
+     TLS_PORT,
+     AT(tls_port),
+     .help = "client port with TLS; also enables HTTPS on the HTTP port (default 0: none)"},
+    {.name = "tls-direct-port",
+     TLS_PORT,
+     AT(tls_direct_port),
+     .help = "direct port with TLS (default TLS port + 1000)"},
+    {.name = "announce-tls-port",
+     TLS_PORT,
+     AT(announce_tls_port),
+     .help = "like --announce-port, for the TLS port"},
+    {.name = "announce-tls-direct-port",
+     TLS_PORT,
+     AT(announce_tls_direct_port),
+     .help = "like --announce-direct-port, for the TLS direct port"},
+    {.name = "tls-cert",
+     CREDENTIALS_FILE,
+     AT(tls_cert),
+     .help = "the node's certificate and its chain, in PEM format"},
+    {.name = "tls-key",
+     CREDENTIALS_FILE,
+     AT(tls_key),
+     .help = "its private key, in PEM format, without a passphrase"},
+    {.name = "tls-ca",
+     CREDENTIALS_FILE,
+     AT(tls_ca),
+     .help = "the authorities that sign the certificates of clients, in PEM format"},
+    {.name = "tls-clients",
+     .argument = "MODE",
+     .group = CONFIG_GROUP_ENCRYPTION,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_UNSIGNED,
+     AT(tls_clients),
+     .choices = tls_clients_choices,
+     .initial = "no",
+     .help = "client certificates: no, optional or required (default no)"},
     {.name = "threads",
      .argument = "N",
      .group = CONFIG_GROUP_RESOURCE,

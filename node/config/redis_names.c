@@ -52,11 +52,11 @@ static const char *const idle[] = {
 };
 
 static const char *const needed[] = {
-    "aclfile", "cluster-announce-tls-port", "include", "loadmodule", "masterauth", "masteruser", "rename-command", "replicaof",
-    "requirepass", "slaveof", "tls-auth-clients", "tls-ca-cert-dir", "tls-ca-cert-file",
-    "tls-cert-file", "tls-ciphers", "tls-ciphersuites", "tls-client-cert-file",
+    "aclfile", "include", "loadmodule", "masterauth", "masteruser", "rename-command", "replicaof",
+    "requirepass", "slaveof", "tls-ca-cert-dir",
+    "tls-ciphers", "tls-ciphersuites", "tls-client-cert-file",
     "tls-client-key-file", "tls-client-key-file-pass", "tls-cluster", "tls-dh-params-file",
-    "tls-key-file", "tls-key-file-pass", "tls-port", "tls-prefer-server-ciphers", "tls-protocols",
+    "tls-key-file-pass", "tls-prefer-server-ciphers", "tls-protocols",
     "tls-replication", "tls-session-cache-size", "tls-session-cache-timeout",
     "tls-session-caching", "user",
 };

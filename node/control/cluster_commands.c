@@ -98,7 +98,7 @@ void cluster_slots_command(struct call *call)
         reply_error(call->reply, CALL_NOT_JOINED);
         return;
     }
-    if (cluster_text_slots(node->cluster_text, view, call->reply) != TORC_OK) {
+    if (cluster_text_slots(node->cluster_text, view, call->session->tls, call->reply) != TORC_OK) {
         call_reply_no_memory(call);
     }
     view_release(view);
@@ -111,8 +111,8 @@ void cluster_shards_command(struct call *call)
     if (!take_joined(call, &state)) {
         return;
     }
-    if (cluster_text_shards(node->cluster_text, state.view, state.members, call->reply) !=
-        TORC_OK) {
+    if (cluster_text_shards(node->cluster_text, state.view, call->session->tls, state.members,
+                            call->reply) != TORC_OK) {
         call_reply_no_memory(call);
     }
     cluster_state_release(&state);
@@ -132,8 +132,8 @@ void cluster_nodes_command(struct call *call)
         return;
     }
     struct buf text = {0};
-    int status =
-        cluster_text_nodes(node->cluster_text, state.view, state.members, &node->id, &text);
+    int status = cluster_text_nodes(node->cluster_text, state.view, call->session->tls,
+                                    state.members, &node->id, &text);
     reply_text(call, &text, status);
     cluster_state_release(&state);
     call->session->counts_nodes = true;

@@ -34,7 +34,7 @@ struct cluster_text {
     struct slot_range *ranges;
     size_t range_count;
     struct node_slots *nodes; /* parallel to the view's nodes */
-    struct buf slots[2];      /* CLUSTER SLOTS in RESP2 and RESP3; empty until requested */
+    struct buf slots[2][2];   /* CLUSTER SLOTS, by [TLS][RESP3]; empty until requested */
 };
 
 struct cluster_text *cluster_text_create(void)
@@ -58,8 +58,10 @@ static void clear(struct cluster_text *text)
     text->nodes = NULL;
     text->range_count = 0;
     text->epoch = 0;
-    buf_reset(&text->slots[0], 0);
-    buf_reset(&text->slots[1], 0);
+    for (size_t tls = 0; tls < 2; tls++) {
+        buf_reset(&text->slots[tls][0], 0);
+        buf_reset(&text->slots[tls][1], 0);
+    }
 }
 
 void cluster_text_destroy(struct cluster_text *text)
@@ -130,7 +132,7 @@ static int refresh_locked(struct cluster_text *text, const struct view *view)
     return TORC_OK;
 }
 
-static void write_slots(const struct cluster_text *text, const struct view *view,
+static void write_slots(const struct cluster_text *text, const struct view *view, bool tls,
                         struct reply_writer *reply)
 {
     reply_array(reply, text->range_count);
@@ -144,21 +146,21 @@ static void write_slots(const struct cluster_text *text, const struct view *view
         reply_integer(reply, range->end);
         reply_array(reply, 4);
         reply_bulk_text(reply, node->host);
-        reply_integer(reply, node->direct_port);
+        reply_integer(reply, view_node_direct_port(node, tls));
         reply_bulk_text(reply, id);
         reply_map(reply, 0); /* no further names of the node */
     }
 }
 
-int cluster_text_slots(struct cluster_text *text, const struct view *view,
+int cluster_text_slots(struct cluster_text *text, const struct view *view, bool tls,
                        struct reply_writer *reply)
 {
     pthread_mutex_lock(&text->lock);
     int status = refresh_locked(text, view);
-    struct buf *kept = &text->slots[reply->protocol == 3 ? 1 : 0];
+    struct buf *kept = &text->slots[tls][reply->protocol == 3 ? 1 : 0];
     if (status == TORC_OK && buf_size(kept) == 0) {
         struct reply_writer writer = {.out = kept, .protocol = reply->protocol};
-        write_slots(text, view, &writer);
+        write_slots(text, view, tls, &writer);
         if (kept->failed) {
             buf_reset(kept, 0);
             status = TORC_ENOMEM;
@@ -204,17 +206,21 @@ static void write_shard_slots(const struct cluster_text *text, size_t node,
     }
 }
 
-static void write_shard_node(const struct view_node *node, enum cluster_health health,
+static void write_shard_node(const struct view_node *node, bool tls, enum cluster_health health,
                              struct reply_writer *reply)
 {
     bool named = is_host_name(node->host);
     char id[NODE_ID_TEXT_SIZE];
     node_id_format(&node->id, id);
-    reply_map(reply, named ? 8 : 7);
+    reply_map(reply, 7u + named + (node->tls_direct_port != 0));
     reply_bulk_text(reply, "id");
     reply_bulk_text(reply, id);
     reply_bulk_text(reply, "port");
-    reply_integer(reply, node->direct_port);
+    reply_integer(reply, view_node_direct_port(node, tls));
+    if (node->tls_direct_port != 0) {
+        reply_bulk_text(reply, "tls-port");
+        reply_integer(reply, node->tls_direct_port);
+    }
     reply_bulk_text(reply, "ip");
     reply_bulk_text(reply, node->host);
     reply_bulk_text(reply, "endpoint");
@@ -231,7 +237,7 @@ static void write_shard_node(const struct view_node *node, enum cluster_health h
     reply_bulk_text(reply, shard_health(node, health));
 }
 
-int cluster_text_shards(struct cluster_text *text, const struct view *view,
+int cluster_text_shards(struct cluster_text *text, const struct view *view, bool tls,
                         const struct cluster_member *members, struct reply_writer *reply)
 {
     pthread_mutex_lock(&text->lock);
@@ -244,7 +250,7 @@ int cluster_text_shards(struct cluster_text *text, const struct view *view,
             write_shard_slots(text, i, reply);
             reply_bulk_text(reply, "nodes");
             reply_array(reply, 1);
-            write_shard_node(&view->nodes[i], health_of(members, i), reply);
+            write_shard_node(&view->nodes[i], tls, health_of(members, i), reply);
         }
     }
     pthread_mutex_unlock(&text->lock);
@@ -263,8 +269,9 @@ static void write_node_slots(const struct cluster_text *text, size_t node, struc
     }
 }
 
-static void write_node_line(const struct cluster_text *text, const struct view *view, size_t index,
-                            const struct cluster_member *members, bool myself, struct buf *out)
+static void write_node_line(const struct cluster_text *text, const struct view *view, bool tls,
+                            size_t index, const struct cluster_member *members, bool myself,
+                            struct buf *out)
 {
     const struct view_node *node = &view->nodes[index];
     enum cluster_health health = myself ? CLUSTER_ALIVE : health_of(members, index);
@@ -277,14 +284,15 @@ static void write_node_line(const struct cluster_text *text, const struct view *
     char id[NODE_ID_TEXT_SIZE];
     node_id_format(&node->id, id);
     buf_append_format(out, "%s %s:%u@%u%s%s %smaster%s - 0 %llu %llu %s", id, node->host,
-                      node->direct_port, node->bus_port, named ? "," : "", named ? node->host : "",
-                      myself ? "myself," : "", failure, (unsigned long long)heard_ms,
-                      (unsigned long long)view->epoch, connected ? "connected" : "disconnected");
+                      view_node_direct_port(node, tls), node->bus_port, named ? "," : "",
+                      named ? node->host : "", myself ? "myself," : "", failure,
+                      (unsigned long long)heard_ms, (unsigned long long)view->epoch,
+                      connected ? "connected" : "disconnected");
     write_node_slots(text, index, out);
     buf_append_text(out, "\n");
 }
 
-int cluster_text_nodes(struct cluster_text *text, const struct view *view,
+int cluster_text_nodes(struct cluster_text *text, const struct view *view, bool tls,
                        const struct cluster_member *members, const struct node_id *self,
                        struct buf *out)
 {
@@ -292,7 +300,7 @@ int cluster_text_nodes(struct cluster_text *text, const struct view *view,
     int status = refresh_locked(text, view);
     for (size_t i = 0; status == TORC_OK && i < view->node_count; i++) {
         bool myself = node_id_equal(&view->nodes[i].id, self);
-        write_node_line(text, view, i, members, myself, out);
+        write_node_line(text, view, tls, i, members, myself, out);
     }
     pthread_mutex_unlock(&text->lock);
     return status;

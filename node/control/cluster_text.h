@@ -46,14 +46,15 @@ void cluster_text_destroy(struct cluster_text *text); /* NULL is allowed */
 
 /*
  * `view` must be sealed, and is borrowed for the call. `members` is parallel to view->nodes; NULL =
- * all are alive. 0, or TORC_ENOMEM, and then nothing was written.
+ * all are alive. `tls`: the client came by TLS, and gets the TLS ports. 0, or TORC_ENOMEM, and then
+ * nothing was written.
  */
-int cluster_text_slots(struct cluster_text *text, const struct view *view,
+int cluster_text_slots(struct cluster_text *text, const struct view *view, bool tls,
                        struct reply_writer *reply) TORC_MUST_USE;
-int cluster_text_shards(struct cluster_text *text, const struct view *view,
+int cluster_text_shards(struct cluster_text *text, const struct view *view, bool tls,
                         const struct cluster_member *members,
                         struct reply_writer *reply) TORC_MUST_USE;
-int cluster_text_nodes(struct cluster_text *text, const struct view *view,
+int cluster_text_nodes(struct cluster_text *text, const struct view *view, bool tls,
                        const struct cluster_member *members, const struct node_id *self,
                        struct buf *out) TORC_MUST_USE;
 int cluster_text_summary(struct cluster_text *text, const struct view *view,

@@ -14,6 +14,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/os/resolver.h"
+#include "node/security/datagrams.h"
 #include "node/store/databases.h"
 #include "ring/quorum.h"
 
@@ -285,8 +286,14 @@ static void say_ready(struct control *control)
     const struct config *config = &control->node->config;
     if (!control->said_ready && !find_members_is_alone(control)) {
         control->said_ready = true;
-        log_info(&control->node->log, "ready: clients on port %u, direct %u", config->port,
-                 config->direct_port);
+        if (config->port != 0) {
+            log_info(&control->node->log, "ready: clients on port %u, direct %u", config->port,
+                     config->direct_port);
+        }
+        if (config->tls_port != 0) {
+            log_info(&control->node->log, "ready: clients on port %u, direct %u, with TLS",
+                     config->tls_port, config->tls_direct_port);
+        }
     }
 }
 
@@ -397,6 +404,8 @@ int control_listen(struct control *control)
                   result == TORC_ERESOLVE ? torc_strerror(result) : strerror(errno));
         return TORC_EIO;
     }
+    datagrams_start(control->node->credentials, control->udp_fd, &control->node->id);
+    credentials_watch(control->node->credentials, control->loop);
     return TORC_OK;
 }
 

@@ -11,6 +11,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/os/resolver.h"
+#include "node/security/datagrams.h"
 #include "ring/feature_level.h"
 #include "ring/quorum.h"
 
@@ -34,6 +35,8 @@ static int encode_meta(struct control *control, struct buf *out)
                                .direct_port = config->announce_direct_port,
                                .http_port = config->http_port,
                                .bus_port = config->announce_bus_port,
+                               .tls_port = config->announce_tls_port,
+                               .tls_direct_port = config->announce_tls_direct_port,
                                .weight = config->weight,
                                .waits = !config->auto_rebalance};
     snprintf(meta.host, sizeof(meta.host), "%s", control->node->announce);
@@ -118,11 +121,8 @@ static void send_datagrams(struct control *control)
         if (!any) {
             return;
         }
-        struct sockaddr_storage to;
-        socklen_t size = net_to_sockaddr(&datagram.to, &to);
-        ssize_t ignored =
-            sendto(control->udp_fd, datagram.data, datagram.size, 0, (struct sockaddr *)&to, size);
-        (void)ignored; /* gossip expects loss */
+        datagrams_send(node->credentials, &datagram.to, NULL,
+                       (struct bytes){(const char *)datagram.data, datagram.size});
     }
 }
 
@@ -185,12 +185,18 @@ void gossip_driver_receive(struct control *control)
             break;
         }
         struct gossip_address from;
-        if (got >= 4 && memcmp(data, QUORUM_MAGIC, 4) == 0) {
-            quorum_driver_receive(control, (struct bytes){data, (size_t)got});
-        } else if (net_from_sockaddr(&storage, &from)) {
+        struct bytes message = {data, (size_t)got};
+        char opened[SEAL_PLAIN_SIZE_MAX];
+        if (!net_from_sockaddr(&storage, &from) ||
+            !datagrams_open(node->credentials, &from, &message, opened)) {
+            continue;
+        }
+        if (message.size >= 4 && memcmp(message.data, QUORUM_MAGIC, 4) == 0) {
+            quorum_driver_receive(control, message);
+        } else {
             pthread_mutex_lock(&node->gossip_lock);
             if (node->gossip != NULL) {
-                gossip_receive(node->gossip, &from, (struct bytes){data, (size_t)got}, now_ms);
+                gossip_receive(node->gossip, &from, message, now_ms);
             }
             pthread_mutex_unlock(&node->gossip_lock);
         }

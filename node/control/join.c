@@ -36,6 +36,8 @@ static struct view *found_cluster(struct control *control)
                              .direct_port = config->announce_direct_port,
                              .http_port = config->http_port,
                              .bus_port = config->announce_bus_port,
+                             .tls_port = config->announce_tls_port,
+                             .tls_direct_port = config->announce_tls_direct_port,
                              .status = NODE_UP,
                              .weight_asked = config->weight,
                              .weight_current = config->weight,

@@ -9,13 +9,12 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
-#include "node/os/net.h"
+#include "node/security/datagrams.h"
 #include "node/tracking/tracking.h"
 #include "ring/feature_level.h"
 #include "ring/quorum.h"
 
 #include <stdlib.h>
-#include <sys/socket.h>
 
 #define CONSIDER_PERIOD_MS 40
 #define REPORT_PERIOD_MS 10
@@ -68,12 +67,9 @@ static void send_message(struct control *control, const struct quorum_message *m
 {
     struct gossip_address address;
     if (message->datagram) {
-        struct sockaddr_storage to;
         if (address_of(control, &message->to, &address)) {
-            socklen_t size = net_to_sockaddr(&address, &to);
-            ssize_t ignored = sendto(control->udp_fd, buf_head(&message->bytes),
-                                     buf_size(&message->bytes), 0, (struct sockaddr *)&to, size);
-            (void)ignored; /* it will be repeated */
+            datagrams_send(control->node->credentials, &address, &message->to,
+                           buf_bytes(&message->bytes));
         }
         return;
     }

@@ -1,12 +1,16 @@
 /*
  * Questions to the nodes that --join names. All of them are asked at the same time, again and
- * again, and nothing waits for a name server or for a node that is silent. Control thread.
+ * again, and nothing waits for a name server or for a node that is silent. A call tries each
+ * cluster secret, then TLS with certificates, then plain text, as far as the options allow. Control
+ * thread.
  */
 #ifndef TORC_NODE_CONTROL_SEED_CALLS_H
 #define TORC_NODE_CONTROL_SEED_CALLS_H
 
 #include "base/attributes.h"
 #include "base/limits.h"
+#include "node/os/transport.h"
+#include "ring/gossip.h"
 
 #include <hiredis/hiredis.h>
 #include <stdbool.h>
@@ -14,7 +18,6 @@
 #include <stdint.h>
 
 struct control;
-struct redisAsyncContext;
 struct seed;
 
 /* `reply` is the answer, borrowed for the call; or it is NULL, and `why` says why there is none. To
@@ -28,11 +31,17 @@ struct seed {
     uint16_t port;
     bool foreign; /* for the user of the calls: its last answer was not that of a Torc node */
     bool is_new;  /* for bootstrap.h: its last answer was that it has no cluster */
-    struct redisAsyncContext *connection; /* while a question is under way, or is being answered */
-    bool asked;                           /* a question is under way */
-    uint64_t deadline_ms;                 /* for its answer */
-    uint64_t due_ms;                      /* when to ask next */
-    uint64_t complain_ms;                 /* no warning is logged before */
+    struct gossip_address address;
+    struct transport transport; /* open while a question is under way, or is being answered */
+    redisReader *reader;
+    struct buf in, out;
+    size_t received;       /* bytes, over this connection */
+    unsigned way;          /* how the connection is protected: see seed_calls.c */
+    char tls_failure[160]; /* why an earlier way of this call has failed; "" = none has */
+    bool asked;            /* a question is under way */
+    uint64_t deadline_ms;  /* for its answer */
+    uint64_t due_ms;       /* when to ask next */
+    uint64_t complain_ms;  /* no warning is logged before */
 };
 
 struct seed_calls {
@@ -42,7 +51,6 @@ struct seed_calls {
     void *context;
     struct seed *seeds; /* owned */
     size_t count;
-    bool closing;
 };
 
 /* The caller has set the first four fields; `answered` may be called until seed_calls_deinit.

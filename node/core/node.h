@@ -30,6 +30,8 @@
 struct copy_audit;
 struct cluster_text;
 struct control;
+struct credentials;
+struct handshaker;
 struct helpers;
 struct key_listener;
 struct observe;
@@ -95,6 +97,8 @@ struct node {
 
     /* these have their own locks */
     struct helpers *helpers;
+    struct credentials *credentials;
+    struct handshaker *client_handshaker, *bus_handshaker; /* NULL = not needed */
     struct session_registry sessions;
     struct peers *peers;
     struct slot *slots; /* SLOT_COUNT of them */

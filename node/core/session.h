@@ -67,6 +67,8 @@ struct session {
     enum session_access access;
     int fd;
     unsigned worker_index;
+    bool tls;        /* it came to a TLS port, and is sent to TLS ports */
+    bool has_secret; /* a node with --join, which has proved that it has the cluster secret */
     uint64_t created_ms;
     char address[SESSION_ADDRESS_SIZE];       /* of the client, "ip:port" */
     char local_address[SESSION_ADDRESS_SIZE]; /* the address it connected to */

@@ -46,7 +46,14 @@ struct refused_client;
 struct copy_adapter;
 struct stream_sender;
 
-enum listener_kind { LISTEN_CLIENT, LISTEN_DIRECT, LISTEN_BUS, LISTENER_COUNT };
+enum listener_kind {
+    LISTEN_CLIENT,
+    LISTEN_DIRECT,
+    LISTEN_BUS,
+    LISTEN_TLS_CLIENT,
+    LISTEN_TLS_DIRECT,
+    LISTENER_COUNT
+};
 
 struct listener {
     struct worker *worker;
@@ -83,6 +90,7 @@ struct worker {
     struct mailbox posted;     /* blocked operations of this worker that were served or taken out */
     struct mailbox tasks_done; /* by helpers: see helpers.h */
     struct mailbox late_replies;  /* given by other threads: see late_reply.h */
+    struct mailbox arrivals;      /* from handshakers: see admission.h */
     struct mailbox invalidations; /* for its clients */
 
     /* this worker */

@@ -70,6 +70,30 @@ void transport_open(struct transport *transport, struct transports *all, int fd,
     transport_set_reading(transport, true);
 }
 
+void transport_set_codec(struct transport *transport, struct transport_codec *codec)
+{
+    transport->codec = codec;
+    if (codec != NULL) {
+        transport->undecoded = true;
+        transport_want_receive(transport);
+        transport_want_send(transport);
+    }
+}
+
+/* Tries once to send what is left: TLS ends with an alert, which says that nothing was cut off. */
+static void close_codec(struct transport_codec *codec, int fd)
+{
+    if (codec->finish != NULL) {
+        codec->finish(codec);
+    }
+    if (buf_size(&codec->wire_out) > 0) {
+        ssize_t ignored = send(fd, buf_head(&codec->wire_out), buf_size(&codec->wire_out),
+                               MSG_NOSIGNAL | MSG_DONTWAIT);
+        (void)ignored;
+    }
+    codec->destroy(codec);
+}
+
 int transport_release(struct transport *transport)
 {
     const int fd = transport->fd;
@@ -84,7 +108,7 @@ int transport_release(struct transport *transport)
         transport->transfer->transport = NULL;
     }
     if (transport->codec != NULL) {
-        transport->codec->destroy(transport->codec);
+        close_codec(transport->codec, fd);
     }
     *transport = (struct transport){0};
     return fd;
@@ -230,7 +254,8 @@ static void decode(struct transport *transport, struct io_call *call)
     if (buf_size(&codec->wire_in) == 0) {
         buf_reset(&codec->wire_in, WIRE_KEPT_BYTES);
     }
-    transport->undecoded = call->result == (ssize_t)call->size;
+    transport->undecoded =
+        call->result == (ssize_t)call->size || (call->result > 0 && codec->ended);
     if (transport->undecoded && transport->reading) {
         transport_want_receive(transport);
     }
@@ -322,6 +347,9 @@ static ssize_t finish_send(struct transport *transport, const struct io_call *ca
         return sent;
     }
     buf_consume(&codec->wire_out, (size_t)sent);
+    if (encoded == 0 && sent > 0) {
+        transport_want_send(transport); /* the codec may have been too full to accept output */
+    }
     if (buf_size(&codec->wire_out) == 0 && !codec->wire_out.failed) {
         buf_reset(&codec->wire_out, WIRE_KEPT_BYTES);
     }

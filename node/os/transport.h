@@ -54,10 +54,12 @@ struct transport_owner {
 struct transport_codec {
     struct buf wire_in;  /* received, for `decode` to consume */
     struct buf wire_out; /* to be sent; both functions may append */
+    bool ended; /* `decode` has met the end or an error, and returns that after the last bytes */
     /* Like recv and send, but an error is -errno; -EAGAIN: it needs more of the peer's bytes.
      * `decode` returns less than `size` only if it has no more. */
     ssize_t (*decode)(struct transport_codec *codec, char *plain, size_t size);
     ssize_t (*encode)(struct transport_codec *codec, struct bytes plain);
+    void (*finish)(struct transport_codec *codec);  /* may append last words; NULL = none */
     void (*destroy)(struct transport_codec *codec); /* with both buffers */
 };
 
@@ -76,8 +78,8 @@ struct transport {
     struct transports *all; /* NULL = closed */
     const struct transport_owner *owner;
     void *context;
-    struct transport_codec *codec; /* owned; NULL = none; set it right after transport_open */
-    struct transfer *transfer;     /* in the batch under way; or NULL */
+    struct transport_codec *codec;                     /* owned; NULL = none */
+    struct transfer *transfer;                         /* in the batch under way; or NULL */
     struct transport *ready_next, *ready_previous;     /* `previous` is NULL outside the list */
     struct transport *sending_next, *sending_previous; /* likewise */
     int fd;
@@ -104,6 +106,9 @@ void transports_serve(struct transports *all);
 /* Takes over a socket, which may still be connecting, and starts reading. */
 void transport_open(struct transport *transport, struct transports *all, int fd,
                     const struct transport_owner *owner, void *context);
+/* Right after transport_open. Takes over the codec, which may hold input and output; NULL = none.
+ */
+void transport_set_codec(struct transport *transport, struct transport_codec *codec);
 void transport_close(struct transport *transport);
 /* The same, but returns the socket open; -1 if there is none. */
 int transport_release(struct transport *transport) TORC_MUST_USE;

@@ -5,9 +5,9 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/os/net.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/refills.h"
+#include "node/security/tunnel.h"
 
 #include <stdlib.h>
 
@@ -71,7 +71,8 @@ static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
         return;
     }
     int fd = -1;
-    if (net_connect(&address, &fd) != TORC_OK) {
+    struct transport_codec *codec = NULL;
+    if (tunnel_connect_bus(node->credentials, &address, &fd, &codec) != TORC_OK) {
         sender->retry_at_ms = now_ms + RECONNECT_DELAY_MS;
         return;
     }
@@ -86,6 +87,7 @@ static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
     sender->state = SENDER_GREETING;
     sender->opened_ms = now_ms;
     transport_open(&sender->transport, &sender->worker->transports, fd, &sender_owner, sender);
+    transport_set_codec(&sender->transport, codec);
     transport_want_send(&sender->transport);
 }
 

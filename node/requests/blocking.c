@@ -139,7 +139,8 @@ bool blocking_ends(struct operation *operation)
     }
     if (operation->connection != NULL && operation->connection->session.access == ACCESS_DIRECT &&
         !operation->uncertain && !is_served_here(operation) &&
-        redirect_moved(operation->worker, operation->slot, &writer)) {
+        redirect_moved(operation->worker, operation->slot, operation->connection->session.tls,
+                       &writer)) {
         operation_finish(operation);
         return true;
     }

@@ -29,10 +29,11 @@
 
 static const struct transport_owner bus_owner;
 
-void bus_connection_open(struct worker *worker, int fd)
+void bus_connection_open(struct worker *worker, int fd, struct tunnel *tunnel)
 {
     struct bus_connection *bus = calloc(1, sizeof(*bus));
     if (bus == NULL) {
+        tunnel_destroy(tunnel);
         close(fd);
         return;
     }
@@ -47,6 +48,7 @@ void bus_connection_open(struct worker *worker, int fd)
     bus->session.id = bus->number; /* larger than any client's id */
     LIST_PREPEND(worker->bus_connections, bus, next, previous);
     transport_open(&bus->transport, &worker->transports, fd, &bus_owner, bus);
+    transport_set_codec(&bus->transport, tunnel_codec(tunnel));
 }
 
 void bus_connection_close(struct bus_connection *bus)

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "node/bus/bus_connection.h"
 #include "node/bus/bus_frame.h"
+#include "node/security/tunnel.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,7 +16,7 @@
 struct operation;
 struct worker;
 
-void bus_connection_open(struct worker *worker, int fd);
+void bus_connection_open(struct worker *worker, int fd, struct tunnel *tunnel);
 void bus_connection_close(struct bus_connection *bus);
 /* Sends the response to one request. */
 void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status status,

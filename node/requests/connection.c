@@ -7,6 +7,7 @@
 #include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
+#include "node/requests/admission.h"
 #include "node/requests/blocking.h"
 #include "node/requests/client_batch.h"
 #include "node/requests/client_index.h"
@@ -15,6 +16,7 @@
 #include "node/requests/replies.h"
 #include "node/requests/unread.h"
 #include "node/resp/reply.h"
+#include "node/security/tunnel.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -29,10 +31,12 @@ static const struct transport_owner client_owner;
 
 /* ---- life ---- */
 
-void connection_open(struct worker *worker, int fd, enum session_access access)
+void connection_open(struct worker *worker, int fd, enum session_access access,
+                     struct tunnel *tunnel)
 {
     struct connection *connection = calloc(1, sizeof(*connection));
     if (connection == NULL) {
+        tunnel_destroy(tunnel);
         close(fd);
         return;
     }
@@ -44,6 +48,8 @@ void connection_open(struct worker *worker, int fd, enum session_access access)
     struct session *session = &connection->session;
     session->access = access;
     session->fd = fd;
+    session->tls = tunnel != NULL && tunnel->kind == TUNNEL_CERTIFICATE;
+    session->has_secret = tunnel != NULL && tunnel->kind == TUNNEL_SECRET;
     session->worker_index = worker->index;
     session->created_ms = clock_wall_ms();
     session->protocol = 2;
@@ -56,6 +62,7 @@ void connection_open(struct worker *worker, int fd, enum session_access access)
     request_parser_init(&connection->parser);
     LIST_APPEND(worker->connections, connection, next, previous);
     transport_open(&connection->transport, &worker->transports, fd, &client_owner, connection);
+    transport_set_codec(&connection->transport, tunnel_codec(tunnel));
 }
 
 static void forget_operations(struct connection *connection)
@@ -313,6 +320,10 @@ static bool note_received(struct connection *connection, const struct transfer *
     }
     if (TORC_UNLIKELY(connection->large.skip > 0)) { /* bytes of an argument that was refused */
         connection->large.skip -= (uint64_t)got;
+        return false;
+    }
+    if (TORC_UNLIKELY(stat_read(&connection->session.bytes_in) == 0) &&
+        admission_divert(connection, (struct bytes){transfer->call.data, (size_t)got})) {
         return false;
     }
     stat_add(&worker->stats.bytes_in, (uint64_t)got);

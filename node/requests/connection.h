@@ -21,6 +21,8 @@
 
 #define CONNECTION_KEPT_BYTES 4096 /* of buffer that an idle connection keeps between bursts */
 
+struct tunnel;
+
 struct connection {
     struct worker *worker;
     struct transport transport;
@@ -51,8 +53,9 @@ struct connection {
     struct session session;
 };
 
-/* Takes over the socket, and closes it on failure. */
-void connection_open(struct worker *worker, int fd, enum session_access access);
+/* Takes over the socket and its tunnel (NULL = none), and closes them on failure. */
+void connection_open(struct worker *worker, int fd, enum session_access access,
+                     struct tunnel *tunnel);
 /* Frees the connection. Operations in progress finish without it. */
 void connection_close(struct connection *connection);
 /* Queues and starts a blocking command. Nothing that comes after it is executed until it has its

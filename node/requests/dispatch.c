@@ -153,7 +153,7 @@ static void begin_operation(struct connection *connection, const struct executio
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = execution->protocol};
     size_t before = buf_size(writer.out);
     if (why == EXECUTE_ELSEWHERE && connection->session.access == ACCESS_DIRECT &&
-        redirect_moved(worker, execution->slot, &writer)) {
+        redirect_moved(worker, execution->slot, connection->session.tls, &writer)) {
         count_refusal(worker, execution->command, before);
         return;
     }

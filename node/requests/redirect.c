@@ -17,7 +17,7 @@ static bool is_unaware(struct worker *worker, uint16_t slot, const struct node_i
     return peer != NULL && atomic_load(&peer->asked_epoch) < left_epoch;
 }
 
-bool redirect_moved(struct worker *worker, uint16_t slot, struct reply_writer *writer)
+bool redirect_moved(struct worker *worker, uint16_t slot, bool tls, struct reply_writer *writer)
 {
     const struct view *view = worker_view(worker);
     if (view->epoch != atomic_load_explicit(&worker->node->epoch, memory_order_relaxed)) {
@@ -32,7 +32,7 @@ bool redirect_moved(struct worker *worker, uint16_t slot, struct reply_writer *w
     if (node_id_equal(&owner->id, &worker->node->id) || is_unaware(worker, slot, &owner->id)) {
         return false;
     }
-    reply_error(writer, "MOVED %u %s:%u", slot, owner->host, owner->direct_port);
+    reply_error(writer, "MOVED %u %s:%u", slot, owner->host, view_node_direct_port(owner, tls));
     stat_add(&worker->stats.moved_replies, 1);
     return true;
 }

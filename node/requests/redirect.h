@@ -14,6 +14,6 @@ struct worker;
 /* Replies with MOVED, or with an error if no owner of the slot is up. False, and no reply, in three
  * cases: this node is to lead the slot itself, the leader may not know yet that it leads, or this
  * worker's view is old. */
-bool redirect_moved(struct worker *worker, uint16_t slot, struct reply_writer *writer);
+bool redirect_moved(struct worker *worker, uint16_t slot, bool tls, struct reply_writer *writer);
 
 #endif

@@ -6,9 +6,11 @@ import threading
 
 
 class Forwarder:
-    """Carries TCP connections and UDP datagrams from ports of its own, which `add` makes, to others."""
+    """Carries TCP connections and UDP datagrams from ports of its own, which `add` makes, to others.
+    tap(port, bytes) sees what passes: with the target's port if it is a datagram for that, else with None."""
 
-    def __init__(self):
+    def __init__(self, tap=lambda *_: None):
+        self.tap = tap
         self.loop = asyncio.new_event_loop()
         self.thread = threading.Thread(target=self.loop.run_forever)
 
@@ -39,7 +41,7 @@ class Forwarder:
         """A new port of 127.0.0.1, for TCP alone: each connection leads to one of those ports, as rng
         chooses."""
         listener = socket.create_server(("127.0.0.1", 0))
-        self._call(serve(listener, lambda: ("127.0.0.1", rng.choice(ports))))
+        self._call(serve(listener, lambda: ("127.0.0.1", rng.choice(ports)), self.tap))
         return listener.getsockname()[1]
 
     async def _add(self, target):
@@ -54,25 +56,26 @@ class Forwarder:
                 datagrams.close()
 
         port = listener.getsockname()[1]
-        await serve(listener, lambda: target)
-        await self.loop.create_datagram_endpoint(lambda: Inside(self.loop, target), sock=datagrams)
+        await serve(listener, lambda: target, self.tap)
+        await self.loop.create_datagram_endpoint(lambda: Inside(self.loop, target, self.tap), sock=datagrams)
         return port
 
 
-async def serve(listener, choose):
+async def serve(listener, choose, tap):
     async def carry_connection(reader, writer):
         try:
             far_reader, far_writer = await asyncio.open_connection(*choose())
-            await asyncio.gather(copy(reader, far_writer), copy(far_reader, writer))
+            await asyncio.gather(copy(reader, far_writer, tap), copy(far_reader, writer, tap))
         except OSError:
             writer.close()
 
     await asyncio.start_server(carry_connection, sock=listener)
 
 
-async def copy(reader, writer):
+async def copy(reader, writer, tap):
     try:
         while data := await reader.read(65536):
+            tap(None, data)
             writer.write(data)
             await writer.drain()
     except OSError:
@@ -84,7 +87,8 @@ async def copy(reader, writer):
 class Inside(asyncio.DatagramProtocol):
     """What arrives at the published port: each sender gets a socket of its own towards the target."""
 
-    def __init__(self, loop, target):
+    def __init__(self, loop, target, tap):
+        self.tap = tap
         self.loop = loop
         self.target = target
         self.senders = {}
@@ -100,6 +104,7 @@ class Inside(asyncio.DatagramProtocol):
             self.loop.add_reader(self.senders[sender], self.answer, sender)
         try:
             self.senders[sender].send(data)
+            self.tap(self.target[1], data)
         except OSError:
             pass  # nobody listens there now
 

@@ -145,11 +145,12 @@ START_TEST(test_refusals)
 {
     expect_refused("--acks foo", "torc-node: --acks: 'foo' is not one of in-sync, primary\n");
     expect_refused("--acks=", "torc-node: --acks: '' is not one of in-sync, primary\n");
-    expect_refused("--port 0", "torc-node: --port: '0' is not a whole number from 1 to 65535\n");
+    expect_refused("--port 0",
+                   "torc-node: --port: 0 closes the plain ports, and needs --tls-port\n");
     expect_refused("--port 65536",
-                   "torc-node: --port: '65536' is not a whole number from 1 to 65535\n");
+                   "torc-node: --port: '65536' is not a whole number from 0 to 65535\n");
     expect_refused("--port 07001",
-                   "torc-node: --port: '07001' is not a whole number from 1 to 65535\n");
+                   "torc-node: --port: '07001' is not a whole number from 0 to 65535\n");
     expect_refused("--port", "torc-node: --port needs a value\n");
     expect_refused("--config", "torc-node: --config needs a value\n");
     expect_refused("--copies 5", "torc-node: --copies: '5' is not a whole number from 1 to 4\n");

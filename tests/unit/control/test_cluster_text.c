@@ -112,7 +112,7 @@ START_TEST(test_slots)
         struct buf out = {0};
         struct reply_writer reply = {.out = &out, .protocol = 2};
         struct view *view = views[(i - 1) / 2];
-        ck_assert_int_eq(cluster_text_slots(text, view, &reply), TORC_OK);
+        ck_assert_int_eq(cluster_text_slots(text, view, false, &reply), TORC_OK);
         expect_slots(view, buf_bytes(&out));
         buf_deinit(&out);
     }
@@ -130,7 +130,7 @@ START_TEST(test_slots_of_one_node)
     struct buf out = {0};
     struct reply_writer reply = {.out = &out, .protocol = 3};
     buf_append_text(&out, "before");
-    ck_assert_int_eq(cluster_text_slots(text, view, &reply), TORC_OK);
+    ck_assert_int_eq(cluster_text_slots(text, view, false, &reply), TORC_OK);
     buf_append(&out, "", 1);
     ck_assert_str_eq(buf_head(&out), "before*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n"
                                      ":8001\r\n$40\r\n0101010101010101010101010101010101010101\r\n"
@@ -149,7 +149,7 @@ START_TEST(test_slots_of_both_protocols)
     for (int i = 0; i < 4; i++) {
         struct buf out = {0};
         struct reply_writer reply = {.out = &out, .protocol = 2 + i % 2};
-        ck_assert_int_eq(cluster_text_slots(text, view, &reply), TORC_OK);
+        ck_assert_int_eq(cluster_text_slots(text, view, false, &reply), TORC_OK);
         const char *end = i % 2 == 0 ? "*0\r\n" : "%0\r\n";
         ck_assert_mem_eq(buf_tail(&out) - 4, end, 4);
         buf_deinit(&out);
@@ -170,7 +170,7 @@ START_TEST(test_another_cluster)
     for (size_t i = 0; i < 4; i++) {
         struct buf out = {0};
         struct reply_writer reply = {.out = &out, .protocol = 2};
-        ck_assert_int_eq(cluster_text_slots(text, views[i % 2], &reply), TORC_OK);
+        ck_assert_int_eq(cluster_text_slots(text, views[i % 2], false, &reply), TORC_OK);
         expect_slots(views[i % 2], buf_bytes(&out));
         buf_deinit(&out);
     }
@@ -226,7 +226,8 @@ START_TEST(test_nodes)
     struct cluster_member members[NODES] = {
         {CLUSTER_ALIVE, 0}, {CLUSTER_SUSPECT, 123456}, {CLUSTER_DEAD, 99}};
     struct buf out = {0};
-    ck_assert_int_eq(cluster_text_nodes(text, view, members, &view->nodes[0].id, &out), TORC_OK);
+    ck_assert_int_eq(cluster_text_nodes(text, view, false, members, &view->nodes[0].id, &out),
+                     TORC_OK);
     expect_line(view, 0, &out,
                 "0101010101010101010101010101010101010101 127.0.0.1:8001@17001 myself,master - 0 0 "
                 "9 connected");
@@ -241,7 +242,8 @@ START_TEST(test_nodes)
     view_release(view);
 
     view = make_view(10, NODES, 2, 2);
-    ck_assert_int_eq(cluster_text_nodes(text, view, NULL, &view->nodes[1].id, &out), TORC_OK);
+    ck_assert_int_eq(cluster_text_nodes(text, view, false, NULL, &view->nodes[1].id, &out),
+                     TORC_OK);
     expect_line(view, 0, &out,
                 "0101010101010101010101010101010101010101 127.0.0.1:8001@17001 master - 0 0 10 "
                 "connected");
@@ -319,7 +321,7 @@ START_TEST(test_shards)
     for (size_t i = 0; i < 3; i++) {
         struct buf out = {0};
         struct reply_writer reply = {.out = &out, .protocol = 2};
-        ck_assert_int_eq(cluster_text_shards(text, views[i], NULL, &reply), TORC_OK);
+        ck_assert_int_eq(cluster_text_shards(text, views[i], false, NULL, &reply), TORC_OK);
         expect_shards(views[i], buf_bytes(&out));
         buf_deinit(&out);
         view_release(views[i]);
@@ -378,7 +380,8 @@ START_TEST(test_gaps)
     ck_assert_uint_lt(assigned, SLOT_COUNT);
     ck_assert_int_eq(cluster_text_summary(text, view, NULL, &view->nodes[0].id, &summary), TORC_OK);
     ck_assert_uint_eq(summary.slots_assigned, assigned);
-    ck_assert_int_eq(cluster_text_nodes(text, view, NULL, &view->nodes[0].id, &out), TORC_OK);
+    ck_assert_int_eq(cluster_text_nodes(text, view, false, NULL, &view->nodes[0].id, &out),
+                     TORC_OK);
     expect_line(view, 0, &out,
                 "0101010101010101010101010101010101010101 127.0.0.1:8001@17001 myself,master - 0 0 "
                 "6 connected");

@@ -1,0 +1,97 @@
+#include "node/config/config_ports.h"
+
+struct derived_port {
+    const char *name;
+    uint16_t *port;
+    const uint16_t *base; /* 0 there: the port is not opened */
+    unsigned offset;
+};
+
+/* A node must not start with less protection than its options suggest. */
+static const char *find_conflict(const struct config *config)
+{
+    if (config->tls_port != 0 && (config->tls_cert[0] == '\0' || config->tls_key[0] == '\0')) {
+        return "--tls-port needs --tls-cert and --tls-key";
+    }
+    if (config->tls_port == 0 && config->port == 0) {
+        return "--port: 0 closes the plain ports, and needs --tls-port";
+    }
+    if (config->tls_port == 0 &&
+        (config->tls_cert[0] != '\0' || config->tls_key[0] != '\0' || config->tls_ca[0] != '\0' ||
+         config->tls_direct_port != 0 || config->announce_tls_port != 0 ||
+         config->announce_tls_direct_port != 0)) {
+        return "the options for TLS have no effect without --tls-port";
+    }
+    if (config->tls_clients != TLS_CLIENTS_NO && config->tls_ca[0] == '\0') {
+        return "--tls-clients needs --tls-ca, to verify the certificates of clients";
+    }
+    return NULL;
+}
+
+static void default_to(uint16_t *port, uint16_t value)
+{
+    *port = *port == 0 ? value : *port;
+}
+
+static bool derive_listening(struct config *config, struct buf *error)
+{
+    const uint16_t *base = config->port != 0 ? &config->port : &config->tls_port;
+    const struct derived_port ports[] = {
+        {"port", &config->port, &config->port, 0},
+        {"direct-port", &config->direct_port, &config->port, CONFIG_DIRECT_PORT_OFFSET},
+        {"http-port", &config->http_port, base, CONFIG_HTTP_PORT_OFFSET},
+        {"bus-port", &config->bus_port, base, CONFIG_BUS_PORT_OFFSET},
+        {"tls-port", &config->tls_port, &config->tls_port, 0},
+        {"tls-direct-port", &config->tls_direct_port, &config->tls_port, CONFIG_DIRECT_PORT_OFFSET},
+    };
+    for (const struct derived_port *at = ports; at < ports + sizeof(ports) / sizeof(ports[0]);
+         at++) {
+        if (*at->base == 0) {
+            continue;
+        }
+        const unsigned port = *at->port == 0 ? *at->base + at->offset : *at->port;
+        if (port > UINT16_MAX) {
+            buf_append_format(
+                error, "torc-node: --%s: port %u + %u is past %u; give --%s, or a --%s up to %u\n",
+                at->name, *at->base, at->offset, UINT16_MAX, at->name,
+                at->base == &config->port ? "port" : "tls-port", UINT16_MAX - at->offset);
+            return false;
+        }
+        *at->port = (uint16_t)port;
+        for (const struct derived_port *other = ports; other < at; other++) {
+            if (*other->port == port) {
+                buf_append_format(error, "torc-node: --%s: %u is taken by --%s already\n", at->name,
+                                  port, other->name);
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+bool config_derive_ports(struct config *config, struct buf *error)
+{
+    const char *conflict = find_conflict(config);
+    if (conflict != NULL) {
+        buf_append_format(error, "torc-node: %s\n", conflict);
+        return false;
+    }
+    const bool tls_only = config->port == 0;
+    if (tls_only) { /* the options for the plain ports then mean the TLS ports */
+        default_to(&config->tls_direct_port, config->direct_port);
+        default_to(&config->announce_tls_port, config->announce_port);
+        default_to(&config->announce_tls_direct_port, config->announce_direct_port);
+        config->direct_port = config->announce_port = config->announce_direct_port = 0;
+    }
+    if (!derive_listening(config, error)) {
+        return false;
+    }
+    /* Others reach a port by its own number, unless something between them changes it. */
+    default_to(&config->announce_tls_port, config->tls_port);
+    default_to(&config->announce_tls_direct_port, config->tls_direct_port);
+    default_to(&config->announce_port, tls_only ? config->announce_tls_port : config->port);
+    default_to(&config->announce_direct_port,
+               tls_only ? config->announce_tls_direct_port : config->direct_port);
+    default_to(&config->announce_bus_port, config->bus_port);
+    return true;
+}

@@ -1,0 +1,11 @@
+/* Computes the ports that no option has set, and checks that the options for ports and TLS
+ * fit together. Only for config_parse.c. */
+#ifndef TORC_NODE_CONFIG_CONFIG_PORTS_H
+#define TORC_NODE_CONFIG_CONFIG_PORTS_H
+
+#include "node/config/config.h"
+
+/* Ports that are not set are 0. False after appending a line to `error`. */
+bool config_derive_ports(struct config *config, struct buf *error) TORC_MUST_USE;
+
+#endif

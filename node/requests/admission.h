@@ -1,0 +1,24 @@
+/*
+ * From an accepted socket to a client or a peer. A socket that needs a TLS handshake visits a
+ * handshaker's thread first, and then returns to its worker. The worker's thread, unless noted.
+ */
+#ifndef TORC_NODE_REQUESTS_ADMISSION_H
+#define TORC_NODE_REQUESTS_ADMISSION_H
+
+#include "node/core/worker.h"
+
+/* Main thread, before the workers run. Starts the handshakers that the options call for. 0, or
+ * TORC_EIO after logging. */
+int admission_start(struct node *node) TORC_MUST_USE;
+/* Main thread, after the workers have stopped. Closes the sockets that are not admitted yet. */
+void admission_stop(struct node *node);
+
+/* Takes over a socket that the listener has accepted. */
+void admission_begin(struct listener *listener, int fd);
+/* Admits the sockets whose handshake is complete. */
+void admission_collect(struct worker *worker);
+/* Call it with a client's first bytes. A node with --join uses the cluster secret on plain ports
+ * too. True if this may be one: the connection is then freed, and a handshaker has the socket. */
+bool admission_divert(struct connection *connection, struct bytes first) TORC_MUST_USE;
+
+#endif

@@ -1,0 +1,70 @@
+/*
+ * What a node proves itself with: the cluster secret and its certificate. Both are loaded from
+ * files, and loaded again when those change. Owned by the node; any thread, unless noted.
+ */
+#ifndef TORC_NODE_SECURITY_CREDENTIALS_H
+#define TORC_NODE_SECURITY_CREDENTIALS_H
+
+#include "node/config/config.h"
+#include "node/security/refusals.h"
+#include "node/security/sealer.h"
+#include "node/security/watched_files.h"
+
+#include <ev.h>
+#include <openssl/types.h>
+
+struct credentials {
+    /* constant after start */
+    const struct config *config;
+    const struct log *log;
+    const char *host;        /* by which clients reach this node */
+    SSL_CTX *secret_context; /* NULL = the node has no secret */
+    int udp_fd;              /* borrowed: see datagrams.h */
+
+    /* lock */
+    pthread_mutex_t lock;
+    struct sealer sealer; /* has the secrets */
+    SSL_CTX *certificate; /* NULL = the node has no TLS ports */
+
+    /* any thread */
+    struct refusals refusals;
+    _Atomic uint64_t secret_loads; /* open connections check their secret when this grows */
+    _Atomic uint64_t certificate_loads, failed_loads;
+    _Atomic int64_t expiry_s; /* of the certificate; seconds since 1970 */
+    _Atomic uint64_t handshakes, handshakes_resumed, handshakes_failed, handshakes_pending;
+    _Atomic uint64_t datagrams_plain, datagrams_refused, datagrams_replayed;
+
+    /* control thread */
+    struct watched_files secret_file, tls_files;
+    ev_timer poll;
+    int64_t expiry_warning_due_s;
+    uint8_t strikes[1024]; /* refused datagrams in a row, by a hash of their source */
+};
+
+/* Loads the files that the options name. All arguments are borrowed until credentials_destroy. NULL
+ * after logging the reason. */
+struct credentials *credentials_create(const struct config *config, const struct log *log,
+                                       const char *host);
+/* After the loop of credentials_watch has ended. NULL is allowed. */
+void credentials_destroy(struct credentials *credentials);
+/* Control thread. Reloads changed files from now on; a bad file leaves the old contents in use. */
+void credentials_watch(struct credentials *credentials, struct ev_loop *loop);
+
+static inline bool credentials_have_secret(const struct credentials *credentials)
+{
+    return credentials != NULL && credentials->secret_context != NULL;
+}
+/* True if this node talks to nodes that have no secret. */
+static inline bool credentials_allow_plain(const struct credentials *credentials)
+{
+    return !credentials_have_secret(credentials) ||
+           atomic_load_explicit(&credentials->config->secret_mode, memory_order_relaxed) ==
+               SECRET_ACCEPT;
+}
+struct secrets credentials_secrets(struct credentials *credentials);
+/* A TLS connection with the present certificate. NULL without memory. */
+SSL *credentials_new_ssl(struct credentials *credentials);
+/* Appends the lines of INFO security. */
+void credentials_write_info(struct credentials *credentials, struct buf *out);
+
+#endif

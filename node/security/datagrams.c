@@ -1,0 +1,84 @@
+#include "node/security/datagrams.h"
+
+#include "node/os/clock.h"
+#include "node/os/net.h"
+
+#include <sys/socket.h>
+#include <xxhash.h>
+
+/* During a rotation a node tries each of its secrets, so one refusal is no reason for a warning. */
+#define STRIKES_LOGGED 3
+
+static void send_raw(void *context, const struct gossip_address *to, struct bytes datagram)
+{
+    const struct credentials *credentials = context;
+    struct sockaddr_storage address;
+    const socklen_t size = net_to_sockaddr(to, &address);
+    ssize_t ignored = sendto(credentials->udp_fd, datagram.data, datagram.size, 0,
+                             (struct sockaddr *)&address, size);
+    (void)ignored; /* all senders expect loss */
+}
+
+void datagrams_start(struct credentials *credentials, int udp_fd, const struct node_id *self)
+{
+    credentials->udp_fd = udp_fd;
+    credentials->sealer.self = *self;
+    credentials->sealer.send = send_raw;
+    credentials->sealer.context = credentials;
+}
+
+static struct sealer *lock_sealer(struct credentials *credentials)
+{
+    pthread_mutex_lock(&credentials->lock);
+    credentials->sealer.allows_plain = credentials_allow_plain(credentials);
+    return &credentials->sealer;
+}
+
+void datagrams_send(struct credentials *credentials, const struct gossip_address *to,
+                    const struct node_id *id, struct bytes message)
+{
+    if (!credentials_have_secret(credentials)) {
+        send_raw(credentials, to, message);
+        return;
+    }
+    sealer_send(lock_sealer(credentials), to, id, message, clock_monotonic_ms());
+    pthread_mutex_unlock(&credentials->lock);
+}
+
+bool datagrams_open(struct credentials *credentials, const struct gossip_address *from,
+                    struct bytes *datagram, char scratch[SEAL_PLAIN_SIZE_MAX])
+{
+    const bool sealed = seal_has_magic(*datagram);
+    enum seal_verdict verdict = sealed ? SEAL_OTHER_SECRET : SEAL_DELIVER;
+    if (credentials_have_secret(credentials)) {
+        verdict =
+            sealer_receive(lock_sealer(credentials), from, datagram, scratch, clock_monotonic_ms());
+        pthread_mutex_unlock(&credentials->lock);
+    }
+    const uint64_t hash = XXH3_64bits_withSeed(from->ip, sizeof(from->ip), from->port);
+    uint8_t *strikes = &credentials->strikes[hash % sizeof(credentials->strikes)];
+    if (verdict == SEAL_DELIVER || verdict == SEAL_GREETED) {
+        *strikes = 0;
+        credentials->datagrams_plain += !sealed;
+        return verdict == SEAL_DELIVER;
+    }
+    if ((verdict == SEAL_NO_SECRET || verdict == SEAL_OTHER_SECRET) &&
+        ++*strikes >= STRIKES_LOGGED) {
+        refusals_log(&credentials->refusals, from,
+                     sealed ? REFUSAL_OTHER_SECRET : REFUSAL_NO_SECRET);
+    }
+    credentials->datagrams_replayed += verdict == SEAL_REPLAYED;
+    credentials->datagrams_refused++;
+    return false;
+}
+
+bool datagrams_find_secret(struct credentials *credentials, const struct gossip_address *to,
+                           struct secret *out)
+{
+    const struct secret *secret = sealer_choose(lock_sealer(credentials), to, clock_monotonic_ms());
+    if (secret != NULL) {
+        *out = *secret;
+    }
+    pthread_mutex_unlock(&credentials->lock);
+    return secret != NULL;
+}

@@ -1,0 +1,139 @@
+#include "node/security/tls_context.h"
+
+#include "node/config/config.h"
+#include "node/security/watched_files.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <string.h>
+#include <time.h>
+
+/* Forward secrecy and AEAD only; the fastest first. */
+#define CIPHERS_1_2 "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20"
+#define CIPHERS_1_3 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+#define CIPHER_OF_NODES "TLS_AES_128_GCM_SHA256"
+
+const char *tls_take_error(void)
+{
+    const unsigned long error = ERR_peek_error();
+    const char *text =
+        ERR_SYSTEM_ERROR(error) ? strerror(ERR_GET_REASON(error)) : ERR_reason_error_string(error);
+    ERR_clear_error();
+    return text == NULL ? "unknown error" : text;
+}
+
+static SSL_CTX *create_context(int oldest_version, const char *ciphers_1_3)
+{
+    SSL_CTX *context = SSL_CTX_new(TLS_method());
+    if (context == NULL || SSL_CTX_set_min_proto_version(context, oldest_version) != 1 ||
+        SSL_CTX_set_cipher_list(context, CIPHERS_1_2) != 1 ||
+        SSL_CTX_set_ciphersuites(context, ciphers_1_3) != 1) {
+        SSL_CTX_free(context);
+        return NULL;
+    }
+    SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
+                                     SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
+    /* An idle connection would otherwise keep two buffers of 16 KiB. */
+    SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+    /* Sessions resume by tickets, which cost the node no memory. */
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_num_tickets(context, 1);
+    return context;
+}
+
+SSL_CTX *tls_context_for_secret(void)
+{
+    SSL_CTX *context = create_context(TLS1_3_VERSION, CIPHER_OF_NODES);
+    if (context != NULL) {
+        SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
+        SSL_CTX_set_num_tickets(context, 0);
+        /* It trusts no authority, so a server that presents a certificate fails. */
+        SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    }
+    return context;
+}
+
+/* The loaders return NULL, or what is wrong. */
+
+static const char *load_certificate(SSL_CTX *context, const char *path)
+{
+    if (SSL_CTX_use_certificate_chain_file(context, path) != 1) {
+        return "not a complete, usable certificate in PEM format";
+    }
+    return tls_context_expiry(context) <= time(NULL) ? "the certificate has expired" : NULL;
+}
+
+static const char *load_key(SSL_CTX *context, const char *path)
+{
+    char no_passphrase[] = ""; /* without one, OpenSSL would ask at the terminal */
+    BIO *file = BIO_new_file(path, "r");
+    EVP_PKEY *key = file == NULL ? NULL : PEM_read_bio_PrivateKey(file, NULL, NULL, no_passphrase);
+    const char *error = NULL;
+    if (key == NULL) {
+        error = "not a complete private key in PEM format without a passphrase";
+    } else if (SSL_CTX_use_PrivateKey(context, key) != 1 ||
+               SSL_CTX_check_private_key(context) != 1) {
+        error = "the key does not belong to the certificate";
+    }
+    EVP_PKEY_free(key);
+    BIO_free(file);
+    return error;
+}
+
+static const char *load_authorities(SSL_CTX *context, const char *path)
+{
+    /* Trusting an intermediate authority must not require trusting its root. */
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
+    return SSL_CTX_load_verify_file(context, path) == 1
+               ? NULL
+               : "not a complete list of certificates in PEM format";
+}
+
+SSL_CTX *tls_context_load(const struct config *config, struct buf *error)
+{
+    const struct {
+        const char *option, *path;
+        const char *(*load)(SSL_CTX *context, const char *path);
+    } files[] = {
+        {"--tls-cert", config->tls_cert, load_certificate},
+        {"--tls-key", config->tls_key, load_key},
+        /* Without --tls-ca no client is verified, and --join trusts this node's own chain. */
+        {"--tls-ca", config->tls_ca[0] == '\0' ? config->tls_cert : config->tls_ca,
+         load_authorities},
+    };
+    ERR_clear_error();
+    SSL_CTX *context = create_context(TLS1_2_VERSION, CIPHERS_1_3);
+    if (context == NULL) {
+        buf_append_format(error, "cannot set up TLS: %s", tls_take_error());
+        return NULL;
+    }
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        const char *why = watched_file_check(files[i].path);
+        why = why != NULL ? why : files[i].load(context, files[i].path);
+        if (why != NULL) {
+            buf_append_format(error, "%s %s: %s", files[i].option, files[i].path, why);
+            if (ERR_peek_error() != 0) {
+                buf_append_format(error, " (%s)", tls_take_error());
+            }
+            SSL_CTX_free(context);
+            return NULL;
+        }
+    }
+    return context;
+}
+
+int64_t tls_context_expiry(SSL_CTX *context)
+{
+    struct tm end;
+    return ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(context)), &end) == 1
+               ? timegm(&end)
+               : 0;
+}
+
+bool tls_context_names(SSL_CTX *context, const char *host)
+{
+    X509 *certificate = SSL_CTX_get0_certificate(context);
+    return X509_check_ip_asc(certificate, host, 0) == 1 ||
+           X509_check_host(certificate, host, 0, 0, NULL) == 1;
+}
