@@ -20,4 +20,8 @@ struct bytes slot_hash_tag(struct bytes key);
 /* Returns the slot of a key, 0 .. SLOT_COUNT - 1. */
 uint16_t slot_of_key(struct bytes key);
 
+#define SLOT_KEY_SIZE 2
+/* Writes a binary key of that slot, by which a command on a whole slot is routed. */
+void slot_make_key(uint16_t slot, char key[SLOT_KEY_SIZE]);
+
 #endif

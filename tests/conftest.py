@@ -2,8 +2,6 @@
 
 import pathlib
 import shutil
-import socket
-import subprocess
 import sys
 
 import pytest
@@ -71,23 +69,12 @@ def new_cluster():
 
 
 @pytest.fixture
-def redis_server(tmp_path):
+def redis_server():
     """The port of a redis-server of the test's own."""
     program = shutil.which("redis-server")
     assert program, "redis-server is not installed; ./dev test installs it"
-    with torc_cluster.listening_socket() as free:
-        port = free.getsockname()[1]
-    process = subprocess.Popen(
-        [program, "--port", str(port), "--save", "", "--dir", str(tmp_path)],
-        stdout=subprocess.DEVNULL)
-    try:
-        torc_cluster.wait_until(
-            lambda: socket.create_connection(("127.0.0.1", port)).close() is None,
-            what="redis-server listens")
+    with torc_cluster.running_server(program) as port:
         yield port
-    finally:
-        process.terminate()
-        process.wait(timeout=10)
 
 
 @pytest.hookimpl(hookwrapper=True)

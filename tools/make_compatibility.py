@@ -21,9 +21,12 @@ HEAD = """# Compatibility with Redis
 
 <!-- Made by tools/make_compatibility.py from the command table. Change its notes, not this page. -->
 
-This is what becomes of each command and each configuration name of Redis 7.2. In RESP2 and RESP3, a command
+This is what becomes of each command and each configuration name of Redis 7.4. In RESP2 and RESP3, a command
 that is listed here takes Redis's arguments and options, and gives Redis's replies and errors, except for what
 its line says. A command that is *not there yet* gets `-ERR unknown command`.
+
+Torc also has some [commands of Redis 8 and Valkey 9](#commands-of-redis-8-and-valkey-9). It accepts the
+options of both. Where the two reply differently, mostly in errors, Torc follows Redis 8.8.
 
 """
 REACHES = {
@@ -41,6 +44,7 @@ GROUPS = {
     "sorted-set": "Sorted sets", "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLogs",
     "geo": "Geo", "pubsub": "Pub/sub", "transactions": "Transactions", "scripting": "Scripts and functions",
     "connection": "Connection", "server": "Server", "cluster": "Cluster",
+    "newer": "Commands of Redis 8 and Valkey 9",
 }
 
 ROW = re.compile(r'\{"([a-z._|-]+)",\s*(-?\d+),\s*([A-Z_|\s0]+),\s*(ROUTE_\w+),\s*([\w, -]+?),\s*(GROUP_\w+),'
@@ -78,7 +82,8 @@ def read_table() -> dict[str, Command]:
     commands = {}
     for name, _, flags, route, _, _, handler, summary in ROW.findall(source):
         reach = reach_of(route, flags)
-        reach = "cluster" if name in ("swapdb", "monitor", "slowlog|get") else reach  # by handler
+        # The handlers of these pass them on to all nodes.
+        reach = "cluster" if name in ("swapdb", "monitor", "slowlog|get", "clusterscan") else reach
         summary = "".join(re.findall(r'"([^"]*)"', summary))
         refused = handler == "refused_command"
         commands[name.upper().replace("|", " ")] = Command(
@@ -141,7 +146,7 @@ def group_text(title: str, theirs: dict[str, str], ours: dict[str, Command], not
 
 
 def own_text(ours: dict[str, Command], theirs: set[str]) -> str:
-    text = "## Commands that Redis 7.2 does not have\n\n| command | reach | what it does |\n|---|---|---|\n"
+    text = "## Other commands\n\n| command | reach | what it does |\n|---|---|---|\n"
     for name, command in sorted(ours.items()):
         if name not in theirs and not command.internal and not command.container:
             text += f"| {name} | {command.reach} | {command.summary} |\n"

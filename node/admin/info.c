@@ -235,6 +235,7 @@ static void write_stats(struct buf *out, struct node *node, const struct call *c
         "instantaneous_output_kbps:%.2f\r\n"
         "rejected_connections:%llu\r\n"
         "expired_keys:%llu\r\n"
+        "expired_subkeys:%llu\r\n"
         "evicted_keys:%llu\r\n"
         "active_defrag_key_hits:%llu\r\n"
         "keyspace_hits:%llu\r\n"
@@ -256,8 +257,8 @@ static void write_stats(struct buf *out, struct node *node, const struct call *c
         STAT(node, connections_accepted), STAT(node, commands),
         atomic_load(&node->operations_per_second), STAT(node, bytes_in), STAT(node, bytes_out),
         kilobytes(&node->bytes_in_per_second), kilobytes(&node->bytes_out_per_second),
-        STAT(node, connections_rejected), STAT(node, expired), STAT(node, evicted),
-        STAT(node, compacted), STAT(node, hits), STAT(node, misses),
+        STAT(node, connections_rejected), STAT(node, expired), STAT(node, expired_fields),
+        STAT(node, evicted), STAT(node, compacted), STAT(node, hits), STAT(node, misses),
         channels_total(node->pubsub->channels, LISTEN_CHANNEL),
         channels_total(node->pubsub->channels, LISTEN_PATTERN),
         channels_total(node->pubsub->channels, LISTEN_SHARD),

@@ -1,36 +1,39 @@
 #include "node/commands/call.h"
 
 #include "base/error.h"
+#include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
 
 #include <assert.h>
 
-/* As call_effect_delete, but the event has another name. */
-static void effect_expired(struct call *call, struct bytes key)
+/* The key has expired, or fields of it may have. */
+static __attribute__((noinline)) struct object *expire(struct call *call, struct object *object,
+                                                       struct bytes key, uint64_t hash)
 {
-    const struct key_events *events = call->events;
-    call_event(call, EVENT_EXPIRED, "expired", key);
-    call->events = NULL;
-    call_effect_delete(call, key);
-    call->events = events;
-}
-
-struct object *call_find(struct call *call, struct bytes key, uint64_t hash)
-{
-    uint64_t expire_at_ms;
-    struct object *object = keyspace_find_with_expiry(call->keys, key, hash, &expire_at_ms);
-    if (TORC_LIKELY(!object_expired_at(expire_at_ms, call->now_ms)) || call->applying) {
-        return object;
-    }
+    const bool expired = object_expired_at(keyspace_expire_at_ms(call->keys, object), call->now_ms);
     if (call->from_replica) {
-        return NULL; /* gone for the client; the primary deletes it */
+        return expired ? NULL : object; /* gone for the client; the primary deletes it */
+    }
+    if (!expired) {
+        return expired_fields_remove(call, key, hash);
     }
     bool deleted = keyspace_delete(call->keys, key, hash);
     assert(deleted);
     call->expired++;
-    effect_expired(call, key);
+    call_event(call, EVENT_EXPIRED, "expired", key);
+    call_effect_without_event(call, 2, (const struct bytes[]){BYTES_LITERAL("DEL"), key});
     return NULL;
+}
+
+struct object *call_find(struct call *call, struct bytes key, uint64_t hash)
+{
+    uint64_t due_ms;
+    struct object *object = keyspace_find_with_due(call->keys, key, hash, &due_ms);
+    if (TORC_LIKELY(!object_expired_at(due_ms, call->now_ms)) || call->applying) {
+        return object;
+    }
+    return expire(call, object, key, hash);
 }
 
 struct object *call_find_typed(struct call *call, struct bytes key, uint64_t hash,
@@ -106,6 +109,14 @@ void call_write_effect(struct call *call, size_t argc, const struct bytes *argv)
 void call_effect_verbatim(struct call *call)
 {
     call_effect(call, call->argc, call->argv);
+}
+
+void call_effect_without_event(struct call *call, size_t argc, const struct bytes *argv)
+{
+    call->changes++;
+    if (call->effects != NULL) {
+        call_write_effect(call, argc, argv);
+    }
 }
 
 void call_effect_delete(struct call *call, struct bytes key)

@@ -65,7 +65,8 @@ struct call {
     const struct copy *copy;         /* of the command's slot, locked; NULL if `keys` is */
     uint64_t changes;                /* number of effects; if > 0, the slot's sequence grows */
     uint64_t hits, misses;           /* of keys that were looked up to be read */
-    uint64_t expired;                /* keys that had expired and were deleted by this call */
+    uint32_t expired;                /* keys that had expired and were deleted by this call */
+    uint32_t expired_fields;         /* the same for fields of hashes */
     bool applying;     /* a replica applies an effect: only the primary expires keys */
     bool from_replica; /* a replica is read: change nothing, not even expired keys */
     bool no_touch;     /* CLIENT NO-TOUCH: reads do not count for eviction */
@@ -83,7 +84,8 @@ struct call {
 };
 
 /*
- * Finds a live key of call->keys. An expired key is first deleted, which is an effect. The variant
+ * Finds a live key of call->keys. An expired key is first deleted, which is an effect.
+ * So are expired fields of a hash, but some may remain: see expired_fields.h. The variant
  * _read also counts a hit or miss, and notes the access for eviction.
  */
 struct object *call_find(struct call *call, struct bytes key, uint64_t hash);
@@ -133,6 +135,8 @@ static inline void call_event(const struct call *call, enum event_class class, c
         key_event_of(call, class, event, key);
     }
 }
+/* As call_effect, for a handler that names its events itself. */
+void call_effect_without_event(struct call *call, size_t argc, const struct bytes *argv);
 /* Records DEL key as the effect. */
 void call_effect_delete(struct call *call, struct bytes key);
 

@@ -270,16 +270,16 @@ const struct command *command_resolve(const struct command *command, const struc
 }
 
 /* Of a command that says itself how many keys it has: `first` is the first that is counted. */
-static size_t counted_keys_end(size_t first, const struct bytes *argv, size_t argc,
+static size_t counted_keys_end(size_t first, size_t step, const struct bytes *argv, size_t argc,
                                bool may_be_none)
 {
     int64_t count;
     if (first >= argc || (may_be_none && bytes_equal(argv[first - 1], bytes_of("0")))) {
         return 0;
     }
-    bool possible =
-        parse_int64(argv[first - 1], &count) && count > 0 && (uint64_t)count <= argc - first;
-    return first + (possible ? (size_t)count : 1);
+    bool possible = parse_int64(argv[first - 1], &count) && count > 0 &&
+                    (uint64_t)count <= (argc - first) / step;
+    return first + (possible ? ((size_t)count - 1) * step : 0) + 1;
 }
 
 size_t command_keys_end(const struct command *command, const struct bytes *argv, size_t argc)
@@ -290,7 +290,7 @@ size_t command_keys_end(const struct command *command, const struct bytes *argv,
     size_t first = (size_t)command->first_key;
     if ((command->flags & COMMAND_KEY_COUNT) != 0) {
         bool target = (command->flags & COMMAND_KEY_TARGET) != 0;
-        return counted_keys_end(target ? first + 2 : first, argv, argc,
+        return counted_keys_end(target ? first + 2 : first, (size_t)command->key_step, argv, argc,
                                 (command->flags & COMMAND_SCRIPT) != 0);
     }
     if ((command->flags & COMMAND_KEY_STREAMS) != 0) {

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "node/resp/number.h"
+#include "replication/copy.h"
 
 #include <assert.h>
 
@@ -105,6 +106,16 @@ bool string_size_ok(struct call *call, uint64_t size, uint64_t more)
         return true;
     }
     reply_error(call->reply, "ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+    return false;
+}
+
+bool known_everywhere(struct call *call, const char *feature)
+{
+    if (call->copy == NULL || call->applying || call->copy->level >= 1) {
+        return true;
+    }
+    reply_error(call->reply, "ERR %s can be used once all nodes of the cluster run this release",
+                feature);
     return false;
 }
 

@@ -63,6 +63,14 @@ void reply_array_before(struct call *call, size_t mark, size_t count);
 
 /* True if a string of `size` bytes may grow by `more`. Otherwise replies with an error. */
 bool string_size_ok(struct call *call, uint64_t size, uint64_t more) TORC_MUST_USE;
+/* Replies "ERR <reason>". Returns false, for a parser to pass on. */
+static inline bool refuse_call(struct call *call, const char *reason)
+{
+    reply_error(call->reply, "ERR %s", reason);
+    return false;
+}
+/* True if all nodes are at feature level 1. Otherwise replies that `feature` has to wait. */
+bool known_everywhere(struct call *call, const char *feature) TORC_MUST_USE;
 /* Lines for people, as what HELP replies. */
 void reply_lines(struct call *call, const char *const *lines, size_t count);
 

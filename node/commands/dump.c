@@ -8,6 +8,7 @@
 #include "node/commands/stream.h"
 #include "node/rdb/rdb.h"
 #include "node/resp/number.h"
+#include "node/store/dump_value.h"
 #include "replication/copy.h"
 
 #include <assert.h>
@@ -131,8 +132,9 @@ static void restore_value(struct call *call, struct bytes value, uint64_t expire
                           const struct restore_options *options)
 {
     struct bytes key = call->argv[1];
-    const bool is_stream = value.size > 1 && value.data[1] == OBJECT_STREAM;
-    if (is_stream && !stream_known_everywhere(call)) {
+    const uint8_t type = value.size > 1 ? (uint8_t)value.data[1] : 0;
+    if ((type == OBJECT_STREAM && !stream_known_everywhere(call)) ||
+        (type == DUMP_TIMED_HASH && !known_everywhere(call, "field expiry"))) {
         return;
     }
     int error = keyspace_restore(call->keys, key, call->hash, value, expire_at_ms);

@@ -5,16 +5,10 @@
 #include "base/error.h"
 #include "node/commands/command.h"
 #include "node/commands/common.h"
+#include "node/commands/expire_condition.h"
 #include "node/commands/handlers.h"
 
 #include <assert.h>
-
-enum expire_condition {
-    EXPIRE_IF_NONE = 1 << 0,    /* NX */
-    EXPIRE_IF_ANY = 1 << 1,     /* XX */
-    EXPIRE_IF_LATER = 1 << 2,   /* GT */
-    EXPIRE_IF_EARLIER = 1 << 3, /* LT */
-};
 
 static bool expire_conditions(struct call *call, unsigned *out)
 {
@@ -63,16 +57,6 @@ static bool expire_time(struct call *call, bool seconds, bool relative, int64_t 
     }
     *out = time;
     return true;
-}
-
-/* No expiry counts as the end of time. */
-static bool expire_allowed(unsigned conditions, uint64_t present_ms, int64_t time)
-{
-    int64_t present = present_ms == 0 ? INT64_MAX : (int64_t)present_ms;
-    return !((conditions & EXPIRE_IF_NONE) != 0 && present_ms != 0) &&
-           !((conditions & EXPIRE_IF_ANY) != 0 && present_ms == 0) &&
-           !((conditions & EXPIRE_IF_LATER) != 0 && (present_ms == 0 || time <= present)) &&
-           !((conditions & EXPIRE_IF_EARLIER) != 0 && present_ms != 0 && time >= present);
 }
 
 static void expire_generic(struct call *call, bool seconds, bool relative)

@@ -25,6 +25,9 @@
     X(decr)                                                                                        \
     X(decrby)                                                                                      \
     X(del)                                                                                         \
+    X(delex)                                                                                       \
+    X(delifeq)                                                                                     \
+    X(digest)                                                                                      \
     X(dump)                                                                                        \
     X(exists)                                                                                      \
     X(expire)                                                                                      \
@@ -39,23 +42,36 @@
     X(getset)                                                                                      \
     X(hdel)                                                                                        \
     X(hexists)                                                                                     \
+    X(hexpire)                                                                                     \
+    X(hexpireat)                                                                                   \
+    X(hexpiretime)                                                                                 \
     X(hget)                                                                                        \
     X(hgetall)                                                                                     \
+    X(hgetdel)                                                                                     \
+    X(hgetex)                                                                                      \
     X(hincrby)                                                                                     \
     X(hincrbyfloat)                                                                                \
     X(hkeys)                                                                                       \
     X(hlen)                                                                                        \
     X(hmget)                                                                                       \
     X(hmset)                                                                                       \
+    X(hpersist)                                                                                    \
+    X(hpexpire)                                                                                    \
+    X(hpexpireat)                                                                                  \
+    X(hpexpiretime)                                                                                \
+    X(hpttl)                                                                                       \
     X(hrandfield)                                                                                  \
     X(hscan)                                                                                       \
     X(hset)                                                                                        \
+    X(hsetex)                                                                                      \
     X(hsetnx)                                                                                      \
     X(hstrlen)                                                                                     \
+    X(httl)                                                                                        \
     X(hvals)                                                                                       \
     X(incr)                                                                                        \
     X(incrby)                                                                                      \
     X(incrbyfloat)                                                                                 \
+    X(increx)                                                                                      \
     X(keys)                                                                                        \
     X(lindex)                                                                                      \
     X(linsert)                                                                                     \
@@ -76,6 +92,7 @@
     X(mget)                                                                                        \
     X(move)                                                                                        \
     X(mset)                                                                                        \
+    X(msetex)                                                                                      \
     X(msetnx)                                                                                      \
     X(object_encoding)                                                                             \
     X(object_freq)                                                                                 \
@@ -123,6 +140,7 @@
     X(torc_flushslot)                                                                              \
     X(torc_lock)                                                                                   \
     X(torc_scan)                                                                                   \
+    X(torc_scanslot)                                                                               \
     X(torc_unlock)                                                                                 \
     X(touch)                                                                                       \
     X(ttl)                                                                                         \
@@ -226,6 +244,7 @@
     X(cluster_shards)                                                                              \
     X(cluster_slots)                                                                               \
     X(cluster_unsupported)                                                                         \
+    X(clusterscan)                                                                                 \
     X(command)                                                                                     \
     X(command_count)                                                                               \
     X(command_docs)                                                                                \

@@ -8,25 +8,30 @@
 #include "base/error.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
+#include "node/commands/expired_fields.h"
 #include "node/commands/handlers.h"
 #include "node/commands/members.h"
 #include "node/resp/number.h"
 
 #include <math.h>
 
-/* The hash of the first key, to be changed; *wrong after it has replied WRONGTYPE. */
-static struct object *find_hash(struct call *call, bool *wrong)
+/* The hash of the first key, to change `count` fields that are named from argument 2 on, `step`
+ * apart. Sets *wrong after it has replied WRONGTYPE. */
+static struct object *find_hash(struct call *call, size_t count, size_t step, bool *wrong)
 {
-    return call_find_typed(call, call->argv[1], call->hash, OBJECT_HASH, wrong);
+    struct object *object = call_find_typed(call, call->argv[1], call->hash, OBJECT_HASH, wrong);
+    return expired_fields_remove_named(call, object, (struct field_arguments){2, count, step});
 }
 
 /* Sets one field and notes the access; false after it has replied with an error. */
-static bool set_field(struct call *call, struct bytes field, struct bytes value, bool *added)
+static bool set_field(struct call *call, struct bytes name, struct bytes value,
+                      uint64_t expire_at_ms, bool *added)
 {
+    const struct hash_field field = {name, value, expire_at_ms};
     struct object *object;
-    if (!member_change_ok(call, "hash",
-                          keyspace_hash_set(call->keys, call->argv[1], call->hash, field, value,
-                                            added, &object))) {
+    if (!member_change_ok(
+            call, "hash",
+            keyspace_hash_put(call->keys, call->argv[1], call->hash, &field, added, &object))) {
         return false;
     }
     keyspace_touch(call->keys, object, call->now_ms);
@@ -43,13 +48,13 @@ static bool set_pairs(struct call *call, size_t *added_count)
         reply_wrong_arity(call->reply, call->command);
         return false;
     }
-    find_hash(call, &wrong);
+    find_hash(call, call->argc / 2 - 1, 2, &wrong);
     if (wrong) {
         return false;
     }
     size_t done = 2;
     for (bool added; done < call->argc; done += 2) {
-        if (!set_field(call, call->argv[done], call->argv[done + 1], &added)) {
+        if (!set_field(call, call->argv[done], call->argv[done + 1], 0, &added)) {
             break;
         }
         *added_count += added ? 1 : 0;
@@ -80,13 +85,13 @@ void hsetnx_command(struct call *call)
 {
     bool wrong, added;
     struct bytes value;
-    const struct object *object = find_hash(call, &wrong);
+    const struct object *object = find_hash(call, 1, 1, &wrong);
     if (wrong) {
         return;
     }
     if (object != NULL && hash_get(object, call->argv[2], &value)) {
         reply_integer(call->reply, 0);
-    } else if (set_field(call, call->argv[2], call->argv[3], &added)) {
+    } else if (set_field(call, call->argv[2], call->argv[3], 0, &added)) {
         call_effect_verbatim(call);
         reply_integer(call->reply, 1);
     }
@@ -95,7 +100,7 @@ void hsetnx_command(struct call *call)
 void hdel_command(struct call *call)
 {
     bool wrong;
-    struct object *object = find_hash(call, &wrong);
+    struct object *object = find_hash(call, call->argc - 2, 1, &wrong);
     if (wrong) {
         return;
     }
@@ -124,7 +129,7 @@ void hincrby_command(struct call *call)
     if (!call_argument_int64(call, 3, &amount)) {
         return;
     }
-    const struct object *object = find_hash(call, &wrong);
+    const struct object *object = find_hash(call, 1, 1, &wrong);
     if (wrong) {
         return;
     }
@@ -139,7 +144,7 @@ void hincrby_command(struct call *call)
     }
     char text[NUMBER_INT64_SIZE];
     struct bytes sum = {text, format_int64(text, value)};
-    if (set_field(call, call->argv[2], sum, &added)) {
+    if (set_field(call, call->argv[2], sum, FIELD_EXPIRY_KEEP, &added)) {
         call_effect_verbatim(call);
         reply_integer(call->reply, value);
     }
@@ -158,20 +163,39 @@ static bool parse_amount(struct call *call, size_t index, long double *out)
     return true;
 }
 
+/* HSET would remove the field's expiry. */
+static void effect_sum(struct call *call, struct bytes sum, bool expires)
+{
+    const struct bytes key = call->argv[1], name = call->argv[2];
+    if (expires) {
+        const struct bytes argv[] = {BYTES_LITERAL("HSETEX"),
+                                     key,
+                                     BYTES_LITERAL("KEEPTTL"),
+                                     BYTES_LITERAL("FIELDS"),
+                                     BYTES_LITERAL("1"),
+                                     name,
+                                     sum};
+        call_effect(call, 7, argv);
+    } else {
+        const struct bytes argv[] = {BYTES_LITERAL("HSET"), key, name, sum};
+        call_effect(call, 4, argv);
+    }
+}
+
 void hincrbyfloat_command(struct call *call)
 {
     long double amount, value = 0;
     bool wrong, added;
-    struct bytes before;
+    struct hash_field before = {0};
     if (!parse_amount(call, 3, &amount)) {
         return;
     }
-    const struct object *object = find_hash(call, &wrong);
+    const struct object *object = find_hash(call, 1, 1, &wrong);
     if (wrong) {
         return;
     }
-    if (object != NULL && hash_get(object, call->argv[2], &before) &&
-        !parse_long_double(before, &value)) {
+    if (object != NULL && hash_find(object, call->argv[2], &before) &&
+        !parse_long_double(before.value, &value)) {
         reply_error(call->reply, "ERR hash value is not a float");
         return;
     }
@@ -182,9 +206,8 @@ void hincrbyfloat_command(struct call *call)
     }
     char text[NUMBER_LONG_DOUBLE_SIZE];
     struct bytes sum = {text, format_long_double_human(text, value)};
-    if (set_field(call, call->argv[2], sum, &added)) {
-        const struct bytes effect[] = {BYTES_LITERAL("HSET"), call->argv[1], call->argv[2], sum};
-        call_effect(call, 4, effect);
+    if (set_field(call, call->argv[2], sum, FIELD_EXPIRY_KEEP, &added)) {
+        effect_sum(call, sum, before.expire_at_ms != 0);
         reply_bulk(call->reply, sum);
     }
 }

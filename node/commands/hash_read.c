@@ -2,11 +2,33 @@
  * Commands that read one hash.
  */
 #include "node/commands/common.h"
+#include "node/commands/expired_fields.h"
 #include "node/commands/handlers.h"
 #include "node/commands/members.h"
 #include "node/store/hash.h"
 
-static const struct member_source hash_source = {hash_count, hash_scan, hash_random};
+#define TIMES_PER_STEP 64 /* expiry times that are read as fast as one member */
+
+static struct member_source hash_source(const struct call *call)
+{
+    return (struct member_source){
+        .count = hash_count, .scan = hash_scan, .random = hash_random, .now_ms = call->now_ms};
+}
+
+/* Also counts the expired fields that remain in the hash, which may be NULL. False after
+ * call_defer. */
+static bool counted_source(struct call *call, const struct object *object,
+                           struct member_source *out)
+{
+    *out = hash_source(call);
+    if (object != NULL && object_has_fields_due(object, call->now_ms)) {
+        if (call_defer(call, hash_count(object) / TIMES_PER_STEP)) {
+            return false;
+        }
+        out->expired_count = hash_expired_count(object, call->now_ms);
+    }
+    return true;
+}
 
 /* The hash of the first key, to be read; *wrong after it has replied WRONGTYPE. */
 static struct object *find_hash_read(struct call *call, bool *wrong)
@@ -14,11 +36,11 @@ static struct object *find_hash_read(struct call *call, bool *wrong)
     return find_typed_read(call, call->argv[1], call->hash, OBJECT_HASH, wrong);
 }
 
-static void reply_value_of(struct call *call, const struct object *object, struct bytes field)
+static void reply_value_of(struct call *call, const struct object *object, struct bytes name)
 {
-    struct bytes value;
-    if (object != NULL && hash_get(object, field, &value)) {
-        reply_bulk(call->reply, value);
+    struct hash_field field;
+    if (find_live_field(call, object, name, &field)) {
+        reply_bulk(call->reply, field.value);
     } else {
         reply_null(call->reply);
     }
@@ -49,10 +71,10 @@ void hmget_command(struct call *call)
 void hexists_command(struct call *call)
 {
     bool wrong;
-    struct bytes value;
+    struct hash_field field;
     const struct object *object = find_hash_read(call, &wrong);
     if (!wrong) {
-        bool found = object != NULL && hash_get(object, call->argv[2], &value);
+        bool found = find_live_field(call, object, call->argv[2], &field);
         reply_integer(call->reply, found ? 1 : 0);
     }
 }
@@ -60,11 +82,11 @@ void hexists_command(struct call *call)
 void hstrlen_command(struct call *call)
 {
     bool wrong;
-    struct bytes value = {0};
+    struct hash_field field = {0};
     const struct object *object = find_hash_read(call, &wrong);
     if (!wrong) {
-        bool found = object != NULL && hash_get(object, call->argv[2], &value);
-        reply_integer(call->reply, found ? (int64_t)value.size : 0);
+        bool found = find_live_field(call, object, call->argv[2], &field);
+        reply_integer(call->reply, found ? (int64_t)field.value.size : 0);
     }
 }
 
@@ -72,8 +94,9 @@ void hlen_command(struct call *call)
 {
     bool wrong;
     const struct object *object = find_hash_read(call, &wrong);
-    if (!wrong) {
-        reply_integer(call->reply, object == NULL ? 0 : (int64_t)hash_count(object));
+    struct member_source source;
+    if (!wrong && counted_source(call, object, &source)) {
+        reply_integer(call->reply, object == NULL ? 0 : (int64_t)source_count(object, &source));
     }
 }
 
@@ -103,12 +126,14 @@ static void reply_all(struct call *call, bool map, member_visitor *visit)
         return;
     }
     size_t count = object == NULL ? 0 : hash_count(object);
-    if (defer_members(call, object, count, count)) {
+    struct member_source source;
+    if (defer_members(call, object, count, count) || !counted_source(call, object, &source)) {
         return;
     }
+    count -= source.expired_count;
     map ? reply_map(call->reply, count) : reply_array(call->reply, count);
     if (object != NULL) {
-        hash_scan(object, 0, SIZE_MAX, visit, call->reply);
+        source_scan(object, &source, 0, SIZE_MAX, visit, call->reply);
     }
 }
 
@@ -135,12 +160,16 @@ void hrandfield_command(struct call *call)
         return;
     }
     const struct object *object = find_hash_read(call, &wrong);
-    if (!wrong) {
-        draw_reply(call, object, &hash_source, &draw);
+    struct member_source source;
+    if (!wrong && counted_source(call, object, &source) &&
+        !call_defer(call, source.expired_count)) {
+        const bool empty = object == NULL || source_count(object, &source) == 0;
+        draw_reply(call, empty ? NULL : object, &source, &draw);
     }
 }
 
 void hscan_command(struct call *call)
 {
-    members_scan_command(call, OBJECT_HASH, &hash_source, true);
+    const struct member_source source = hash_source(call);
+    members_scan_command(call, OBJECT_HASH, &source, true);
 }

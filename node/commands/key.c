@@ -91,8 +91,9 @@ void renamenx_command(struct call *call)
         return;
     }
     uint64_t target_hash = key_hash(call->argv[2]);
-    if (call_find(call, call->argv[2], target_hash) != NULL) {
-        reply_integer(call->reply, 0); /* also when both are the same key */
+    if (bytes_equal(call->argv[1], call->argv[2]) ||
+        call_find(call, call->argv[2], target_hash) != NULL) {
+        reply_integer(call->reply, 0);
         return;
     }
     if (move_key(call, target_hash)) {

@@ -46,6 +46,11 @@ static const struct access accesses[] = {
     {"setrange lset hmset hset zadd expire expireat persist pexpire pexpireat xack "
      "xadd xclaim xgroup|setid xsetid",
      RW | KEY_UPDATE, 0},
+    {"hexpire hexpireat hpersist hpexpire hpexpireat hsetex", RW | KEY_UPDATE, 0},
+    {"hgetdel", RW | KEY_ACCESS | KEY_DELETE, 0},
+    {"delex", RW | KEY_DELETE | KEY_VARIABLE, 0},
+    {"delifeq", RM | KEY_DELETE, 0},
+    {"msetex", OW | KEY_UPDATE, 0},
     {"xreadgroup", RO | KEY_ACCESS, 0},
 };
 

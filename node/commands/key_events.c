@@ -46,13 +46,16 @@ static const struct {
     {"decrby", "incrby"},
     {"getset", "set"},
     {"hmset", "hset"},
+    {"hsetex", "hset"},
     {"hsetnx", "hset"},
     {"incr", "incrby"},
     {"lpushx", "lpush"},
+    {"msetex", "set"},
     {"psetex", "set"},
     {"rpushx", "rpush"},
     {"setex", "set"},
     {"setnx", "set"},
+    {"torc.hexpired", "hexpired"},
     {"xack", NULL},
     {"xgroup|create", "xgroup-create"},
     {"xgroup|createconsumer", "xgroup-createconsumer"},
@@ -109,6 +112,12 @@ static const char *event_of(const struct call *call, const struct bytes *effect)
     const char *name = call->command->name;
     if (call->command->group == GROUP_LIST && (is(effect[0], "lpop") || is(effect[0], "rpop"))) {
         return is(effect[0], "lpop") ? "lpop" : "rpop";
+    }
+    if (is(effect[0], "hdel") || is(effect[0], "hpersist")) {
+        return is(effect[0], "hdel") ? "hdel" : "hpersist";
+    }
+    if (is(effect[0], "hpexpireat")) {
+        return "hexpire";
     }
     if (strstr(name, "zpop") != NULL || strstr(name, "zmpop") != NULL) {
         const bool takes_last = strstr(name, "max") != NULL || has_word(call, 3, "max");
@@ -180,6 +189,9 @@ void key_event_effect(const struct call *call, size_t argc, const struct bytes *
     key_event_of(call, class_of(command), event, key);
     if (is(argv[0], "set") && argc > 3 && is(argv[3], "pxat") && !has_word(call, 3, "keepttl")) {
         key_event_of(call, EVENT_GENERIC, "expire", key);
+    }
+    if (is(argv[0], "hsetex") && is(argv[2], "pxat")) {
+        key_event_of(call, EVENT_HASH, "hexpire", key);
     }
     if (command->group != GROUP_STRING && command->group != GROUP_GENERIC) {
         add_if_gone(call, key);

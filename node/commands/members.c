@@ -72,7 +72,7 @@ void members_scan_command(struct call *call, enum object_type type,
     if (wrong) {
         return;
     }
-    struct member_scan scan = {.options = &options, .values = values};
+    struct member_scan scan = {.options = &options};
     scan.writer = (struct reply_writer){.out = &scan.out, .protocol = call->reply->protocol};
     if (object == NULL) {
         reply_scan(call, 0, &scan); /* whatever else it was told */
@@ -85,7 +85,8 @@ void members_scan_command(struct call *call, enum object_type type,
         call_reply_syntax_error(call); /* that is SCAN's alone */
         return;
     }
-    uint64_t next = source->scan(object, cursor, options.count, scan_member, &scan);
+    scan.values = values && !options.names_only;
+    uint64_t next = source_scan(object, source, cursor, options.count, scan_member, &scan);
     if (scan.out.failed) {
         call_reply_no_memory(call);
     } else {
@@ -160,7 +161,7 @@ static void reply_several(struct call *call, const struct object *object,
                           const struct member_source *source, const struct draw *draw)
 {
     struct draw_writer writer = {call->reply, draw};
-    size_t total = source->count(object);
+    size_t total = source_count(object, source);
     size_t count = draw->repeated || draw->count < total ? draw->count : total;
     if (call_defer(call, count)) {
         return;
@@ -182,7 +183,7 @@ void draw_reply(struct call *call, const struct object *object, const struct mem
         reply_several(call, object, source, draw);
     } else if (object != NULL) {
         struct draw_writer writer = {call->reply, draw};
-        source->random(object, call->prng, reply_drawn, &writer);
+        draw_repeated(object, source, 1, call->prng, reply_drawn, &writer);
     } else if (draw->one) {
         reply_null(call->reply);
     } else {

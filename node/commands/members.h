@@ -9,7 +9,7 @@
 #include "node/store/draw.h"
 
 /* HSCAN, SSCAN, ZSCAN key cursor [MATCH pattern] [COUNT count]. `values`: the reply has the values
- * too. */
+ * too, unless NOVALUES or NOSCORES is given. */
 void members_scan_command(struct call *call, enum object_type type,
                           const struct member_source *source, bool values);
 

@@ -1,5 +1,5 @@
 /*
- * The options that SCAN, HSCAN, SSCAN, ZSCAN and torc.scan share.
+ * The options that SCAN, HSCAN, SSCAN, ZSCAN, CLUSTERSCAN and torc.scan share.
  */
 #ifndef TORC_NODE_COMMANDS_SCAN_OPTIONS_H
 #define TORC_NODE_COMMANDS_SCAN_OPTIONS_H
@@ -15,6 +15,9 @@ struct scan_options {
     size_t count; /* keys to visit, >= 1 */
     bool has_pattern;
     bool has_type;
+    bool names_only; /* NOVALUES of HSCAN, NOSCORES of ZSCAN */
+    bool has_slot;   /* SLOT of CLUSTERSCAN */
+    uint16_t slot;
 };
 
 /* Parses the arguments from `index` on. Borrows from call->argv. False after it has replied with an

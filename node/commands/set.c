@@ -19,7 +19,8 @@
 
 static_assert(EFFECT_MEMBERS_MAX + 2 <= REQUEST_ARGUMENTS_LEVEL_0, "any replica takes it");
 
-const struct member_source set_source = {set_count, set_scan, set_random};
+const struct member_source set_source = {
+    .count = set_count, .scan = set_scan, .random = set_random};
 
 /* The set of a key, to be changed; *wrong after it has replied WRONGTYPE. */
 static struct object *find_set(struct call *call, struct bytes key, uint64_t hash, bool *wrong)

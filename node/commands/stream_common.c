@@ -1,11 +1,9 @@
 #include "node/commands/stream.h"
 
 #include "base/error.h"
-#include "replication/copy.h"
+#include "node/commands/common.h"
 
 #include <assert.h>
-
-#define LEVEL_STREAMS 1 /* feature level from which on every node knows streams */
 
 void stream_reply_entries(struct call *call, struct stream_cursor *cursor, uint64_t count)
 {
@@ -35,10 +33,5 @@ bool stream_change_ok(struct call *call, int error)
 
 bool stream_known_everywhere(struct call *call)
 {
-    if (call->copy == NULL || call->applying || call->copy->level >= LEVEL_STREAMS) {
-        return true;
-    }
-    reply_error(call->reply,
-                "ERR streams can be used once all nodes of the cluster run this release");
-    return false;
+    return known_everywhere(call, "streams");
 }

@@ -29,11 +29,14 @@ static bool read_source(struct call *call, const struct group_read *read, size_t
                        &source->place)) {
         return false;
     }
-    if (bytes_equal(call->argv[id], BYTES_LITERAL("$"))) {
+    if (bytes_equal(call->argv[id], BYTES_LITERAL("$")) ||
+        bytes_equal(call->argv[id], BYTES_LITERAL("+"))) {
+        const char sign = *call->argv[id].data;
         reply_error(call->reply,
-                    "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read "
+                    "ERR The %c ID is meaningless in the context of XREADGROUP: you want to read "
                     "the history of this consumer by specifying a proper ID, or use the > ID to "
-                    "get new messages. The $ ID would just return an empty result set.");
+                    "get new messages. The %c ID would just return an empty result set.",
+                    sign, sign);
         return false;
     }
     source->is_new = bytes_equal(call->argv[id], BYTES_LITERAL(">"));

@@ -35,6 +35,20 @@ static bool id_parse(struct call *call, size_t index, const struct stream *strea
     return stream_id_argument(call, index, 0, out);
 }
 
+/* "+" reads the last entry, if there is one. */
+static void find_last_entry(struct source *source)
+{
+    struct stream_cursor cursor;
+    struct stream_entry entry;
+    if (source->stream != NULL) {
+        stream_cursor_init(&cursor, source->stream, STREAM_ID_MAX, true);
+        if (stream_next(&cursor, &entry)) {
+            source->from = entry.id;
+            source->count = 1;
+        }
+    }
+}
+
 static bool find_source(struct call *call, const struct reading *reading, size_t index)
 {
     struct source *source = &reading->sources[index];
@@ -47,6 +61,10 @@ static bool find_source(struct call *call, const struct reading *reading, size_t
         return false;
     }
     *source = (struct source){.stream = object == NULL ? NULL : object_stream(object)};
+    if (bytes_equal(call->argv[key + reading->options.count], BYTES_LITERAL("+"))) {
+        find_last_entry(source);
+        return true;
+    }
     if (!id_parse(call, key + reading->options.count, source->stream, &source->from)) {
         return false;
     }

@@ -45,9 +45,9 @@ static bool read_streams(struct call *call, size_t first, bool of_group,
     const size_t words = call->argc - first;
     if (words % 2 != 0) {
         reply_error(call->reply,
-                    "ERR Unbalanced '%s' list of streams: for each stream key an ID or '%c' must "
+                    "ERR Unbalanced '%s' list of streams: for each stream key %s must "
                     "be specified.",
-                    call->command->name, of_group ? '>' : '$');
+                    call->command->name, of_group ? "an ID or '>'" : "an ID, '+', or '$'");
         return false;
     }
     out->first = first;

@@ -1,6 +1,8 @@
 #include "node/commands/string_options.h"
 
 #include "node/commands/command.h"
+#include "node/commands/common.h"
+#include "node/resp/number.h"
 
 struct option_rule {
     const char *word;
@@ -11,9 +13,8 @@ struct option_rule {
 
 /* An option may be repeated, and the last one counts, as in Redis. */
 static const struct option_rule option_rules[] = {
-    {"nx", STRING_IF_ABSENT, STRING_IF_PRESENT | STRING_IF_EQUAL, false},
-    {"xx", STRING_IF_PRESENT, STRING_IF_ABSENT | STRING_IF_EQUAL, false},
-    {"ifeq", STRING_IF_EQUAL, STRING_IF_ABSENT | STRING_IF_PRESENT, true},
+    {"nx", STRING_IF_ABSENT, STRING_CONDITION & ~(unsigned)STRING_IF_ABSENT, false},
+    {"xx", STRING_IF_PRESENT, STRING_CONDITION & ~(unsigned)STRING_IF_PRESENT, false},
     {"get", STRING_RETURN_OLD, 0, false},
     {"keepttl", STRING_KEEP_EXPIRY, STRING_REMOVE_EXPIRY | STRING_EXPIRY, false},
     {"persist", STRING_REMOVE_EXPIRY, STRING_KEEP_EXPIRY | STRING_EXPIRY, false},
@@ -25,6 +26,11 @@ static const struct option_rule option_rules[] = {
      STRING_KEEP_EXPIRY | STRING_REMOVE_EXPIRY | (STRING_EXPIRY & ~(unsigned)STRING_EXAT), true},
     {"pxat", STRING_PXAT,
      STRING_KEEP_EXPIRY | STRING_REMOVE_EXPIRY | (STRING_EXPIRY & ~(unsigned)STRING_PXAT), true},
+    {"ifeq", STRING_IF_EQUAL, STRING_CONDITION & ~(unsigned)STRING_IF_EQUAL, true},
+    {"ifne", STRING_IF_UNEQUAL, STRING_CONDITION & ~(unsigned)STRING_IF_UNEQUAL, true},
+    {"ifdeq", STRING_IF_DIGEST_EQUAL, STRING_CONDITION & ~(unsigned)STRING_IF_DIGEST_EQUAL, true},
+    {"ifdne", STRING_IF_DIGEST_UNEQUAL, STRING_CONDITION & ~(unsigned)STRING_IF_DIGEST_UNEQUAL,
+     true},
 };
 
 static const struct option_rule *option_find(struct bytes word)
@@ -35,6 +41,12 @@ static const struct option_rule *option_find(struct bytes word)
         }
     }
     return NULL;
+}
+
+unsigned string_option_of(struct bytes word)
+{
+    const struct option_rule *rule = option_find(word);
+    return rule == NULL ? 0 : rule->flag;
 }
 
 bool string_options_parse(struct call *call, size_t index, unsigned allowed,
@@ -49,7 +61,7 @@ bool string_options_parse(struct call *call, size_t index, unsigned allowed,
             return false;
         }
         out->flags |= rule->flag;
-        if (rule->flag == STRING_IF_EQUAL) {
+        if ((rule->flag & STRING_COMPARISON) != 0) {
             out->equal_index = index++;
         } else if (rule->has_value) {
             out->expiry_index = index++;
@@ -76,4 +88,25 @@ bool string_expiry_parse(struct call *call, size_t index, unsigned flag, uint64_
     }
     *out = (uint64_t)time + (relative ? call->now_ms : 0);
     return true;
+}
+
+bool msetex_options_parse(struct call *call, struct msetex_options *out)
+{
+    const unsigned allowed =
+        STRING_IF_ABSENT | STRING_IF_PRESENT | STRING_KEEP_EXPIRY | STRING_EXPIRY;
+    struct string_options options;
+    int64_t count;
+    if (!parse_int64(call->argv[1], &count) || count < 1 || count > INT32_MAX) {
+        return refuse_call(call, "invalid numkeys value");
+    }
+    *out = (struct msetex_options){.end = MSETEX_FIRST_KEY + 2 * (size_t)count};
+    if (out->end > call->argc) {
+        return refuse_call(call, "wrong number of key-value pairs");
+    }
+    if (!string_options_parse(call, out->end, allowed, &options)) {
+        return false;
+    }
+    out->flags = options.flags;
+    return options.expiry_index == 0 ||
+           string_expiry_parse(call, options.expiry_index, options.flags, &out->expire_at_ms);
 }

@@ -8,11 +8,10 @@
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
+#include "node/commands/string_compare.h"
 #include "node/commands/string_options.h"
 
-#define SET_OPTIONS                                                                                \
-    (STRING_IF_ABSENT | STRING_IF_PRESENT | STRING_IF_EQUAL | STRING_RETURN_OLD |                  \
-     STRING_KEEP_EXPIRY | STRING_EXPIRY)
+#define SET_OPTIONS (STRING_CONDITION | STRING_RETURN_OLD | STRING_KEEP_EXPIRY | STRING_EXPIRY)
 
 /* For a large value, which is an argument. Its memory in the request is given back while it is
  * copied, and the replicas are sent the copy: so it never takes memory twice. */
@@ -60,18 +59,6 @@ static void set_always(struct call *call, struct bytes value, uint64_t expire_at
     }
 }
 
-/* True if the options allow to replace `old`, which is NULL if there is no such key. */
-static bool is_allowed(const struct call *call, const struct string_options *options,
-                       const struct object *old)
-{
-    if ((options->flags & STRING_IF_EQUAL) != 0) {
-        char scratch[OBJECT_SCRATCH_SIZE];
-        return old != NULL &&
-               bytes_equal(object_string(old, scratch), call->argv[options->equal_index]);
-    }
-    return (options->flags & (old != NULL ? STRING_IF_ABSENT : STRING_IF_PRESENT)) == 0;
-}
-
 /* SET with options that depend on what is there already. */
 static void set_conditional(struct call *call, const struct string_options *options,
                             uint64_t expire_at_ms)
@@ -79,24 +66,21 @@ static void set_conditional(struct call *call, const struct string_options *opti
     const unsigned flags = options->flags;
     struct bytes key = call->argv[1];
     size_t mark = reply_mark(call);
-    struct object *old;
-    if ((flags & (STRING_RETURN_OLD | STRING_IF_EQUAL)) != 0) {
-        bool wrong;
-        old = find_string_read(call, key, call->hash, &wrong);
-        if (wrong) {
-            return;
-        }
-        if ((flags & STRING_RETURN_OLD) != 0 && old != NULL) {
-            if (!reply_string_or_defer(call, old)) {
-                return;
-            }
-        } else if ((flags & STRING_RETURN_OLD) != 0) {
-            reply_null(call->reply);
-        }
-    } else {
-        old = call_find(call, key, call->hash);
+    bool wrong = false;
+    const struct object *old = (flags & (STRING_RETURN_OLD | STRING_COMPARISON)) != 0
+                                   ? find_string_read(call, key, call->hash, &wrong)
+                                   : call_find(call, key, call->hash);
+    bool allowed = string_presence_allowed(flags, old != NULL);
+    if (wrong || ((flags & STRING_COMPARISON) != 0 &&
+                  !string_compare(call, old, flags, call->argv[options->equal_index], &allowed))) {
+        return;
     }
-    if (!is_allowed(call, options, old)) {
+    if ((flags & STRING_RETURN_OLD) != 0 && old == NULL) {
+        reply_null(call->reply);
+    } else if ((flags & STRING_RETURN_OLD) != 0 && !reply_string_or_defer(call, old)) {
+        return;
+    }
+    if (!allowed) {
         if ((flags & STRING_RETURN_OLD) == 0) {
             reply_null(call->reply);
         }
@@ -215,4 +199,36 @@ void msetnx_command(struct call *call)
     if (set_pairs(call)) {
         reply_integer(call->reply, 1);
     }
+}
+
+/* Keys in several slots: see transactions/combine_msetex.h. */
+void msetex_command(struct call *call)
+{
+    struct msetex_options options;
+    if (!msetex_options_parse(call, &options)) {
+        return;
+    }
+    for (size_t i = MSETEX_FIRST_KEY; i < options.end && (options.flags & STRING_CONDITION) != 0;
+         i += 2) {
+        const uint64_t hash = key_argument_hash(call, i, MSETEX_FIRST_KEY);
+        if (!string_presence_allowed(options.flags, call_find(call, call->argv[i], hash) != NULL)) {
+            reply_integer(call->reply, 0);
+            return;
+        }
+    }
+    for (size_t i = MSETEX_FIRST_KEY; i < options.end; i += 2) {
+        const struct bytes key = call->argv[i], value = call->argv[i + 1];
+        const uint64_t hash = key_argument_hash(call, i, MSETEX_FIRST_KEY);
+        struct object *object =
+            (options.flags & STRING_KEEP_EXPIRY) != 0 ? call_find(call, key, hash) : NULL;
+        const uint64_t expire_at_ms =
+            object != NULL ? keyspace_expire_at_ms(call->keys, object) : options.expire_at_ms;
+        if (keyspace_set_string(call->keys, key, hash, value, expire_at_ms, &object) != TORC_OK) {
+            call_reply_no_memory(call);
+            return;
+        }
+        keyspace_touch(call->keys, object, call->now_ms);
+        effect_set(call, key, value, expire_at_ms);
+    }
+    reply_integer(call->reply, 1);
 }

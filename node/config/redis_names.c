@@ -49,6 +49,9 @@ static const char *const idle[] = {
     "supervised", "syslog-enabled", "syslog-facility", "syslog-ident", "tcp-backlog",
     "unixsocket", "unixsocketperm", "zset-max-listpack-entries",
     "zset-max-listpack-value", "zset-max-ziplist-entries", "zset-max-ziplist-value",
+    "aof-rewrite-cpulist", "bgsave-cpulist", "bio-cpulist", "hide-user-data-from-log",
+    "locale-collate", "max-new-connections-per-cycle", "max-new-tls-connections-per-cycle",
+    "server-cpulist",
 };
 
 static const char *const needed[] = {

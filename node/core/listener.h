@@ -31,7 +31,8 @@ struct key_listener {
     void (*read)(struct worker *worker, struct slot *slot, const struct execution *execution);
     /* A command has changed some of its keys; the change was already published to the replicas. */
     void (*changed)(struct worker *worker, struct slot *slot, const struct execution *execution);
-    /* A key has expired or is being evicted; it is still in `keys`, one of the slot's keyspaces. */
+    /* A key has expired or is being evicted; it is still in `keys`, one of the slot's keyspaces.
+     * Also called after the sweep has removed expired fields of a hash. */
     void (*gone)(struct worker *worker, struct slot *slot, const struct keyspace *keys,
                  struct bytes key, uint64_t hash);
     /* All keys of the slot were deleted. `self`: the calling worker. */

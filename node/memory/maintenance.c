@@ -1,6 +1,7 @@
 #include "node/memory/maintenance.h"
 
 #include "node/commands/call.h"
+#include "node/commands/expired_fields.h"
 #include "node/core/listener.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -8,6 +9,7 @@
 #include "node/store/databases.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define SWEEP_KEYS_PER_SLOT 64    /* deleted while holding a slot's lock */
 #define SWEEP_SLOTS_PER_TICK 4096 /* checked; a slot without work costs about 20 ns */
@@ -53,11 +55,51 @@ struct sweep {
     struct slot *slot;
 };
 
+/* Removes some expired fields of a hash, and tells the replicas. */
+static void sweep_fields(const struct sweep *sweep, struct keyspace *keys, struct bytes key)
+{
+    struct worker *worker = sweep->worker;
+    struct slot *slot = sweep->slot;
+    const uint64_t hash = key_hash(key);
+    struct call call = {.now_ms = worker->now_wall_ms,
+                        .keys = keys,
+                        .effects = slot->copy.member_count > 0 ? &worker->effects : NULL,
+                        .events = worker->events};
+    expired_fields_remove(&call, key, hash);
+    if (call.changes == 0) {
+        return; /* the hash's hint was too early */
+    }
+    if (worker->effects.failed) {
+        log_error(&worker->node->log, "out of memory for replication: stopping");
+        abort();
+    }
+    if (TORC_UNLIKELY(slot_is_listened(worker->node, slot))) {
+        listeners_gone(worker, slot, keys, key, hash);
+    }
+    const struct effects effects = {.text = buf_bytes(&worker->effects),
+                                    .database = (uint16_t)keyspace_number(keys)};
+    slot_publish_named(worker, slot, &effects, &key, 1, NULL, (struct bytes){NULL, 0});
+    buf_reset(&worker->effects, WORKER_READ_BUFFER_SIZE);
+    stat_add(&worker->stats.expired_fields, call.expired_fields);
+}
+
 static void sweep_object(void *context, struct keyspace *keys, struct object *object)
 {
     struct sweep *sweep = context;
-    maintenance_delete(sweep->worker, sweep->slot, keys, object, EVENT_EXPIRED);
-    stat_add(&sweep->worker->stats.expired, 1);
+    if (object_type(object) != OBJECT_HASH ||
+        object_expired_at(keyspace_expire_at_ms(keys, object), sweep->worker->now_wall_ms)) {
+        maintenance_delete(sweep->worker, sweep->slot, keys, object, EVENT_EXPIRED);
+        stat_add(&sweep->worker->stats.expired, 1);
+        return;
+    }
+    /* The hash may move or be freed, so copy its key. Without memory, a later sweep tries again. */
+    const struct bytes key = object_key(object);
+    char *copy = malloc(key.size + 1);
+    if (copy != NULL) {
+        memcpy(copy, key.data, key.size);
+        sweep_fields(sweep, keys, (struct bytes){copy, key.size});
+        free(copy);
+    }
 }
 
 /* Deletes expired keys in all databases of the slot. False: there may be more. *expires: some key

@@ -1,6 +1,6 @@
 /*
- * Deletes expired keys in the background. Eviction (see memory.h) deletes keys through the same
- * functions. Both are decided by the primary alone, and reach the replicas as deletions.
+ * Deletes expired keys and fields in the background. Eviction (see memory.h) deletes keys through
+ * the same functions. Both are decided by the primary alone, and reach the replicas as deletions.
  */
 #ifndef TORC_NODE_MEMORY_MAINTENANCE_H
 #define TORC_NODE_MEMORY_MAINTENANCE_H

@@ -237,7 +237,9 @@ bool memory_make_room(struct worker *worker)
     }
     enum eviction_policy policy =
         (enum eviction_policy)atomic_load_explicit(&config->eviction, memory_order_relaxed);
-    if (policy == EVICTION_NONE || (eviction_only_volatile(policy) && !node_has_expiries(node))) {
+    const bool has_volatile =
+        store_has_volatile_keys(node->store) || store_has_volatile_keys(node->incoming_store);
+    if (policy == EVICTION_NONE || (eviction_only_volatile(policy) && !has_volatile)) {
         return false;
     }
     if (atomic_load_explicit(&node->compact_pressed, memory_order_relaxed)) {

@@ -7,6 +7,7 @@
 #include "node/rdb/rdb_packed.h"
 #include "node/rdb/rdb_stream.h"
 #include "node/rdb/rdb_string.h"
+#include "node/rdb/rdb_timed_hash.h"
 #include "node/rdb/rdb_type.h"
 #include "node/resp/number.h"
 #include "node/store/dump_value.h"
@@ -255,17 +256,21 @@ int rdb_to_object(struct bytes dump, struct buf *out)
     }
     uint8_t type = read_u8(&in);
     const struct form *form = find_form(type);
-    if (form == NULL && type != RDB_STRING && !rdb_is_stream(type)) {
-        return type <= RDB_TYPE_MAX ? TORC_EUNSUPPORTED : TORC_ECORRUPT;
-    }
     size_t begin = buf_size(out);
-    dump_begin(out, form != NULL ? form->type : type == RDB_STRING ? OBJECT_STRING : OBJECT_STREAM);
-    if (type == RDB_STRING) {
-        read_text(&in, out);
-    } else if (form == NULL) {
-        rdb_read_stream(&in, type, out);
-    } else {
+    if (form != NULL) {
+        dump_begin(out, (uint8_t)form->type);
         read_container(&in, form, out);
+    } else if (type == RDB_STRING) {
+        dump_begin(out, OBJECT_STRING);
+        read_text(&in, out);
+    } else if (rdb_is_stream(type)) {
+        dump_begin(out, OBJECT_STREAM);
+        rdb_read_stream(&in, type, out);
+    } else if (type == RDB_HASH_TIMED || type == RDB_HASH_TIMED_LISTPACK) {
+        dump_begin(out, DUMP_TIMED_HASH);
+        rdb_read_timed_hash(&in, type, out);
+    } else {
+        return type <= RDB_TYPE_MAX ? TORC_EUNSUPPORTED : TORC_ECORRUPT;
     }
     int result = reader_finish(&in);
     if (out->failed) {

@@ -25,7 +25,9 @@ enum rdb_type {
     RDB_STREAM_7_0 = 19, /* also with what was deleted and read */
     RDB_SET_LISTPACK = 20,
     RDB_STREAM_7_2 = 21, /* also with when consumers got something */
-    RDB_TYPE_MAX = 25,   /* of version 12 */
+    RDB_HASH_TIMED = 24, /* with fields that expire, from Redis 7.4 on */
+    RDB_HASH_TIMED_LISTPACK = 25,
+    RDB_TYPE_MAX = 25, /* of version 12 */
 };
 
 #endif

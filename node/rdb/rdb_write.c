@@ -1,11 +1,12 @@
 /* Writes values as Redis dumps them, in the forms that every version since 4.0 reads; streams
- * as 7.0 has them. */
+ * as 7.0 has them, and hashes whose fields expire as 7.4 has. */
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/rdb/rdb.h"
 #include "node/rdb/rdb_crc.h"
 #include "node/rdb/rdb_stream.h"
 #include "node/rdb/rdb_string.h"
+#include "node/rdb/rdb_timed_hash.h"
 #include "node/rdb/rdb_type.h"
 #include "node/store/dump_value.h"
 
@@ -36,16 +37,21 @@ void rdb_from_object(struct bytes object, struct buf *out)
     uint8_t type = 0;
     int result = dump_open(object, &type, &in);
     assert(result == TORC_OK);
-    write_u8(out, types[type]);
+    uint16_t version = RDB_VERSION_WRITTEN;
+    write_u8(out, type == DUMP_TIMED_HASH ? RDB_HASH_TIMED : types[type]);
     if (type == OBJECT_STRING) {
         char scratch[INTEGER_TEXT_SIZE_MAX];
         rdb_write_string(out, dump_read_string(&in, scratch));
     } else if (type == OBJECT_STREAM) {
         rdb_write_stream(&in, out);
+        version = RDB_VERSION_OF_STREAMS;
+    } else if (type == DUMP_TIMED_HASH) {
+        rdb_write_timed_hash(&in, out);
+        version = RDB_VERSION_OF_TIMED_HASHES;
     } else {
         write_members(&in, type, out);
     }
     result = reader_finish(&in);
     assert(result == TORC_OK || out->failed);
-    rdb_close(out, before, type == OBJECT_STREAM ? RDB_VERSION_OF_STREAMS : RDB_VERSION_WRITTEN);
+    rdb_close(out, before, version);
 }

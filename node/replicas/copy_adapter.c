@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/commands/expired_fields.h"
 #include "node/core/listener.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -468,10 +469,12 @@ static bool look_at_keys(void *context, const struct bytes *argv, size_t argc)
     }
     const struct command *command = find_command(look->adapter->worker, argv, argc);
     size_t first = command == NULL ? 0 : (size_t)command->first_key;
-    look->commands++;
+    /* Any command may first remove expired fields. If that restarted the pieces, a busy hash would
+     * never arrive. */
+    look->commands += !bytes_equal(argv[0], BYTES_LITERAL(EFFECT_FIELDS_EXPIRED));
     look->on_key_alone = first > 0 && command_keys_end(command, argv, argc) == first + 1 &&
                          bytes_equal(argv[first], look->key);
-    return look->on_key_alone && look->commands == 1;
+    return look->on_key_alone && look->commands <= 1;
 }
 
 static bool effect_is_on(void *context, struct bytes effects, struct bytes key)
@@ -493,7 +496,7 @@ static bool judge_effect(void *context, const struct bytes *argv, size_t argc)
     struct bytes key = argv[command->first_key];
     const struct object *object = keyspace_find(look->keys, key, key_hash(key));
     look->verdict = piece_effect(object, argv, argc, look->cursor);
-    return true;
+    return look->verdict != PIECE_BEGIN;
 }
 
 /* effect_is_on must have returned true for these effects. */

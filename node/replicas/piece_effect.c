@@ -1,5 +1,6 @@
 #include "node/replicas/piece_effect.h"
 
+#include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
 #include "node/store/list.h"
 
@@ -10,6 +11,9 @@ static const char *const by_member[] = {
     "hset", "hmset", "hsetnx",  "hdel", "hincrby",          "hincrbyfloat",   "sadd",
     "srem", "zadd",  "zincrby", "zrem", "zremrangebyscore", "zremrangebylex", "xadd",
     "xdel", "xtrim", "xsetid",  "xack", "xgroup",           "torc.deliver",   NULL};
+/* The same for the expiry of fields. */
+static const char *const by_field[] = {"hpexpireat", "hpersist", "hsetex", EFFECT_FIELDS_EXPIRED,
+                                       NULL};
 /* Commands that do not change the value. */
 static const char *const by_key[] = {"expire", "pexpire", "expireat", "pexpireat", "persist", NULL};
 
@@ -80,7 +84,8 @@ enum piece_verdict piece_effect(const struct object *object, const struct bytes 
     if (object == NULL) {
         return PIECE_BEGIN; /* and then there is nothing left to send */
     }
-    if (is_among(argv[0], by_key)) {
+    if (is_among(argv[0], by_key) ||
+        (object_type(object) == OBJECT_HASH && is_among(argv[0], by_field))) {
         return PIECE_TELL;
     }
     switch (object_type(object)) {

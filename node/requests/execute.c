@@ -40,8 +40,9 @@ static inline void count_keys(struct worker *worker, const struct call *call)
     if (call->misses != 0) {
         stat_add(&stats->misses, call->misses);
     }
-    if (call->expired != 0) {
+    if (call->expired != 0 || call->expired_fields != 0) {
         stat_add(&stats->expired, call->expired);
+        stat_add(&stats->expired_fields, call->expired_fields);
     }
 }
 
@@ -352,6 +353,7 @@ static enum executed defer(struct worker *worker, struct slot *slot,
     if (call->changes > 0) {
         publish(worker, slot, execution, call, NULL, before);
         stat_add(&worker->stats.expired, call->expired);
+        stat_add(&worker->stats.expired_fields, call->expired_fields);
     }
     return EXECUTE_BY_HELPER;
 }

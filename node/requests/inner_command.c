@@ -24,6 +24,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->hits = one.hits;
     call->misses = one.misses;
     call->expired = one.expired;
+    call->expired_fields = one.expired_fields;
     call->deferred = one.deferred;
     call->more_keys = one.more_keys;
     call->keys = one.keys; /* SELECT */

@@ -49,8 +49,18 @@ static void scan_visit(void *context, const struct object *object)
     walk->returned++;
 }
 
-/* Visits keys of one slot from *place on, and stops where a cursor can name the place. True if the
- * slot has no more. */
+/* Visits walk->slot_keys from a place on. Returns the next place, which a cursor can name. */
+static uint64_t scan_keys(struct scan_walk *walk, uint64_t place)
+{
+    uint64_t next = keyspace_scan(walk->slot_keys, place, walk->options->count - walk->visited,
+                                  scan_visit, walk);
+    while (TORC_UNLIKELY(!scan_place_fits(next))) {
+        next = keyspace_scan(walk->slot_keys, next, 1, scan_visit, walk);
+    }
+    return next;
+}
+
+/* Visits keys of one slot from *place on. True if the slot has no more. */
 static bool scan_slot(struct scan_walk *walk, struct slot *slot, uint64_t *place)
 {
     uint64_t next = 0;
@@ -60,11 +70,7 @@ static bool scan_slot(struct scan_walk *walk, struct slot *slot, uint64_t *place
     }
     walk->slot_keys = keyspace_find_in(slot_keys(slot), walk->database);
     if (slot_serves(slot) && walk->slot_keys != NULL && keyspace_count(walk->slot_keys) > 0) {
-        next = keyspace_scan(walk->slot_keys, *place, walk->options->count - walk->visited,
-                             scan_visit, walk);
-        while (TORC_UNLIKELY(!scan_place_fits(next))) {
-            next = keyspace_scan(walk->slot_keys, next, 1, scan_visit, walk);
-        }
+        next = scan_keys(walk, *place);
     }
     slot_unlock(slot);
     *place = next;
@@ -107,6 +113,20 @@ static void scan_collect(void *context, struct scan_walk *walk, uint32_t slot)
     result->elements += walk->returned;
 }
 
+static void reply_page(struct call *call, struct scan_position next, const struct buf *keys,
+                       size_t count)
+{
+    char text[NUMBER_INT64_SIZE];
+    if (keys->failed) {
+        call_reply_no_memory(call);
+        return;
+    }
+    reply_array(call->reply, 2);
+    reply_bulk(call->reply, (struct bytes){text, format_uint64(text, scan_cursor_encode(next))});
+    reply_array(call->reply, count);
+    buf_append(call->reply->out, buf_head(keys), buf_size(keys));
+}
+
 void scan_command(struct call *call)
 {
     uint64_t cursor;
@@ -120,17 +140,31 @@ void scan_command(struct call *call)
                              .keys = {.out = &result.out, .protocol = call->reply->protocol}};
     struct scan_position next =
         scan_walk(call, &walk, scan_cursor_decode(cursor), scan_collect, &result);
-    if (result.out.failed) {
-        call_reply_no_memory(call);
-    } else if (!walk.failed) {
-        char text[NUMBER_INT64_SIZE];
-        size_t size = format_uint64(text, scan_cursor_encode(next));
-        reply_array(call->reply, 2);
-        reply_bulk(call->reply, (struct bytes){text, size});
-        reply_array(call->reply, result.elements);
-        buf_append(call->reply->out, buf_head(&result.out), buf_size(&result.out));
+    if (!walk.failed) {
+        reply_page(call, next, &result.out, result.elements);
     }
     buf_deinit(&result.out);
+}
+
+/* torc.scanslot key cursor [option ...]: as SCAN, but only in the slot of the key. */
+void torc_scanslot_command(struct call *call)
+{
+    uint64_t cursor;
+    struct scan_options options;
+    const size_t total = keyspace_count(call->keys);
+    if (!scan_cursor_parse(call, 2, &cursor) || !scan_options_parse(call, 3, &options) ||
+        call_defer(call, options.count < total ? options.count : total)) {
+        return;
+    }
+    struct buf keys = {0};
+    struct scan_walk walk = {.options = &options,
+                             .now_ms = call->now_ms,
+                             .slot_keys = call->keys,
+                             .keys = {.out = &keys, .protocol = call->reply->protocol}};
+    const struct scan_position next = {scan_keys(&walk, scan_cursor_decode(cursor).place),
+                                       call->copy->index};
+    reply_page(call, next.place == 0 ? SCAN_END : next, &keys, walk.returned);
+    buf_deinit(&keys);
 }
 
 static void scan_collect_slot(void *context, struct scan_walk *walk, uint32_t slot)

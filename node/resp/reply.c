@@ -229,15 +229,20 @@ void reply_boolean(struct reply_writer *writer, bool value)
 void reply_double(struct reply_writer *writer, double value)
 {
     char text[NUMBER_DOUBLE_SIZE];
-    size_t size = format_double(text, value);
+    reply_double_text(writer, (struct bytes){text, format_double(text, value)});
+}
+
+void reply_double_text(struct reply_writer *writer, struct bytes text)
+{
+    const size_t size = text.size;
     if (writer->protocol < 3) {
-        reply_bulk(writer, (struct bytes){text, size});
+        reply_bulk(writer, text);
         return;
     }
     char *at = make_room(writer->out, size + 3);
     if (at != NULL) {
         *at = ',';
-        put_line_end(put_bytes(at + 1, text, size));
+        put_line_end(put_bytes(at + 1, text.data, size));
         buf_commit(writer->out, size + 3);
     }
 }

@@ -38,6 +38,7 @@ void reply_push(struct reply_writer *writer, size_t count);  /* RESP2: an array 
 void reply_boolean(struct reply_writer *writer, bool value); /* RESP2: 1 or 0 */
 void reply_double(struct reply_writer *writer,
                   double value); /* RESP2: a bulk; shortest text that reads back */
+void reply_double_text(struct reply_writer *writer, struct bytes text); /* already formatted */
 /* "=..." with a 3-letter format such as "txt"; RESP2: a bulk. */
 void reply_verbatim(struct reply_writer *writer, const char *format3, struct bytes text);
 

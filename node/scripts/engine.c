@@ -139,6 +139,7 @@ static int build(lua_State *lua)
     add_table_functions(lua);
     add_string_functions(lua);
     add_math_functions(lua);
+    add_os(lua);
     add_redis(lua);
     add_bit(lua);
     add_struct(lua);

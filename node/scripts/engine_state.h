@@ -111,6 +111,7 @@ void add_base(lua_State *lua);
 void add_table_functions(lua_State *lua);
 void add_string_functions(lua_State *lua);
 void add_math_functions(lua_State *lua);
+void add_os(lua_State *lua);
 void add_redis(lua_State *lua);
 void add_bit(lua_State *lua);
 void add_struct(lua_State *lua);

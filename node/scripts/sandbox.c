@@ -3,6 +3,7 @@
 
 #include <math.h>
 #include <string.h>
+#include <time.h>
 
 #define DIGITS_EXACT 15 /* a number of so many digits is exact in Lua */
 
@@ -428,4 +429,22 @@ void add_math_functions(lua_State *lua)
     lua_setfield(lua, -2, "randomseed");
     protect_table(lua);
     lua_setfield(lua, -2, "math");
+}
+
+/* ---- os ---- */
+
+static int processor_seconds(lua_State *lua)
+{
+    lua_pushnumber(lua, (lua_Number)clock() / CLOCKS_PER_SEC);
+    return 1;
+}
+
+/* As in Redis 7.4, the table has only os.clock. */
+void add_os(lua_State *lua)
+{
+    lua_newtable(lua);
+    lua_pushcfunction(lua, processor_seconds);
+    lua_setfield(lua, -2, "clock");
+    protect_table(lua);
+    lua_setfield(lua, -2, "os");
 }

@@ -112,11 +112,10 @@ void databases_discard(struct keyspace *all)
 /* ---- from one to another ---- */
 
 /* Takes all keys out. Returns how many of them expire. */
-static size_t take_all(struct keyspace *keys, struct table *to)
+static struct expiry_counts take_all(struct keyspace *keys, struct table *to)
 {
     const uint64_t before = keys->table.memory;
-    const size_t expiries = keyspace_expiry_count(keys);
-    keyspace_count_expiries(keys, -(int64_t)expiries);
+    const struct expiry_counts expiries = keyspace_take_expiry_counts(keys);
     table_init(to);
     table_take(&keys->table, to);
     keyspace_settle(keys, before);
@@ -125,11 +124,11 @@ static size_t take_all(struct keyspace *keys, struct table *to)
 }
 
 /* Puts them into an empty keyspace. */
-static void put_all(struct keyspace *keys, struct table *from, size_t expiries)
+static void put_all(struct keyspace *keys, struct table *from, struct expiry_counts expiries)
 {
     const uint64_t before = keys->table.memory;
     table_take(from, &keys->table);
-    keyspace_count_expiries(keys, (int64_t)expiries);
+    keyspace_add_expiry_counts(keys, expiries);
     keyspace_settle(keys, before);
     keyspace_note_filled(keys);
 }
@@ -139,8 +138,8 @@ void keyspace_swap(struct keyspace *a, struct keyspace *b)
     struct table of_a;
     struct table of_b;
     assert(a != b && !a->journaled && !b->journaled);
-    const size_t expiries_a = take_all(a, &of_a);
-    const size_t expiries_b = take_all(b, &of_b);
+    const struct expiry_counts expiries_a = take_all(a, &of_a);
+    const struct expiry_counts expiries_b = take_all(b, &of_b);
     put_all(a, &of_b, expiries_b);
     put_all(b, &of_a, expiries_a);
 }

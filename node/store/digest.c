@@ -104,13 +104,18 @@ static void stream_digest(const struct object *object, struct part *part)
 }
 
 /* A sum: the order does not count. A member's place is that of a key, wherever it is held. */
-static void add_member(void *context, struct bytes member, struct bytes value)
+static void add_field(void *context, const struct hash_field *field)
 {
     struct part *part = context;
-    uint64_t hash = key_hash(member);
+    uint64_t hash = key_hash(field->name);
     if (is_within(part, table_cursor(hash))) {
-        part->digest += digest_bytes(value, hash);
+        part->digest += digest_bytes(field->value, hash + field->expire_at_ms);
     }
+}
+
+static void add_member(void *context, struct bytes member, struct bytes value)
+{
+    add_field(context, &(struct hash_field){member, value, 0});
 }
 
 /* A score counts as it is, not as it is held. */
@@ -142,7 +147,9 @@ static void members_digest(const struct object *object, struct part *part)
     size_t budget = part->to == 0 ? SIZE_MAX : CHUNK_MEMBERS;
     uint64_t cursor = part->from;
     do {
-        cursor = scan_members(object, cursor, budget, add, part);
+        cursor = object_is_timed_hash(object)
+                     ? hash_scan_fields(object, cursor, budget, add_field, part)
+                     : scan_members(object, cursor, budget, add, part);
     } while (cursor != 0 && is_within(part, cursor));
 }
 

@@ -1,6 +1,7 @@
 #include "node/store/draw.h"
 
 #include "base/error.h"
+#include "node/store/hash.h"
 #include "node/store/members.h"
 #include "node/store/small.h"
 
@@ -11,6 +12,65 @@
 #define WALK_COUNT_MAX 512
 
 static_assert(SMALL_HASH_FIELDS_MAX <= WALK_COUNT_MAX, "no draws from small forms");
+
+/* ---- leaving out expired fields ---- */
+
+struct live_filter {
+    const struct object *object;
+    uint64_t now_ms;
+    member_visitor *visit;
+    void *context;
+    bool passed; /* a field was visited */
+};
+
+static void filter_field(void *context, const struct hash_field *field)
+{
+    struct live_filter *filter = context;
+    if (!object_expired_at(field->expire_at_ms, filter->now_ms)) {
+        filter->visit(filter->context, field->name, field->value);
+        filter->passed = true;
+    }
+}
+
+static void filter_drawn(void *context, struct bytes name, struct bytes value)
+{
+    (void)value;
+    struct live_filter *filter = context;
+    struct hash_field field;
+    if (hash_find(filter->object, name, &field)) {
+        filter_field(filter, &field);
+    }
+}
+
+size_t source_count(const struct object *object, const struct member_source *source)
+{
+    return source->count(object) - source->expired_count;
+}
+
+uint64_t source_scan(const struct object *object, const struct member_source *source,
+                     uint64_t cursor, size_t budget, member_visitor *visit, void *context)
+{
+    if (source->now_ms == 0 || !object_has_fields_due(object, source->now_ms)) {
+        return source->scan(object, cursor, budget, visit, context);
+    }
+    struct live_filter filter = {object, source->now_ms, visit, context, false};
+    return hash_scan_fields(object, cursor, budget, filter_field, &filter);
+}
+
+static void source_random(const struct object *object, const struct member_source *source,
+                          struct prng *prng, member_visitor *visit, void *context)
+{
+    if (source->expired_count == 0) {
+        source->random(object, prng, visit, context);
+        return;
+    }
+    struct live_filter filter = {object, source->now_ms, visit, context, false};
+    while (!filter.passed) {
+        source->random(object, prng, filter_drawn, &filter);
+    }
+}
+
+/* ---- drawing ---- */
 
 struct selection {
     struct prng *prng;
@@ -46,7 +106,7 @@ static int draw_few(const struct object *object, const struct member_source *sou
         return TORC_ENOMEM;
     }
     while (drawn.result == 0 && members_count(drawn.members) < selection->wanted) {
-        source->random(object, selection->prng, members_gather, &drawn);
+        source_random(object, source, selection->prng, members_gather, &drawn);
     }
     if (drawn.result == 0) {
         members_scan(drawn.members, 0, SIZE_MAX, visit_drawn, selection);
@@ -58,7 +118,7 @@ static int draw_few(const struct object *object, const struct member_source *sou
 int draw_distinct(const struct object *object, const struct member_source *source, size_t count,
                   struct prng *prng, member_visitor *visit, void *context)
 {
-    size_t total = source->count(object);
+    size_t total = source_count(object, source);
     struct selection selection = {
         .prng = prng,
         .wanted = count < total ? count : total,
@@ -66,17 +126,32 @@ int draw_distinct(const struct object *object, const struct member_source *sourc
         .visit = visit,
         .context = context,
     };
-    if (total > WALK_COUNT_MAX && selection.wanted < total / WALK_SHARE) {
+    if (total > WALK_COUNT_MAX && selection.wanted < total / WALK_SHARE &&
+        source->expired_count <= total) {
         return draw_few(object, source, &selection);
     }
-    source->scan(object, 0, SIZE_MAX, select_member, &selection);
+    source_scan(object, source, 0, SIZE_MAX, select_member, &selection);
     return 0;
 }
 
 void draw_repeated(const struct object *object, const struct member_source *source, size_t count,
                    struct prng *prng, member_visitor *visit, void *context)
 {
-    for (size_t i = 0; i < count; i++) {
-        source->random(object, prng, visit, context);
+    /* If most fields have expired, most draws would miss: draw from a copy of the others. */
+    struct gathering live = {0};
+    if (source->expired_count > 0 && source->expired_count > source_count(object, source)) {
+        live.members = members_create();
     }
+    if (live.members != NULL) {
+        source_scan(object, source, 0, SIZE_MAX, members_gather, &live);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (live.members != NULL && live.result == 0) {
+            const struct object *member = members_random(live.members, prng);
+            visit(context, object_key(member), object_value(member));
+        } else {
+            source_random(object, source, prng, visit, context);
+        }
+    }
+    members_destroy(live.members);
 }

@@ -2,6 +2,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/store/dump_value.h"
+#include "node/store/hash.h"
 #include "node/store/hash_form.h"
 #include "node/store/list_form.h"
 #include "node/store/object.h"
@@ -42,10 +43,15 @@ static void string_dump(const struct object *object, struct buf *out)
     }
 }
 
-void dump_begin(struct buf *out, enum object_type type)
+uint8_t dump_type(const struct object *object)
+{
+    return object_is_timed_hash(object) ? DUMP_TIMED_HASH : (uint8_t)object_type(object);
+}
+
+void dump_begin(struct buf *out, uint8_t type)
 {
     write_u8(out, DUMP_VERSION);
-    write_u8(out, (uint8_t)type);
+    write_u8(out, type);
 }
 
 void dump_seal(struct buf *out, size_t begin)
@@ -59,7 +65,7 @@ void dump_seal(struct buf *out, size_t begin)
 void object_dump(const struct object *object, struct buf *out)
 {
     size_t before = buf_size(out);
-    dump_begin(out, object_type(object));
+    dump_begin(out, dump_type(object));
     switch (object_type(object)) {
     case OBJECT_STRING: string_dump(object, out); break;
     case OBJECT_LIST: list_dump(object, out); break;
@@ -126,7 +132,9 @@ int keyspace_restore(struct keyspace *keys, struct bytes key, uint64_t hash, str
     switch (type) {
     case OBJECT_STRING: return string_restore(keys, key, hash, &reader, expire_at_ms);
     case OBJECT_LIST: return list_restore(keys, key, hash, &reader, expire_at_ms);
-    case OBJECT_HASH: return hash_restore(keys, key, hash, &reader, expire_at_ms);
+    case OBJECT_HASH:
+    case DUMP_TIMED_HASH:
+        return hash_restore(keys, key, hash, &reader, type == DUMP_TIMED_HASH, expire_at_ms);
     case OBJECT_SET: return set_restore(keys, key, hash, &reader, expire_at_ms);
     case OBJECT_ZSET: return zset_restore(keys, key, hash, &reader, expire_at_ms);
     case OBJECT_STREAM: return stream_restore(keys, key, hash, &reader, expire_at_ms);

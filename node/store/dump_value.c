@@ -1,5 +1,7 @@
 #include "node/store/dump_value.h"
 
+#include "node/store/hash.h"
+
 /* Numbers of the format: they are not bound to those of a packed run. */
 #define DUMP_SHORT_MAX 253u
 #define DUMP_LONG 254u
@@ -32,4 +34,11 @@ struct bytes dump_read_value(struct reader *payload)
     struct bytes value = {(const char *)payload->at, size};
     payload->at += size;
     return value;
+}
+
+uint64_t dump_read_expiry(struct reader *payload)
+{
+    const uint64_t expire_at_ms = read_u64(payload);
+    payload->failed = payload->failed || expire_at_ms > FIELD_EXPIRY_MS_MAX;
+    return payload->failed ? 0 : expire_at_ms;
 }

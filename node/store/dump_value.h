@@ -9,8 +9,13 @@
 #include "node/store/integer.h"
 #include "node/store/object.h"
 
+/* In dumps and pieces, the type of a hash whose fields are each followed by an expiry. */
+#define DUMP_TIMED_HASH (0x80 | OBJECT_HASH)
+
+/* The type that a dump or piece of the object has. */
+uint8_t dump_type(const struct object *object);
 /* Appends what comes before the payload. */
-void dump_begin(struct buf *out, enum object_type type);
+void dump_begin(struct buf *out, uint8_t type);
 /* Appends what comes behind it. The dump began at byte `begin` of *out. */
 void dump_seal(struct buf *out, size_t begin);
 /* Splits a dump into its type and payload. 0, TORC_ECORRUPT, TORC_EVERSION. The type may be
@@ -26,5 +31,7 @@ void dump_write_value(struct buf *out, struct bytes value);
 /* Borrowed from the payload. The reader fails if there is no value, or if its size is encoded in
  * more bytes than needed. */
 struct bytes dump_read_value(struct reader *payload);
+/* The expiry of a field. The reader fails if it is later than FIELD_EXPIRY_MS_MAX. */
+uint64_t dump_read_expiry(struct reader *payload);
 
 #endif

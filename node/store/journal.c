@@ -25,7 +25,7 @@ enum note_kind {
     NOTE_LIST_REMOVE,  /* `number` values from `from` on */
     NOTE_LIST_INSERT,  /* `data` at `from` */
     NOTE_LIST_REPLACE, /* that at `from` by `data` */
-    NOTE_HASH_SET,     /* the field `data` to `value` */
+    NOTE_HASH_SET,     /* the field `data` to `value`, with the expiry `number` */
     NOTE_HASH_REMOVE,
     NOTE_SET_ADD, /* the member `data` */
     NOTE_SET_REMOVE,
@@ -52,6 +52,7 @@ struct note {
     union {
         uint64_t number;
         double score;
+        struct expiry_counts expiries;
     };
     union {
         size_t from;
@@ -214,8 +215,7 @@ void journal_clear(struct keyspace *keys)
     table_init(table);
     struct note *note = add_note(keys, NOTE_CLEAR, nothing, 0, nothing, nothing);
     note->table = table;
-    note->number = keyspace_expiry_count(keys);
-    keyspace_count_expiries(keys, -(int64_t)note->number);
+    note->expiries = keyspace_take_expiry_counts(keys);
     uint64_t before = keys->table.memory;
     table_take(&keys->table, table);
     keyspace_settle(keys, before);
@@ -340,9 +340,9 @@ void journal_hash_field(struct keyspace *keys, struct bytes key, uint64_t hash, 
 {
     const struct object *object = edit(keys, key, hash);
     if (object != NULL && object_type(object) == OBJECT_HASH) {
-        struct bytes value = nothing;
-        bool present = hash_get(object, field, &value);
-        (void)add_note(keys, present ? NOTE_HASH_SET : NOTE_HASH_REMOVE, key, hash, field, value);
+        struct hash_field old = {0};
+        enum note_kind kind = hash_find(object, field, &old) ? NOTE_HASH_SET : NOTE_HASH_REMOVE;
+        add_note(keys, kind, key, hash, field, old.value)->number = old.expire_at_ms;
     }
 }
 
@@ -535,7 +535,7 @@ static void put_table_back(struct keyspace *keys, const struct note *note)
     uint64_t before = keys->table.memory;
     table_take(note->table, &keys->table);
     keyspace_settle(keys, before);
-    keyspace_count_expiries(keys, (int64_t)note->number);
+    keyspace_add_expiry_counts(keys, note->expiries);
     keyspace_note_filled(keys);
 }
 
@@ -548,6 +548,13 @@ static void put_text_back(struct keyspace *keys, const struct note *note)
     if (old.size > 0) {
         memcpy(data + note->from, old.data, old.size);
     }
+}
+
+static void put_field_back(struct keyspace *keys, const struct note *note)
+{
+    const struct hash_field field = {note_data(note), note_value(note), note->number};
+    bool added;
+    check(keyspace_hash_put(keys, note_key(note), note->hash, &field, &added, NULL));
 }
 
 static void put_score_back(struct keyspace *keys, const struct note *note)
@@ -620,9 +627,7 @@ static void undo(struct keyspace *keys, struct note *note)
     case NOTE_LIST_REPLACE:
         check(keyspace_list_replace(keys, key, note->hash, note->from, data));
         break;
-    case NOTE_HASH_SET:
-        check(keyspace_hash_set(keys, key, note->hash, data, note_value(note), &added, NULL));
-        break;
+    case NOTE_HASH_SET: put_field_back(keys, note); break;
     case NOTE_HASH_REMOVE: (void)keyspace_hash_remove(keys, key, note->hash, data); break;
     case NOTE_SET_ADD: check(keyspace_set_add(keys, key, note->hash, data, &added, NULL)); break;
     case NOTE_SET_REMOVE: (void)keyspace_set_remove(keys, key, note->hash, data); break;

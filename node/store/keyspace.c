@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/store/allocate.h"
 #include "node/store/container.h"
+#include "node/store/hash.h"
 #include "node/store/integer.h"
 #include "node/store/journal.h"
 #include "node/store/remains.h"
@@ -20,7 +21,20 @@ static void note_expiry(struct keyspace *keys, uint64_t hash, bool expired, uint
         keyspace_count_expiries(keys, delta);
     }
     if (expire_at_ms != 0) {
-        keyspace_expect_expiry(keys, hash, expire_at_ms);
+        table_expect_expiry(&keys->table, hash, expire_at_ms);
+    }
+}
+
+/* A value has entered the keyspace. It may be a hash whose fields expire. */
+static void note_entered(struct keyspace *keys, uint64_t hash, const struct object *object)
+{
+    keyspace_note_field_expiry(keys, hash, false, object_next_field_expiry_ms(object));
+}
+
+static void note_leaving(struct keyspace *keys, uint64_t hash, const struct object *object)
+{
+    if (TORC_UNLIKELY(keys->timed_hashes > 0)) {
+        keyspace_note_field_expiry(keys, hash, object_is_timed_hash(object), 0);
     }
 }
 
@@ -56,6 +70,7 @@ static struct object *exchange_at(struct keyspace *keys, struct place place, str
 struct object *keyspace_take_out(struct keyspace *keys, struct place place, uint64_t hash)
 {
     note_expiry(keys, hash, object_expires(place_object(place)), 0);
+    note_leaving(keys, hash, place_object(place));
     uint64_t before = keys->table.memory;
     struct object *object = table_remove(&keys->table, place);
     keyspace_settle(keys, before);
@@ -75,8 +90,8 @@ static void dispose(struct keyspace *keys, struct object *object)
     }
 }
 
-int keyspace_insert(struct keyspace *keys, uint64_t hash, struct object *object,
-                    uint64_t expire_at_ms)
+static int insert(struct keyspace *keys, uint64_t hash, struct object *object,
+                  uint64_t expire_at_ms)
 {
     uint64_t before = keys->table.memory;
     int result = table_insert(&keys->table, hash, object, expire_at_ms);
@@ -89,6 +104,16 @@ int keyspace_insert(struct keyspace *keys, uint64_t hash, struct object *object,
         keyspace_note_filled(keys);
     }
     return 0;
+}
+
+int keyspace_insert(struct keyspace *keys, uint64_t hash, struct object *object,
+                    uint64_t expire_at_ms)
+{
+    int result = insert(keys, hash, object, expire_at_ms);
+    if (result == 0) {
+        note_entered(keys, hash, object);
+    }
+    return result;
 }
 
 static int put(struct keyspace *keys, uint64_t hash, const struct object_draft *draft,
@@ -111,13 +136,18 @@ static int put(struct keyspace *keys, uint64_t hash, const struct object_draft *
         }
         if (old != NULL) {
             object_copy_clock(object, old);
+            note_leaving(keys, hash, old);
             dispose(keys, exchange_at(keys, place, object));
         } else {
-            int result = keyspace_insert(keys, hash, object, expire_at_ms);
+            int result = insert(keys, hash, object, expire_at_ms);
             if (result != 0) {
                 store_release(object);
                 return result;
             }
+        }
+        /* A caller that writes the value later also reports its expiry times. */
+        if (TORC_UNLIKELY(draft->type == OBJECT_HASH) && draft->value.data != NULL) {
+            note_entered(keys, hash, object);
         }
     }
     if (old != NULL && (expire_at_ms != 0 || object_expires(object))) {
@@ -154,14 +184,28 @@ struct object *keyspace_find_with_expiry(struct keyspace *keys, struct bytes key
     return object;
 }
 
+/* Not inlined: a keyspace without timed hashes then pays one test and a jump. */
+static __attribute__((noinline)) struct object *
+find_among_timed(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t *due_ms)
+{
+    struct object *object = keyspace_find_with_expiry(keys, key, hash, due_ms);
+    const uint64_t field_ms = object == NULL ? 0 : object_next_field_expiry_ms(object);
+    if (field_ms != 0 && (*due_ms == 0 || field_ms < *due_ms)) {
+        *due_ms = field_ms;
+    }
+    return object;
+}
+
+struct object *keyspace_find_with_due(struct keyspace *keys, struct bytes key, uint64_t hash,
+                                      uint64_t *due_ms)
+{
+    return TORC_LIKELY(keys->timed_hashes == 0) ? keyspace_find_with_expiry(keys, key, hash, due_ms)
+                                                : find_among_timed(keys, key, hash, due_ms);
+}
+
 uint64_t keyspace_expire_at_ms(struct keyspace *keys, const struct object *object)
 {
-    if (!object_expires(object)) {
-        return 0;
-    }
-    uint64_t hash = key_hash(object_key(object));
-    const struct segment *segment = table_segment(&keys->table, hash);
-    return segment_expire_at_ms(segment, segment_find_object(segment, object, hash));
+    return table_expire_at_ms(&keys->table, object);
 }
 
 void keyspace_prefetch(const struct keyspace *keys, uint64_t hash)
@@ -469,7 +513,7 @@ void keyspace_clear(struct keyspace *keys)
         journal_clear(keys);
     }
     uint64_t before = keys->table.memory;
-    keyspace_count_expiries(keys, -(int64_t)keyspace_expiry_count(keys));
+    (void)keyspace_take_expiry_counts(keys);
     table_clear(&keys->table);
     keyspace_settle(keys, before);
     keyspace_note_filled(keys);
@@ -499,7 +543,12 @@ size_t keyspace_count(const struct keyspace *keys)
 
 size_t keyspace_expiry_count(const struct keyspace *keys)
 {
-    return atomic_load_explicit(&keys->table.expiry_count, memory_order_relaxed);
+    return table_expiry_count(&keys->table);
+}
+
+size_t keyspace_timed_hash_count(const struct keyspace *keys)
+{
+    return keys->timed_hashes;
 }
 
 size_t keyspace_memory(const struct keyspace *keys)

@@ -19,9 +19,10 @@
 struct keyspace {
     alignas(CACHE_LINE) struct table table;
     /* slot lock */
-    int32_t pending; /* bytes of the table's memory that are not yet in the store's total */
+    int16_t pending; /* bytes of the table's memory that are not yet in the store's total */
     uint16_t slot;
-    bool journaled; /* see journal.h */
+    bool journaled : 1;         /* see journal.h */
+    unsigned timed_hashes : 31; /* hashes with a field that expires */
 };
 static_assert(sizeof(struct keyspace) == CACHE_LINE, "one line a keyspace");
 
@@ -45,6 +46,7 @@ struct store {
                                      were freed from there */
     _Atomic(struct remains *) remains; /* any thread; see remains.h */
     _Atomic uint32_t expiring; /* any thread; number of keyspaces with an expiry: seldom changes */
+    _Atomic uint32_t timed;    /* any thread; the same for keyspaces with a timed hash */
     _Atomic unsigned database_count; /* any thread; those from this number on were never used */
     /* any thread; NULL until the database is used, then constant */
     _Atomic(struct database *) databases[DATABASES_MAX];
@@ -105,6 +107,18 @@ void keyspace_note_filled(struct keyspace *keys);
 
 /* Adds to the number of objects with an expiry. */
 void keyspace_count_expiries(struct keyspace *keys, int64_t delta);
+/* Call when a hash has come, changed or gone. `next_ms`: when its first field expires; 0 = never,
+ * or the hash is gone. The hints of a keyspace cover these times too. */
+void keyspace_note_field_expiry(struct keyspace *keys, uint64_t hash, bool was_timed,
+                                uint64_t next_ms);
+
+/* For moving a whole table: what the keyspace has counted of it. */
+struct expiry_counts {
+    uint32_t keys, timed_hashes;
+};
+/* Returns the counts, and sets them to zero. */
+struct expiry_counts keyspace_take_expiry_counts(struct keyspace *keys);
+void keyspace_add_expiry_counts(struct keyspace *keys, struct expiry_counts counts);
 
 /* Frees table space that deletions near that hash have left unused. */
 static inline void keyspace_give_room(struct keyspace *keys, uint64_t hash)
@@ -115,10 +129,5 @@ static inline void keyspace_give_room(struct keyspace *keys, uint64_t hash)
         keyspace_settle(keys, before);
     }
 }
-
-/* Records that an object with that hash expires then. Lowers the hints that are later. */
-void keyspace_expect_expiry(struct keyspace *keys, uint64_t hash, uint64_t expire_at_ms);
-/* Sets the segment's hint, after a walk has found the exact time. */
-void keyspace_set_hint(struct keyspace *keys, uint64_t hash, uint64_t next_expiry_ms);
 
 #endif

@@ -58,11 +58,40 @@ struct object *members_find(struct members *members, struct bytes member)
     return place_object(table_place(&members->table, member, key_hash(member)));
 }
 
-int members_put(struct members *members, struct bytes member, struct bytes value,
-                struct object **out)
+/* A member had an expiry or not, and now has this one; 0 = none, or it is gone. */
+static void note_expiry(struct members *members, uint64_t hash, bool had_expiry,
+                        uint64_t expire_at_ms)
 {
-    uint64_t hash = key_hash(member);
-    struct place place = table_place(&members->table, member, hash);
+    table_count_expiries(&members->table, (expire_at_ms != 0) - (had_expiry ? 1 : 0));
+    if (expire_at_ms != 0) {
+        table_expect_expiry(&members->table, hash, expire_at_ms);
+    }
+}
+
+/* Finds a member's place, with room for that expiry. 0 or TORC_ENOMEM. */
+static int place_for(struct members *members, struct bytes member, uint64_t hash,
+                     uint64_t expire_at_ms, struct place *out)
+{
+    struct table *table = &members->table;
+    int result = segment_fits_expiry(table_segment(table, hash), expire_at_ms)
+                     ? 0
+                     : table_make_room_for_expiry(table, hash, expire_at_ms);
+    *out = table_place(table, member, hash);
+    return result;
+}
+
+static void set_expiry_at(struct members *members, struct place place, uint64_t hash,
+                          uint64_t expire_at_ms)
+{
+    note_expiry(members, hash, object_expires(segment_object(place.segment, place.at)),
+                expire_at_ms);
+    segment_set_expiry(place.segment, place.at, expire_at_ms);
+}
+
+/* `expire_at_ms` is for a new member; one that exists keeps its expiry. */
+static int put_at(struct members *members, struct place place, uint64_t hash, struct bytes member,
+                  struct bytes value, uint64_t expire_at_ms, struct object **out)
+{
     struct object *old = place_object(place);
     struct object *object = old;
     size_t size = packed_entry_size(value.size);
@@ -81,11 +110,12 @@ int members_put(struct members *members, struct bytes member, struct bytes value
         if (old != NULL) {
             object_destroy(table_exchange(&members->table, place, object));
         } else {
-            int result = table_insert(&members->table, hash, object, 0);
+            int result = table_insert(&members->table, hash, object, expire_at_ms);
             if (result != 0) {
                 object_destroy(object);
                 return result;
             }
+            note_expiry(members, hash, false, expire_at_ms);
             size += packed_entry_size(member.size);
         }
     }
@@ -96,17 +126,61 @@ int members_put(struct members *members, struct bytes member, struct bytes value
     return 0;
 }
 
-bool members_remove(struct members *members, struct bytes member)
+int members_put(struct members *members, struct bytes member, struct bytes value,
+                struct object **out)
+{
+    uint64_t hash = key_hash(member);
+    return put_at(members, table_place(&members->table, member, hash), hash, member, value, 0, out);
+}
+
+int members_put_expiring(struct members *members, struct bytes member, struct bytes value,
+                         uint64_t expire_at_ms)
+{
+    uint64_t hash = key_hash(member);
+    struct place place;
+    int result = place_for(members, member, hash, expire_at_ms, &place);
+    if (result == 0) {
+        result = put_at(members, place, hash, member, value, expire_at_ms, NULL);
+    }
+    if (result == 0 && place.at != SEGMENT_NOT_FOUND && place.segment->expiry_size != 0) {
+        set_expiry_at(members, place, hash, expire_at_ms);
+    }
+    return result;
+}
+
+int members_set_expiry(struct members *members, struct bytes member, uint64_t expire_at_ms)
+{
+    uint64_t hash = key_hash(member);
+    struct place place;
+    int result = place_for(members, member, hash, expire_at_ms, &place);
+    assert(place.at != SEGMENT_NOT_FOUND);
+    if (result == 0) {
+        set_expiry_at(members, place, hash, expire_at_ms);
+    }
+    return result;
+}
+
+struct object *members_take(struct members *members, struct bytes member)
 {
     uint64_t hash = key_hash(member);
     struct place place = table_place(&members->table, member, hash);
     if (place.at == SEGMENT_NOT_FOUND) {
-        return false;
+        return NULL;
     }
     struct object *object = table_remove(&members->table, place);
     members->size -= member_size(member, object_value(object));
-    object_destroy(object);
+    note_expiry(members, hash, object_expires(object), 0);
     table_give_room(&members->table, hash);
+    return object;
+}
+
+bool members_remove(struct members *members, struct bytes member)
+{
+    struct object *object = members_take(members, member);
+    if (object == NULL) {
+        return false;
+    }
+    object_destroy(object);
     return true;
 }
 
@@ -147,14 +221,16 @@ void members_gather(void *context, struct bytes member, struct bytes value)
     }
 }
 
-static int read_all(struct reader *payload, bool values, struct members *members)
+static int read_all(struct reader *payload, enum member_form form, struct members *members)
 {
     uint32_t count = read_u32(payload);
     int result = 0;
     for (uint32_t i = 0; i < count && result == 0 && !payload->failed; i++) {
         struct bytes member = dump_read_value(payload);
-        struct bytes value = values ? dump_read_value(payload) : (struct bytes){0};
-        result = members_put(members, member, value, NULL);
+        struct bytes value = form != MEMBER_ALONE ? dump_read_value(payload) : (struct bytes){0};
+        uint64_t expire_at_ms =
+            form == MEMBER_WITH_VALUE_AND_EXPIRY ? dump_read_expiry(payload) : 0;
+        result = members_put_expiring(members, member, value, expire_at_ms);
     }
     if (result != 0) {
         return result;
@@ -165,13 +241,13 @@ static int read_all(struct reader *payload, bool values, struct members *members
     return lawful ? reader_finish(payload) : TORC_ECORRUPT;
 }
 
-int members_read(struct reader *payload, bool values, struct members **out)
+int members_read(struct reader *payload, enum member_form form, struct members **out)
 {
     struct members *members = members_create();
     if (members == NULL) {
         return TORC_ENOMEM;
     }
-    int result = read_all(payload, values, members);
+    int result = read_all(payload, form, members);
     if (result != 0) {
         members_destroy(members);
         return result;

@@ -50,6 +50,14 @@ struct object *members_find(struct members *members, struct bytes member);
  * unchanged). */
 int members_put(struct members *members, struct bytes member, struct bytes value,
                 struct object **out) TORC_MUST_USE;
+/* The same, and sets when the member expires; 0 = never. members_put leaves that as it is. */
+int members_put_expiring(struct members *members, struct bytes member, struct bytes value,
+                         uint64_t expire_at_ms) TORC_MUST_USE;
+/* The member must exist. 0, or TORC_ENOMEM, but not if it removes the expiry. */
+int members_set_expiry(struct members *members, struct bytes member,
+                       uint64_t expire_at_ms) TORC_MUST_USE;
+/* Removes a member, and returns its object, which the caller destroys. NULL if it is absent. */
+struct object *members_take(struct members *members, struct bytes member);
 /* False if the member is absent. `member` may lie in the object itself. */
 bool members_remove(struct members *members, struct bytes member);
 
@@ -70,8 +78,10 @@ struct gathering {
 };
 void members_gather(void *context, struct bytes member, struct bytes value);
 
+/* What follows each member in a dump. */
+enum member_form { MEMBER_ALONE, MEMBER_WITH_VALUE, MEMBER_WITH_VALUE_AND_EXPIRY };
 /* Creates members from the payload of a dump, which it reads to its end: the count, then the
- * members, each followed by its value if `values`. 0, TORC_ECORRUPT, TORC_ENOMEM. */
-int members_read(struct reader *payload, bool values, struct members **out) TORC_MUST_USE;
+ * members. 0, TORC_ECORRUPT, TORC_ENOMEM. */
+int members_read(struct reader *payload, enum member_form form, struct members **out) TORC_MUST_USE;
 
 #endif

@@ -3,6 +3,7 @@
 #include "node/store/allocate.h"
 #include "node/store/container.h"
 #include "node/store/freeing.h"
+#include "node/store/hash.h"
 #include "node/store/integer.h"
 #include "node/store/set_form.h"
 
@@ -280,7 +281,10 @@ const char *object_encoding_name(const struct object *object)
     switch (object_type(object)) {
     case OBJECT_STRING: break;
     case OBJECT_LIST: return object_is_outside(object) ? "quicklist" : "listpack";
-    case OBJECT_HASH: return object_is_outside(object) ? "hashtable" : "listpack";
+    case OBJECT_HASH:
+        return object_is_outside(object)      ? "hashtable"
+               : object_is_timed_hash(object) ? "listpackex"
+                                              : "listpack";
     case OBJECT_SET:
         return set_is_integers(object)     ? "intset"
                : object_is_outside(object) ? "hashtable"

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "node/store/dump_value.h"
 #include "node/store/hash.h"
 #include "node/store/list.h"
 #include "node/store/object.h"
@@ -71,6 +72,12 @@ static void write_member(void *context, struct bytes member, struct bytes value)
     write_bytes32(out, value);
 }
 
+static void write_timed_field(void *context, const struct hash_field *field)
+{
+    write_member(context, field->name, field->value);
+    write_u64(context, field->expire_at_ms);
+}
+
 static void write_only_member(void *context, struct bytes member, struct bytes value)
 {
     (void)value;
@@ -88,12 +95,15 @@ static void write_scored(void *context, struct bytes member, struct bytes held)
 
 uint64_t object_piece(const struct object *object, uint64_t cursor, size_t budget, struct buf *out)
 {
-    write_u8(out, (uint8_t)object_type(object));
+    write_u8(out, dump_type(object));
     size_t elements = object_elements_within(object, budget);
     switch (object_type(object)) {
     case OBJECT_STRING: return string_piece(object, cursor, budget, out);
     case OBJECT_LIST: return list_piece(object, cursor, budget, out);
-    case OBJECT_HASH: return hash_scan(object, cursor, elements, write_member, out);
+    case OBJECT_HASH:
+        return object_is_timed_hash(object)
+                   ? hash_scan_fields(object, cursor, elements, write_timed_field, out)
+                   : hash_scan(object, cursor, elements, write_member, out);
     case OBJECT_SET: return set_scan(object, cursor, elements, write_only_member, out);
     case OBJECT_ZSET: return zset_scan(object, cursor, elements, write_scored, out);
     case OBJECT_STREAM: return stream_piece(object, cursor, budget, out);
@@ -128,15 +138,16 @@ static int add_to_list(struct keyspace *keys, struct bytes key, uint64_t hash, s
     return result;
 }
 
-static int add_to_hash(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece)
+static int add_to_hash(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece,
+                       bool timed)
 {
     int result = TORC_OK;
     while (reader_left(piece) > 0 && !piece->failed && result == TORC_OK) {
         bool added;
-        struct bytes field = read_bytes32(piece, OBJECT_SIZE_MAX);
-        struct bytes value = read_bytes32(piece, OBJECT_SIZE_MAX);
-        result = piece->failed ? TORC_OK
-                               : keyspace_hash_set(keys, key, hash, field, value, &added, NULL);
+        struct hash_field field = {.name = read_bytes32(piece, OBJECT_SIZE_MAX)};
+        field.value = read_bytes32(piece, OBJECT_SIZE_MAX);
+        field.expire_at_ms = timed ? dump_read_expiry(piece) : 0;
+        result = piece->failed ? TORC_OK : keyspace_hash_put(keys, key, hash, &field, &added, NULL);
     }
     return result;
 }
@@ -174,7 +185,8 @@ static int add_elements(struct keyspace *keys, struct bytes key, uint64_t hash, 
     switch (type) {
     case OBJECT_STRING: return add_to_string(keys, key, hash, piece);
     case OBJECT_LIST: return add_to_list(keys, key, hash, piece);
-    case OBJECT_HASH: return add_to_hash(keys, key, hash, piece);
+    case OBJECT_HASH:
+    case DUMP_TIMED_HASH: return add_to_hash(keys, key, hash, piece, type == DUMP_TIMED_HASH);
     case OBJECT_SET: return add_to_set(keys, key, hash, piece);
     case OBJECT_ZSET: return add_to_zset(keys, key, hash, piece);
     case OBJECT_STREAM: return stream_add_piece(keys, key, hash, piece);

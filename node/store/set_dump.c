@@ -20,7 +20,7 @@ int set_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct r
                 uint64_t expire_at_ms)
 {
     struct members *members;
-    int result = members_read(payload, false, &members);
+    int result = members_read(payload, MEMBER_ALONE, &members);
     if (result != 0) {
         return result;
     }

@@ -12,6 +12,8 @@
 /* What all may hold back together, as a share of the total: 16384 slots x 2^-22 = 1/256. */
 #define PENDING_SHIFT 22
 
+static_assert(PENDING_MAX <= INT16_MAX, "keyspace.pending holds it");
+
 void database_init(struct database *database, struct store *store, unsigned number)
 {
     database->store = store;
@@ -27,6 +29,7 @@ void database_init(struct database *database, struct store *store, unsigned numb
         keys->pending = 0;
         keys->slot = (uint16_t)slot;
         keys->journaled = false;
+        keys->timed_hashes = 0;
     }
 }
 
@@ -38,6 +41,7 @@ struct store *store_create(void)
     }
     atomic_init(&store->memory, 0);
     atomic_init(&store->expiring, 0);
+    atomic_init(&store->timed, 0);
     eviction_init(&store->own_eviction);
     store->eviction = &store->own_eviction;
     atomic_init(&store->freeing, 0);
@@ -178,6 +182,12 @@ size_t store_expiry_count(const struct store *store)
 
 bool store_has_expiries(const struct store *store)
 {
+    return store_has_volatile_keys(store) ||
+           atomic_load_explicit(&store->timed, memory_order_relaxed) != 0;
+}
+
+bool store_has_volatile_keys(const struct store *store)
+{
     return atomic_load_explicit(&store->expiring, memory_order_relaxed) != 0;
 }
 
@@ -192,7 +202,7 @@ void keyspace_discard(struct keyspace *keys)
         journal_clear(keys);
     }
     uint64_t before = keys->table.memory;
-    keyspace_count_expiries(keys, -(int64_t)keyspace_expiry_count(keys));
+    (void)keyspace_take_expiry_counts(keys);
     store_leave_table(keyspace_store(keys), &keys->table);
     keyspace_settle(keys, before);
     keyspace_note_filled(keys);
@@ -209,7 +219,7 @@ void keyspace_settle(struct keyspace *keys, uint64_t before)
         atomic_fetch_add_explicit(&store->memory, (size_t)pending, memory_order_relaxed);
         pending = 0;
     }
-    keys->pending = (int32_t)pending;
+    keys->pending = (int16_t)pending;
 }
 
 void keyspace_account(struct keyspace *keys, int64_t delta)
@@ -220,13 +230,49 @@ void keyspace_account(struct keyspace *keys, int64_t delta)
     keyspace_settle(keys, before);
 }
 
+/* Updates the number of keyspaces in which some count is not zero. */
+static void count_keyspace(_Atomic uint32_t *keyspaces, size_t before, size_t after)
+{
+    if ((before == 0) != (after == 0)) {
+        atomic_fetch_add_explicit(keyspaces, after == 0 ? (uint32_t)-1 : 1u, memory_order_relaxed);
+    }
+}
+
 void keyspace_count_expiries(struct keyspace *keys, int64_t delta)
 {
-    uint32_t before = atomic_load_explicit(&keys->table.expiry_count, memory_order_relaxed);
-    uint32_t after = (uint32_t)(before + delta);
-    atomic_store_explicit(&keys->table.expiry_count, after, memory_order_relaxed);
-    if ((before == 0) != (after == 0)) {
-        atomic_fetch_add_explicit(&keyspace_store(keys)->expiring, after == 0 ? (uint32_t)-1 : 1u,
-                                  memory_order_relaxed);
+    const size_t before = table_expiry_count(&keys->table);
+    table_count_expiries(&keys->table, delta);
+    count_keyspace(&keyspace_store(keys)->expiring, before, before + (size_t)delta);
+}
+
+static void count_timed_hashes(struct keyspace *keys, int64_t delta)
+{
+    const int64_t after = (int64_t)keys->timed_hashes + delta;
+    assert(after >= 0);
+    assert(after <= INT32_MAX);
+    count_keyspace(&keyspace_store(keys)->timed, keys->timed_hashes, (size_t)after);
+    keys->timed_hashes = (uint32_t)after & INT32_MAX;
+}
+
+void keyspace_note_field_expiry(struct keyspace *keys, uint64_t hash, bool was_timed,
+                                uint64_t next_ms)
+{
+    count_timed_hashes(keys, (next_ms != 0) - (was_timed ? 1 : 0));
+    if (next_ms != 0) {
+        table_expect_expiry(&keys->table, hash, next_ms);
     }
+}
+
+struct expiry_counts keyspace_take_expiry_counts(struct keyspace *keys)
+{
+    const struct expiry_counts counts = {(uint32_t)keyspace_expiry_count(keys), keys->timed_hashes};
+    keyspace_count_expiries(keys, -(int64_t)counts.keys);
+    count_timed_hashes(keys, -(int64_t)counts.timed_hashes);
+    return counts;
+}
+
+void keyspace_add_expiry_counts(struct keyspace *keys, struct expiry_counts counts)
+{
+    keyspace_count_expiries(keys, counts.keys);
+    count_timed_hashes(keys, counts.timed_hashes);
 }

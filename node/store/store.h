@@ -81,6 +81,8 @@ size_t store_memory(const struct store *store);
 size_t store_key_count(const struct store *store);
 size_t store_expiry_count(const struct store *store);
 /* True if any key has an expiry. A single load, for frequent calls. Any thread. */
+bool store_has_volatile_keys(const struct store *store);
+/* The same if any key or any field of a hash has one. */
 bool store_has_expiries(const struct store *store);
 
 /* The hash that all keyspace functions take. Compute it once for each key and command. */
@@ -100,6 +102,9 @@ uint64_t keyspace_expire_at_ms(struct keyspace *keys, const struct object *objec
 /* Does both in one search, which costs less. If the key is absent: NULL and 0. */
 struct object *keyspace_find_with_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
                                          uint64_t *expire_at_ms);
+/* The same, but gives the time from which the key or one of its fields may have expired. */
+struct object *keyspace_find_with_due(struct keyspace *keys, struct bytes key, uint64_t hash,
+                                      uint64_t *due_ms);
 static inline bool object_expired_at(uint64_t expire_at_ms, uint64_t now_ms)
 {
     return expire_at_ms != 0 && expire_at_ms <= now_ms;
@@ -192,9 +197,11 @@ uint64_t store_objects_freed(const struct store *store);
 
 size_t keyspace_count(const struct keyspace *keys);
 size_t keyspace_expiry_count(const struct keyspace *keys);
+/* The number of hashes with a field that expires. */
+size_t keyspace_timed_hash_count(const struct keyspace *keys);
 size_t keyspace_memory(const struct keyspace *keys);
-/* The soonest expiry that may exist; 0 = none. A hint for the sweep: it may be too early, never too
- * late. */
+/* The soonest expiry of a key or field; 0 = none. A hint for the sweep: it may be too early, never
+ * too late. */
 uint64_t keyspace_next_expiry_ms(const struct keyspace *keys);
 
 /*
@@ -218,7 +225,10 @@ struct object *keyspace_random(struct keyspace *keys, struct prng *prng);
 /* Calls `visit` for up to `budget` expired objects. The visitor may delete the object that it gets,
  * but no other. Returns how many there were. Fewer than `budget` means that none is left. But one
  * call looks at no more than about five thousand objects: for a very large table,
- * keyspace_next_expiry_ms says whether there is more to look at. */
+ * keyspace_next_expiry_ms says whether there is more to look at.
+ *
+ * It also visits live hashes that have fields due, for keyspace_hash_expire. A hash counts as
+ * several objects, by its size. */
 typedef void keyspace_expirer(void *context, struct keyspace *keys, struct object *object);
 size_t keyspace_expired(struct keyspace *keys, uint64_t now_ms, size_t budget,
                         keyspace_expirer *visit, void *context);

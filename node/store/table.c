@@ -190,6 +190,7 @@ static int clone_segment(struct segment *segment, const struct segment *from, ui
     if (result != 0) {
         return result;
     }
+    segment->next_expiry_ms = from->next_expiry_ms;
     uint64_t *entries = segment_entries(segment);
     bool failed = false;
     for (size_t at = 0; at < segment->capacity; at++) {
@@ -254,5 +255,6 @@ int table_clone(struct table *table, const struct table *from)
         return result;
     }
     table_count_objects(table, (uint32_t)table_count(from));
+    table_count_expiries(table, (int64_t)table_expiry_count(from));
     return 0;
 }

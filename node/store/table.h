@@ -48,6 +48,18 @@ static inline size_t table_count(const struct table *table)
     return atomic_load_explicit(&table->count, memory_order_relaxed);
 }
 
+static inline size_t table_expiry_count(const struct table *table)
+{
+    return atomic_load_explicit(&table->expiry_count, memory_order_relaxed);
+}
+
+static inline void table_count_expiries(struct table *table, int64_t delta)
+{
+    atomic_store_explicit(&table->expiry_count,
+                          (uint32_t)((int64_t)table_expiry_count(table) + delta),
+                          memory_order_relaxed);
+}
+
 /* The segment where a key with that hash is, or would be. */
 static inline struct segment *table_segment(struct table *table, uint64_t hash)
 {
@@ -77,6 +89,17 @@ static inline struct object *place_object(struct place place)
 static inline uint64_t place_expire_at_ms(struct place place)
 {
     return segment_expire_at_ms(place.segment, place.at);
+}
+
+/* The same for an object of the table. */
+static inline uint64_t table_expire_at_ms(struct table *table, const struct object *object)
+{
+    if (!object_expires(object)) {
+        return 0;
+    }
+    uint64_t hash = key_hash(object_key(object));
+    const struct segment *segment = table_segment(table, hash);
+    return segment_expire_at_ms(segment, segment_find_object(segment, object, hash));
 }
 
 /* Makes room for one more key with that hash and expiry. 0 or TORC_ENOMEM (no key was moved or
@@ -145,8 +168,8 @@ static inline struct object *table_remove(struct table *table, struct place plac
 void table_init(struct table *table);
 /* Destroys all objects. The table is then as after table_init. */
 void table_clear(struct table *table);
-/* Fills an empty table with copies of another table's objects, which must be strings without
- * expiry. 0 or TORC_ENOMEM (still empty). */
+/* Fills an empty table with copies of another table's objects, which must be strings.
+ * 0 or TORC_ENOMEM (still empty). */
 int table_clone(struct table *table, const struct table *from) TORC_MUST_USE;
 
 /* Moves everything to another table, which must be empty. */
@@ -160,5 +183,14 @@ uint64_t table_scan(struct table *table, uint64_t cursor, size_t budget, keyspac
 uint64_t table_scan_bytes(struct table *table, uint64_t cursor, size_t budget,
                           keyspace_visitor *visit, void *context);
 struct object *table_random(struct table *table, struct prng *prng);
+
+/* Records that something with that hash expires then. Lowers the hints that are later. */
+void table_expect_expiry(struct table *table, uint64_t hash, uint64_t expire_at_ms);
+/* See keyspace_next_expiry_ms and keyspace_expired in store.h. The visitor's keyspace is NULL. */
+uint64_t table_next_expiry_ms(const struct table *table);
+size_t table_expired(struct table *table, uint64_t now_ms, size_t budget, keyspace_expirer *visit,
+                     void *context);
+/* Counts the expired members of a container, and corrects the hints that were too early. */
+size_t table_expired_count(struct table *table, uint64_t now_ms);
 
 #endif

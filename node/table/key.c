@@ -17,6 +17,9 @@ static const struct command object_subcommands[] = {
 };
 
 const struct command key_rows[] = {
+    {"clusterscan", -2, READ, ROUTE_LOCAL, NO_KEY, GROUP_GENERIC, clusterscan_command,
+     "Goes through the keys of the cluster, or of one slot, in small steps.", "9.1.0",
+     "O(N) where N is the number of keys asked for.", NULL},
     {"copy", -3, GROW, ROUTE_SLOT, TWO_KEYS, GROUP_GENERIC, copy_command,
      "Copies the value and expiry of a key to another key of its slot, or to another database.",
      "6.2.0", "O(N) where N is the size of the value.", NULL},
@@ -63,6 +66,9 @@ const struct command key_rows[] = {
     {"scan", -2, READ, ROUTE_ALL_SCAN, NO_KEY, GROUP_GENERIC, scan_command,
      "Goes through the keys in small steps.", "2.8.0",
      "O(1) a call and node; O(N) for all, where N is the number of keys.", NULL},
+    {"torc.scanslot", -3, READ | COMMAND_INTERNAL | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY,
+     GROUP_GENERIC, torc_scanslot_command, "Goes through the keys of one slot.", "9.1.0",
+     "O(N) where N is the number of keys asked for.", NULL},
     {"touch", -2, READ | FAST, ROUTE_SPLIT_SUM, ALL_KEYS, GROUP_GENERIC, touch_command,
      "Counts the keys that exist and notes them as used.", "3.2.1", O_N_ARGUMENTS, NULL},
     {"ttl", 2, READ | FAST, ROUTE_SLOT, ONE_KEY, GROUP_GENERIC, ttl_command,

@@ -12,6 +12,7 @@ void key_state_write(struct buf *out, const struct key_state *state)
     write_u64(out, state->sequence);
     write_u16(out, state->database);
     write_u8(out, state->present);
+    write_u64(out, state->field_expiry_ms);
 }
 
 /* False if it is malformed. */
@@ -25,6 +26,7 @@ static bool read_state(struct bytes encoded, struct key_state *out)
     out->sequence = read_u64(&reader);
     out->database = read_u16(&reader);
     out->present = read_u8(&reader) != 0;
+    out->field_expiry_ms = read_u64(&reader);
     return reader_finish(&reader) == TORC_OK && out->database < DATABASES_MAX;
 }
 

@@ -10,6 +10,7 @@
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
+#include "node/transactions/combine_msetex.h"
 #include "node/transactions/combine_streams.h"
 #include "node/transactions/scratch.h"
 #include "ring/slot.h"
@@ -26,7 +27,15 @@ struct brought {
     int64_t expire_at_ms;
 };
 
-enum kind { KIND_MOVE, KIND_MOVE_MEMBER, KIND_COPY, KIND_FIRST, KIND_STREAMS, KIND_BRING };
+enum kind {
+    KIND_MOVE,
+    KIND_MOVE_MEMBER,
+    KIND_COPY,
+    KIND_FIRST,
+    KIND_STREAMS,
+    KIND_MSETEX,
+    KIND_BRING
+};
 
 struct combine {
     struct worker *worker;
@@ -36,8 +45,9 @@ struct combine {
     int protocol;
     enum kind kind;
     unsigned round;
-    size_t chosen;    /* KIND_FIRST: index of the key's argument */
-    struct buf value; /* KIND_MOVE, KIND_COPY: that is moved or copied */
+    uint64_t began_ms; /* wall clock */
+    size_t chosen;     /* KIND_FIRST: index of the key's argument */
+    struct buf value;  /* KIND_MOVE, KIND_COPY: that is moved or copied */
     struct copy_options copy;
     struct brought *keys;
     size_t key_count;
@@ -53,6 +63,7 @@ static enum kind kind_of(const struct command *command)
     return command_moves_value(command)                  ? KIND_MOVE
            : strcmp(command->name, "smove") == 0         ? KIND_MOVE_MEMBER
            : strcmp(command->name, "copy") == 0          ? KIND_COPY
+           : strcmp(command->name, "msetex") == 0        ? KIND_MSETEX
            : strstr(command->name, "pop") != NULL        ? KIND_FIRST
            : (command->flags & COMMAND_KEY_STREAMS) != 0 ? KIND_STREAMS
                                                          : KIND_BRING;
@@ -68,6 +79,7 @@ struct combine *combine_create(struct worker *worker, const struct command *comm
                                     .argv = argv,
                                     .argc = argc,
                                     .protocol = protocol,
+                                    .began_ms = worker->now_wall_ms,
                                     .kind = kind_of(command)};
     }
     return combine;
@@ -300,6 +312,23 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
         return finish(reply, BYTES_LITERAL(":0\r\n"));
     }
     return finish(reply, is_error(restored) ? restored : BYTES_LITERAL(":1\r\n"));
+}
+
+/* ---- MSETEX ---- */
+
+static enum plan_state next_of_msetex(const struct combine *combine, struct plan *plan,
+                                      struct buf *reply)
+{
+    struct reply_writer writer = writer_to(combine, reply);
+    struct call call = {.command = combine->command,
+                        .argv = combine->argv,
+                        .argc = combine->argc,
+                        .now_ms = combine->began_ms,
+                        .reply = &writer,
+                        .worker = combine->worker};
+    const int result = combine_msetex_next(&call, combine->round, plan);
+    return result == TORC_OK && plan_steps(plan) == NULL ? PLAN_DONE
+                                                         : steps_or_failure(result, reply);
 }
 
 /* ---- from one set to another ---- */
@@ -547,6 +576,7 @@ enum plan_state combine_next(struct combine *combine, struct plan *plan, struct 
     case KIND_COPY: return next_of_copy(combine, plan, reply);
     case KIND_FIRST: return next_of_first(combine, plan, reply);
     case KIND_STREAMS: return combine_streams_next(&streams, combine->round, plan, reply);
+    case KIND_MSETEX: return next_of_msetex(combine, plan, reply);
     case KIND_BRING: break;
     }
     return next_of_bring(combine, plan, reply);

@@ -5,6 +5,7 @@
  *      LMOVE, SMOVE           look at both keys, then take from one and add to the other
  *      LMPOP, BLPOP, ZMPOP    ask each key how much it has, then take from the first that has any
  *      XREAD, XREADGROUP      read each stream on its own: see combine_streams.h
+ *      MSETEX                 set each key on its own: see combine_msetex.h
  *      all others             bring the values here (DUMP), execute the command on them, and write
  *                             back what has changed (RESTORE)
  */

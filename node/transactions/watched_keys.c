@@ -6,6 +6,7 @@
 #include "node/core/worker.h"
 #include "node/requests/execute.h"
 #include "node/store/databases.h"
+#include "node/store/hash.h"
 #include "node/transactions/batch.h"
 
 #include <stdlib.h>
@@ -157,10 +158,13 @@ bool watched_keys_look(struct call *call, struct bytes key, struct key_state *ou
         watched->since[index] = next_number(watched);
     }
     watched->until_ms[index] = call->now_ms + KEPT_MS;
+    const struct object *object = call_find(call, key, key_hash(key));
     *out = (struct key_state){.node = node_run(node),
                               .at = atomic_load_explicit(&watched->last, memory_order_relaxed),
                               .database = (uint16_t)keyspace_number(call->keys),
-                              .present = call_find(call, key, key_hash(key)) != NULL,
+                              .present = object != NULL,
+                              .field_expiry_ms =
+                                  object == NULL ? 0 : object_next_field_expiry_ms(object),
                               .effect_epoch = call->copy->effect_epoch,
                               .sequence = call->copy->sequence};
     return true;
@@ -182,8 +186,9 @@ static bool is_present(struct call *call, unsigned database, struct bytes key, u
 bool watched_keys_changed(struct call *call, struct bytes key, const struct key_state *before)
 {
     const uint64_t hash = key_hash(key);
-    if (is_present(call, before->database, key, hash) != before->present) {
-        return true; /* it may have expired just now */
+    if (is_present(call, before->database, key, hash) != before->present ||
+        object_expired_at(before->field_expiry_ms, call->now_ms)) {
+        return true; /* the key or a field may have expired just now */
     }
     if (before->effect_epoch == call->copy->effect_epoch &&
         before->sequence == call->copy->sequence) {

@@ -22,6 +22,7 @@ struct key_state {
     uint64_t node;                   /* of the run of a node whose numbers these are */
     uint64_t at;                     /* the number of the moment */
     uint64_t effect_epoch, sequence; /* how far the slot had come: see struct standing */
+    uint64_t field_expiry_ms;        /* when its first field expires; 0 = never */
     uint16_t database;
     bool present; /* there was such a key */
 };

@@ -187,7 +187,6 @@ return setmetatable({}, 1)
 return getmetatable(_G) == nil
 return rawget(_G, 'foo') == nil
 return type(rawget(redis, 'call'))
-return os
 return io
 return print
 return require

@@ -239,3 +239,26 @@ def test_classes_are_chosen(cluster):
     listener.close()
     with pytest.raises(redis.ResponseError, match="letters of"):
         cluster[0].client().config_set("notify-keyspace-events", "Q")
+
+
+# With the events of Redis 8.8, which the installed redis-server is too old to show.
+NEWER_STEPS = [
+    ("hsetex k fields 1 a 1", "hset"), ("hsetex k ex 100 fields 3 b 1 c 1 d 1", "hset hexpire"),
+    ("hexpire k 100 fields 2 a b", "hexpire"), ("hexpire k 100 nx fields 1 a", ""),
+    ("hincrbyfloat k a 1.5", "hincrbyfloat"), ("hpersist k fields 1 a", "hpersist"),
+    ("hgetex k ex 100 fields 1 a", "hexpire"), ("hgetex k persist fields 1 a", "hpersist"),
+    ("hexpire k 0 fields 1 a", "hdel"), ("hgetdel k fields 1 b", "hdel"),
+    ("hpexpire k 1 fields 1 c", "hexpire hexpired"), ("hpexpire k 1 fields 1 d", "hexpire hexpired del"),
+    ("increx k ex 100 enx", "incrby expire"), ("increx k ex 100 enx", "incrby"),
+    ("increx k byfloat 1 persist", "incrbyfloat persist"), ("delex k ifeq 3", "del"),
+    ("msetex 1 k v ex 100", "set expire"), ("msetex 1 k v keepttl", "set"),
+]
+
+
+def test_events_of_newer_commands(cluster, events):
+    listener = Listener(cluster[0].port, cluster.primary("k").port)
+    for request, names in NEWER_STEPS:
+        listener.client.execute_command(*request.split())
+        if names:
+            listener.hear([(f"0:{name}", "k") for name in names.split()])
+    listener.close()

@@ -382,3 +382,8 @@ def test_redis_py_locks(cluster):
         assert not cluster[0].client().lock("lock", timeout=10).acquire(blocking=False)
         assert lock.extend(5) and lock.reacquire()
         lock.release()
+
+
+def test_os_has_only_a_clock(cluster):
+    script = "local all = {} for name in pairs(os) do all[#all + 1] = name end return {all, os.clock() > 0}"
+    assert cluster[0].ask("EVAL", script, 0) == [[b"clock"], 1]

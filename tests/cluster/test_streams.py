@@ -128,3 +128,11 @@ def test_readers_miss_nothing_when_a_node_is_killed():
         for writer in writers:
             writer.join(20)
             assert writer.error is None
+
+
+def test_reading_the_last_entry_waits_for_an_empty_stream(cluster):
+    with cluster[0].raw() as raw:
+        raw.send(encode("XREAD", "BLOCK", 0, "STREAMS", "a", "b", "+", "+"))
+        wait_until(lambda: cluster[0].client().info("clients")["blocked_clients"] > 0)
+        cluster[1].ask("XADD", "b", "1-1", "f", "v")
+        assert raw.reply() == [[b"b", [[b"1-1", [b"f", b"v"]]]]]

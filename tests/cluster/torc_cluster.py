@@ -6,6 +6,7 @@ sanitizer without having been told to fails the test that used it.
 """
 
 import itertools
+import contextlib
 import os
 import pathlib
 import random
@@ -92,6 +93,24 @@ def listening_socket():
     server.bind(("127.0.0.1", 0))
     server.listen(16)
     return server
+
+
+@contextlib.contextmanager
+def running_server(program):
+    """Runs a redis-server or valkey-server, and gives its port."""
+    with listening_socket() as free:
+        port = free.getsockname()[1]
+    with tempfile.TemporaryDirectory() as folder:
+        process = subprocess.Popen(
+            [program, "--bind", "127.0.0.1", "--port", str(port), "--save", "", "--dir", folder],
+            stdout=subprocess.DEVNULL)
+        try:
+            wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None,
+                       what=f"{program} listens")
+            yield port
+        finally:
+            process.terminate()
+            process.wait(timeout=10)
 
 
 def raise_file_limit():

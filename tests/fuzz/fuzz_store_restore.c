@@ -64,20 +64,21 @@ struct walk {
     size_t count;
 };
 
-static void check_field(void *context, struct bytes field, struct bytes value)
+static void check_field(void *context, const struct hash_field *field)
 {
     struct walk *walk = context;
-    struct bytes copied = {0};
-    bool found = hash_get(walk->copy, field, &copied);
+    struct hash_field copied = {0};
+    bool found = hash_find(walk->copy, field->name, &copied);
     assert(found);
-    assert(bytes_equal(copied, value));
+    assert(bytes_equal(copied.value, field->value));
+    assert(copied.expire_at_ms == field->expire_at_ms);
     walk->count++;
 }
 
 static void check_same_hash(const struct object *object, const struct object *copy)
 {
     struct walk walk = {.copy = copy};
-    uint64_t next = hash_scan(object, 0, SIZE_MAX, check_field, &walk);
+    uint64_t next = hash_scan_fields(object, 0, SIZE_MAX, check_field, &walk);
     assert(next == 0);
     assert(walk.count > 0);
     assert(hash_count(object) == walk.count);

@@ -124,12 +124,15 @@ START_TEST(effects_are_deterministic)
         harness_run(&primary, buf_head(&request));
         const char *told = harness_effects(&primary);
         static const char *const never[] = {
-            "INCRBYFLOAT", "GETEX",   "GETSET", "GETDEL",  "SETEX",    "PSETEX", " PX ",
-            " EX ",        " NX",     " XX",    "EXPIRE ", "RENAMENX", "LMPOP",  "HINCRBYFLOAT",
-            "SPOP",        "ZINCRBY", "ZPOP",   "ZMPOP",   " GT ",     " LT "};
+            "INCRBYFLOAT", "GETEX",        "GETSET", "GETDEL",  "SETEX",   "PSETEX",
+            " PX ",        " EX ",         " NX",    " XX",     "EXPIRE ", "RENAMENX",
+            "LMPOP",       "HINCRBYFLOAT", "SPOP",   "ZINCRBY", "ZPOP",    "ZMPOP",
+            " GT ",        " LT ",         " FNX",   "INCREX",  "DELEX"};
         for (size_t i = 0; i < sizeof(never) / sizeof(never[0]); i++) {
-            ck_assert_msg(strstr(told, never[i]) == NULL, "%s was told as %s", buf_head(&request),
-                          told);
+            const char *found = strstr(told, never[i]);
+            const bool hsetex =
+                found != NULL && found > told && strncmp(found - 1, "HSETEX", 6) == 0;
+            ck_assert_msg(found == NULL || hsetex, "%s was told as %s", buf_head(&request), told);
         }
     }
     buf_deinit(&request);

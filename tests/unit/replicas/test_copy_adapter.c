@@ -101,6 +101,29 @@ START_TEST(test_effects)
 }
 END_TEST
 
+#define HSET_A "*4\r\n$4\r\nHSET\r\n$1\r\na\r\n$1\r\nf\r\n$1\r\n1\r\n"
+#define HEXPIRED_A "*3\r\n$13\r\ntorc.hexpired\r\n$1\r\na\r\n$1\r\nf\r\n"
+
+/* What these effects mean for key a, which was sent in part. */
+static enum piece_verdict verdict_after(const char *effects)
+{
+    char text[256];
+    uint64_t cursor = 1;
+    snprintf(text, sizeof(text), "%s", effects);
+    ck_assert(apply(effects));
+    return adapter->effect_is_on(adapter->context, bytes_of(text), BYTES_LITERAL("a"))
+               ? adapter->piece_effect(adapter->context, SLOT, bytes_of(text), &cursor)
+               : PIECE_BEGIN;
+}
+
+START_TEST(test_expired_fields_do_not_restart_pieces)
+{
+    ck_assert_int_eq(verdict_after(HSET_A HSET_A), PIECE_BEGIN);
+    ck_assert_int_eq(verdict_after(HEXPIRED_A HSET_A), PIECE_TELL);
+    ck_assert_int_eq(verdict_after(HEXPIRED_A RPUSH_A), PIECE_BEGIN); /* the hash is gone */
+}
+END_TEST
+
 START_TEST(test_effects_that_no_primary_sends)
 {
     static const char *const unlawful[] = {
@@ -511,6 +534,7 @@ int main(void)
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_effects);
+    tcase_add_test(tests, test_expired_fields_do_not_restart_pieces);
     tcase_add_test(tests, test_effects_that_no_primary_sends);
     tcase_add_test(tests, test_refill);
     tcase_add_test(tests, test_refill_that_begins_anew_or_ends_early);

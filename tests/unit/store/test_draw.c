@@ -4,7 +4,8 @@
 
 #define MEMBERS_MAX 3000
 
-static const struct member_source source = {hash_count, hash_scan, hash_random};
+static const struct member_source source = {
+    .count = hash_count, .scan = hash_scan, .random = hash_random};
 
 static struct store *store;
 static struct object *object; /* with the members key 0, key 1 .. */

@@ -1,0 +1,58 @@
+#include "node/commands/expired_fields.h"
+
+#include <assert.h>
+#include <string.h>
+
+struct removal {
+    struct call *call;
+    struct bytes key;
+};
+
+static void record_effect(void *context, const struct bytes *names, size_t count)
+{
+    const struct removal *removal = context;
+    struct bytes argv[2 + FIELDS_EXPIRED_MAX];
+    argv[0] = BYTES_LITERAL(EFFECT_FIELDS_EXPIRED);
+    argv[1] = removal->key;
+    memcpy(argv + 2, names, count * sizeof(*names));
+    removal->call->expired_fields += (uint32_t)count;
+    call_event(removal->call, EVENT_HASH, "hexpired", removal->key);
+    call_effect_without_event(removal->call, 2 + count, argv);
+}
+
+static struct object *find_rest(const struct call *call, struct bytes key, uint64_t hash)
+{
+    struct object *object = keyspace_find(call->keys, key, hash);
+    if (object == NULL) {
+        call_event(call, EVENT_GENERIC, "del", key);
+    }
+    return object;
+}
+
+struct object *expired_fields_remove(struct call *call, struct bytes key, uint64_t hash)
+{
+    struct removal removal = {call, key};
+    keyspace_hash_expire(call->keys, key, hash, call->now_ms, record_effect, &removal);
+    return find_rest(call, key, hash);
+}
+
+struct object *expired_fields_remove_named(struct call *call, struct object *object,
+                                           struct field_arguments fields)
+{
+    if (object == NULL || call->applying || !object_has_fields_due(object, call->now_ms)) {
+        return object;
+    }
+    struct removal removal = {call, call->argv[1]};
+    for (size_t i = 0; i < fields.count && object != NULL; i++) {
+        const struct bytes *name = field_argument(call, fields, i);
+        struct hash_field field;
+        if (hash_find(object, *name, &field) &&
+            object_expired_at(field.expire_at_ms, call->now_ms)) {
+            const bool removed = keyspace_hash_remove(call->keys, removal.key, call->hash, *name);
+            assert(removed);
+            record_effect(&removal, name, 1);
+            object = find_rest(call, removal.key, call->hash);
+        }
+    }
+    return object;
+}

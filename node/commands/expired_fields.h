@@ -1,0 +1,41 @@
+/*
+ * How commands treat the expired fields of a hash. Only the primary removes them, with the effect
+ * "torc.hexpired key field ...". call_find removes a bounded number, and a replica none. So a
+ * handler may still meet some: it removes those that it is about to change, and skips the others.
+ */
+#ifndef TORC_NODE_COMMANDS_EXPIRED_FIELDS_H
+#define TORC_NODE_COMMANDS_EXPIRED_FIELDS_H
+
+#include "node/commands/call.h"
+#include "node/store/hash.h"
+
+#define EFFECT_FIELDS_EXPIRED "torc.hexpired"
+
+/* One step of keyspace_hash_expire, with its effect and events. `key` must not lie in the hash.
+ * Returns the hash; NULL if it has lost its last field. */
+struct object *expired_fields_remove(struct call *call, struct bytes key, uint64_t hash);
+
+/* The arguments that name fields: `count` of them, `step` apart, from `first` on. */
+struct field_arguments {
+    size_t first, count, step;
+};
+static inline const struct bytes *field_argument(const struct call *call,
+                                                 struct field_arguments fields, size_t index)
+{
+    return &call->argv[fields.first + index * fields.step];
+}
+
+/* Removes those of the named fields that have expired. `object` is the hash of the first key, or
+ * NULL. Returns it as it is afterwards. */
+struct object *expired_fields_remove_named(struct call *call, struct object *object,
+                                           struct field_arguments fields);
+
+/* Finds a field to read. False if the hash is NULL, or if the field is absent or has expired. */
+static inline bool find_live_field(const struct call *call, const struct object *object,
+                                   struct bytes name, struct hash_field *out)
+{
+    return object != NULL && hash_find(object, name, out) &&
+           !object_expired_at(out->expire_at_ms, call->now_ms);
+}
+
+#endif

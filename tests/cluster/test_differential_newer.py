@@ -1,0 +1,179 @@
+"""The commands of Redis 7.4 to 8.8 and of Valkey 9.1 reply as there, with keys in several slots of three
+nodes. See recorded.py. No reply depends on the clock: each time is past or far ahead."""
+
+import pytest
+from differential import Commands, first_word, in_any_order
+from recorded import compare_recorded
+
+FAR_S = 4_000_000_000
+UNITS = {"EX": "HEXPIRE", "PX": "HPEXPIRE", "EXAT": "HEXPIREAT", "PXAT": "HPEXPIREAT"}
+DIGEST_OF_X = "eaf06c6480b2cd11"
+
+
+def without_clock(reply, exact_from):
+    """Hides the times below `exact_from`, which were relative."""
+    if isinstance(reply, list):
+        return [without_clock(each, exact_from) for each in reply]
+    return "a time" if reply[:1] == b":" and 0 < int(reply[1:]) < exact_from else reply
+
+
+class Newer(Commands):
+    EXACT_FROM = {b"HEXPIRETIME": FAR_S, b"HPEXPIRETIME": FAR_S * 1000, b"PEXPIRETIME": FAR_S * 1000,
+                  b"HTTL": 2**63, b"HPTTL": 2**63}
+    ODD_TIMES = (0, 0, -1, "x", 2**63)
+
+    def one(self, *choices):
+        return self.rng.choice(choices)
+
+    def maybe(self, *words, chance=0.4):
+        return list(words) if self.rng.random() < chance else []
+
+    def key(self):
+        return self.one("{t}a", "{t}b", "{t}c", "d", "e")
+
+    def value(self):
+        return "long" * 20 if self.rng.random() < 0.01 else self.one("x", "", 1, 1, 7, -3, 1.5)
+
+    def time(self, unit):
+        if self.rng.random() < 0.1:
+            return self.one(*self.ODD_TIMES, *[1, 1] * unit.endswith("AT"))
+        ahead = self.one(0, 1, 254, 255, 70_000, 2**24, 2**33)
+        return {"EX": 10**5, "PX": 10**8, "EXAT": FAR_S + ahead, "PXAT": FAR_S * 1000 + ahead}[unit]
+
+    def expiry(self, other):
+        unit = self.one(*UNITS, other, None)
+        return [unit, self.time(unit)] if unit in UNITS else [unit] * (unit is not None)
+
+    def arranged(self, *options):
+        """In any order, and at times one of them twice."""
+        options = [*options, *self.maybe(self.one(*options), chance=0.02)]
+        self.rng.shuffle(options)
+        return [word for option in options for word in option]
+
+    def next(self):
+        return [word if isinstance(word, bytes) else str(word).encode() for word in super().next()]
+
+    def compared(self, words, reply):
+        if words[0] in self.EXACT_FROM:
+            return without_clock(reply, self.EXACT_FROM[words[0]])
+        if words[0] == b"HSCAN" and isinstance(reply, list):
+            return in_any_order(reply[2])
+        return in_any_order(reply, 2) if words[0] == b"HGETALL" else reply
+
+
+class Fields(Newer):
+    ODD_TIMES = (*Newer.ODD_TIMES, 2**46)
+
+    def field(self):
+        return self.one(*"fghijk")
+
+    def fields(self, values=False):
+        count = self.one(1, 1, 2, 4)
+        words = [word for _ in range(count) for word in [self.field(), *[self.value()] * values]]
+        return ["FIELDS", count if self.rng.random() < 0.97 else self.one(0, -1, "x", 99), *words]
+
+    def hexpire(self):
+        unit = self.one(*UNITS)
+        condition = self.maybe(self.one("NX", "XX", *["GT", "LT"] * 2 * unit.endswith("AT")))
+        return [UNITS[unit], self.key(), self.time(unit), *self.arranged(condition, self.fields())]
+
+    def named(self):
+        name = self.one("HTTL", "HPTTL", "HEXPIRETIME", *["HPEXPIRETIME"] * 3, "HPERSIST", "HGETDEL")
+        return [name, self.key(), *self.fields()]
+
+    def hgetex(self):
+        return ["HGETEX", self.key(), *self.arranged(self.expiry("PERSIST"), self.fields())]
+
+    def hsetex(self):
+        condition = self.maybe(self.one("FNX", "FXX"))
+        return ["HSETEX", self.key(), *self.arranged(condition, self.expiry("KEEPTTL"), self.fields(True))]
+
+    def older(self):
+        key, field = self.key(), self.field()
+        return self.one(["HSET", key, field, self.value()], ["HSETNX", key, field, 2], ["HDEL", key, field],
+                        ["HINCRBY", key, field, 99], ["HINCRBYFLOAT", key, field, 0.5], ["HGETALL", key],
+                        ["HLEN", key], ["HSCAN", key, 0, "NOVALUES", "COUNT", 100])
+
+    def whole(self):
+        key, other = self.key(), self.key()
+        return self.one(["RENAME", key, other], ["COPY", key, other, "REPLACE"], ["DEL", key],
+                        ["DEL", key, other], ["SET", key, "x", "NX"], ["EXISTS", key])
+
+    MAKERS = ((hexpire, 20), (named, 25), (hgetex, 10), (hsetex, 20), (older, 22), (whole, 3))
+
+
+class Strings(Newer):
+    def comparison(self):
+        name = self.one("IFEQ", "IFNE", "IFDEQ", "IFDNE")
+        return [name, self.one(DIGEST_OF_X, DIGEST_OF_X.upper(), "0" * 16) if "D" in name else self.value()]
+
+    def set(self):
+        options = self.arranged(self.comparison(), self.maybe("GET"), self.expiry("KEEPTTL"))
+        return ["SET", self.key(), self.value(), *options]
+
+    def delex(self):
+        return ["DELEX", self.key(), *self.one([], ["IFDEQ", "0"], ["IF", "x"], *[self.comparison()] * 5)]
+
+    def msetex(self):
+        keys = sorted({self.key() for _ in range(self.one(1, 2, 3))})
+        count = len(keys) if self.rng.random() < 0.95 else self.one(0, -1, "x", 99)
+        return ["MSETEX", count, *[word for key in keys for word in (key, self.value())],
+                *self.arranged(self.maybe(self.one("NX", "XX")), self.expiry("KEEPTTL"))]
+
+    def increx(self):
+        kind = self.one("BYINT", "BYINT", "BYFLOAT")
+        large = (2**63 - 1, -2**63) if kind == "BYINT" else (0.25, -1.5)
+        lower, upper = sorted(self.one(-5, 0, 3, 10, *large) for _ in range(2))
+        amount = self.maybe(kind, self.one(0, 1, 4, -6, *large), chance=0.7 if kind == "BYINT" else 1)
+        expiry = self.expiry("PERSIST")
+        return ["INCREX", self.key(), *self.arranged(
+            amount, self.maybe("LBOUND", lower), self.maybe("UBOUND", upper), self.maybe("SATURATE"),
+            expiry, self.maybe("ENX", chance=0.5 if len(expiry) == 2 else 0.05))]
+
+    def read(self):
+        return [self.one("GET", "DIGEST", "PEXPIRETIME"), self.key()]
+
+    def other_type(self):
+        return ["SADD", self.key(), "x"]
+
+    def stream(self):
+        key, entry = self.one("s", "t"), self.one(*range(1, 6))
+        return self.one(["XADD", key, "0-*", "f", entry], ["XDEL", key, f"0-{entry}"],
+                        ["XTRIM", key, "MAXLEN", entry - 1], ["XREAD", "STREAMS", "s", "t", "+", "+"])
+
+    MAKERS = ((set, 20), (delex, 10), (msetex, 8), (increx, 30), (read, 27), (other_type, 2), (stream, 3))
+
+
+class Valkey(Fields):
+    """What Valkey alone has, and that the choices made for Redis suit its users. Its errors have other
+    words, and its options stand before the fields."""
+
+    ODD_TIMES = (10**8,)  # it reads a time only if the conditions hold
+
+    def arranged(self, *options):
+        return [word for option in options for word in option]
+
+    def compared(self, words, reply):
+        reply = super().compared(words, reply)
+        return b"-" if first_word(reply) in (b"-ERR", b"-WRONGTYPE") else reply
+
+    def conditional(self):
+        words = self.hsetex()
+        return [*words[:2], *self.maybe(self.one("NX", "XX")), *words[2:]]
+
+    def times(self):
+        return ["HPEXPIRETIME", self.key(), "FIELDS", 2, self.field(), self.field()]
+
+    def own(self):
+        key = self.one("text", "text", "text", self.key())
+        return self.one(["SET", "text", self.value()], ["DELIFEQ", key, self.value()],
+                        ["SET", key, 1, "IFEQ", self.value()], ["ZADD", "z", 1, self.field()],
+                        ["ZSCAN", "z", 0, "NOSCORES"], ["DEL", self.key()])
+
+    MAKERS = ((conditional, 30), (times, 20), (Fields.hexpire, 10), (own, 40))
+
+
+@pytest.mark.parametrize("family, variable",
+                         [(Fields, "TORC_REDIS"), (Strings, "TORC_REDIS"), (Valkey, "TORC_VALKEY")])
+def test_replies_are_those_of_the_newer_server(cluster, family, variable):
+    compare_recorded(cluster.primary("{t}").port, family, family.__name__.lower(), variable)
