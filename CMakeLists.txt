@@ -29,6 +29,8 @@ option(TORC_FUZZ "Build libFuzzer targets (clang only)" OFF)
 add_compile_definitions(_GNU_SOURCE)
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes
                     -Wvla -fno-omit-frame-pointer)
+# Otherwise position-independent code inlines no public function, even within its own file.
+add_compile_options(-fno-semantic-interposition)
 if(PROJECT_IS_TOP_LEVEL)
   add_compile_options(-Werror)
 endif()

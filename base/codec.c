@@ -6,27 +6,38 @@
 #include <endian.h>
 #include <string.h>
 
+/* Inlined with a constant size, this is one store. */
+static inline void write_fixed(struct buf *buf, const void *data, size_t size)
+{
+    if (TORC_LIKELY(buf_room(buf) >= size && !buf->failed)) {
+        memcpy(buf_tail(buf), data, size);
+        buf_commit(buf, size);
+    } else {
+        buf_append(buf, data, size);
+    }
+}
+
 void write_u8(struct buf *buf, uint8_t value)
 {
-    buf_append(buf, &value, sizeof(value));
+    write_fixed(buf, &value, sizeof(value));
 }
 
 void write_u16(struct buf *buf, uint16_t value)
 {
     uint16_t wire = htole16(value);
-    buf_append(buf, &wire, sizeof(wire));
+    write_fixed(buf, &wire, sizeof(wire));
 }
 
 void write_u32(struct buf *buf, uint32_t value)
 {
     uint32_t wire = htole32(value);
-    buf_append(buf, &wire, sizeof(wire));
+    write_fixed(buf, &wire, sizeof(wire));
 }
 
 void write_u64(struct buf *buf, uint64_t value)
 {
     uint64_t wire = htole64(value);
-    buf_append(buf, &wire, sizeof(wire));
+    write_fixed(buf, &wire, sizeof(wire));
 }
 
 void write_bytes16(struct buf *buf, struct bytes bytes)
@@ -66,7 +77,8 @@ static const uint8_t *reader_take(struct reader *reader, size_t size)
     return taken;
 }
 
-void read_raw(struct reader *reader, void *out, size_t size)
+/* Inlined with a constant size, this is one load. */
+static inline void read_fixed(struct reader *reader, void *out, size_t size)
 {
     const uint8_t *data = reader_take(reader, size);
     if (data == NULL) {
@@ -76,31 +88,36 @@ void read_raw(struct reader *reader, void *out, size_t size)
     memcpy(out, data, size);
 }
 
+void read_raw(struct reader *reader, void *out, size_t size)
+{
+    read_fixed(reader, out, size);
+}
+
 uint8_t read_u8(struct reader *reader)
 {
     uint8_t value;
-    read_raw(reader, &value, sizeof(value));
+    read_fixed(reader, &value, sizeof(value));
     return value;
 }
 
 uint16_t read_u16(struct reader *reader)
 {
     uint16_t wire;
-    read_raw(reader, &wire, sizeof(wire));
+    read_fixed(reader, &wire, sizeof(wire));
     return le16toh(wire);
 }
 
 uint32_t read_u32(struct reader *reader)
 {
     uint32_t wire;
-    read_raw(reader, &wire, sizeof(wire));
+    read_fixed(reader, &wire, sizeof(wire));
     return le32toh(wire);
 }
 
 uint64_t read_u64(struct reader *reader)
 {
     uint64_t wire;
-    read_raw(reader, &wire, sizeof(wire));
+    read_fixed(reader, &wire, sizeof(wire));
     return le64toh(wire);
 }
 

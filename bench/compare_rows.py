@@ -18,7 +18,10 @@ EXPIRE_LEAD_SECONDS = 0.5  # to spare, between the loading and the instant
 MEMORY_BACK = 0.1        # of what the keys took; less than that is back
 LATENCIES = {"p50_us": "p50 us", "p99_us": "p99 us", "p999_us": "p99.9 us"}
 NEVER_SECONDS = 60.0     # is shown for memory that was not back while it was watched
-CPU_TARGETS = {64: 0.55, 16: 0.60, 1: 0.93}
+PIPELINE_TARGETS = {64: 0.25, 16: 0.33}
+MANY_CLIENTS = 200
+WITHOUT_URING = "torc --io poll"
+REST_SECONDS = 8.0       # after which a server without load has tidied its memory, and rests
 
 
 # ---------------------------------------------------------------------------------- servers
@@ -58,24 +61,24 @@ class Ground:
         else:
             memcached_load.load(server, keys, size)
 
-    def settle(self):
-        time.sleep(SETTLE_QUICK_SECONDS if self.options.quick else SETTLE_SECONDS)
+    def settle(self, seconds=SETTLE_SECONDS):
+        time.sleep(SETTLE_QUICK_SECONDS if self.options.quick else seconds)
 
-    def run(self, server, pipeline, *, keys=None, size=None, more=(), beside=()):
+    def run(self, server, pipeline, *, keys=None, size=None, clients=None, more=(), beside=()):
         """One measurement: per operation the servers' CPU in ns, and what the load saw."""
         options = self.options
-        keys, size = keys or options.keys, size or options.size
+        keys, size, clients = keys or options.keys, size or options.size, clients or options.clients
         before = sum(each.cpu_ns() for each in (server, *beside))
         if server.speaks_resp:
             report = servers.run_bench(
                 server, "--keys", keys, "--size", size, "--ratio", "1:9", "--clients",
-                options.clients, "--pipeline", pipeline, "--no-load", "--seconds", options.seconds,
+                clients, "--pipeline", pipeline, "--no-load", "--seconds", options.seconds,
                 *more, beside=beside)
             operations, latency = report["operations"], report["latency"]["GET"]
             seen = {"ops": report["operations_per_second"],
                     **{head: latency[head] for head in LATENCIES}}
         else:
-            done = memcached_load.run(server, options.clients, pipeline, keys, size, options.seconds)
+            done = memcached_load.run(server, clients, pipeline, keys, size, options.seconds)
             operations, seen = done.operations, {"ops": done.operations / done.seconds}
         used = sum(each.cpu_ns() for each in (server, *beside)) - before
         return {"cpu_ns": used / operations, **seen}
@@ -102,12 +105,52 @@ def cpu_row(name, what, medians, *, of="torc", base="redis", target=None):
 
 def cpu(ground):
     rows = []
-    for pipeline, target in CPU_TARGETS.items():
+    for pipeline, target in PIPELINE_TARGETS.items():
         medians = ground.rounds({kind: lambda server=server: ground.run(server, pipeline)
                                  for kind, server in ground.filled().items()})
         rows.append(cpu_row(f"cpu-{pipeline}", f"CPU/op of redis's, pipeline {pipeline}", medians,
                             target=target))
     return rows
+
+
+def single(ground):
+    rows = []
+    with servers.start_torc("--io", "poll") as polling:
+        ground.load(polling, ground.options.size)
+        compared = {**ground.filled(), WITHOUT_URING: polling}
+        for name, clients, target, poll_target in (("cpu-1", ground.options.clients, 0.75, 0.88),
+                                                   ("cpu-many", MANY_CLIENTS, 0.70, 0.73)):
+            seen = ground.rounds({kind: functools.partial(ground.run, server, 1, clients=clients)
+                                  for kind, server in compared.items()})
+            cost = {kind: figures["cpu_ns"] for kind, figures in seen.items()}
+            rows.append(cpu_row(name, f"CPU/op of redis's, {clients} clients", seen, target=target))
+            rows.append(Row(f"{name}-poll", f"the same without io_uring, {clients} clients",
+                            cost[WITHOUT_URING] / cost["redis"], target=poll_target))
+            rows += [Row(f"{name}-{peer}", f"CPU/op of {peer}'s, {clients} clients",
+                         cost["torc"] / cost[peer], target=1.0) for peer, _, _ in ground.options.peer]
+    return rows
+
+
+def latency(ground):
+    pair = {kind: ground.filled()[kind] for kind in ("redis", "torc")}
+    rate = max(1000, round(ground.run(pair["redis"], 1)["ops"] / 2))
+    seen = ground.rounds({kind: functools.partial(ground.run, server, 1, more=("--rate", rate))
+                          for kind, server in pair.items()})
+    return [Row("p99", "p99 of redis's, at half of its top rate",
+                seen["torc"]["p99_us"] / seen["redis"]["p99_us"], target=1.0,
+                table=table_of(seen, "redis"), figures=seen)]
+
+
+def idle(ground):
+    with servers.torc_cluster.Cluster(3) as cluster:
+        def used():
+            return statistics.mean(servers.cpu_ns(node.process) for node in cluster.nodes)
+
+        ground.settle(REST_SECONDS)
+        before, began = used(), time.monotonic_ns()
+        time.sleep(5 * ground.options.seconds)
+        percent = 100 * (used() - before) / (time.monotonic_ns() - began)
+    return [Row("idle", "% of a core, one of 3 nodes without load", percent, target=0.3)]
 
 
 def zipf(ground):
@@ -193,7 +236,7 @@ def resident_per_key(ground, start, size, expiring=False):
             send_all(server, sets_until(keys, size, b"EX", 100_000))
         else:
             ground.load(server, size)
-        ground.settle()
+        ground.settle(REST_SECONDS)
         return (server.resident_bytes() - empty) / keys
 
 
@@ -209,7 +252,7 @@ def memory(ground):
     def table(figures):
         return [["", "bytes/key"], *([kind, f"{figure:.1f}"] for kind, figure in figures.items())]
 
-    return [Row("memory", "resident bytes per key", plain["torc"], form=".1f", target=100,
+    return [Row("memory", "resident bytes per key", plain["torc"], form=".1f", target=92,
                 table=table(plain), figures=plain),
             Row("memory-ttl", "resident bytes per key, each with a TTL", expiring["torc"], form=".1f",
                 target=106, table=table(expiring), figures=expiring),
@@ -320,7 +363,10 @@ def expiry(ground):
 
 
 GROUPS = {
-    "cpu": (cpu, "server CPU per operation, pipelines of 64, 16 and 1"),
+    "cpu": (cpu, "server CPU per operation, pipelines of 64 and 16"),
+    "single": (single, "the same without pipelines, with io_uring and without"),
+    "latency": (latency, "latency at half load, without pipelines"),
+    "idle": (idle, "CPU of a node without load"),
     "workers": (workers, "2 workers beside 1, and one hot key; pipeline 16, all cores"),
     "memory": (memory, "resident bytes per key above an empty server"),
     "growth": (growth, "delays while the keys grow to ten times --keys"),

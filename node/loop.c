@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
+#include "node/core/rest.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/intake.h"
 #include "node/memory/maintenance.h"
@@ -21,6 +22,7 @@
 #include "node/requests/large_request.h"
 #include "node/requests/late_reply.h"
 #include "node/requests/operation.h"
+#include "node/requests/operation_pool.h"
 #include "node/requests/refused_client.h"
 #include "node/requests/replies.h"
 #include "node/requests/unread.h"
@@ -46,6 +48,7 @@
 #define SLOW_TICK_SECONDS                                                                          \
     0.04 /* while keys expire, but none has lately; or transactions have ended */
 #define IDLE_TICK_SECONDS 0.1 /* otherwise */
+#define REST_TICK_SECONDS 0.5 /* see rest.h */
 #define MEMORY_LOOK_MS 100
 #define ACCEPTS_PER_EVENT 64
 #define ACCEPT_PAUSE_MS 100 /* when file descriptors have run out */
@@ -204,6 +207,13 @@ static void poll_streams(struct worker *worker, uint64_t now_ms)
     }
 }
 
+/* True if no client waits for a deadline that only a tick would notice. */
+static bool may_rest(const struct worker *worker)
+{
+    return node_rests(worker->node) && worker->sent_total == 0 && worker->unread == NULL &&
+           atomic_load(&worker->node->pause_until_ms) == worker->pause_seen_ms;
+}
+
 /* Sets how often the worker ticks: as often as it has a reason to. */
 static void set_tick(struct worker *worker)
 {
@@ -223,6 +233,7 @@ static void set_tick(struct worker *worker)
                     : node_freeing(worker->node) > 0     ? FREEING_TICK_SECONDS
                     : busy                               ? TICK_SECONDS
                     : expires || worker->waiting != NULL ? SLOW_TICK_SECONDS
+                    : may_rest(worker)                   ? REST_TICK_SECONDS
                                                          : IDLE_TICK_SECONDS;
     if (worker->tick.repeat != wanted) {
         worker->tick.repeat = wanted;
@@ -384,6 +395,9 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     unread_tick(worker, now_ms);
     worker_trim_arguments(worker);
     drop_failed_ring(worker);
+    if (node_rests(worker->node)) {
+        operation_pool_clear(worker);
+    }
     /* Replies may be waiting only for the lease, and nothing wakes the worker when it returns. */
     worker->acks_arrived = worker->acks_arrived || worker->waiting != NULL;
     links_expire(worker->links, now_ms);
@@ -533,6 +547,8 @@ void worker_destroy(struct worker *worker)
     argument_list_deinit(&worker->arguments);
     argument_list_deinit(&worker->replayed);
     argument_list_deinit(&worker->looked_at);
+    operation_pool_clear(worker);
+    buf_deinit(&worker->frame_head);
     buf_deinit(&worker->effects);
     buf_deinit(&worker->messages);
     answer_deinit(&worker->chunk);

@@ -16,6 +16,7 @@
 #include "node/loop.h"
 #include "node/memory/memory.h"
 #include "node/observe/observe.h"
+#include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/os/file_limit.h"
 #include "node/os/net.h"
@@ -57,7 +58,7 @@ static int create_parts(struct node *node)
     node->scripts = script_cache_create();
     node->copy_audit = copy_audit_create();
     node->cluster_text = cluster_text_create();
-    node->slots = calloc(SLOT_COUNT, sizeof(*node->slots));
+    node->slots = allocator_huge_table(SLOT_COUNT * sizeof(*node->slots));
     node->workers = calloc(node->config.threads + HELPERS, sizeof(struct worker *));
     if (node->commands == NULL || node->store == NULL || node->incoming_store == NULL ||
         node->tracking == NULL || node->scripts == NULL || node->copy_audit == NULL ||

@@ -512,6 +512,15 @@ static bool take_outcome(struct bytes *payload, struct outcome *out)
     return true;
 }
 
+struct bytes copy_peek_effects(const struct op *op)
+{
+    struct bytes effects = op->payload;
+    struct outcome outcome;
+    const bool ordinary = op->kind == OP_EFFECT && (op->flags & OP_FLAG_TRANSACTION) == 0 &&
+                          ((op->flags & OP_FLAG_ONCE) == 0 || take_outcome(&effects, &outcome));
+    return ordinary ? effects : (struct bytes){NULL, 0};
+}
+
 static enum copy_verdict receive_effect(struct copy *copy, const struct copy_host *host,
                                         const struct op *op)
 {

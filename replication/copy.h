@@ -104,18 +104,18 @@ struct copy {
     bool stays;     /* acting: the node follows the slot afterwards, and keeps the copy */
     bool untouched; /* the last view changed nothing about this slot */
     uint8_t member_count;
-    uint16_t leader;       /* peer that leads by the view; COPY_PEER_NONE = this node, or none */
-    uint16_t source;       /* peer whose operations may change this copy */
-    uint16_t index;        /* of the slot; constant */
-    uint16_t level;        /* of the view: what every member reads; see ring/feature_level.h */
-    uint64_t generation;   /* of the stream that attached or refills this copy */
-    uint64_t epoch;        /* of the view that gave the role */
-    uint64_t none_since;   /* COPY_NONE: the epoch since which the slot is not on this node */
+    uint16_t leader; /* peer that leads by the view; COPY_PEER_NONE = this node, or none */
+    uint16_t source; /* peer whose operations may change this copy */
+    uint16_t index;  /* of the slot; constant */
+    uint16_t level;  /* of the view: what every member reads; see ring/feature_level.h */
+    struct copy_member *members; /* primary; owned */
+    uint64_t sequence;           /* of the last effect */
+    uint64_t effect_epoch;       /* of the last effect */
+    uint64_t generation;         /* of the stream that attached or refills this copy */
+    uint64_t epoch;              /* of the view that gave the role */
+    uint64_t none_since;         /* COPY_NONE: the epoch since which the slot is not on this node */
     uint64_t refills_from; /* refills under older views are void: the epoch of the last view that
                               voided this node's attachments, or began the reign of the leader */
-    uint64_t effect_epoch; /* of the last effect */
-    uint64_t sequence;     /* of the last effect */
-    struct copy_member *members;       /* primary; owned */
     struct outcomes *outcomes;         /* of named writes; owned; NULL = none */
     struct outcomes *incoming;         /* the same, of the refill under way */
     struct transactions *transactions; /* over several slots; owned; NULL = none */
@@ -347,5 +347,8 @@ enum copy_verdict {
  * epoch of the view that the node has installed. */
 enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
                                uint16_t sender, uint64_t generation, uint64_t own_epoch);
+
+/* The commands of an ordinary effect, unchecked; empty for every other operation. */
+struct bytes copy_peek_effects(const struct op *op);
 
 #endif

@@ -6,9 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SHORT_REPLY_MAX 16 /* +OK and most integers need no allocation */
+
 struct outcome {
     uint64_t id;
-    char *reply; /* owned; never NULL */
+    union {
+        char short_reply[SHORT_REPLY_MAX];
+        char *long_reply; /* owned */
+    };
     uint32_t reply_size;
     bool aged;
 };
@@ -28,6 +33,35 @@ struct outcomes {
     size_t list_count;
     size_t client_count; /* of these, clients' */
 };
+
+static struct bytes reply_of(const struct outcome *outcome)
+{
+    const bool is_long = outcome->reply_size > SHORT_REPLY_MAX;
+    return (struct bytes){is_long ? outcome->long_reply : outcome->short_reply,
+                          outcome->reply_size};
+}
+
+/* False: no memory. */
+static bool keep_reply(struct outcome *outcome, struct bytes reply)
+{
+    const size_t size = reply.size > OUTCOME_REPLY_SIZE_MAX ? 0 : reply.size;
+    char *kept = outcome->short_reply;
+    if (size > SHORT_REPLY_MAX) {
+        kept = outcome->long_reply = malloc(size);
+    }
+    if (kept != NULL && size > 0) {
+        memcpy(kept, reply.data, size);
+    }
+    outcome->reply_size = (uint32_t)size;
+    return kept != NULL;
+}
+
+static void drop_reply(struct outcome *outcome)
+{
+    if (outcome->reply_size > SHORT_REPLY_MAX) {
+        free(outcome->long_reply);
+    }
+}
 
 void write_name_encode(struct buf *out, const struct write_name *write_name)
 {
@@ -64,7 +98,7 @@ void outcomes_destroy(struct outcomes *outcomes)
     for (size_t i = 0; i < outcomes->list_count; i++) {
         struct outcome_list *list = &outcomes->lists[i];
         while (list->start < list->end) {
-            free(list->items[list->start].reply);
+            drop_reply(&list->items[list->start]);
             list->start++;
         }
         free(list->items);
@@ -106,7 +140,7 @@ struct bytes outcomes_find(const struct outcomes *outcomes, const struct write_n
     if (list != NULL) {
         size_t at = lower_bound(list, write_name->id);
         if (at < list->end && list->items[at].id == write_name->id) {
-            return (struct bytes){list->items[at].reply, list->items[at].reply_size};
+            return reply_of(&list->items[at]);
         }
     }
     return (struct bytes){NULL, 0};
@@ -151,10 +185,10 @@ static bool make_room(struct outcome_list *list)
         return true;
     }
     size_t count = list->end - list->start;
-    if (list->start > list->capacity / 2) {
+    if (list->start > 0 && list->start >= list->capacity / 2) {
         memmove(list->items, list->items + list->start, count * sizeof(list->items[0]));
     } else {
-        size_t capacity = list->capacity == 0 ? 4 : 2 * list->capacity;
+        size_t capacity = list->capacity == 0 ? 2 : 2 * list->capacity;
         struct outcome *items = malloc(capacity * sizeof(*items));
         if (items == NULL) {
             return false;
@@ -178,32 +212,22 @@ int outcomes_note(struct outcomes *outcomes, const struct write_name *write_name
     if (list == NULL) {
         list = add_list(outcomes, write_name->origin);
     }
-    size_t size = reply.size > OUTCOME_REPLY_SIZE_MAX ? 0 : reply.size;
-    char *kept = malloc(size + 1);
-    if (list == NULL || kept == NULL || !make_room(list)) {
-        free(kept);
+    struct outcome noted = {.id = write_name->id};
+    if (list == NULL || !make_room(list) || !keep_reply(&noted, reply)) {
         return TORC_ENOMEM;
-    }
-    if (size > 0) {
-        memcpy(kept, reply.data, size);
     }
     size_t at = lower_bound(list, write_name->id);
     struct outcome *item = &list->items[at];
     if (at < list->end && item->id == write_name->id) {
-        /* Told again, by a refill. */
-        char *before = item->reply;
-        item->reply = kept;
-        item->reply_size = (uint32_t)size;
-        item->aged = false;
-        free(before);
+        drop_reply(item); /* told again, by a refill */
     } else {
         memmove(item + 1, item, (list->end - at) * sizeof(*item));
         list->end++;
-        *item = (struct outcome){.id = write_name->id, .reply = kept, .reply_size = (uint32_t)size};
     }
+    *item = noted;
     list->settled = write_name->settled > list->settled ? write_name->settled : list->settled;
     while (list->start < list->end && list->items[list->start].id < list->settled) {
-        free(list->items[list->start].reply);
+        drop_reply(&list->items[list->start]);
         list->start++;
     }
     return TORC_OK;
@@ -226,7 +250,7 @@ void outcomes_age(struct outcomes *outcomes)
         size_t kept = list.start;
         for (size_t at = list.start; at < list.end; at++) {
             if (list.items[at].aged) {
-                free(list.items[at].reply);
+                drop_reply(&list.items[at]);
             } else {
                 list.items[kept] = list.items[at];
                 list.items[kept++].aged = true;
@@ -250,8 +274,7 @@ void outcomes_each(const struct outcomes *outcomes, outcomes_visitor *visit, voi
         for (size_t at = list->start; at < list->end; at++) {
             struct write_name write_name = {
                 .origin = list->origin, .id = list->items[at].id, .settled = list->settled};
-            visit(context, &write_name,
-                  (struct bytes){list->items[at].reply, list->items[at].reply_size});
+            visit(context, &write_name, reply_of(&list->items[at]));
         }
     }
 }

@@ -76,6 +76,9 @@ int quorum_check_durable(struct bytes durable, uint16_t level) TORC_MUST_USE;
 int quorum_receive(struct quorum *quorum, struct bytes message, uint64_t now_ms) TORC_MUST_USE;
 /* Does what is due; call every few milliseconds. */
 void quorum_tick(struct quorum *quorum, uint64_t now_ms);
+/* If all nodes are up and punctual, and nothing is being decided: the time of the next lease
+ * request. No tick is needed before it, unless a message arrives. Otherwise 0. */
+uint64_t quorum_calm_until_ms(const struct quorum *quorum);
 /* Looks whether another view is called for, and proposes it if that is this node's to do. `facts`
  * sorted by id. */
 void quorum_consider(struct quorum *quorum, const struct member_fact *facts, size_t fact_count,

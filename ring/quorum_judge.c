@@ -233,3 +233,33 @@ void quorum_consider(struct quorum *quorum, const struct member_fact *facts, siz
     }
     view_release(next);
 }
+
+/* ---- calm ---- */
+
+/* Long before silence has any consequence. */
+static bool is_late(const struct quorum *quorum, uint64_t heard_ms)
+{
+    return quorum->now_ms > heard_ms + quorum->view->lease_ms / 4;
+}
+
+static bool is_well(const struct quorum *quorum, const struct view_node *node)
+{
+    const struct support *support = supports_find(&quorum->supports, &node->id);
+    return node->status == NODE_UP &&
+           (!quorum_is_voter(quorum) ||
+            (support != NULL && !support->ended && !is_late(quorum, support->heard_ms)));
+}
+
+uint64_t quorum_calm_until_ms(const struct quorum *quorum)
+{
+    const struct view *view = quorum->view;
+    bool calm = !view->changing && quorum->complete_epoch == view->epoch && !quorum->leaving &&
+                quorum->slow_count == 0 && quorum->wish_until_ms == 0 &&
+                quorum->pending_since_ms == 0 && quorum->agreement.accepted_view == NULL &&
+                agreement_is_idle(&quorum->agreement, quorum->now_ms) &&
+                quorum_lease_until_ms(quorum) > quorum->now_ms + view->lease_ms / 2;
+    for (size_t i = 0; i < view->node_count && calm; i++) {
+        calm = is_well(quorum, &view->nodes[i]);
+    }
+    return calm ? quorum->lease_at_ms : 0;
+}

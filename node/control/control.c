@@ -10,12 +10,14 @@
 #include "node/control/view_install.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
+#include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/os/resolver.h"
 #include "node/security/datagrams.h"
 #include "node/store/databases.h"
+#include "node/tracking/tracking.h"
 #include "ring/quorum.h"
 
 #include <errno.h>
@@ -25,6 +27,7 @@
 
 #define TICK_SECONDS 0.01
 #define CHANGING_TICK_SECONDS 0.002 /* while slots move, because clients wait for that */
+#define REST_MS_MAX 250             /* between two ticks of a node that rests: see rest.h */
 #define CATCH_UP_PERIOD_MS 100
 #define SERVE_FIRST_MS 100 /* after a view */
 #define HOUSEKEEPING_PERIOD_MS 1000
@@ -132,6 +135,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     if (control->quorum == NULL) {
         return; /* it is still joining */
     }
+    rest_interrupt(control->node);
     if (atomic_exchange(&control->name_answered, false)) {
         control->introduce_at_ms = 0;
     }
@@ -222,7 +226,10 @@ static void measure_rates(struct control *control)
 static void housekeeping(struct control *control)
 {
     struct node *node = control->node;
-    count_copied(node);
+    if (!node_rests(node)) {
+        count_copied(node);
+    }
+    rest_count_second(node);
     measure_rates(control);
     struct gossip_load load = {.key_count = node_led_keys(node),
                                .memory_bytes = node_memory(node),
@@ -270,11 +277,39 @@ static void introduce_members(struct control *control)
     }
 }
 
-static void set_tick(struct control *control)
+/* How long the thread may sleep beyond its usual tick; 0 = not at all. Ends the node's rest if
+ * there is trouble. */
+static uint64_t rest_ms(struct control *control)
 {
-    const struct view *view = control->quorum == NULL ? NULL : quorum_view(control->quorum);
-    double wanted = view != NULL && view->changing ? CHANGING_TICK_SECONDS : TICK_SECONDS;
-    if (control->tick.repeat != wanted) {
+    struct node *node = control->node;
+    const uint64_t calm_until_ms = quorum_calm_until_ms(control->quorum);
+    /* Clients that cache keys rely on workers to notice a silent peer in time. */
+    if (calm_until_ms == 0 || node_has_busy_slots(node) ||
+        atomic_load(&node->tracking->clients) > 0) {
+        rest_interrupt(node);
+    }
+    if (!node_rests(node)) {
+        return 0;
+    }
+    pthread_mutex_lock(&node->gossip_lock);
+    const int64_t gossip_ms = (int64_t)(gossip_next_ms(node->gossip) - clock_monotonic_ms());
+    pthread_mutex_unlock(&node->gossip_lock);
+    const int64_t quorum_ms = (int64_t)(calm_until_ms - clock_lease_ms());
+    const int64_t due_ms = gossip_ms < quorum_ms ? gossip_ms : quorum_ms;
+    return due_ms < 0 ? 0 : due_ms < REST_MS_MAX ? (uint64_t)due_ms : REST_MS_MAX;
+}
+
+/* After a tick it sets the next one. After other events it may only bring that forward. */
+static void set_tick(struct control *control, bool ticked)
+{
+    if (control->quorum == NULL || !ev_is_active(&control->tick)) {
+        return;
+    }
+    const double usual =
+        quorum_view(control->quorum)->changing ? CHANGING_TICK_SECONDS : TICK_SECONDS;
+    const double wanted = usual + (double)rest_ms(control) / 1000;
+    if (ticked ? control->tick.repeat != wanted
+               : ev_timer_remaining(control->loop, &control->tick) > wanted) {
         control->tick.repeat = wanted;
         ev_timer_again(control->loop, &control->tick);
     }
@@ -310,7 +345,6 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     view_install_late(control->node, &control->adapter, control->peers_of_view);
     takeover_driver_tick(control->takeover, now_ms);
     leave_tick(control, now_ms);
-    set_tick(control);
     if (now_ms >= control->catch_up_at_ms) {
         control->catch_up_at_ms = now_ms + CATCH_UP_PERIOD_MS;
         catch_up(control);
@@ -334,6 +368,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         gossip_driver_exchange(control);
     }
     links_expire(&control->links, now_ms);
+    set_tick(control, true);
 }
 
 static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int events)
@@ -342,6 +377,9 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     (void)events;
     struct control *control = watcher->data;
     transports_serve(&control->transports);
+    if (control->tick.repeat > TICK_SECONDS) {
+        set_tick(control, false);
+    }
 }
 
 /* ---- life ---- */

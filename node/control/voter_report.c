@@ -8,6 +8,7 @@
 #include "node/control/view_install.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
+#include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/refills.h"
@@ -40,7 +41,7 @@ static void look(struct control *control, uint64_t now_ms)
     struct voter_report *report = &control->report;
     uint64_t epoch = atomic_load(&node->epoch);
     bool complete = report->complete_epoch == epoch;
-    if (now_ms < report->look_at_ms) {
+    if (now_ms < report->look_at_ms || (complete && node_rests(node))) {
         return;
     }
     uint64_t began_us = clock_monotonic_us();

@@ -45,11 +45,12 @@ void answer_join(struct answer *answer, struct answer *part)
     part->guarded = false;
 }
 
-struct answer answer_take(struct answer *answer)
+void answer_move(struct answer *to, struct answer *from)
 {
-    struct answer taken = *answer;
-    *answer = (struct answer){0};
-    return taken;
+    struct buf spare = to->bytes;
+    buf_reset(&spare, SIZE_MAX);
+    *to = *from;
+    *from = (struct answer){.bytes = spare};
 }
 
 void answer_deinit(struct answer *answer)

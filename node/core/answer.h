@@ -16,7 +16,7 @@
 
 struct worker;
 
-/* Zeroed = empty. May be moved with answer_take. */
+/* Zeroed = empty. May be moved with answer_move. */
 struct answer {
     struct buf bytes;
     struct ack_set acks; /* positions that the replicas must have acknowledged */
@@ -41,8 +41,8 @@ enum ack_state answer_state(const struct answer *answer, const struct worker *wo
 /* Makes `answer` wait for everything that `part` waits for. Its bytes and its count do not
  * change. */
 void answer_join(struct answer *answer, struct answer *part);
-/* Moves the answer out and leaves an empty one. */
-struct answer answer_take(struct answer *answer);
+/* Moves an answer into an empty one. They exchange buffers, so that neither has to allocate. */
+void answer_move(struct answer *to, struct answer *from);
 /* Empties it, and keeps a buffer of at most `kept` bytes. Inline, because it runs once a batch. */
 static inline void answer_reset(struct answer *answer, size_t kept)
 {

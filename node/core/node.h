@@ -46,6 +46,8 @@ struct worker;
 
 /* State of the function memory_watch. */
 struct memory_watch {
+    uint64_t bytes_before; /* of data, at the last read of the statistics */
+    uint64_t bytes_tidied; /* of data, at the last compaction of tables */
     uint64_t moved_before; /* keys moved before the present round of compaction began */
     unsigned looks, pause, rounds;
     uint64_t looked_ms; /* monotonic clock */
@@ -146,6 +148,7 @@ struct node {
     _Atomic bool pause_writes_only;
     _Atomic uint64_t http_warning_due_ms; /* no warning is logged before; monotonic clock */
     _Atomic bool stopping;
+    _Atomic unsigned quiet_seconds; /* see rest.h */
     _Atomic uint32_t blocked_clients;
     _Atomic uint32_t slot_tasks;      /* sum of slot->tasks */
     _Atomic uint64_t unread_bytes;    /* replies that clients have not read yet: see unread.h */
@@ -165,6 +168,7 @@ struct node {
     _Atomic uint64_t led_seen_at_bytes;  /* size of all keys and values at that moment */
     _Atomic int64_t copied_since_bytes;  /* growth since then of the slots it only copies */
     _Atomic uint64_t led_share_permille; /* part of --memory for the slots it leads */
+    _Atomic bool compact_tables;         /* the present round of compaction moves only tables */
     _Atomic bool compact_pressed;        /* memory is short: compact with the shortest ticks */
     _Atomic uint64_t compact_budget_us;  /* time for compaction in each tick of a worker */
     _Atomic uint64_t memory_peak;        /* most bytes of keys and values, looked at each second */

@@ -34,9 +34,11 @@ struct slot {
     uint8_t listened;       /* slot lock; enum slot_listening */
     _Atomic uint16_t tasks; /* any thread; of helpers, also those that have not begun */
 
-    /* slot lock; `keys` is also read without it, to prefetch memory */
-    struct copy copy;
+    /* slot lock; `keys` is also read without it, to prefetch memory. What every command touches
+     * comes first, up to copy.sequence. */
     _Atomic(struct keyspace *) keys;
+    uint64_t commands; /* executed here since the node started */
+    struct copy copy;
     struct keyspace *incoming; /* built by a refill; replaces `keys` at its end */
     struct waiters *waiters;   /* blocked commands; NULL = none: see blocking.h */
     struct tracked *tracked;   /* keys that clients cache; NULL = none, as always while the slot is
@@ -47,7 +49,6 @@ struct slot {
 
     /* slot lock */
     bool wanted;         /* a request waits until a transaction has left the slot */
-    uint64_t commands;   /* executed here since the node started */
     uint64_t left_epoch; /* epoch of the last view that took the slot from this node while it served
                             it; the next primary must ask this node before it serves. 0 = none */
 };

@@ -2,6 +2,8 @@
 
 #include "node/os/clock.h"
 
+#include <string.h>
+
 void worker_wake(struct worker *worker)
 {
     if (!atomic_exchange(&worker->woken, true)) {
@@ -78,6 +80,10 @@ bool worker_take_view(struct worker *worker)
     const struct view *view = node_view(worker->node);
     view_release(worker->view);
     worker->view = view;
+    if (worker->knows_leaders) {
+        worker->knows_leaders = false;
+        memset(worker->leaders, 0, sizeof(worker->leaders));
+    }
     worker->view_epoch = view == NULL ? 0 : view->epoch;
     return true;
 }

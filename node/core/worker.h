@@ -158,6 +158,12 @@ struct worker {
     struct names wait_names; /* of blocking commands; they have their own origin, since one that
                                 waits for long would keep later writes from being settled */
     uint64_t age_at_ms;      /* when to age outcomes next; monotonic clock */
+    struct operation *spare_operations; /* see operation_pool.h */
+    size_t spare_bytes;
+    struct buf frame_head; /* what precedes the command in the request that is being forwarded */
+    /* 1 + the peer to which it has forwarded a request for the slot under this view; 0 = none. */
+    uint16_t leaders[SLOT_COUNT];
+    bool knows_leaders; /* otherwise the table is all 0, and is not read */
     uint16_t held_count[SLOT_COUNT];
     bool held_unsorted;        /* the held list is not in the order in which operations began */
     uint64_t last_sequence;    /* of the last operation that began */
@@ -218,6 +224,14 @@ static inline const struct view *worker_view(struct worker *worker)
         (void)worker_take_view(worker); /* nothing is in flight before the first view */
     }
     return worker->view;
+}
+/* The peer that this worker has found to lead the slot; PEER_NONE: ask the slot. Like every route
+ * it may be outdated, and then the peer refuses. */
+static inline uint16_t worker_known_leader(const struct worker *worker, uint16_t slot)
+{
+    return worker->knows_leaders && slot < SLOT_COUNT && worker->leaders[slot] != 0
+               ? (uint16_t)(worker->leaders[slot] - 1)
+               : PEER_NONE;
 }
 /* True if requests for the slot are in flight to its leader. Until they are answered, no later
  * request for the slot may be executed here. */

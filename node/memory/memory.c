@@ -186,13 +186,18 @@ static bool compact_some(struct worker *worker)
     if (!atomic_load_explicit(&worker->compacting, memory_order_relaxed)) {
         return false;
     }
+    if (worker->compact_slot == worker->index && worker->compact_cursor == 0) {
+        allocator_flush_thread();
+    }
     struct slot *slot = &node->slots[worker->compact_slot];
     size_t moved = 0;
+    size_t *counter =
+        atomic_load_explicit(&node->compact_tables, memory_order_relaxed) ? NULL : &moved;
     if (slot_try_lock(slot)) {
         uint64_t place;
         struct keyspace *keys = databases_at(slot_keys(slot), worker->compact_cursor, &place);
         worker->compact_cursor =
-            keys == NULL ? 0 : databases_cursor(keys, keyspace_compact(keys, place, &moved));
+            keys == NULL ? 0 : databases_cursor(keys, keyspace_compact(keys, place, counter));
         slot_unlock(slot);
     } else {
         worker->compact_cursor = 0; /* the next one */
@@ -363,6 +368,30 @@ static bool compaction_goes_on(const struct node *node)
     return any;
 }
 
+static void start_compaction(struct node *node, bool only_tables)
+{
+    atomic_store_explicit(&node->compact_tables, only_tables, memory_order_relaxed);
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        atomic_store_explicit(&node->workers[i]->compacting, true, memory_order_relaxed);
+    }
+}
+
+/* The tables of all slots grow together, and leave the pages of their former sizes nearly empty. So
+ * tables are compacted once the data has grown by a quarter, and then stays. */
+static void watch_tables(struct node *node)
+{
+    struct memory_watch *watch = &node->memory_watch;
+    const uint64_t bytes = node_memory(node);
+    const bool steady = bytes <= watch->bytes_before + watch->bytes_before / 1000;
+    watch->bytes_before = bytes;
+    watch->bytes_tidied = bytes < watch->bytes_tidied ? bytes : watch->bytes_tidied;
+    if (steady && bytes > watch->bytes_tidied + watch->bytes_tidied / 4 + COMPACT_BYTES_MIN &&
+        !compaction_goes_on(node)) {
+        watch->bytes_tidied = bytes;
+        start_compaction(node, true);
+    }
+}
+
 /* Starts a round of compaction if that may help and the last round did. */
 static void watch_fragmentation(struct node *node, bool pressed,
                                 const struct allocator_stats *stats)
@@ -393,9 +422,7 @@ static void watch_fragmentation(struct node *node, bool pressed,
         watch->rounds = 0;
         return;
     }
-    for (unsigned i = 0; i < node->worker_count; i++) {
-        atomic_store_explicit(&node->workers[i]->compacting, true, memory_order_relaxed);
-    }
+    start_compaction(node, false);
 }
 
 void memory_watch(struct node *node)
@@ -418,6 +445,7 @@ void memory_watch(struct node *node)
     watch_overhead(node, resident, limit, near && known ? &stats : NULL);
     if (due && known) {
         watch_fragmentation(node, pressed, &stats);
+        watch_tables(node);
     }
 }
 

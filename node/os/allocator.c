@@ -3,6 +3,11 @@
 #include <malloc.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#define HUGE_PAGE_BYTES (2u * 1024 * 1024)
 
 extern int mallctl(const char *name, void *old, size_t *old_size, void *new, size_t new_size)
     __attribute__((weak));
@@ -80,4 +85,22 @@ void allocator_purge(void)
     } else {
         malloc_trim(0);
     }
+}
+
+void allocator_flush_thread(void)
+{
+    if (mallctl != NULL) {
+        (void)mallctl("thread.tcache.flush", NULL, NULL, NULL, 0);
+    }
+}
+
+void *allocator_huge_table(size_t size)
+{
+    size = (size + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    void *table = aligned_alloc(HUGE_PAGE_BYTES, size);
+    if (table != NULL) {
+        (void)madvise(table, size, MADV_HUGEPAGE); /* small pages work too */
+        memset(table, 0, size);
+    }
+    return table;
 }

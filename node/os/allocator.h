@@ -5,6 +5,7 @@
 #define TORC_NODE_OS_ALLOCATOR_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct allocator_stats {
@@ -20,5 +21,11 @@ bool allocator_stats(struct allocator_stats *stats);
 void allocator_describe(void (*write)(void *context, const char *text), void *context);
 /* Makes the allocator return unused pages to the system at once. */
 void allocator_purge(void);
+/* Returns the blocks in this thread's cache to their pages, which they may keep from being freed.
+ */
+void allocator_flush_thread(void);
+/* Zeroed memory for a large table that is all in use, in huge pages where the system has them: they
+ * save a TLB miss on each random access. For free(); NULL if there is no memory. */
+void *allocator_huge_table(size_t size);
 
 #endif

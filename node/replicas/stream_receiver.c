@@ -5,6 +5,8 @@
 #include "node/bus/bus_frame.h"
 #include "node/bus/parts.h"
 #include "node/core/peers.h"
+#include "node/core/prefetch.h"
+#include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
@@ -105,12 +107,31 @@ static enum copy_verdict take_part(struct bus_connection *bus, struct op *op)
     return verdict;
 }
 
+/* Prefetches the keys of the batch of operations that begins at `at`. Returns where that ends. */
+static size_t look_ahead(const struct node *node, struct bytes input, size_t at)
+{
+    struct prefetch keys;
+    struct op op;
+    size_t size = 0;
+    keys.count = 0;
+    for (size_t i = 0;
+         i < CONNECTION_BATCH_MAX &&
+         op_decode((struct bytes){input.data + at, input.size - at}, &op, &size) == TORC_OK;
+         i++) {
+        prefetch_add_command(&keys, node, op.slot, copy_peek_effects(&op));
+        at += size;
+    }
+    prefetch_finish(&keys, node);
+    return at;
+}
+
 /* Applies operations until one is incomplete, must wait, or breaks the stream; or until the input
  * was taken. Returns the bytes used. */
 static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *broken)
 {
     struct worker *worker = bus->worker;
     size_t used = 0;
+    size_t prefetched = 0;
     bus->input_taken = false;
     while (!bus->input_taken) {
         struct op op;
@@ -120,6 +141,9 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
             op_decode((struct bytes){input.data + used, input.size - used}, &op, &consumed);
         if (result == TORC_EAGAIN) {
             return used;
+        }
+        if (used >= prefetched && used + consumed < input.size) {
+            prefetched = look_ahead(worker->node, input, used);
         }
         enum copy_verdict verdict = COPY_BROKEN;
         if (result == TORC_OK) {
@@ -161,6 +185,7 @@ void stream_receive(struct bus_connection *bus, bool *broken)
         bus->superseded = true;
         return;
     }
+    rest_interrupt(bus->worker->node);
     do {
         buf_consume(&bus->in, apply_all(bus, &skipped, broken));
     } while (bus->input_taken);

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/bus/bus_frame.h"
 #include "node/core/peers.h"
+#include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
@@ -283,6 +284,7 @@ static void on_received(void *context, ssize_t got)
         return;
     }
     buf_commit(&sender->in, (size_t)got);
+    rest_interrupt(sender->worker->node);
     bool lawful = true;
     const bool was_open = sender->state == SENDER_OPEN;
     if (sender->state == SENDER_GREETING) {

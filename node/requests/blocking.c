@@ -312,7 +312,7 @@ static void go_on(struct blocked *blocked)
         return;
     }
     answer_deinit(&operation->answer);
-    operation->answer = answer_take(&blocked->answer);
+    answer_move(&operation->answer, &blocked->answer);
     operation->answer.count = 1;
     operation_finish(operation);
 }

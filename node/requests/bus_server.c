@@ -6,6 +6,8 @@
 #include "node/core/filter.h"
 #include "node/core/listener.h"
 #include "node/core/peers.h"
+#include "node/core/prefetch.h"
+#include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
 #include "node/os/clock.h"
@@ -340,7 +342,7 @@ static void hold_request(struct bus_connection *bus, const struct frame *frame,
         return;
     }
     if (answer != NULL) {
-        operation->answer = answer_take(answer);
+        answer_move(&operation->answer, answer);
         operation->answer.count = 1;
         operation_finish(operation);
     } else {
@@ -465,6 +467,15 @@ static bool execute_at_once(struct worker *worker, const struct frame *frame,
     return true;
 }
 
+static void count_request(struct worker *worker, const struct command *command)
+{
+    stat_add(&worker->stats.commands_from_peers, 1);
+    if ((command->flags & COMMAND_LOADING) ==
+        0) { /* nodes that rest still compare clocks and gossip */
+        rest_interrupt(worker->node);
+    }
+}
+
 /* False: the peer has sent something invalid. */
 static bool serve_request(struct bus_connection *bus, const struct frame *received)
 {
@@ -509,7 +520,7 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
                                   .answer = &worker->chunk,
                                   .writer = writer,
                                   .tracked = is_tracked(bus, frame, command)};
-    stat_add(&worker->stats.commands_from_peers, 1);
+    count_request(worker, command);
     if (TORC_UNLIKELY(waits)) {
         begin_blocking(bus, frame, &execution, &terms);
         return true;
@@ -556,9 +567,33 @@ static bool take_frame(struct bus_connection *bus, const struct frame *frame)
 
 /* ---- reading ---- */
 
+/* Prefetches the keys of the batch of frames that begins at `at`. Returns where that ends. */
+static size_t look_ahead(const struct node *node, struct bytes input, size_t at)
+{
+    struct prefetch keys;
+    keys.count = 0;
+    for (size_t i = 0; i < CONNECTION_BATCH_MAX; i++) {
+        struct frame frame;
+        struct write_name name;
+        size_t size = 0;
+        if (frame_decode((struct bytes){input.data + at, input.size - at}, &frame, &size) !=
+            TORC_OK) {
+            break;
+        }
+        at += size;
+        if ((frame.flags & FRAME_FLAG_NAMED) == 0 ||
+            write_name_decode(&frame.payload, &name) == TORC_OK) {
+            prefetch_add_command(&keys, node, frame.slot, frame.payload);
+        }
+    }
+    prefetch_finish(&keys, node);
+    return at;
+}
+
 static size_t serve_frames(struct bus_connection *bus, bool *broken)
 {
     size_t used = 0;
+    size_t prefetched = 0;
     struct bytes all = buf_bytes(&bus->in);
     while (bus->state != BUS_RECEIVING_STREAM && !bus->paused) {
         if (buf_size(&bus->out) > BUS_OUTPUT_PAUSE || leaves_too_much(bus)) {
@@ -572,6 +607,9 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
             frame_decode((struct bytes){all.data + used, all.size - used}, &frame, &consumed);
         if (result == TORC_EAGAIN) {
             break;
+        }
+        if (used >= prefetched && used + consumed < all.size) {
+            prefetched = look_ahead(bus->worker->node, all, used);
         }
         if (result != TORC_OK && bus->state == BUS_GREETING) {
             refuse(bus, "this is not the bus protocol of Torc");

@@ -1,6 +1,8 @@
 #include "node/requests/client_batch.h"
 
 #include "base/list.h"
+#include "node/core/prefetch.h"
+#include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
@@ -102,18 +104,24 @@ static size_t parse_requests(struct client_input *input, struct prepared *batch,
 
 static void prepare_batch(struct worker *worker, struct prepared *batch, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        batch[i].slot = FRAME_NO_SLOT;
-        if (batch[i].request.count > 0) {
-            dispatch_prepare(worker, &batch[i]);
+    struct prefetch keys;
+    keys.count = 0;
+    for (struct prepared *at = batch; at < batch + count; at++) {
+        at->slot = FRAME_NO_SLOT;
+        if (at->request.count > 0) {
+            dispatch_prepare(worker, at);
+        }
+        if (at->slot == FRAME_NO_SLOT) {
+            continue;
+        }
+        if (worker->sent_total > 0) {
+            __builtin_prefetch(&worker->sent_count[at->slot]);
+        }
+        if (worker_known_leader(worker, at->slot) == PEER_NONE) {
+            prefetch_add(&keys, worker->node, at->slot, at->hash);
         }
     }
-    for (size_t i = 0; i < count && count > 1; i++) {
-        dispatch_prefetch_table(worker, &batch[i]);
-    }
-    for (size_t i = 0; i < count && count > 1; i++) {
-        dispatch_prefetch_object(worker, &batch[i]);
-    }
+    prefetch_finish(&keys, worker->node);
 }
 
 /* ---- executing ---- */
@@ -292,6 +300,7 @@ struct client_input client_input_kept(struct connection *connection)
 void client_batch_run(struct client_input *inputs, size_t count)
 {
     struct worker *worker = inputs->connection->worker;
+    rest_interrupt(worker->node);
     for (size_t ended = 0; ended < count;) {
         ended += run_batch(worker, inputs + ended, count - ended);
     }

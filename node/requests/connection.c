@@ -258,6 +258,7 @@ void connection_take_request(struct connection *connection, struct buf *out)
     buf_append(&connection->in, request.data + request.size, buf_size(&in) - offset - request.size);
     buf_consume(&in, offset);
     in.end = in.start + request.size;
+    buf_deinit(out);
     *out = in;
     connection->large_request = (struct bytes){NULL, 0};
 }

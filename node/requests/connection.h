@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CONNECTION_KEPT_BYTES 4096 /* of buffer that an idle connection keeps between bursts */
+#define CONNECTION_KEPT_BYTES 8192 /* of buffer that an idle connection keeps between bursts */
 
 struct tunnel;
 

@@ -51,26 +51,6 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared)
         struct bytes key = prepared->argv[first_key];
         prepared->slot = slot_of_key(key);
         prepared->hash = key_hash(key);
-        __builtin_prefetch(&node->slots[prepared->slot], 1);
-        __builtin_prefetch(store_keyspace(node->store, prepared->slot));
-    }
-}
-
-void dispatch_prefetch_table(const struct worker *worker, const struct prepared *prepared)
-{
-    if (prepared->slot != FRAME_NO_SLOT) {
-        keyspace_prefetch(slot_keys(&worker->node->slots[prepared->slot]), prepared->hash);
-    }
-}
-
-void dispatch_prefetch_object(const struct worker *worker, const struct prepared *prepared)
-{
-    if (prepared->slot != FRAME_NO_SLOT) {
-        struct slot *slot = &worker->node->slots[prepared->slot];
-        if (slot_try_lock(slot)) {
-            keyspace_prefetch_object(slot_keys(slot), prepared->hash);
-            slot_unlock(slot);
-        }
     }
 }
 
@@ -248,6 +228,13 @@ static bool must_wait_behind(const struct connection *connection, uint16_t slot)
            (connection->session.access == ACCESS_ANY || connection->last != NULL);
 }
 
+/* True if the request goes to another node without a look at the slot. */
+static inline bool is_forwarded(const struct connection *connection, uint16_t slot)
+{
+    return worker_known_leader(connection->worker, slot) != PEER_NONE &&
+           connection->session.access == ACCESS_ANY;
+}
+
 /* True if the client's commands may have keys in several slots. */
 static bool may_cross(const struct connection *connection)
 {
@@ -349,7 +336,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     enum executed executed = EXECUTE_ELSEWHERE;
-    if (execution->asker == NULL &&
+    if (execution->asker == NULL && !is_forwarded(connection, execution->slot) &&
         (!operations_must_hold(worker, execution->command, execution->slot) ||
          (connection->first == NULL && pause_spares(worker->node, execution->command))) &&
         !must_wait_behind(connection, execution->slot)) {

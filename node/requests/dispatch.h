@@ -27,12 +27,8 @@ struct prepared {
 /* True if the command exists and may have so many arguments. */
 bool prepared_is_lawful(const struct prepared *prepared);
 
-/* Finds the command and the slot, and starts to prefetch the slot's memory. */
+/* Finds the command and the slot. */
 void dispatch_prepare(struct worker *worker, struct prepared *prepared);
-/* Each prefetch needs what the one before it has fetched. So each step is made for the whole batch
- * before the next one begins: first the line of the table, then the object. */
-void dispatch_prefetch_table(const struct worker *worker, const struct prepared *prepared);
-void dispatch_prefetch_object(const struct worker *worker, const struct prepared *prepared);
 /* Executes or forwards the request. Replies go to the worker's chunk or to the connection's
  * queue. */
 void dispatch(struct connection *connection, const struct prepared *prepared);

@@ -60,6 +60,7 @@ void late_reply_give(struct late_reply *late)
 void late_reply_finish(struct late_reply *late)
 {
     struct operation *operation = late->operation;
+    buf_deinit(&operation->answer.bytes);
     operation->answer.bytes = late->bytes;
     free(late);
     if (operation->connection != NULL) {

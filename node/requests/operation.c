@@ -14,26 +14,18 @@
 #include "node/requests/execute.h"
 #include "node/requests/gather.h"
 #include "node/requests/long_command.h"
+#include "node/requests/operation_finish.h"
 #include "node/requests/operation_name.h"
+#include "node/requests/operation_pool.h"
 #include "node/requests/pause.h"
 #include "ring/slot.h"
 
 #include <assert.h>
 #include <stdio.h>
-#include <stdlib.h>
-
-static const char unacknowledged[] = "UNCERTAIN the replicas did not acknowledge in time, or this "
-                                     "node lost its lease; a write may or "
-                                     "may not be kept";
-
-static uint64_t proxy_timeout_ms(const struct worker *worker)
-{
-    return atomic_load_explicit(&worker->node->config.proxy_timeout_ms, memory_order_relaxed);
-}
 
 struct operation *operation_create(struct worker *worker, const struct asker *asker)
 {
-    struct operation *operation = calloc(1, sizeof(*operation));
+    struct operation *operation = operation_pool_take(worker);
     if (operation != NULL) {
         operation->worker = worker;
         operation->asker = asker;
@@ -41,7 +33,7 @@ struct operation *operation_create(struct worker *worker, const struct asker *as
         operation->slot = FRAME_NO_SLOT;
         operation->target = PEER_NONE;
         operation->answer.count = 1;
-        operation->deadline_ms = clock_monotonic_ms() + proxy_timeout_ms(worker);
+        operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
     }
     return operation;
 }
@@ -51,12 +43,10 @@ void operation_destroy(struct operation *operation)
     operation_forget_name(operation);
     blocking_destroy(operation->blocked);
     gather_destroy(operation->gather);
-    answer_deinit(&operation->answer);
-    buf_deinit(&operation->request);
     if (TORC_UNLIKELY(operation->intake.bytes > 0)) {
         intake_end(operation->worker->node, &operation->intake);
     }
-    free(operation);
+    operation_pool_give(operation->worker, operation);
 }
 
 /* The operation in the client's queue: the operation itself, or the one that it is a part of. */
@@ -80,7 +70,7 @@ static void set_paused(struct operation *operation, bool paused)
     }
 }
 
-static void deliver(struct operation *operation)
+void operation_deliver(struct operation *operation)
 {
     set_paused(operation, false);
     operation->done = true;
@@ -88,92 +78,6 @@ static void deliver(struct operation *operation)
         blocking_done(operation);
     }
     operation->asker->deliver(operation);
-}
-
-/* ---- waiting for acknowledgements ---- */
-
-static void waiting_add(struct operation *operation)
-{
-    struct worker *worker = operation->worker;
-    operation->heard = ack_set_heard(&operation->answer.acks);
-    LIST_PREPEND(worker->waiting, operation, wait_next, wait_previous);
-    atomic_fetch_add_explicit(&worker->waiting_count, 1, memory_order_relaxed);
-    worker->patient_count += operation->answer.patient;
-}
-
-static void waiting_remove(struct operation *operation)
-{
-    atomic_fetch_sub_explicit(&operation->worker->waiting_count, 1, memory_order_relaxed);
-    operation->worker->patient_count -= operation->answer.patient;
-    LIST_REMOVE(operation->worker->waiting, operation, wait_next, wait_previous);
-}
-
-static void replace_reply_by_error(struct operation *operation, const char *error)
-{
-    buf_reset(&operation->answer.bytes, 0);
-    for (unsigned i = 0; i < operation->answer.count; i++) {
-        buf_append_format(&operation->answer.bytes, "-%s\r\n", error);
-    }
-    worker_count_errors(operation->worker, bytes_of(error), operation->answer.count);
-}
-
-void operation_finish(struct operation *operation)
-{
-    if (operation->blocked != NULL) {
-        blocking_done(operation);
-    }
-    enum ack_state state = answer_state(&operation->answer, operation->worker, true);
-    if (state == ACKS_PENDING) {
-        waiting_add(operation);
-        return;
-    }
-    if (state == ACKS_FAILED) {
-        operation->uncertain = true;
-        replace_reply_by_error(operation, unacknowledged);
-    }
-    deliver(operation);
-}
-
-void operation_fail(struct operation *operation, const char *error)
-{
-    replace_reply_by_error(operation, error);
-    deliver(operation);
-}
-
-void operations_check_acks(struct worker *worker)
-{
-    struct operation *operation = worker->waiting;
-    while (operation != NULL) {
-        /* Delivering never removes another operation from this list. */
-        struct operation *next = operation->wait_next;
-        enum ack_state state = answer_state(&operation->answer, worker, true);
-        if (state != ACKS_PENDING) {
-            waiting_remove(operation);
-            if (state == ACKS_FAILED) {
-                operation->uncertain = true;
-                replace_reply_by_error(operation, unacknowledged);
-            }
-            deliver(operation);
-        }
-        operation = next;
-    }
-}
-
-/* True if its time is over. The time counts from when the replicas were last heard of: what they
- * have to acknowledge may be large. */
-static bool is_overdue(struct operation *waiting, uint64_t now_ms)
-{
-    if (waiting->deadline_ms > now_ms) {
-        return false;
-    }
-    uint64_t heard = ack_set_heard(&waiting->answer.acks);
-    if (waiting->late || heard == waiting->heard ||
-        ack_set_state(&waiting->answer.acks, 0) != ACKS_PENDING) {
-        return true;
-    }
-    waiting->heard = heard;
-    waiting->deadline_ms = now_ms + proxy_timeout_ms(waiting->worker);
-    return false;
 }
 
 /* ---- finding the node that does it ---- */
@@ -318,15 +222,30 @@ static void settle_read(struct operation *operation, bool noted)
     listeners_read_answered(operation->worker->node, operation, session, noted, argv, argc);
 }
 
+static struct operation *operation_of(const struct link_request *request)
+{
+    return (struct operation *)((uintptr_t)request - offsetof(struct operation, link_request));
+}
+
+/* Responses mostly come in the order of their requests. */
+static void prefetch_next_answered(const struct operation *operation)
+{
+    const struct link_request *next =
+        operation->worker->links->by_peer[operation->target_sent]->first;
+    if (next != NULL && next->done == operation->link_request.done) {
+        __builtin_prefetch(operation_of(next)->answer.bytes.data, 1);
+        operation_prefetch(next->next == NULL ? NULL : operation_of(next->next));
+    }
+}
+
 static void on_response(struct link_request *request, int result, const struct frame *frame)
 {
-    struct operation *operation =
-        (struct operation *)((char *)request - offsetof(struct operation, link_request));
+    struct operation *operation = operation_of(request);
     const bool readonly = (operation->command->flags & COMMAND_WRITE) == 0;
-    uint64_t now_ms = clock_monotonic_ms();
     if (operation->blocked == NULL) {
         operation->deadline_ms = request->deadline_ms; /* later if the request was large */
     }
+    prefetch_next_answered(operation);
     count_returned(operation);
     if (result == TORC_OK && frame->flags == RESPONSE_NOTHING && operation->blocked != NULL) {
         blocking_nothing_came(operation);
@@ -345,6 +264,7 @@ static void on_response(struct link_request *request, int result, const struct f
         operation_finish(operation);
         return;
     }
+    uint64_t now_ms = clock_monotonic_ms();
     bool unknown = result == TORC_ETIMEOUT || result == TORC_ECLOSED ||
                    (result == TORC_OK && frame->flags == RESPONSE_UNCERTAIN);
     operation->uncertain = operation->uncertain || (unknown && !readonly);
@@ -381,7 +301,7 @@ void operation_returned(struct operation *operation, bool executed)
             return;
         }
     }
-    operation->deadline_ms = clock_monotonic_ms() + proxy_timeout_ms(operation->worker);
+    operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(operation->worker);
     if (!executed) {
         recall(operation);
         return;
@@ -411,7 +331,7 @@ static void send_to_peer(struct operation *operation, struct peer *peer)
 {
     struct worker *worker = operation->worker;
     struct link *link = peer == NULL ? NULL : links_get(worker->links, peer->index);
-    struct buf before = {0};
+    struct buf *before = &worker->frame_head;
     if (TORC_UNLIKELY((operation->command->flags & COMMAND_LEVEL_ONE) != 0) &&
         node_feature_level(worker->node) < 1) {
         operation_fail(operation, "ERR this command can be used once all nodes of the cluster run "
@@ -429,23 +349,23 @@ static void send_to_peer(struct operation *operation, struct peer *peer)
     uint8_t flags = operation->protocol == 3 ? FRAME_FLAG_RESP3 : 0;
     operation_name_write(operation);
     if (operation->write_name.id != 0) {
-        write_name_encode(&before, &operation->write_name);
+        write_name_encode(before, &operation->write_name);
         flags |= FRAME_FLAG_NAMED;
     }
     if (operation->blocked != NULL) {
         struct wait_terms terms =
             blocking_terms(operation, clock_monotonic_ms(), &operation->link_request.deadline_ms);
-        wait_terms_encode(&before, &terms);
+        wait_terms_encode(before, &terms);
         flags |= FRAME_FLAG_WAIT;
     } else if (operation->slot != FRAME_NO_SLOT && worker->sent_count[operation->slot] == 0) {
         flags |= FRAME_FLAG_FIRST;
     }
     if (TORC_UNLIKELY(operation->writer != 0) && node_feature_level(worker->node) >= 1) {
-        writer_encode(&before, operation->writer);
+        writer_encode(before, operation->writer);
         flags |= FRAME_FLAG_WRITER;
     }
     if (TORC_UNLIKELY(operation->database != 0)) {
-        database_encode(&before, operation->database);
+        database_encode(before, operation->database);
         flags |= FRAME_FLAG_DATABASE;
     }
     if (TORC_UNLIKELY(operation->tracked) && (operation->command->flags & COMMAND_TOGETHER) == 0) {
@@ -453,24 +373,22 @@ static void send_to_peer(struct operation *operation, struct peer *peer)
         listeners_read_sent(operation, worker->node);
     }
     operation->target_sent = peer == NULL ? PEER_NONE : peer->index;
-    if (link == NULL || before.failed ||
-        link_send(link, &operation->link_request, operation->slot, flags, buf_bytes(&before),
+    if (link == NULL || before->failed ||
+        link_send(link, &operation->link_request, operation->slot, flags, buf_bytes(before),
                   buf_bytes(&operation->request)) != TORC_OK) {
         hold(operation);
     } else {
         stat_add(&worker->stats.commands_proxied, 1);
         count_sent(operation);
     }
-    buf_deinit(&before);
+    buf_reset(before, SIZE_MAX);
 }
 
 /* True if the request was sent to a node that no longer leads its slot. */
 static bool is_misplaced(void *context, const struct link_request *request)
 {
     struct worker *worker = context;
-    const struct operation *operation =
-        (const struct operation *)((const char *)request -
-                                   offsetof(struct operation, link_request));
+    const struct operation *operation = operation_of(request);
     uint16_t owners[COPIES_MAX];
     const struct view *view = worker->view;
     if (request->done != on_response) {
@@ -597,6 +515,11 @@ static void attempt(struct operation *operation)
         hold(operation);
         return;
     }
+    const uint16_t known = worker_known_leader(worker, operation->slot);
+    if (known != PEER_NONE && operation->asker->refuse == NULL) {
+        send_to_peer(operation, peers_at(worker->node->peers, known));
+        return;
+    }
     /* Execute nothing here while earlier requests for the slot are in flight to its old leader. */
     if (!worker_is_behind(worker, operation->slot) && attempt_here(operation)) {
         return;
@@ -619,7 +542,10 @@ static void attempt(struct operation *operation)
         operation->asker->refuse(operation);
         return;
     }
-    send_to_peer(operation, peers_get(worker->node->peers, owner));
+    struct peer *leader = peers_get(worker->node->peers, owner);
+    worker->leaders[operation->slot] = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
+    worker->knows_leaders = true;
+    send_to_peer(operation, leader);
 }
 
 void operation_start(struct operation *operation)
@@ -635,7 +561,7 @@ void operation_start(struct operation *operation)
         /* The pause does not count, nor for a read that has to wait behind a write. */
         uint64_t paused = operation->blocked != NULL ? 0 : pause_left_ms(worker->node, true);
         if (paused > 0) {
-            operation->deadline_ms = clock_monotonic_ms() + paused + proxy_timeout_ms(worker);
+            operation->deadline_ms = clock_monotonic_ms() + paused + operation_timeout_ms(worker);
         }
         set_paused(operation, paused > 0 && (operation->command->flags & COMMAND_WRITE) != 0);
         hold(operation);
@@ -708,7 +634,7 @@ static bool waits_too_long(const struct operation *operation, uint64_t now_ms)
         atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
     return limit_ms > 0 && operation->slot != FRAME_NO_SLOT && operation->blocked == NULL &&
            !operation->uncertain &&
-           now_ms + proxy_timeout_ms(operation->worker) >= operation->deadline_ms + limit_ms &&
+           now_ms + operation_timeout_ms(operation->worker) >= operation->deadline_ms + limit_ms &&
            is_held(&node->slots[operation->slot]);
 }
 
@@ -727,7 +653,7 @@ void operations_tick(struct worker *worker, uint64_t now_ms)
         if (operation->slot != FRAME_NO_SLOT && operation->blocked == NULL &&
             slot_is_busy(&worker->node->slots[operation->slot])) {
             /* Its time counts from when the long command ends. */
-            operation->deadline_ms = now_ms + proxy_timeout_ms(worker);
+            operation->deadline_ms = now_ms + operation_timeout_ms(worker);
         }
         const struct script_run *run =
             operation->slot == FRAME_NO_SLOT
@@ -742,22 +668,7 @@ void operations_tick(struct worker *worker, uint64_t now_ms)
             operation_start(operation);
         }
     }
-    struct operation *waiting = worker->waiting;
-    while (waiting != NULL) {
-        struct operation *next = waiting->wait_next;
-        if (is_overdue(waiting, now_ms)) {
-            waiting_remove(waiting);
-            if (waiting->late) {
-                buf_reset(&waiting->answer.bytes, 0);
-                buf_append_text(&waiting->answer.bytes, ":0\r\n");
-                deliver(waiting);
-            } else {
-                waiting->uncertain = true;
-                operation_fail(waiting, unacknowledged);
-            }
-        }
-        waiting = next;
-    }
+    operations_expire_waiting(worker, now_ms);
 }
 
 void operations_abandon(struct worker *worker)
@@ -768,14 +679,5 @@ void operations_abandon(struct worker *worker)
         operation_fail(operation, "CLUSTERDOWN the node is stopping");
     }
     worker->held_last = NULL;
-    /* If a part of a gather fails, the gather itself may be added to the waiting list. */
-    while (worker->waiting != NULL) {
-        struct operation *waiting = worker->waiting;
-        worker->waiting = NULL;
-        while (waiting != NULL) {
-            struct operation *next = waiting->wait_next;
-            operation_fail(waiting, unacknowledged);
-            waiting = next;
-        }
-    }
+    operations_abandon_waiting(worker);
 }

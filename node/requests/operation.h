@@ -49,6 +49,7 @@ struct operation {
     struct operation *previous; /* likewise, if asked by a peer */
 
     struct answer answer;
+    struct buf following; /* asked by a client: output that waits only for its turn behind this */
     bool done;            /* the reply is complete and may be delivered */
     bool paused;          /* CLIENT PAUSE WRITE holds it, and so its client */
     bool late;            /* WAIT: at the deadline it is answered with 0 instead of an error */
@@ -84,6 +85,14 @@ struct operation {
     struct blocked *blocked; /* for a blocking command; owned; NULL otherwise */
     struct gather *gather;   /* this operation holds the gather's place in the client's queue */
 };
+
+/* Deep pipelines have more operations under way than the CPU's cache holds. NULL is allowed. */
+static inline void operation_prefetch(const struct operation *operation)
+{
+    for (size_t at = 0; operation != NULL && at < sizeof(*operation); at += 64) {
+        __builtin_prefetch((const char *)operation + at, 1);
+    }
+}
 
 /* NULL if there is no memory. */
 struct operation *operation_create(struct worker *worker, const struct asker *asker);

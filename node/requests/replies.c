@@ -6,6 +6,7 @@
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
 #include "node/requests/operation.h"
+#include "node/requests/operation_pool.h"
 
 #define TOLD_IN_TURN 32          /* clients that get messages in one round of the loop */
 #define CHUNK_KEPT (256u * 1024) /* of the worker's buffer for chunks */
@@ -40,6 +41,13 @@ static void append_operation(struct connection *connection, struct operation *op
     connection->pending_count++;
 }
 
+/* A lack of memory is passed on: it closes the connection, since the client would miss bytes. */
+static void append_output(struct buf *to, const struct buf *from)
+{
+    buf_append(to, buf_head(from), buf_size(from));
+    to->failed = to->failed || from->failed;
+}
+
 /* Moves the replies of the chunk to the output. If nothing is in front of them, a large chunk is
  * sent directly, without copying. If sending fails, writing the rest will show it. */
 static void take_chunk(struct connection *connection)
@@ -51,8 +59,7 @@ static void take_chunk(struct connection *connection)
         connection_count_sent(connection, sent);
         buf_consume(bytes, sent);
     }
-    buf_append(&connection->out, buf_head(bytes), buf_size(bytes));
-    connection->out.failed = connection->out.failed || bytes->failed;
+    append_output(&connection->out, bytes);
     answer_reset(chunk, CHUNK_KEPT);
 }
 
@@ -64,8 +71,17 @@ void replies_seal(struct connection *connection)
         answer_reset(chunk, SIZE_MAX); /* for instance if the client wants no replies */
         return;
     }
-    if (connection->first == NULL && answer_state(chunk, worker, false) == ACKS_DONE) {
+    struct operation *last = connection->last;
+    if (last == NULL && answer_state(chunk, worker, false) == ACKS_DONE) {
         take_chunk(connection);
+        return;
+    }
+    /* Short replies between forwarded ones need no operation. Longer ones must count as pending. */
+    if (last != NULL &&
+        buf_size(&last->following) + buf_size(&chunk->bytes) <= OPERATION_BUFFER_KEPT &&
+        answer_state(chunk, worker, false) == ACKS_DONE) {
+        append_output(&last->following, &chunk->bytes);
+        answer_reset(chunk, CHUNK_KEPT);
         return;
     }
     struct operation *operation = operation_create(worker, &client_asker);
@@ -74,7 +90,7 @@ void replies_seal(struct connection *connection)
         answer_reset(chunk, 0);
         return;
     }
-    operation->answer = answer_take(chunk);
+    answer_move(&operation->answer, chunk);
     append_operation(connection, operation);
     operation_finish(operation);
 }
@@ -117,28 +133,7 @@ static struct operation *last_before_blocked(const struct connection *connection
 void replies_tell(struct connection *connection, struct buf *message)
 {
     struct operation *last = last_before_blocked(connection);
-    connection->out.failed = connection->out.failed || message->failed;
-    if (last == NULL) {
-        buf_append(&connection->out, buf_head(message), buf_size(message));
-    } else if (last->done) {
-        struct buf *reply = &last->answer.bytes;
-        buf_append(reply, buf_head(message), buf_size(message));
-        connection->out.failed = connection->out.failed || reply->failed;
-    } else {
-        struct operation *told = operation_create(connection->worker, &client_asker);
-        if (told == NULL) {
-            connection->out.failed = true; /* the client would miss it: close the connection */
-        } else {
-            told->connection = connection;
-            told->answer.bytes = *message;
-            told->done = true;
-            told->next = last->next;
-            last->next = told;
-            connection->last = told->next == NULL ? told : connection->last;
-            connection->pending_count++;
-            buf_init(message);
-        }
-    }
+    append_output(last == NULL ? &connection->out : &last->following, message);
     buf_deinit(message);
     connection_want_flush(connection);
 }
@@ -182,6 +177,7 @@ void replies_advance(struct connection *connection)
         struct operation *operation = connection->first;
         struct buf *reply = &operation->answer.bytes;
         connection->first = operation->next;
+        operation_prefetch(operation->next);
         if (connection->first == NULL) {
             connection->last = NULL;
         }
@@ -190,13 +186,14 @@ void replies_advance(struct connection *connection)
             connection->awaited = NULL;
         }
         connection->reply_size = (3 * connection->reply_size + buf_size(reply)) / 4;
-        if (buf_size(out) == 0 && out->capacity < CONNECTION_KEPT_BYTES && !out->failed) {
+        if (buf_size(out) == 0 && out->capacity < buf_size(reply) && !out->failed) {
             struct buf swapped = *out;
             *out = *reply;
             *reply = swapped;
         } else {
-            buf_append(out, buf_head(reply), buf_size(reply));
+            append_output(out, reply);
         }
+        append_output(out, &operation->following);
         operation_destroy(operation);
     }
     if (TORC_UNLIKELY(connection->awaited != NULL) && connection->awaited == connection->first) {

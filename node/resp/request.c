@@ -386,6 +386,32 @@ static inline const char *read_length_fast(const char *at, const char *end, size
     return NULL;
 }
 
+/* The same for a whole bulk. */
+static inline const char *read_bulk_fast(const char *at, const char *end, struct bytes *bulk)
+{
+    if (end - at < ARGUMENT_SIZE_MIN || *at != '$') {
+        return NULL;
+    }
+    at = read_length_fast(at + 1, end, &bulk->size);
+    if (at == NULL || bulk->size > REQUEST_BULK_SIZE_MAX || (size_t)(end - at) < bulk->size + 2) {
+        return NULL;
+    }
+    bulk->data = at;
+    return at + bulk->size + 2;
+}
+
+bool request_peek_argument(struct bytes input, struct bytes *out)
+{
+    if (input.size < ARRAY_LINE_SIZE_MIN + 2 * ARGUMENT_SIZE_MIN || *input.data != '*') {
+        return false;
+    }
+    const char *end = input.data + input.size;
+    size_t count = 0;
+    const char *at = read_length_fast(input.data + 1, end, &count);
+    at = at == NULL || count < 2 ? NULL : read_bulk_fast(at, end, out);
+    return at != NULL && read_bulk_fast(at, end, out) != NULL;
+}
+
 /* A complete array request at the start of the input, at full speed. False, with nothing changed,
  * when it is anything else: incomplete, malformed, empty, over a limit, or no memory. */
 static bool parse_array_fast(const char *input, size_t size, struct argument_list *list,
@@ -403,16 +429,10 @@ static bool parse_array_fast(const char *input, size_t size, struct argument_lis
     }
     struct bytes *item = list->items + list->count;
     for (size_t i = 0; i < count; i++, item++) {
-        if (end - at < ARGUMENT_SIZE_MIN || *at != '$') {
+        at = read_bulk_fast(at, end, item);
+        if (at == NULL) {
             return false;
         }
-        at = read_length_fast(at + 1, end, &item->size);
-        if (at == NULL || item->size > REQUEST_BULK_SIZE_MAX ||
-            (size_t)(end - at) < item->size + 2) {
-            return false;
-        }
-        item->data = at;
-        at += item->size + 2;
     }
     out->first = list->count;
     out->count = count;

@@ -16,6 +16,7 @@
 #include "base/attributes.h"
 #include "base/bytes.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -79,5 +80,9 @@ void request_parser_deinit(struct request_parser *parser);
  */
 enum request_status request_parse(struct request_parser *parser, char *input, size_t size,
                                   struct argument_list *list, struct request *out) TORC_MUST_USE;
+
+/* The argument behind the command's name, if the input begins with an array in the usual form that
+ * has one. The rest of the request is not checked. */
+bool request_peek_argument(struct bytes input, struct bytes *out);
 
 #endif

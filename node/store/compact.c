@@ -37,7 +37,7 @@ static void move_objects(struct compaction *compaction, uint64_t *entries, const
     }
 }
 
-static void compact_segment(struct compaction *compaction, struct segment *segment)
+static void move_table(struct compaction *compaction, struct segment *segment)
 {
     void *table = segment_entries(segment);
     void *moved = table != NULL && sparse_blocks(&table, 1) != 0 ? move(compaction, table) : NULL;
@@ -45,6 +45,10 @@ static void compact_segment(struct compaction *compaction, struct segment *segme
         /* A prefetch may look at it without the lock. */
         atomic_store_explicit(&segment->entries, moved, memory_order_relaxed);
     }
+}
+
+static void move_sparse_objects(struct compaction *compaction, struct segment *segment)
+{
     uint64_t *entries = segment_entries(segment);
     size_t places[SPARSE_BLOCKS_MAX];
     void *objects[SPARSE_BLOCKS_MAX];
@@ -68,8 +72,11 @@ uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved)
     uint64_t hash = cursor << TABLE_CURSOR_SHIFT;
     struct segment *segment = table_segment(&keys->table, hash);
     struct compaction compaction = {0};
-    compact_segment(&compaction, segment);
-    *moved += compaction.moved;
+    move_table(&compaction, segment);
+    if (moved != NULL) {
+        move_sparse_objects(&compaction, segment);
+        *moved += compaction.moved;
+    }
     keyspace_account(keys, compaction.delta);
     return table_cursor(segment_end_hash(segment, hash));
 }

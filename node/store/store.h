@@ -247,8 +247,8 @@ void keyspace_journal_end(struct keyspace *keys);
 size_t keyspace_journal_memory(const struct keyspace *keys);
 
 /* Moves keys out of nearly empty pages. Looks at about a thousand keys, from a cursor on (as
- * above), and adds to *moved how many it has moved. Returns the next cursor; 0 = done. Does nothing
- * if the allocator cannot say how full its pages are. */
+ * above), and adds to *moved how many it has moved; NULL: it moves only their table. Returns the
+ * next cursor; 0 = done. Does nothing if the allocator cannot say how full its pages are. */
 uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved);
 
 /*

@@ -66,13 +66,15 @@ def test_replay_of_a_trace_under_a_memory_limit_still_hits(new_cluster, tmp_path
 
 def test_each_row_of_the_comparison_has_its_target_and_verdict(tmp_path):
     done = subprocess.run(
-        [sys.executable, ROOT / "bench" / "compare.py", "--quick", "--only", "cpu", "memory", "growth",
+        [sys.executable, ROOT / "bench" / "compare.py", "--quick", "--only", "cpu", "single", "latency",
+         "idle", "memory", "growth",
          "--json", tmp_path / "all.json", "--chart", tmp_path / "all.svg"],
         capture_output=True, text=True, timeout=100, check=False)
     assert done.returncode == 0, done.stderr
     assert all(len(line) <= 80 for line in done.stdout.splitlines()), done.stdout
     rows = {row["row"]: row for row in json.loads((tmp_path / "all.json").read_text())["rows"]}
-    assert list(rows) == ["cpu-64", "cpu-16", "cpu-1", "memory", "memory-ttl", "memory-16", "growth"]
+    assert list(rows) == ["cpu-64", "cpu-16", "cpu-1", "cpu-1-poll", "cpu-many", "cpu-many-poll", "p99",
+                          "idle", "memory", "memory-ttl", "memory-16", "growth"]
     summary = done.stdout[done.stdout.index("\n---"):]
     drawn = "".join(xml.etree.ElementTree.parse(tmp_path / "all.svg").getroot().itertext())
     for row in rows.values():

@@ -29,6 +29,8 @@ BENCH = BUILD / "bench" / "torc-bench"
 SLOT_COUNT = 16384
 # A sanitized or an overloaded build may be slow; every limit is multiplied by this.
 PATIENCE = float(os.environ.get("TORC_TEST_PATIENCE", "1"))
+# --io of the nodes of this build, unless a test names its own.
+IO = os.environ.get("TORC_TEST_IO", "")
 
 # Client, direct, HTTP and bus port of a node, counted from its --port. All stay below the range from
 # which the kernel takes ports for outgoing connections (32768 and up).
@@ -241,7 +243,7 @@ class Node:
         self.expected_to_end = False
         self.state_dir.mkdir(exist_ok=True)
         command = [*self.runner, self.program, "--port", self.port, "--state-dir", self.state_dir,
-                   *self.arguments]
+                   *(["--io", IO] if IO and self.program == NODE else []), *self.arguments]
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 [str(word) for word in command],

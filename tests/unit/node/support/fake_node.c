@@ -6,6 +6,7 @@
 #include "node/os/clock.h"
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
+#include "node/requests/operation_pool.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
@@ -121,6 +122,8 @@ void fake_node_destroy(struct fake_node *fake)
     view_release(fake->worker.view);
     argument_list_deinit(&fake->worker.arguments);
     argument_list_deinit(&fake->worker.replayed);
+    operation_pool_clear(&fake->worker);
+    buf_deinit(&fake->worker.frame_head);
     buf_deinit(&fake->worker.effects);
     answer_deinit(&fake->worker.chunk);
     buf_deinit(&fake->worker.filtered);

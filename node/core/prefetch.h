@@ -1,0 +1,41 @@
+/*
+ * Pulls what commands will need into the CPU's cache: the slot, then the line of its table, then
+ * the object. Each step needs what the one before it has fetched, so a caller makes each step for a
+ * whole batch before the next. These are hints: a wrong key costs time, nothing else. Workers.
+ */
+#ifndef TORC_NODE_CORE_PREFETCH_H
+#define TORC_NODE_CORE_PREFETCH_H
+
+#include "base/bytes.h"
+#include "base/limits.h"
+#include "node/core/node.h"
+#include "node/core/slot.h"
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* The keys of one batch. Set `count` to 0 to begin. */
+struct prefetch {
+    size_t count;
+    uint16_t slots[CONNECTION_BATCH_MAX];
+    uint64_t hashes[CONNECTION_BATCH_MAX];
+};
+
+/* Adds one of at most CONNECTION_BATCH_MAX keys, and makes the first step for it. */
+static inline void prefetch_add(struct prefetch *batch, const struct node *node, uint16_t slot,
+                                uint64_t hash)
+{
+    batch->slots[batch->count] = slot;
+    batch->hashes[batch->count++] = hash;
+    __builtin_prefetch(&node->slots[slot], 1);
+    __builtin_prefetch(&node->slots[slot].copy.sequence, 1);
+    __builtin_prefetch(store_keyspace(node->store, slot));
+}
+
+/* The same for a command in RESP that is not parsed yet. Most have their key as first argument. */
+void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
+                          struct bytes command);
+/* Makes the other two steps. */
+void prefetch_finish(const struct prefetch *batch, const struct node *node);
+
+#endif

@@ -1,0 +1,26 @@
+/*
+ * A node rests when for a second or more it has had no request and no effect, and the cluster has
+ * been calm. Its threads then wake rarely, and skip looks at slots that cannot have changed. The
+ * first request or trouble ends the rest for all of them at once. Any thread.
+ */
+#ifndef TORC_NODE_CORE_REST_H
+#define TORC_NODE_CORE_REST_H
+
+#include "node/core/node.h"
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+#define REST_AFTER_SECONDS 2 /* the first one may have been only a moment long */
+
+static inline bool node_rests(const struct node *node)
+{
+    return atomic_load_explicit(&node->quiet_seconds, memory_order_relaxed) >= REST_AFTER_SECONDS;
+}
+
+/* The control thread calls this once a second. */
+void rest_count_second(struct node *node);
+/* Something has happened. Cheap enough for every round of a loop. */
+void rest_interrupt(struct node *node);
+
+#endif
