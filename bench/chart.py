@@ -56,8 +56,8 @@ def draw_costs(sheet, rows):
         base = row.figures["redis"]["cpu_ns"]
         for server, seen in row.figures.items():
             ratio = seen["cpu_ns"] / base
-            label = f"{row.name.replace('cpu-', 'pipeline ')}, {server}"
-            sheet.bar(label, min(ratio, SHARE_MAX) / SHARE_MAX, COLOURS[server],
+            label = f"{row.name.replace('cpu-many', 'many clients').replace('cpu-', 'pipeline ')}, {server}"
+            sheet.bar(label, min(ratio, SHARE_MAX) / SHARE_MAX, COLOURS.get(server, FAINT),
                       f"{ratio:.2f}  ({seen['cpu_ns']:.0f} ns)")
 
 
@@ -80,7 +80,7 @@ def draw(subject, rows):
     sheet.text(MARGIN, "Torc beside other caches", size=20, weight="600")
     sheet.y += 20
     sheet.text(MARGIN, subject, size=12, colour=FAINT)
-    costs = [row for row in rows if "redis" in row.figures and isinstance(row.figures["redis"], dict)]
+    costs = [row for row in rows if isinstance(row.figures.get("redis"), dict) and row.name != "p99"]
     judged = [row for row in rows if row.verdict() != "reported"]
     if costs:
         draw_costs(sheet, costs)

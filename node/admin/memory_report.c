@@ -4,6 +4,7 @@
 #include "node/core/peers.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/memory.h"
+#include "node/os/allocator.h"
 
 #include <unistd.h>
 
@@ -35,7 +36,7 @@ void memory_report_take(struct memory_report *out, const struct node *node)
         .used = used,
         .peak = used > peak ? used : peak,
         .overhead = overhead < 0 ? 0 : (uint64_t)overhead,
-        .resident = memory_resident_bytes(),
+        .resident = allocator_resident_bytes(),
         .limit = stat_read(&node->config.memory_bytes_max),
         .machine = machine_bytes(),
         .freeing = node_freeing(node),

@@ -103,6 +103,8 @@ static void link_break(struct link *link, int result)
     buf_reset(&link->out, 0);
     outgoing_clear(&link->outgoing);
     parts_deinit(&link->parts);
+    buf_deinit(&link->taken);
+    headroom_end(link->node, &link->headroom);
     if (link->lost != NULL) {
         link->lost(link);
     }
@@ -307,7 +309,7 @@ static bool accept_part(struct link *link, const struct frame *part)
     const uint32_t index = (uint32_t)part->id;
     struct link_request *request = index < link->table_size ? link->table[index] : NULL;
     const struct frame taken = {.kind = FRAME_TAKEN, .slot = FRAME_NO_SLOT, .id = part->id};
-    frame_encode(&link->out, &taken);
+    frame_encode(&link->taken, &taken);
     int result = frame_join(&link->parts, part, &whole);
     if (result == TORC_ECORRUPT) {
         log_warning(&link->node->log, "bus: invalid parts of a response");
@@ -337,6 +339,24 @@ static void log_refusal(const struct link *link, struct bytes why)
     log_write(&link->node->log, warn ? LOG_ERROR : LOG_DEBUG,
               "bus: a peer refused the connection: %.*s%s", (int)why.size, why.data,
               warn ? "; start this node with --secret-file" : "");
+}
+
+/* Lets the peer send further parts, once there is room for the rest of its responses. */
+static void ask_for_parts(struct link *link)
+{
+    size_t got = 0;
+    const size_t size = parts_size(link->parts, &got);
+    if (link->parts == NULL) {
+        headroom_end(link->node, &link->headroom);
+    } else if (!headroom_ask(link->node, &link->headroom, size - got)) {
+        for (struct link_request *at = link->first; at != NULL; at = at->next) {
+            extend_deadline(link, at); /* the delay is not the peer's */
+        }
+        return;
+    }
+    buf_append(&link->out, buf_head(&link->taken), buf_size(&link->taken));
+    buf_reset(&link->taken, KEEP_BYTES);
+    transport_want_send(&link->transport);
 }
 
 /* Handles one frame from the peer. False: the link is broken and must not be touched any more. */
@@ -429,6 +449,9 @@ static void on_received(void *context, ssize_t got)
     if (buf_size(&link->in) == 0) {
         buf_reset(&link->in, KEEP_BYTES + READ_SIZE);
     }
+    if (TORC_UNLIKELY(buf_size(&link->taken) > 0)) {
+        ask_for_parts(link);
+    }
     /* Requests may have waited for the welcome, and parts for the peer to read earlier ones. */
     if (buf_size(&link->out) > 0 || link->outgoing.first != NULL) {
         transport_want_send(&link->transport);
@@ -460,6 +483,9 @@ void link_expire(struct link *link, uint64_t now_ms)
     if (link->state == LINK_OPEN && is_outdated(link)) {
         link_break(link, TORC_ECLOSED);
         return;
+    }
+    if (TORC_UNLIKELY(buf_size(&link->taken) > 0)) {
+        ask_for_parts(link);
     }
     if (link->seen != link->sent + link->received) {
         link->seen = link->sent + link->received;

@@ -21,6 +21,7 @@
 #include "base/buf.h"
 #include "node/bus/bus_frame.h"
 #include "node/bus/outgoing.h"
+#include "node/core/headroom.h"
 #include "node/os/transport.h"
 
 #include <stdbool.h>
@@ -58,6 +59,8 @@ struct link {
     struct buf out;
     struct outgoing outgoing;    /* large requests, which leave in parts */
     struct parts *parts;         /* large responses, which come in parts */
+    struct headroom headroom;    /* for them */
+    struct buf taken;            /* requests for further parts, kept back until there is room */
     struct link_request **table; /* by index, which is the low half of an id */
     uint32_t *generations;       /* the high half; makes late responses match no request */
     uint32_t *unused;            /* stack of free indexes */

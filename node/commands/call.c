@@ -1,6 +1,7 @@
 #include "node/commands/call.h"
 
 #include "base/error.h"
+#include "base/spend.h"
 #include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
@@ -106,8 +107,14 @@ void call_write_effect(struct call *call, size_t argc, const struct bytes *argv)
     }
 }
 
+/* The request outlives the call, so a large last argument is sent from there. */
 void call_effect_verbatim(struct call *call)
 {
+    const struct bytes last = call->argv[call->argc - 1];
+    if (TORC_UNLIKELY(call->large != NULL) && last.size >= SPEND_SIZE_MIN &&
+        call->large->effect.size == 0) {
+        call->large->stays = last;
+    }
     call_effect(call, call->argc, call->argv);
 }
 

@@ -76,6 +76,7 @@ struct call {
     bool may_cross;             /* that command is undone if worker->crosses is set */
     bool changes_databases;     /* keys of other databases may have changed too */
     bool no_memory;             /* for COMMAND_SCRIPT: the node is over --memory */
+    uint32_t copied_bytes;      /* see call_defer_copy */
     struct call_wait *wait;     /* for blocking commands; otherwise NULL */
     struct key_list *more_keys; /* that were read or changed and are no arguments; or NULL */
     /* Not NULL if this is all of the request. Nobody needs its arguments again, and nothing happens
@@ -163,6 +164,15 @@ static inline bool call_defer(struct call *call, uint64_t steps)
 static inline bool call_defer_bytes(struct call *call, uint64_t bytes)
 {
     return call_defer(call, bytes / CALL_STEP_BYTES);
+}
+/* The same for bytes that it is about to copy, into the reply or another key: see headroom.h. */
+static inline bool call_defer_copy(struct call *call, uint64_t bytes)
+{
+    if (!call_defer_bytes(call, bytes)) {
+        return false;
+    }
+    call->copied_bytes = bytes < UINT32_MAX ? (uint32_t)bytes : UINT32_MAX;
+    return true;
 }
 
 /* Replies shared by many commands. */

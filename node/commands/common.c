@@ -65,7 +65,7 @@ bool reply_string_or_defer(struct call *call, const struct object *object)
 {
     char scratch[OBJECT_SCRATCH_SIZE];
     struct bytes string = object_string(object, scratch);
-    if (TORC_UNLIKELY(call_defer_bytes(call, string.size))) {
+    if (TORC_UNLIKELY(call_defer_copy(call, string.size))) {
         return false;
     }
     reply_bulk(call->reply, string);
@@ -75,8 +75,8 @@ bool reply_string_or_defer(struct call *call, const struct object *object)
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total)
 {
     return count > 0 && call->may_defer &&
-           (call_defer(call, count) ||
-            call_defer_bytes(call, object_memory(container) / total * count));
+           (call_defer_copy(call, object_memory(container) / total * count) ||
+            call_defer(call, count));
 }
 
 void reply_header_before(struct call *call, size_t mark, size_t end)

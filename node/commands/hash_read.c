@@ -39,10 +39,10 @@ static struct object *find_hash_read(struct call *call, bool *wrong)
 static void reply_value_of(struct call *call, const struct object *object, struct bytes name)
 {
     struct hash_field field;
-    if (find_live_field(call, object, name, &field)) {
-        reply_bulk(call->reply, field.value);
-    } else {
+    if (!find_live_field(call, object, name, &field)) {
         reply_null(call->reply);
+    } else if (!call_defer_copy(call, field.value.size)) {
+        reply_bulk(call->reply, field.value);
     }
 }
 

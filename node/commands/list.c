@@ -193,6 +193,9 @@ void linsert_command(struct call *call)
 
 static void pop_one(struct call *call, struct object *list, enum list_end end)
 {
+    if (call_defer_copy(call, list_value_at_end(list, end).size)) {
+        return;
+    }
     list_pop_value(call, call->argv[1], call->hash, list, end);
     call_effect_verbatim(call);
 }
@@ -201,7 +204,7 @@ static void pop_several(struct call *call, struct object *list, enum list_end en
 {
     size_t count = list_count(list);
     count = (uint64_t)limit < count ? (size_t)limit : count;
-    if (call_defer(call, count)) {
+    if (defer_members(call, list, count, list_count(list))) {
         return;
     }
     if (count == 0) {
@@ -349,7 +352,9 @@ void lindex_command(struct call *call)
     list_cursor_init(&cursor, list, index, LIST_TAIL);
     bool found = list_next(&cursor, &value);
     assert(found);
-    reply_bulk(call->reply, value);
+    if (!call_defer_copy(call, value.size)) {
+        reply_bulk(call->reply, value);
+    }
 }
 
 void lrange_command(struct call *call)

@@ -128,7 +128,7 @@ void getrange_command(struct call *call)
     char scratch[OBJECT_SCRATCH_SIZE];
     struct bytes text = object == NULL ? (struct bytes){"", 0} : object_string(object, scratch);
     text = text_range(text, start, end);
-    if (!call_defer_bytes(call, text.size)) {
+    if (!call_defer_copy(call, text.size)) {
         reply_bulk(call->reply, text);
     }
 }

@@ -24,14 +24,17 @@ static bool store_large(struct call *call, struct bytes value, uint64_t expire_a
         return false;
     }
     keyspace_touch(call->keys, object, call->now_ms);
-    /* And again, as if it had been read: it may be larger than all the room for keys that are new,
-     * and would be evicted at once. */
-    keyspace_touch(call->keys, object, call->now_ms);
-    keyspace_touch(call->keys, object, call->now_ms);
     bytes_spend(data, value.data, value.size);
     call->large->stays = (struct bytes){data, value.size};
     effect_set(call, call->argv[1], call->large->stays, expire_at_ms);
     return true;
+}
+
+bool command_spends_value(const struct command *command)
+{
+    command_handler *handler = command->handler;
+    return handler == set_command || handler == setex_command || handler == psetex_command ||
+           handler == setnx_command || handler == getset_command;
 }
 
 /* Sets the first key, notes the access and tells the replicas. False without memory. */

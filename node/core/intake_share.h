@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define INTAKE_WAITING_MS 50 /* how long a request that asked for room counts as waiting */
+
 /* What comes from clients waits for other nodes, which wait for room for what they send: so each
  * has a total of its own. */
 enum intake_source {

@@ -16,6 +16,7 @@
 #include "node/core/totals.h"
 #include "node/core/worker_stats.h"
 #include "node/os/mailbox.h"
+#include "node/store/evictor.h"
 #include "node/store/store.h"
 #include "ring/gossip.h"
 #include "ring/settings.h"
@@ -158,6 +159,7 @@ struct node {
     _Atomic uint64_t intake_got;                   /* what has come of them */
     _Atomic uint64_t intake_read;                  /* read since the resident size was measured */
     _Atomic uint64_t intake_waits_until_ms;        /* one waits for room; monotonic clock */
+    _Atomic uint64_t headroom_bytes;               /* to be kept free: see headroom.h */
     _Atomic bool intake_first[INTAKE_SOURCES];     /* one of them may exceed the total */
     _Atomic uint64_t resident_bytes;               /* of the process, when it was measured */
     _Atomic uint64_t resident_at_us;               /* monotonic clock */
@@ -221,6 +223,15 @@ static inline size_t node_led_expiries(const struct node *node)
 static inline bool node_has_expiries(const struct node *node)
 {
     return store_has_expiries(node->store) || store_has_expiries(node->incoming_store);
+}
+
+static inline bool node_may_evict(const struct node *node)
+{
+    const enum eviction_policy policy =
+        (enum eviction_policy)atomic_load_explicit(&node->config.eviction, memory_order_relaxed);
+    return policy != EVICTION_NONE &&
+           (!eviction_only_volatile(policy) || store_has_volatile_keys(node->store) ||
+            store_has_volatile_keys(node->incoming_store));
 }
 
 /* Counts what helpers are to do in a slot: see slot_is_busy. Any thread. */

@@ -123,6 +123,7 @@ struct worker {
     struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
     struct guesses *guesses;           /* what scripts over several slots get; NULL until needed */
     struct replay *replay;   /* a script is executed that has keys in several slots; or NULL */
+    uint32_t deferred_bytes; /* that the command just deferred will copy */
     bool pops_first;         /* the last pop from several slots found a value at its first key */
     bool crosses;            /* a script wants a key of another slot, and was undone */
     struct instead *instead; /* to be carried out in its place, see execute.h; usually NULL */

@@ -14,7 +14,6 @@
 #define EFFECT_PATIENCE_MS 20 /* that is for each step, and many may wait for a replica */
 #define LOOK_SHARE 256        /* measure again after so small a part of --memory was read, */
 #define LOOK_US 2000          /* or after so long */
-#define WAITING_MS 50         /* how long a request that asked counts as waiting */
 #define MAKE_ROOM_US 400      /* of each tick of 0.75 ms */
 #define PURGE_MS 10
 #define FREED_MS 300 /* what was freed has gone back to the system by then */
@@ -53,7 +52,7 @@ static uint64_t resident(struct node *node, uint64_t limit)
     bool old = read > limit / LOOK_SHARE || now_us > atomic_load(&node->resident_at_us) + LOOK_US;
     if (old) {
         atomic_store(&node->intake_read, 0);
-        atomic_store(&node->resident_bytes, memory_resident_bytes());
+        atomic_store(&node->resident_bytes, allocator_resident_bytes());
         atomic_store(&node->resident_at_us, now_us);
         read = 0;
     }
@@ -83,7 +82,7 @@ static bool step_fits(struct node *node, uint64_t percent)
 static void note_waiting(struct node *node, struct intake_share *share, uint64_t now_ms)
 {
     share->since_ms = share->since_ms == 0 ? now_ms : share->since_ms;
-    atomic_store(&node->intake_waits_until_ms, now_ms + WAITING_MS);
+    atomic_store(&node->intake_waits_until_ms, now_ms + INTAKE_WAITING_MS);
 }
 
 enum intake_answer intake_ask(struct worker *worker, struct intake_share *share,

@@ -7,9 +7,6 @@
 #include "node/os/clock.h"
 #include "node/store/databases.h"
 
-#include <stdio.h>
-#include <unistd.h>
-
 /* Limits for each write, so that its client notices no delay: evictions, and steps of some hundred
  * nanoseconds each. */
 #define EVICTIONS_PER_WRITE 64
@@ -85,7 +82,8 @@ static enum progress take(struct worker *worker)
     struct node *node = worker->node;
     struct evictor *evictor = &worker->evictor;
     struct slot *slot = &node->slots[evictor_choose(evictor, node->store, worker->now_wall_ms)];
-    if (!slot_try_lock(slot)) {
+    /* A long command may be waiting for room to read this very key. */
+    if (slot_is_busy(slot) || !slot_try_lock(slot)) {
         return PROGRESS_STEP;
     }
     struct keyspace *keys = slot_keys(slot);
@@ -107,6 +105,11 @@ static enum progress take(struct worker *worker)
 static uint64_t unread(const struct node *node)
 {
     return atomic_load_explicit(&node->unread_bytes, memory_order_relaxed);
+}
+
+static uint64_t headroom(const struct node *node)
+{
+    return atomic_load_explicit(&node->headroom_bytes, memory_order_relaxed);
 }
 
 /* Bytes of requests that are on their way in, and above of replies on their way out. They come and
@@ -136,7 +139,8 @@ uint64_t memory_led_part(const struct node *node, uint64_t bytes)
 static int64_t led_limit(const struct node *node, uint64_t limit)
 {
     const int64_t part = (int64_t)memory_led_part(node, data_limit(node, limit));
-    const int64_t replies = (int64_t)unread(node);
+    const int64_t replies =
+        (int64_t)(unread(node) > headroom(node) ? unread(node) : headroom(node));
     /* What was read must stay: as much as the replies, and a little more. */
     const int64_t spare = part > replies + replies / 8 ? part - replies - replies / 8 : 0;
     int64_t left = part - (int64_t)passing(node) - (replies < spare ? replies : spare);
@@ -242,9 +246,7 @@ bool memory_make_room(struct worker *worker)
     }
     enum eviction_policy policy =
         (enum eviction_policy)atomic_load_explicit(&config->eviction, memory_order_relaxed);
-    const bool has_volatile =
-        store_has_volatile_keys(node->store) || store_has_volatile_keys(node->incoming_store);
-    if (policy == EVICTION_NONE || (eviction_only_volatile(policy) && !has_volatile)) {
+    if (!node_may_evict(node)) {
         return false;
     }
     if (atomic_load_explicit(&node->compact_pressed, memory_order_relaxed)) {
@@ -313,22 +315,6 @@ void memory_take_stock(struct node *node)
     atomic_store_explicit(&node->led_bytes, led, memory_order_relaxed);
     atomic_store_explicit(&node->copied_since_bytes, 0, memory_order_relaxed);
     atomic_store_explicit(&node->led_seen_at_bytes, (uint64_t)kept, memory_order_relaxed);
-}
-
-uint64_t memory_resident_bytes(void)
-{
-    unsigned long long total = 0;
-    unsigned long long resident = 0;
-    FILE *file = fopen("/proc/self/statm", "re");
-    if (file == NULL) {
-        return 0;
-    }
-    if (fscanf(file, "%llu %llu", &total, &resident) != 2) {
-        resident = 0;
-    }
-    fclose(file);
-    long page = sysconf(_SC_PAGESIZE);
-    return page < 0 ? 0 : resident * (uint64_t)page;
 }
 
 /* `stats` is NULL if the process is far from its limit. */
@@ -407,7 +393,8 @@ static void watch_fragmentation(struct node *node, bool pressed,
                           : urgent ? COMPACT_URGENT_US
                                    : COMPACT_BUDGET_US,
                           memory_order_relaxed);
-    bool wanted = unused > COMPACT_BYTES_MIN && unused * 100 > stats->allocated * COMPACT_PERCENT;
+    bool wanted = (unused > COMPACT_BYTES_MIN || headroom(node) > 0) &&
+                  unused * 100 > stats->allocated * COMPACT_PERCENT;
     if (!wanted || watch->pause > 0 || compaction_goes_on(node)) {
         return;
     }
@@ -430,11 +417,12 @@ void memory_watch(struct node *node)
     if (!allocator_is_known()) {
         return;
     }
-    int64_t resident = (int64_t)memory_resident_bytes();
+    int64_t resident = (int64_t)allocator_resident_bytes();
     int64_t limit =
         (int64_t)atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    bool near = limit != 0 && resident > limit / 100 * NEAR_PERCENT;
-    bool pressed = limit != 0 && resident > limit / 100 * PRESSED_PERCENT;
+    int64_t needed = resident + (int64_t)headroom(node);
+    bool near = limit != 0 && needed > limit / 100 * NEAR_PERCENT;
+    bool pressed = limit != 0 && needed > limit / 100 * PRESSED_PERCENT;
     bool due = ++node->memory_watch.looks >= COMPACT_LOOKS || pressed;
     struct allocator_stats stats;
     bool known = (near || due) && allocator_stats(&stats);

@@ -44,8 +44,6 @@ void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_sl
 /* Measures the size of the slots that the node leads. Call it every tenth of a second while there
  * is a limit. */
 void memory_take_stock(struct node *node);
-/* The process's resident memory in bytes; 0 without /proc. Any thread. */
-uint64_t memory_resident_bytes(void);
 /*
  * Measures how much memory the process uses beyond keys and values, so that --memory holds for the
  * whole process. Starts compaction when too much of the allocator's pages is unused. Call it every

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #define HUGE_PAGE_BYTES (2u * 1024 * 1024)
 
@@ -103,4 +104,20 @@ void *allocator_huge_table(size_t size)
         memset(table, 0, size);
     }
     return table;
+}
+
+uint64_t allocator_resident_bytes(void)
+{
+    unsigned long long total = 0;
+    unsigned long long resident = 0;
+    FILE *file = fopen("/proc/self/statm", "re");
+    if (file == NULL) {
+        return 0;
+    }
+    if (fscanf(file, "%llu %llu", &total, &resident) != 2) {
+        resident = 0;
+    }
+    fclose(file);
+    long page = sysconf(_SC_PAGESIZE);
+    return page < 0 ? 0 : resident * (uint64_t)page;
 }

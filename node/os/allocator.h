@@ -21,6 +21,8 @@ bool allocator_stats(struct allocator_stats *stats);
 void allocator_describe(void (*write)(void *context, const char *text), void *context);
 /* Makes the allocator return unused pages to the system at once. */
 void allocator_purge(void);
+/* The process's resident memory in bytes; 0 without /proc. Any thread. */
+uint64_t allocator_resident_bytes(void);
 /* Returns the blocks in this thread's cache to their pages, which they may keep from being freed.
  */
 void allocator_flush_thread(void);

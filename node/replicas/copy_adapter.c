@@ -4,6 +4,7 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/expired_fields.h"
+#include "node/core/headroom.h"
 #include "node/core/listener.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -258,7 +259,14 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
     if (command->first_key > 0) {
         call.hash = key_hash(argv[command->first_key]);
     }
-    command->handler(&call);
+    if (TORC_UNLIKELY(worker->is_helper)) {
+        struct headroom claim = {0};
+        headroom_await(worker->node, &claim, headroom_for_arguments(command, argv, argc));
+        command->handler(&call);
+        headroom_end(worker->node, &claim);
+    } else {
+        command->handler(&call);
+    }
     if (writer.errors > 0) {
         log_error(&worker->node->log, "an effect on slot %u failed at this replica: %.*s",
                   application->slot, (int)argv[0].size, argv[0].data);

@@ -350,6 +350,7 @@ static enum executed defer(struct worker *worker, struct slot *slot,
 {
     drop_reply(execution, before);
     slot->commands--;
+    worker->deferred_bytes = call->copied_bytes;
     if (call->changes > 0) {
         publish(worker, slot, execution, call, NULL, before);
         stat_add(&worker->stats.expired, call->expired);
@@ -377,6 +378,18 @@ static bool has_kept_room(const struct worker *worker, const struct execution *e
 {
     return execution->intake != NULL && execution->intake->bytes > 0 &&
            memory_would_hold(worker->node, execution->intake->bytes);
+}
+
+/* A large value may exceed all the room for keys that are new, and would be evicted at once. So it
+ * counts as read twice. Slot lock held. */
+static void protect_large_value(const struct call *call)
+{
+    struct object *object =
+        keyspace_find(call->keys, call->argv[call->command->first_key], call->hash);
+    if (object != NULL && object_memory(object) >= INTAKE_SIZE_MIN) {
+        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object, call->now_ms);
+    }
 }
 
 /* `more`: keys that a script has read without declaring them; or NULL. */
@@ -448,6 +461,9 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
         enum executed executed = defer(worker, slot, execution, &call, before);
         slot_unlock(slot);
         return executed;
+    }
+    if (by_helper && call.changes > 0) {
+        protect_large_value(&call);
     }
     bool waits = waiter != NULL && begin_waiting(slot, execution, waiter, &call);
     if (call.changes > 0) {

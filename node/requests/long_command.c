@@ -1,5 +1,6 @@
 #include "node/requests/long_command.h"
 
+#include "node/core/headroom.h"
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -14,6 +15,7 @@
 struct long_command {
     struct task task;
     struct operation *operation;
+    uint64_t copied_bytes;  /* see call_defer_copy */
     struct session session; /* what the handler may ask of it: the client may go meanwhile */
     enum executed executed;
 };
@@ -71,7 +73,12 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         return;
     }
     execution.hash = key_hash(argv[operation->command->first_key]);
+    struct headroom claim = {0};
+    headroom_await(helper->node, &claim,
+                   command->copied_bytes + headroom_for_arguments(operation->command, argv, argc));
+    worker_begin(helper); /* time may have passed */
     command->executed = execute_long(helper, &execution);
+    headroom_end(helper->node, &claim);
     if (helper->crosses) { /* it has been undone, and begins again there */
         helper->crosses = false;
         operation->crosses = true;
@@ -121,6 +128,8 @@ bool long_command_begin(struct operation *operation)
         memcpy(command->session.name, asker->name, sizeof(asker->name));
     }
     command->operation = operation;
+    command->copied_bytes = worker->deferred_bytes;
+    worker->deferred_bytes = 0;
     command->task = (struct task){.slot = operation->slot,
                                   .endless = (operation->command->flags & COMMAND_BATCH) != 0,
                                   .refusable = true,

@@ -1,5 +1,6 @@
 #include "node/store/object.h"
 
+#include "base/spend.h"
 #include "node/store/allocate.h"
 #include "node/store/container.h"
 #include "node/store/freeing.h"
@@ -182,10 +183,25 @@ void object_truncate(struct object *object, size_t size)
     write_value_size(object, size);
 }
 
+/* realloc would hold a large value twice while it copies. */
+static struct object *relocate(struct object *object, size_t used, size_t size)
+{
+    if (used < SPEND_SIZE_MIN) {
+        return store_reallocate(object, size);
+    }
+    struct object *moved = store_allocate(size);
+    if (moved != NULL) {
+        bytes_spend(moved, object, used);
+        store_release(object);
+    }
+    return moved;
+}
+
 struct object *object_enlarge(struct object *object, size_t size, size_t slack)
 {
     size_t head = object_offset_of_key(object_width(object)) + object_key_size(object);
-    struct object *moved = store_reallocate(object, round_up(head + size + slack));
+    struct object *moved =
+        relocate(object, head + object_value_size(object), round_up(head + size + slack));
     if (moved == NULL) {
         return NULL;
     }

@@ -68,6 +68,29 @@ def test_large_values_find_room(full_node):
     assert client.get("large:3") == LARGE
 
 
+HALF = len(LARGE) // 2
+
+
+@pytest.mark.parametrize("writes, read", [
+    ([("APPEND", LARGE[:HALF]), ("APPEND", LARGE[HALF:])], ("GET",)),
+    ([("SETRANGE", 0, LARGE)], ("GETRANGE", 0, -1)),
+    ([("RPUSH", LARGE)], ("LINDEX", 0)),
+    ([("HSET", "field", LARGE)], ("HGET", "field")),
+], ids=["append", "setrange", "list", "hash"])
+def test_commands_that_copy_a_large_value_wait_for_room(full_node, writes, read):
+    client = full_node.client(socket_timeout=60)
+    with watched([full_node]) as peaks:
+        for verb, *arguments in writes:
+            assert client.execute_command(verb, "large", *arguments) > 0
+    assert peaks[0] <= 1.10
+    fill(full_node, 45_000)  # uses up the room that was made
+    wait_until(lambda: full_node.resident_bytes() < 1.05 * MEMORY)
+    with watched([full_node]) as peaks:
+        is_whole = client.execute_command(read[0], "large", *read[1:]) == LARGE
+    assert is_whole and peaks[0] <= 1.10
+    assert client.dbsize() > 10_000, "no more is evicted than the copy needs"
+
+
 @pytest.fixture
 def full_pair(new_cluster):
     """Two nodes that lead and copy half of the keys each, and are full."""
@@ -92,6 +115,15 @@ def test_they_find_room_at_every_node_that_they_pass(full_pair):
             assert any(pool.map(write, range(3, 7))), "there is room for one at a time"
     assert max(peaks) <= 1.10
     wait_until(lambda: all(node.resident_bytes() <= 1.02 * MEMORY for node in full_pair), 2)
+
+
+def test_copies_find_room_at_a_replica_and_at_a_node_that_forwards(full_pair):
+    value = LARGE[:16 * MEGABYTE]
+    clients = [node.client(socket_timeout=60) for node in full_pair]
+    with watched(full_pair) as peaks:
+        assert clients[0].rpush("large", value) == 1
+        assert all(client.lindex("large", 0) == value for client in clients)
+    assert max(peaks) <= 1.10
 
 
 def test_without_eviction_they_are_refused_and_nothing_is_lost(full_node):
