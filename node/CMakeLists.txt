@@ -25,7 +25,8 @@ add_room(core torc_commands ${LIBEV})
 add_room(bus torc_core torc_security)
 add_room(replicas torc_bus)
 add_room(memory torc_replicas)
-add_room(requests torc_memory PkgConfig::HIREDIS PkgConfig::XXHASH)
+add_room(hotkeys torc_core)
+add_room(requests torc_memory torc_hotkeys PkgConfig::HIREDIS PkgConfig::XXHASH)
 add_room(tracking torc_requests)
 add_room(pubsub torc_requests PkgConfig::XXHASH)
 add_room(observe torc_requests)
@@ -33,6 +34,14 @@ add_room(transactions torc_requests)
 add_room(scripts torc_requests PkgConfig::LUA PkgConfig::XXHASH m)
 add_room(control torc_tracking PkgConfig::JANSSON)
 add_room(admin torc_control torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+
+# The dashboard's files are part of the program.
+file(GLOB page_files CONFIGURE_DEPENDS admin/page/*)
+set(embed_page ${PROJECT_SOURCE_DIR}/cmake/embed_page.cmake)
+add_custom_command(OUTPUT dashboard_files.c DEPENDS ${page_files} ${embed_page} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DFOLDER=${CMAKE_CURRENT_SOURCE_DIR}/admin/page -DOUTPUT=dashboard_files.c
+          -P ${embed_page})
+target_sources(torc_admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.c)
 
 # All of the node but main, so that tests can link it.
 file(GLOB rows CONFIGURE_DEPENDS table/*.c)

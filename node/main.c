@@ -13,6 +13,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/script_cache.h"
+#include "node/hotkeys/key_stats.h"
 #include "node/loop.h"
 #include "node/memory/memory.h"
 #include "node/observe/observe.h"
@@ -57,13 +58,14 @@ static int create_parts(struct node *node)
     node->tracking = tracking_create();
     node->scripts = script_cache_create();
     node->copy_audit = copy_audit_create();
+    node->key_stats = calloc(1, sizeof(*node->key_stats));
     node->cluster_text = cluster_text_create();
     node->slots = allocator_huge_table(SLOT_COUNT * sizeof(*node->slots));
     node->workers = calloc(node->config.threads + HELPERS, sizeof(struct worker *));
     if (node->commands == NULL || node->store == NULL || node->incoming_store == NULL ||
         node->tracking == NULL || node->scripts == NULL || node->copy_audit == NULL ||
         node->peers == NULL || node->cluster_text == NULL || node->slots == NULL ||
-        node->workers == NULL || pubsub_create(node) != TORC_OK ||
+        node->workers == NULL || node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
         observe_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
@@ -128,6 +130,7 @@ static void destroy_parts(struct node *node)
     store_destroy(node->store);
     handover_stats_deinit(&node->handovers);
     copy_audit_destroy(node->copy_audit);
+    free(node->key_stats);
     totals_base_deinit(&node->totals_base);
     command_table_destroy(node->commands);
     free(node->slots);

@@ -145,6 +145,7 @@ void http_stop(struct http *http)
         https_stop(http->https);
         MHD_stop_daemon(http->daemon);
         https_destroy(http->https);
+        http_routes_deinit(&http->routes);
         free(http);
     }
 }

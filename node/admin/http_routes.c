@@ -1,12 +1,19 @@
 #include "node/admin/http_routes.h"
 
+#include "node/admin/metrics.h"
 #include "node/admin/view_json.h"
 #include "node/control/readiness.h"
 #include "node/core/node.h"
 
 #include <microhttpd.h>
-#include <stdlib.h>
 #include <string.h>
+
+#define DASHBOARD "/dashboard/"
+
+void http_routes_deinit(struct http_routes *routes)
+{
+    dashboard_deinit(&routes->dashboard);
+}
 
 static void unavailable(struct http_reply *reply, const char *why)
 {
@@ -39,21 +46,75 @@ static void answer_safe_to_stop(struct http_routes *routes, struct http_reply *r
     }
 }
 
-static void answer_view(struct http_routes *routes, struct http_reply *reply)
+/* The caller releases the view. NULL after replying that there is none. */
+static const struct view *need_view(struct http_routes *routes, struct http_reply *reply)
 {
     const struct view *view = node_view(routes->node);
     if (view == NULL) {
         unavailable(reply, "the node has not joined a cluster yet\n");
-        return;
     }
-    json_t *json = view_json(view);
-    char *text = json_dumps(json, JSON_INDENT(2));
-    reply->type = "application/json";
-    reply->body.failed = text == NULL;
-    buf_append_text(&reply->body, text == NULL ? "" : text);
-    free(text);
-    json_decref(json);
-    view_release(view);
+    return view;
+}
+
+static void answer_view(struct http_routes *routes, struct http_reply *reply)
+{
+    const struct view *view = need_view(routes, reply);
+    if (view != NULL) {
+        reply->type = "application/json";
+        view_json_write(view, &reply->body);
+        view_release(view);
+    }
+}
+
+static void answer_metrics(struct http_routes *routes, struct http_reply *reply)
+{
+    reply->type = METRICS_CONTENT_TYPE;
+    metrics_write(&reply->body, routes->node);
+}
+
+static void answer_ring(struct http_routes *routes, struct http_reply *reply)
+{
+    const struct view *view = need_view(routes, reply);
+    if (view != NULL) {
+        reply->type = "application/json";
+        dashboard_write_ring(&routes->dashboard, view, &reply->body);
+        view_release(view);
+    }
+}
+
+static void answer_figures(struct http_routes *routes, struct http_reply *reply)
+{
+    const struct view *view = need_view(routes, reply);
+    if (view != NULL) {
+        dashboard_write_figures(&routes->dashboard, routes->node, view, &reply->body);
+        view_release(view);
+    }
+}
+
+/* NULL if the path names no file of the dashboard. */
+static const struct dashboard_file *find_file(const char *path)
+{
+    const char *name = "";
+    if (strcmp(path, "/") == 0) {
+        name = "index.html";
+    } else if (strncmp(path, DASHBOARD, strlen(DASHBOARD)) == 0) {
+        name = path + strlen(DASHBOARD);
+    }
+    for (const struct dashboard_file *file = dashboard_files; file->name != NULL; file++) {
+        if (strcmp(file->name, name) == 0) {
+            return file;
+        }
+    }
+    return NULL;
+}
+
+static const char *type_of(const struct dashboard_file *file)
+{
+    const char *extension = strrchr(file->name, '.');
+    return strcmp(extension, ".html") == 0  ? "text/html; charset=utf-8"
+           : strcmp(extension, ".css") == 0 ? "text/css; charset=utf-8"
+           : strcmp(extension, ".js") == 0  ? "text/javascript; charset=utf-8"
+                                            : "image/svg+xml";
 }
 
 static const struct {
@@ -64,6 +125,9 @@ static const struct {
     {"/readyz", answer_ready},
     {"/safe-to-stop", answer_safe_to_stop},
     {"/view", answer_view},
+    {"/metrics", answer_metrics},
+    {DASHBOARD "ring", answer_ring},
+    {DASHBOARD "figures", answer_figures},
 };
 
 struct http_reply http_routes_answer(struct http_routes *routes, const char *path)
@@ -75,8 +139,15 @@ struct http_reply http_routes_answer(struct http_routes *routes, const char *pat
             return reply;
         }
     }
+    const struct dashboard_file *file = find_file(path);
+    if (file != NULL) {
+        reply.type = type_of(file);
+        buf_append(&reply.body, file->content.data, file->content.size);
+        return reply;
+    }
     reply.status = MHD_HTTP_NOT_FOUND;
-    buf_append_text(&reply.body,
-                    "torc-node answers /healthz, /readyz, /safe-to-stop and /view here\n");
+    buf_append_text(
+        &reply.body,
+        "torc-node answers /, /metrics, /healthz, /readyz, /safe-to-stop and /view here\n");
     return reply;
 }

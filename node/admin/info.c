@@ -332,6 +332,26 @@ static void write_cluster(struct buf *out, struct node *node, const struct call 
     buf_append_text(out, "cluster_enabled:1\r\n");
 }
 
+/* Slots whose requests wait: for a take-over, a transaction over several slots, or a helper. */
+static size_t count_held_slots(struct node *node)
+{
+    size_t held = atomic_load(&node->unserved_slots);
+    const bool any_busy = node_has_busy_slots(node);
+    for (size_t word = 0; word < SLOT_COUNT / 64; word++) {
+        uint64_t candidates = any_busy ? UINT64_MAX : atomic_load(&node->transacting[word]);
+        for (; candidates != 0; candidates &= candidates - 1) {
+            struct slot *slot = &node->slots[word * 64 + (size_t)__builtin_ctzll(candidates)];
+            if (slot_is_busy(slot) || !slot_try_lock(slot)) {
+                held++;
+            } else {
+                held += slot_leads(slot) && !slot_serves(slot);
+                slot_unlock(slot);
+            }
+        }
+    }
+    return held;
+}
+
 static void write_torc_view(struct buf *out, struct node *node)
 {
     struct cluster_summary summary = {0};
@@ -344,26 +364,28 @@ static void write_torc_view(struct buf *out, struct node *node)
     if (view != NULL) {
         node_id_format(&view->cluster_id, cluster_id);
     }
-    buf_append_format(out,
-                      "cluster_id:%s\r\n"
-                      "cluster_name:%s\r\n"
-                      "epoch:%llu\r\n"
-                      "epoch_carried_out:%llu\r\n"
-                      "torc_feature_level:%u\r\n"
-                      "nodes:%zu\r\n"
-                      "copies:%u\r\n"
-                      "changing:%d\r\n"
-                      "slots_assigned:%u\r\n"
-                      "slots_primary:%u\r\n"
-                      "slots_replica:%u\r\n",
-                      cluster_id, view == NULL ? node->config.cluster_name : view->cluster_name,
-                      view == NULL ? 0ull : (unsigned long long)view->epoch,
-                      (unsigned long long)atomic_load(&node->control->report.complete_epoch),
-                      view == NULL ? 0u : (unsigned)view->level,
-                      view == NULL ? (size_t)0 : view->node_count,
-                      view == NULL ? node->config.copies : (unsigned)view->copies,
-                      view != NULL && view->changing ? 1 : 0, summary.slots_assigned,
-                      summary.slots_primary, summary.slots_replica);
+    buf_append_format(
+        out,
+        "cluster_id:%s\r\n"
+        "cluster_name:%s\r\n"
+        "epoch:%llu\r\n"
+        "epoch_carried_out:%llu\r\n"
+        "torc_feature_level:%u\r\n"
+        "nodes:%zu\r\n"
+        "copies:%u\r\n"
+        "changing:%d\r\n"
+        "slots_assigned:%u\r\n"
+        "slots_primary:%u\r\n"
+        "slots_replica:%u\r\n"
+        "slots_below_copies:%u\r\n"
+        "slots_held:%zu\r\n",
+        cluster_id, view == NULL ? node->config.cluster_name : view->cluster_name,
+        view == NULL ? 0ull : (unsigned long long)view->epoch,
+        (unsigned long long)atomic_load(&node->control->report.complete_epoch),
+        view == NULL ? 0u : (unsigned)view->level, view == NULL ? (size_t)0 : view->node_count,
+        view == NULL ? node->config.copies : (unsigned)view->copies,
+        view != NULL && view->changing ? 1 : 0, summary.slots_assigned, summary.slots_primary,
+        summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
     view_release(view);
 }
 

@@ -5,11 +5,11 @@
 #include "node/config/config_options.h"
 #include "node/core/node.h"
 
-/* The command with this number, and its figures. NULL if clients cannot send it, or have not. */
-static const struct command *find_used(struct node *node, size_t number, struct command_total *out)
+const struct command *info_find_used(struct node *node, size_t number, struct command_total *out)
 {
     const struct command *command = command_of_number(node->commands, number);
-    if (command == NULL || (command->flags & COMMAND_INTERNAL) != 0) {
+    if (command == NULL || (command->flags & COMMAND_INTERNAL) != 0 ||
+        !node_command_is_used(node, number)) {
         return NULL;
     }
     node_command_total(node, number, out);
@@ -21,7 +21,7 @@ void info_write_commands(struct buf *out, struct node *node, const struct call *
     (void)call;
     struct command_total total;
     for (size_t i = 0; i < COMMANDS_MAX; i++) {
-        const struct command *command = find_used(node, i, &total);
+        const struct command *command = info_find_used(node, i, &total);
         if (command == NULL) {
             continue;
         }
@@ -85,7 +85,7 @@ void info_write_latencies(struct buf *out, struct node *node, const struct call 
     struct command_total total;
     bool shown = atomic_load_explicit(&node->config.latency_tracking, memory_order_relaxed) != 0;
     for (size_t i = 0; i < COMMANDS_MAX && shown; i++) {
-        const struct command *command = find_used(node, i, &total);
+        const struct command *command = info_find_used(node, i, &total);
         if (command != NULL) {
             write_latency(out, node, command->name, &total);
         }

@@ -3,10 +3,16 @@
 #define TORC_NODE_ADMIN_INFO_COMMANDS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 struct buf;
 struct call;
+struct command;
+struct command_total;
 struct node;
+
+/* The command with this number, and its figures. NULL if clients cannot send it, or have not. */
+const struct command *info_find_used(struct node *node, size_t number, struct command_total *out);
 
 void info_write_commands(struct buf *out, struct node *node, const struct call *call);
 void info_write_errors(struct buf *out, struct node *node, const struct call *call);

@@ -1,5 +1,6 @@
 #include "node/admin/view_json.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 
 static const char *status_name(enum node_status status)
@@ -18,13 +19,14 @@ static json_t *node_json(const struct view *view, size_t index, const size_t pri
     char id[NODE_ID_TEXT_SIZE];
     node_id_format(&at->id, id);
     return json_pack(
-        "{s:s, s:s, s:i, s:i, s:i, s:i, s:s, s:s, s:f, s:I}", "id", id, "host", at->host,
+        "{s:s, s:s, s:i, s:i, s:i, s:i, s:s, s:s, s:f, s:I, s:b, s:b}", "id", id, "host", at->host,
         "client_port", at->client_port, "direct_port", at->direct_port, "http_port", at->http_port,
         "bus_port", at->bus_port, "zone", at->zone, "status", status_name(at->status), "weight",
-        (double)at->weight_current / WEIGHT_UNIT, "primary_slots", (json_int_t)primaries);
+        (double)at->weight_current / WEIGHT_UNIT, "primary_slots", (json_int_t)primaries, "voter",
+        view_is_voter(view, &at->id), "leaving", at->leaving || at->removing);
 }
 
-json_t *view_json(const struct view *view)
+static json_t *view_json(const struct view *view)
 {
     size_t *primaries = calloc(view->node_count + 1, sizeof(*primaries));
     if (primaries == NULL) {
@@ -43,4 +45,20 @@ json_t *view_json(const struct view *view)
     free(primaries);
     return json_pack("{s:s, s:I, s:i, s:o}", "cluster", view->cluster_name, "epoch",
                      (json_int_t)view->epoch, "copies", view->copies, "nodes", nodes);
+}
+
+static int append(const char *text, size_t size, void *out)
+{
+    buf_append(out, text, size);
+    return 0;
+}
+
+void view_json_write(const struct view *view, struct buf *out)
+{
+    json_t *json = view_json(view);
+    if (json_array_size(json_object_get(json, "nodes")) != view->node_count ||
+        json_dump_callback(json, append, out, JSON_INDENT(2)) != 0) {
+        out->failed = true;
+    }
+    json_decref(json);
 }

@@ -4,9 +4,7 @@
 
 #include "ring/view.h"
 
-#include <jansson.h>
-
-/* The body of /view. Returns a new reference, or NULL without memory. */
-json_t *view_json(const struct view *view);
+/* Appends the body of /view. Out of memory shows in out->failed. */
+void view_json_write(const struct view *view, struct buf *out);
 
 #endif

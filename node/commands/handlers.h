@@ -307,6 +307,8 @@
     X(unwatch)                                                                                     \
     X(watch)                                                                                       \
     X(hello)                                                                                       \
+    X(hotkeys)                                                                                     \
+    X(hotkeys_help)                                                                                \
     X(info)                                                                                        \
     X(multi)                                                                                       \
     X(ping)                                                                                        \
@@ -358,6 +360,8 @@
     X(torc_check_start)                                                                            \
     X(torc_check_status)                                                                           \
     X(torc_databases)                                                                              \
+    X(torc_figures)                                                                                \
+    X(torc_hotkeys)                                                                                \
     X(torc_gossip)                                                                                 \
     X(torc_once)                                                                                   \
     X(torc_quorum)                                                                                 \

@@ -169,7 +169,7 @@ static const struct config_option options[] = {
      .argument = "PORT",
      PORT_NUMBER,
      AT(http_port),
-     .help = "admin HTTP port (default port + 2000)"},
+     .help = "dashboard, /metrics and probes (default port + 2000)"},
     {.name = "bus-port",
      .argument = "PORT",
      PORT_NUMBER,

@@ -56,6 +56,7 @@ int cluster_state_take(struct cluster_state *out, struct node *node)
     out->members = calloc(out->view->node_count + 1, sizeof(*out->members));
     if (out->members == NULL) {
         view_release(out->view);
+        out->view = NULL;
         return TORC_ENOMEM;
     }
     read_gossip(node, out->view, out->members);
@@ -192,22 +193,28 @@ static void write_info(struct buf *out, struct node *node, const struct view *vi
     write_unsettled(out, view);
 }
 
-void cluster_info_command(struct call *call)
+void cluster_info_write(struct buf *out, struct node *node)
 {
-    struct node *node = worker_node(call->worker);
     struct cluster_state state;
     struct cluster_summary summary = {0};
-    struct buf text = {0};
     int status = cluster_state_take(&state, node);
     if (status == TORC_OK && state.view != NULL) {
         status = cluster_text_summary(node->cluster_text, state.view, state.members, &node->id,
                                       &summary);
     }
     if (status == TORC_OK) {
-        write_info(&text, node, state.view, &summary);
+        write_info(out, node, state.view, &summary);
+    } else {
+        out->failed = true;
     }
-    reply_text(call, &text, status);
     cluster_state_release(&state);
+}
+
+void cluster_info_command(struct call *call)
+{
+    struct buf text = {0};
+    cluster_info_write(&text, worker_node(call->worker));
+    call_reply_text(call, &text);
 }
 
 void cluster_keyslot_command(struct call *call)

@@ -21,6 +21,9 @@ struct cluster_state {
 int cluster_state_take(struct cluster_state *out, struct node *node) TORC_MUST_USE;
 void cluster_state_release(struct cluster_state *state);
 
+/* Appends the text of CLUSTER INFO. Any thread. */
+void cluster_info_write(struct buf *out, struct node *node);
+
 /* Reads the slot at argument `index`. False if it is not a valid slot. */
 bool cluster_read_slot(const struct call *call, size_t index, uint16_t *slot);
 

@@ -33,6 +33,7 @@ struct cluster_text {
     struct node_id cluster_id;
     struct slot_range *ranges;
     size_t range_count;
+    unsigned slots_below_copies;
     struct node_slots *nodes; /* parallel to the view's nodes */
     struct buf slots[2][2];   /* CLUSTER SLOTS, by [TLS][RESP3]; empty until requested */
 };
@@ -57,6 +58,7 @@ static void clear(struct cluster_text *text)
     text->ranges = NULL;
     text->nodes = NULL;
     text->range_count = 0;
+    text->slots_below_copies = 0;
     text->epoch = 0;
     for (size_t tls = 0; tls < 2; tls++) {
         buf_reset(&text->slots[tls][0], 0);
@@ -88,6 +90,7 @@ static void find_ranges(struct cluster_text *text, const struct view *view)
             continue;
         }
         text->nodes[owners[0]].led++;
+        text->slots_below_copies += count < view->copies;
         if (last != NULL && last->end + 1u == slot && last->primary == owners[0]) {
             last->end = (uint16_t)slot;
             continue;
@@ -325,6 +328,7 @@ int cluster_text_summary(struct cluster_text *text, const struct view *view,
             out->slots_replica = slots->replicated;
         }
     }
+    out->slots_below_copies = text->slots_below_copies;
     pthread_mutex_unlock(&text->lock);
     return status;
 }

@@ -30,12 +30,13 @@ struct cluster_member {
 };
 
 struct cluster_summary {
-    unsigned slots_assigned; /* that have an owner that is up */
-    unsigned slots_suspect;  /* of these: gossip suspects the primary */
-    unsigned slots_dead;     /* of these: gossip considers the primary dead */
-    size_t primary_count;    /* nodes that lead at least one slot */
-    unsigned slots_primary;  /* led by this node */
-    unsigned slots_replica;  /* this node is a replica of them */
+    unsigned slots_assigned;     /* that have an owner that is up */
+    unsigned slots_suspect;      /* of these: gossip suspects the primary */
+    unsigned slots_dead;         /* of these: gossip considers the primary dead */
+    unsigned slots_below_copies; /* of these: they have fewer owners than the view asks for */
+    size_t primary_count;        /* nodes that lead at least one slot */
+    unsigned slots_primary;      /* led by this node */
+    unsigned slots_replica;      /* this node is a replica of them */
 };
 
 struct cluster_text;

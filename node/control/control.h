@@ -11,6 +11,7 @@
 #include "node/bus/links.h"
 #include "node/control/clock_watch.h"
 #include "node/control/old_members.h"
+#include "node/control/peer_figures.h"
 #include "node/control/seed_calls.h"
 #include "node/control/state_file.h"
 #include "node/control/twins.h"
@@ -53,6 +54,7 @@ struct control {
     struct resolver *resolver;
 
     struct twins twins; /* see there */
+    struct peer_figures figures;
 
     /* any thread */
     _Atomic bool name_answered; /* the resolver knows more than when last asked */

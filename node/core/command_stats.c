@@ -21,10 +21,9 @@ void command_stats_restart(struct command_stats *stats)
 {
     for (size_t i = 0; i < COMMANDS_MAX; i++) {
         struct command_cost *cost = stats->cost[i];
-        stats->counts[i].timed_at = 0;
+        command_stats_time_next(stats, i);
         if (cost != NULL) {
-            cost->weight = 1;
-            cost->first_calls = stat_read(&stats->counts[i].calls);
+            cost->first_calls = cost->timed_calls = stat_read(&stats->counts[i].calls);
         }
     }
 }
@@ -52,32 +51,25 @@ static uint8_t next_weight(uint64_t calls, uint64_t time_ns)
     return (uint8_t)weight;
 }
 
-void command_stats_time(struct command_stats *stats, const struct command *command,
-                        uint64_t time_ns, bool keep)
+uint64_t command_stats_time(struct command_stats *stats, const struct command *command,
+                            uint64_t time_ns, bool keep)
 {
     struct command_cost *cost = cost_of(stats, command);
     if (cost == NULL) {
-        return;
+        return 1;
     }
-    uint64_t weight = cost->weight == 0 ? 1 : cost->weight;
+    struct command_count *count = &stats->counts[command->number];
+    const uint64_t calls = stat_read(&count->calls);
+    const uint64_t weight = calls > cost->timed_calls ? calls - cost->timed_calls : 1;
     stat_add(&cost->time_ns, time_ns * weight);
     if (keep) {
         size_t bucket = histogram_bucket(time_ns, LATENCY_SUB_BITS);
         stat_add(&cost->latency[bucket < LATENCY_BUCKETS ? bucket : LATENCY_BUCKETS - 1], weight);
     }
-    struct command_count *count = &stats->counts[command->number];
-    uint64_t calls = stat_read(&count->calls);
-    cost->weight = next_weight(calls - cost->first_calls, time_ns);
-    count->timed_at = calls + cost->weight;
-}
-
-void command_stats_time_next(struct command_stats *stats, const struct command *command)
-{
-    struct command_cost *cost = cost_of(stats, command);
-    stats->counts[command->number].timed_at = 0;
-    if (cost != NULL) {
-        cost->weight = 1;
-    }
+    cost->timed_calls = calls;
+    atomic_store_explicit(&count->timed_at, calls + next_weight(calls - cost->first_calls, time_ns),
+                          memory_order_relaxed);
+    return weight;
 }
 
 void command_stats_failed(struct command_stats *stats, const struct command *command)

@@ -30,7 +30,7 @@ struct command_cost {
     _Atomic uint64_t failed;                   /* calls that replied with an error */
     _Atomic uint64_t time_ns;                  /* of all calls, as far as they were timed */
     _Atomic uint64_t latency[LATENCY_BUCKETS]; /* number of calls that took so long */
-    uint8_t weight;                            /* calls for which the next timed one counts */
+    uint64_t timed_calls;                      /* number of calls before the last timed one */
     uint64_t first_calls; /* number of calls when the first ones began to be timed */
 };
 
@@ -44,8 +44,8 @@ struct error_count {
 };
 
 struct command_count {
-    _Atomic uint64_t calls; /* executed */
-    uint64_t timed_at;      /* number of calls after which the next one is timed */
+    _Atomic uint64_t calls;    /* executed */
+    _Atomic uint64_t timed_at; /* number of calls after which the next one is timed */
 };
 
 /* Zeroed: nothing has happened yet. */
@@ -66,18 +66,22 @@ static inline bool command_stats_due(const struct command_stats *stats,
                                      const struct command *command)
 {
     const struct command_count *count = &stats->counts[command->number];
-    return stat_read(&count->calls) >= count->timed_at;
+    return stat_read(&count->calls) >= stat_read(&count->timed_at);
+}
+/* Makes the next call of the command with this number a timed one. Any thread. */
+static inline void command_stats_time_next(struct command_stats *stats, size_t number)
+{
+    atomic_store_explicit(&stats->counts[number].timed_at, 0, memory_order_relaxed);
 }
 /* Counts a call that was executed. */
 static inline void command_stats_called(struct command_stats *stats, const struct command *command)
 {
     stat_add(&stats->counts[command->number].calls, 1);
 }
-/* Notes the time of a call, before that is counted. `keep`: also among the latencies. */
-void command_stats_time(struct command_stats *stats, const struct command *command,
-                        uint64_t time_ns, bool keep);
-/* After command_stats_time: the next call is timed too. */
-void command_stats_time_next(struct command_stats *stats, const struct command *command);
+/* Notes the time of a call, before that is counted. `keep`: also among the latencies. Returns the
+ * number of calls that it stands for. */
+uint64_t command_stats_time(struct command_stats *stats, const struct command *command,
+                            uint64_t time_ns, bool keep);
 void command_stats_failed(struct command_stats *stats, const struct command *command);
 void command_stats_refused(struct command_stats *stats, const struct command *command);
 /* `error` begins with its text, as it is sent or without the '-'. Names beyond ERROR_NAMES_MAX are

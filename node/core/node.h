@@ -35,6 +35,7 @@ struct credentials;
 struct handshaker;
 struct helpers;
 struct key_listener;
+struct key_stats;
 struct observe;
 struct operation;
 struct peers;
@@ -107,6 +108,7 @@ struct node {
     struct slot *slots; /* SLOT_COUNT of them */
     struct handover_stats handovers;
     struct copy_audit *copy_audit;
+    struct key_stats *key_stats;
     struct observe *observe;
     struct tracking *tracking;
     struct script_cache *scripts;

@@ -70,6 +70,18 @@ static void sum_command(const struct node *node, size_t number, struct command_t
     }
 }
 
+bool node_command_is_used(const struct node *node, size_t number)
+{
+    for (unsigned i = 0; i < thread_count(node); i++) {
+        const struct command_stats *stats = &node->workers[i]->command_stats;
+        if (stat_read(&stats->counts[number].calls) > 0 ||
+            atomic_load(&stats->cost[number]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void subtract(struct command_total *from, const struct command_total *what)
 {
     from->calls -= what->calls;

@@ -49,6 +49,8 @@ uint64_t node_stat_sum(const struct node *node, size_t stats_offset);
 uint64_t node_stat_shown(struct node *node, size_t stats_offset);
 #define NODE_STAT_SHOWN(node, field) node_stat_shown((node), offsetof(struct worker_stats, field))
 
+/* False if the command was never called or refused. Much cheaper than node_command_total. */
+bool node_command_is_used(const struct node *node, size_t number);
 /* Since the last reset. By number of the command. */
 void node_command_total(struct node *node, size_t number, struct command_total *out);
 /* Since the last reset; in no order. Errors that have not happened since are left out. */

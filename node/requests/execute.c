@@ -5,6 +5,7 @@
 #include "node/core/peers.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
+#include "node/hotkeys/key_stats.h"
 #include "node/memory/intake.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
@@ -70,6 +71,7 @@ static void call_and_time(struct worker *worker, struct call *call)
 {
     const struct node *node = worker->node;
     struct command_stats *stats = &worker->command_stats;
+    const size_t before = buf_size(call->reply->out);
     uint64_t started_ns = clock_monotonic_ns();
     call->command->handler(call);
     if (call->deferred) {
@@ -79,10 +81,15 @@ static void call_and_time(struct worker *worker, struct call *call)
     const uint64_t slow_us = config_slow_us(&node->config);
     if (command_stats_due(stats, call->command)) {
         bool keep = atomic_load_explicit(&node->config.latency_tracking, memory_order_relaxed) != 0;
-        command_stats_time(stats, call->command, time_ns, keep);
+        const struct timed_call timed = {
+            .ended_ns = started_ns + time_ns,
+            .time_ns = time_ns,
+            .weight = command_stats_time(stats, call->command, time_ns, keep),
+            .reply_size = buf_size(call->reply->out) - before};
+        key_stats_sample(call, &timed);
     }
     if (may_be_slow(worker, call->command, slow_us)) {
-        command_stats_time_next(stats, call->command);
+        command_stats_time_next(stats, call->command->number);
     }
     if (time_ns / 1000 >= slow_us && node->note_slow_call != NULL) {
         node->note_slow_call(call, time_ns / 1000);

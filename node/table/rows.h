@@ -15,6 +15,7 @@
     X(transaction)                                                                                 \
     X(script)                                                                                      \
     X(connection)                                                                                  \
+    X(monitoring)                                                                                  \
     X(pubsub)                                                                                      \
     X(server)                                                                                      \
     X(observe)                                                                                     \

@@ -11,6 +11,7 @@
 #include "node/core/peers.h"
 #include "node/core/script_cache.h"
 #include "node/core/worker.h"
+#include "node/hotkeys/key_stats.h"
 #include "node/loop.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
@@ -114,6 +115,7 @@ static inline struct fixture *fixture_create(void)
     ck_assert_ptr_nonnull(node->peers);
     handover_stats_init(&node->handovers);
     node->copy_audit = copy_audit_create();
+    node->key_stats = calloc(1, sizeof(*node->key_stats));
     node->tracking = tracking_create();
     node->scripts = script_cache_create();
     node->config.threads = WORKERS;
@@ -154,6 +156,7 @@ static inline void fixture_destroy(struct fixture *fixture)
     pubsub_destroy(node);
     tracking_destroy(node->tracking);
     script_cache_destroy(node->scripts);
+    free(node->key_stats);
     free(node->slots);
     buf_deinit(&fixture->reply);
     free(fixture);

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/control/view_install.h"
 #include "node/core/script_cache.h"
+#include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
@@ -75,6 +76,7 @@ struct fake_node *fake_node_create(void)
     node->commands = command_table_create(command_families);
     ck_assert(node->peers != NULL && node->commands != NULL);
     node->copy_audit = copy_audit_create();
+    node->key_stats = calloc(1, sizeof(*node->key_stats));
     node->tracking = tracking_create();
     node->scripts = script_cache_create();
     node->config.threads = 1;
@@ -135,6 +137,7 @@ void fake_node_destroy(struct fake_node *fake)
     tracking_destroy(node->tracking);
     pubsub_destroy(node);
     script_cache_destroy(node->scripts);
+    free(node->key_stats);
     command_table_destroy(node->commands);
     session_registry_deinit(&node->sessions);
     pthread_mutex_destroy(&fake->control.offer_lock);

@@ -1,0 +1,116 @@
+# Prometheus alert rules for Torc. docs/operations.md, "Alerts", says what to do for each.
+#
+# Scrape each cluster as a job of its own. Rules on redis_* metrics join with a torc_* metric, so that
+# they ignore Redis servers in the same Prometheus.
+groups:
+  - name: torc
+    rules:
+      - alert: TorcNodeUnreachable
+        expr: up == 0 and on (job, instance) max_over_time(torc_node_info[1d])
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+
+      - alert: TorcNodeDown
+        expr: max by (job) (torc_cluster_nodes_down) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes down in {{ $labels.job }}: {{ $value }}."
+
+      - alert: TorcNoLease
+        expr: torc_lease_remaining_seconds == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no lease and serves nothing."
+
+      - alert: TorcSlotsUnserved
+        expr: >-
+          16384 - min by (job) (redis_cluster_slots_assigned
+          and on (job, instance) torc_view_epoch > 0) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.job }} have no primary."
+
+      - alert: TorcSlotsBelowCopies
+        expr: max by (job) (torc_cluster_slots_below_copies) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.job }} have too few copies."
+
+      - alert: TorcSlotsHeld
+        expr: torc_slots_held > 0 and rate(torc_transactions_committed_total[5m]) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests wait for {{ $value }} slots at {{ $labels.instance }}."
+
+      - alert: TorcViewsFlapping
+        expr: >-
+          max by (job) (changes(torc_view_epoch[15m])
+          unless max_over_time(torc_cluster_ring_changing[15m]) == 1) > 10
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The view of {{ $labels.job }} keeps changing."
+
+      - alert: TorcMigrationStalled
+        expr: max by (job) (torc_cluster_slots_to_move > 0 and changes(torc_cluster_slots_to_move[15m]) == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.job }} wait to move, and none has for 20 minutes."
+
+      - alert: TorcReplicationLag
+        expr: torc_replication_lag_bytes > 16 * 2^20
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replica {{ $labels.replica }} is {{ $value | humanize1024 }}B behind {{ $labels.instance }}."
+
+      - alert: TorcCopiesDiffer
+        expr: increase(torc_check_ranges_differing_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A check found copies at {{ $labels.instance }} that differ from their primary."
+
+      - alert: TorcWritesRefusedForMemory
+        expr: rate(redis_errors_total{err="OOM"}[2m]) > 0 and on (job, instance) torc_node_info
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes for lack of memory."
+
+      - alert: TorcClientsNearLimit
+        expr: redis_connected_clients / redis_max_clients > 0.9 and on (job, instance) torc_node_info
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its client connections."
+
+      - alert: TorcSlowCommands
+        expr: >-
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(redis_commands_latencies_usec_bucket[5m]))) > 10000
+          and on (job, instance) torc_node_info
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the commands at {{ $labels.instance }} take over 10 ms."
+
+      - alert: TorcHotKey
+        expr: torc_hottest_key_calls_per_second > 50000
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: "One key at {{ $labels.instance }} gets {{ $value | humanize }} commands a second."
+
+      - alert: TorcBigKey
+        expr: torc_biggest_key_bytes > 512 * 2^20
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "One key at {{ $labels.instance }} uses {{ $value | humanize1024 }}B."

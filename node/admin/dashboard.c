@@ -1,0 +1,138 @@
+#include "node/admin/dashboard.h"
+
+#include "node/admin/figures.h"
+#include "node/admin/view_json.h"
+#include "node/control/peer_figures.h"
+#include "node/core/node.h"
+#include "node/os/clock.h"
+#include "node/resp/number.h"
+
+#include <inttypes.h>
+
+void dashboard_deinit(struct dashboard *dashboard)
+{
+    buf_deinit(&dashboard->ring);
+    buf_deinit(&dashboard->own_figures);
+}
+
+static void append_cached(struct buf *out, const struct buf *cached)
+{
+    buf_append(out, buf_head(cached), buf_size(cached));
+    out->failed = out->failed || cached->failed;
+}
+
+/* ---- the ring ---- */
+
+struct node_list {
+    size_t count;
+    uint16_t nodes[COPIES_MAX];
+};
+
+struct places {
+    struct node_list owners;
+    struct node_list targets; /* empty unless the slot has yet to move */
+};
+
+static struct places places_of(const struct view *view, unsigned slot)
+{
+    struct places places = {0};
+    places.owners.count = view_owners(view, (uint16_t)slot, places.owners.nodes);
+    if (view->changing && !view_slot_moved(view, (uint16_t)slot)) {
+        places.targets.count = view_owners_target(view, (uint16_t)slot, places.targets.nodes);
+    }
+    return places;
+}
+
+static bool lists_equal(const struct node_list *a, const struct node_list *b)
+{
+    return a->count == b->count && memcmp(a->nodes, b->nodes, a->count * sizeof(a->nodes[0])) == 0;
+}
+
+static void write_number(struct buf *out, const char *before, uint64_t number)
+{
+    char digits[NUMBER_INT64_SIZE];
+    buf_append_text(out, before);
+    buf_append(out, digits, format_uint64(digits, number));
+}
+
+static void write_list(struct buf *out, const struct node_list *list)
+{
+    buf_append_text(out, ",[");
+    for (size_t i = 0; i < list->count; i++) {
+        write_number(out, i == 0 ? "" : ",", list->nodes[i]);
+    }
+    buf_append_text(out, "]");
+}
+
+/* Written directly: jansson would allocate for each of up to 100 000 numbers. */
+static void write_runs(struct buf *out, const struct view *view)
+{
+    for (unsigned first = 0, end = 0; first < SLOT_COUNT; first = end) {
+        const struct places run = places_of(view, first);
+        for (end = first + 1; end < SLOT_COUNT; end++) {
+            const struct places next = places_of(view, end);
+            if (!lists_equal(&run.owners, &next.owners) ||
+                !lists_equal(&run.targets, &next.targets)) {
+                break;
+            }
+        }
+        write_number(out, first == 0 ? "[" : ",[", end - first);
+        write_list(out, &run.owners);
+        write_list(out, &run.targets);
+        buf_append_text(out, "]");
+    }
+}
+
+void dashboard_write_ring(struct dashboard *dashboard, const struct view *view, struct buf *out)
+{
+    struct buf *ring = &dashboard->ring;
+    if (dashboard->ring_epoch != view->epoch || ring->failed) {
+        dashboard->ring_epoch = view->epoch;
+        buf_reset(ring, 0);
+        buf_append_text(ring, "{\"view\":");
+        view_json_write(view, ring);
+        buf_append_text(ring, ",\"runs\":[");
+        write_runs(ring, view);
+        buf_append_text(ring, "]}");
+    }
+    append_cached(out, ring);
+}
+
+/* ---- the figures ---- */
+
+static void write_id(struct buf *out, const char *field, const struct node_id *id)
+{
+    char text[NODE_ID_TEXT_SIZE];
+    node_id_format(id, text);
+    buf_append_format(out, "%s:%s\r\n", field, text);
+}
+
+void dashboard_write_figures(struct dashboard *dashboard, struct node *node,
+                             const struct view *view, struct buf *out)
+{
+    static const char *const state_names[] = {
+        [FIGURES_FRESH] = "fresh", [FIGURES_AWAITED] = "awaited", [FIGURES_SILENT] = "silent"};
+    const uint64_t period_ms = peer_figures_period_ms(view);
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (now_ms >= dashboard->refresh_at_ms) {
+        dashboard->refresh_at_ms = now_ms + period_ms * 9 / 10; /* a poll may come a little early */
+        peer_figures_refresh(node->control);
+        buf_reset(&dashboard->own_figures, SIZE_MAX);
+        figures_write(&dashboard->own_figures, node, false);
+    }
+    buf_append_format(out, "epoch:%" PRIu64 "\r\nperiod_ms:%" PRIu64 "\r\n", view->epoch,
+                      period_ms);
+    write_id(out, "served_by", &node->id);
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct node_id *id = &view->nodes[i].id;
+        enum figures_state state = FIGURES_SILENT;
+        write_id(out, "dashboard_node", id);
+        if (node_id_equal(id, &node->id)) {
+            append_cached(out, &dashboard->own_figures);
+            state = FIGURES_FRESH;
+        } else if (view->nodes[i].status != NODE_DOWN) {
+            state = peer_figures_read(node->control, view, id, out);
+        }
+        buf_append_format(out, "dashboard_state:%s\r\n", state_names[state]);
+    }
+}

@@ -1,0 +1,111 @@
+#include "node/admin/figures.h"
+
+#include "base/histogram.h"
+#include "node/admin/info_commands.h"
+#include "node/commands/handlers.h"
+#include "node/control/cluster_commands.h"
+#include "node/core/node.h"
+#include "node/hotkeys/key_stats.h"
+#include "node/os/clock.h"
+
+#include <inttypes.h>
+
+#define HOT_KEYS_SHOWN 10
+
+/* INFO as a client of the direct port sees it: about this node alone. */
+static void write_info(struct buf *out, struct node *node, bool keyspace)
+{
+    const struct bytes argv[] = {BYTES_LITERAL("info"), BYTES_LITERAL("default"),
+                                 BYTES_LITERAL("commandstats")};
+    struct session session = {.access = ACCESS_DIRECT};
+    const struct call call = {.argv = argv,
+                              .argc = sizeof(argv) / sizeof(argv[0]),
+                              .now_ms = clock_wall_ms(),
+                              .session = &session,
+                              .worker = node->workers[0]}; /* only to find the node */
+    info_write_sections(out, &call, keyspace);
+}
+
+/* Only commands with keys count. Otherwise an idle node would report the time of its monitoring. */
+static void write_times(struct buf *out, struct node *node)
+{
+    uint64_t calls[LATENCY_BUCKETS] = {0};
+    struct command_total total;
+    for (size_t number = 0; number < COMMANDS_MAX; number++) {
+        const struct command *command = command_of_number(node->commands, number);
+        if (command == NULL || command->first_key == 0 || !node_command_is_used(node, number)) {
+            continue;
+        }
+        node_command_total(node, number, &total);
+        for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
+            calls[i] += total.latency[i];
+        }
+    }
+    const char *separator = "";
+    buf_append_text(out, "calls_by_time_ns:");
+    for (size_t i = 0; i < LATENCY_BUCKETS; i++) {
+        if (calls[i] > 0) {
+            buf_append_format(out, "%s%" PRIu64 "=%" PRIu64, separator,
+                              histogram_bucket_top(i, LATENCY_SUB_BITS), calls[i]);
+            separator = ",";
+        }
+    }
+    buf_append_text(out, "\r\n");
+}
+
+/* Ends a line with a key's name. It is in hexadecimal, so no key can add an item or a line. */
+static void write_name(struct buf *out, struct bytes name)
+{
+    static const char digits[] = "0123456789abcdef";
+    buf_append_text(out, ",name=");
+    for (size_t i = 0; i < name.size; i++) {
+        const uint8_t byte = (uint8_t)name.data[i];
+        const char pair[] = {digits[byte >> 4], digits[byte & 15]};
+        buf_append(out, pair, sizeof(pair));
+    }
+    buf_append_text(out, "\r\n");
+}
+
+static void write_hot_keys(struct buf *out, struct node *node)
+{
+    struct key_ranking hot;
+    hot_keys_rank(&node->key_stats->hot, clock_monotonic_ms(), &hot);
+    buf_append_format(out, "hottest_key_calls_per_sec:%" PRIu64 "\r\n",
+                      hot.count == 0 ? 0 : hot.keys[0].weight);
+    for (size_t i = 0; i < hot.count && i < HOT_KEYS_SHOWN; i++) {
+        buf_append_format(out, "hot_key%zu:db=%u,calls_per_sec=%" PRIu64, i,
+                          hot.keys[i].name.database, hot.keys[i].weight);
+        write_name(out, key_name_bytes(&hot.keys[i].name));
+    }
+}
+
+static void write_big_keys(struct buf *out, struct node *node)
+{
+    struct big_key_list big;
+    big_keys_report(&node->key_stats->big, node->slots, &big);
+    buf_append_format(out, "biggest_key_bytes:%" PRIu64 "\r\n",
+                      big.count == 0 ? 0 : big.keys[0].bytes);
+    for (size_t i = 0; i < big.count; i++) {
+        const struct big_key *key = &big.keys[i];
+        buf_append_format(out, "big_key%zu:db=%u,type=%s,bytes=%" PRIu64, i, key->database,
+                          key->type, key->bytes);
+        write_name(out, (struct bytes){key->name, key->name_size});
+    }
+}
+
+void figures_write(struct buf *out, struct node *node, bool keyspace)
+{
+    write_info(out, node, keyspace);
+    buf_append_format(out, "\r\n# Figures\r\nkeys_primary:%zu\r\n", node_led_keys(node));
+    cluster_info_write(out, node);
+    write_times(out, node);
+    write_hot_keys(out, node);
+    write_big_keys(out, node);
+}
+
+void torc_figures_command(struct call *call)
+{
+    struct buf text = {0};
+    figures_write(&text, worker_node(call->worker), false);
+    call_reply_text(call, &text);
+}

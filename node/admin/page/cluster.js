@@ -1,0 +1,52 @@
+// Who owns what, from /dashboard/ring.
+
+import { Figures, sum } from './figures.js';
+
+export const SLOT_COUNT = 16384;
+const COLORS = 8;
+
+export const countSlots = (runs) => sum(runs, (run) => run.length);
+
+// Nodes keep their figures and their color from the `previous` cluster, which may be null.
+export function buildCluster({ view, runs: encodedRuns }, previous) {
+  const known = new Map(previous?.nodes.map((node) => [node.id, node]));
+  const indexed = view.nodes.map((node) => ({
+    ...node,
+    address: `${node.host.includes(':') ? `[${node.host}]` : node.host}:${node.client_port}`,
+    figures: known.get(node.id)?.figures ?? new Figures(),
+    replicaSlots: 0,
+  }));
+  const nodes = indexed.toSorted((a, b) => a.address.localeCompare(b.address, 'en', { numeric: true }));
+  let colorsUsed = previous?.colorsUsed ?? 0;
+  for (const node of nodes) node.color = known.get(node.id)?.color ?? `node-${colorsUsed++ % COLORS}`;
+
+  const runs = [];
+  let first = 0;
+  for (const [length, ownerIndexes, targetIndexes] of encodedRuns) {
+    const owners = ownerIndexes.map((i) => indexed[i]).filter((node) => node.status === 'up');
+    for (const replica of owners.slice(1)) replica.replicaSlots += length;
+    runs.push({ first, length, owners, targets: targetIndexes.map((i) => indexed[i]) });
+    first += length;
+  }
+  return {
+    name: view.cluster,
+    epoch: view.epoch,
+    copies: view.copies,
+    nodes,
+    colorsUsed,
+    runs,
+    moving: runs.filter((run) => run.targets.length > 0),
+    unowned: countSlots(runs.filter((run) => run.owners.length === 0)),
+    belowCopies: countSlots(runs.filter((run) => run.owners.length > 0 && run.owners.length < view.copies)),
+  };
+}
+
+// CRC-16 of the key or of its {hash tag}, by the Redis Cluster specification.
+export function slotOfKey(key) {
+  let crc = 0;
+  for (const byte of new TextEncoder().encode(key.match(/\{([^}]*)\}/)?.[1] || key)) {
+    crc ^= byte << 8;
+    for (let bit = 0; bit < 8; bit++) crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
+  }
+  return crc % SLOT_COUNT;
+}

@@ -1,0 +1,124 @@
+// Parses /dashboard/figures, and turns the counters of each node into rates.
+
+const WINDOW_SAMPLES = 4; // rates span three polls, which steadies the percentiles
+
+export const sum = (items, valueOf) => items.reduce((total, item) => total + valueOf(item), 0);
+export const addTo = (map, key, value) => map.set(key, (map.get(key) ?? 0) + value);
+
+export function parseFigures(text) {
+  const preamble = {};
+  const byNode = new Map();
+  let fields = preamble;
+  for (const [, name, value] of text.matchAll(/^([^:\r\n]+):([^\r\n]*)/gm)) {
+    if (name === 'dashboard_node') {
+      fields = {};
+      byNode.set(value, fields);
+    }
+    fields[name] = value;
+  }
+  return { epoch: Number(preamble.epoch), periodMs: Number(preamble.period_ms), servedBy: preamble.served_by, byNode };
+}
+
+function items(list) {
+  return list ? Object.fromEntries(list.split(',').map((item) => item.split('='))) : {};
+}
+
+// The last few reports of one node.
+export class Figures {
+  samples = [];
+  state = 'awaited';
+
+  add(fields) {
+    const last = this.now;
+    const countersRestarted = fields.run_id !== last.run_id ||
+      Number(fields.total_commands_processed) < Number(last.total_commands_processed);
+    this.state = fields.dashboard_state;
+    if (countersRestarted) this.samples = [];
+    if (this.state === 'fresh' && fields.server_time_usec !== last.server_time_usec) {
+      this.samples = [...this.samples, fields].slice(-WINDOW_SAMPLES);
+    }
+  }
+
+  get now() { return this.samples.at(-1) ?? {}; }
+  get before() { return this.samples[0] ?? {}; }
+  get seconds() { return (this.now.server_time_usec - this.before.server_time_usec) / 1e6; }
+
+  value(name) { return Number(this.now[name]); }
+  rate(name) { return Math.max(0, (this.now[name] - this.before[name]) / this.seconds); }
+
+  // The lines "<prefix>0:a=1,b=2", "<prefix>1:..." as objects.
+  list(prefix) {
+    const found = [];
+    while (this.now[prefix + found.length]) found.push(items(this.now[prefix + found.length]));
+    return found;
+  }
+
+  // How fast each item of a line grows, per second.
+  itemRates(name) {
+    const before = items(this.before[name]);
+    const rateOf = ([item, value]) => [item, Math.max(0, (value - (before[item] ?? 0)) / this.seconds) || 0];
+    return Object.fromEntries(Object.entries(items(this.now[name])).map(rateOf));
+  }
+}
+
+// Histograms are added up first: percentiles of several nodes cannot be averaged.
+function percentiles(all, quantiles) {
+  const calls = new Map();
+  for (const figures of all) {
+    for (const [ns, rate] of Object.entries(figures.itemRates('calls_by_time_ns'))) addTo(calls, Number(ns), rate);
+  }
+  const buckets = [...calls].filter(([, rate]) => rate > 0).sort(([a], [b]) => a - b);
+  const total = sum(buckets, ([, rate]) => rate);
+  return quantiles.map((quantile) => {
+    let seen = 0;
+    return buckets.find(([, rate]) => (seen += rate) >= quantile * total)?.[0] ?? NaN;
+  });
+}
+
+// The totals of some nodes. A total that none of them has reported is NaN.
+export function summarize(nodes) {
+  const all = nodes.map((node) => node.figures).filter((figures) => figures.state === 'fresh');
+  const total = (valueOf) => {
+    const known = all.map(valueOf).filter(Number.isFinite);
+    return known.length > 0 ? sum(known, Number) : NaN;
+  };
+  const value = (name) => total((figures) => figures.value(name));
+  const rate = (name) => total((figures) => figures.rate(name));
+  const [p50, p99, p999] = percentiles(all, [0.5, 0.99, 0.999]);
+  return {
+    p50,
+    p99,
+    p999,
+    commands: rate('total_commands_processed'),
+    fromNodes: rate('commands_from_peers'),
+    errors: rate('total_error_replies'),
+    hitRatio: rate('keyspace_hits') / (rate('keyspace_hits') + rate('keyspace_misses')),
+    misses: rate('keyspace_misses'),
+    evictions: rate('evicted_keys'),
+    cpu: rate('used_cpu_user') + rate('used_cpu_sys'),
+    migrated: rate('migration_bytes_sent'),
+    clients: value('connected_clients'),
+    keys: value('keys_primary'),
+    memory: value('used_memory_rss'),
+    dataset: value('used_memory'),
+    memoryLimit: all.every((figures) => figures.value('maxmemory') > 0) ? value('maxmemory') : NaN,
+    lag: total((figures) => sum(figures.list('replica'), (replica) => Number(replica.lag_bytes))),
+  };
+}
+
+export function commandRates(nodes) {
+  const calls = new Map();
+  const microseconds = new Map();
+  for (const { figures } of nodes) {
+    for (const line of Object.keys(figures.now).filter((name) => name.startsWith('cmdstat_'))) {
+      const rates = figures.itemRates(line);
+      addTo(calls, line, rates.calls);
+      addTo(microseconds, line, rates.usec);
+    }
+  }
+  return [...calls].filter(([, rate]) => rate > 0).map(([line, rate]) => ({
+    name: line.replace('cmdstat_', '').replace('|', ' ').toUpperCase(),
+    rate,
+    meanNs: 1000 * microseconds.get(line) / rate || NaN,
+  }));
+}

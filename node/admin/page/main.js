@@ -1,0 +1,164 @@
+// Polls the node that served the page, and keeps the page up to date.
+
+import { buildCluster } from './cluster.js';
+import { byId, html, update } from './dom.js';
+import { parseFigures, summarize } from './figures.js';
+import * as format from './format.js';
+import * as panels from './panels.js';
+import { drawRing } from './ring.js';
+import { warningsOf } from './warnings.js';
+
+const HISTORY_MS = 5 * 60 * 1000;
+const TIMEOUT_MS = 5000;
+const THEMES = ['auto', 'light', 'dark'];
+const ALL_NODES = '';
+
+const state = {
+  cluster: null,
+  servedBy: '',
+  selectedId: ALL_NODES,
+  histories: new Map(), // by node id, and for ALL_NODES
+  periodMs: 1000,
+  paused: false,
+  updatedAt: null,
+  failure: null, // why the last poll failed
+};
+
+const findNode = (id) => state.cluster.nodes.find((node) => node.id === id);
+
+// ---- showing ----
+
+function currentWarnings() {
+  if (state.failure === null) return state.cluster ? warningsOf(state.cluster) : [];
+  const age = state.updatedAt ? `The figures are from ${state.updatedAt.toLocaleTimeString()}. ` : '';
+  return [['critical', `No data from ${location.host}: ${state.failure}.`, `${age}Any other node serves this page too.`]];
+}
+
+function overallHealth(warnings) {
+  const gravest = warnings[0]?.[0];
+  if (state.paused) return ['Paused', ''];
+  if (state.failure !== null) return ['Disconnected', 'critical'];
+  if (state.cluster === null) return ['Connecting', ''];
+  if (gravest === 'critical') return ['Failing', gravest];
+  if (gravest === 'warning') return ['Degraded', gravest];
+  return state.cluster.moving.length > 0 ? ['Moving slots', 'notice'] : ['Healthy', 'good'];
+}
+
+function showHealth() {
+  const warnings = currentWarnings();
+  const [word, tone] = overallHealth(warnings);
+  document.title = [word, state.cluster?.name, 'Torc'].filter(Boolean).join(' · ');
+  document.querySelector('main').classList.toggle('stale', state.failure !== null);
+  byId('health').className = `pill ${tone}`;
+  update(byId('health'), word);
+  update(byId('warnings'), warnings.map(([severity, problem, advice]) =>
+    html('li', { class: severity }, html('strong', {}, problem), ' ', advice)));
+}
+
+function showOwners() {
+  const key = byId('key').value;
+  update(byId('owners'), key === '' ? [] : panels.ownersOfKey(state.cluster, key));
+}
+
+function showFigures() {
+  const { cluster } = state;
+  const selected = findNode(state.selectedId);
+  const nodes = selected ? [selected] : cluster.nodes;
+  document.querySelector('main').hidden = false;
+  byId('show-all').hidden = !selected;
+  byId('migration').hidden = cluster.moving.length === 0;
+  update(byId('cluster'), cluster.name);
+  update(byId('scope'), selected ? `Node ${selected.address}` : `Cluster of ${format.plural(nodes.length, 'node')}`);
+  update(byId('tiles'), panels.tiles(state.histories.get(selected?.id ?? ALL_NODES)));
+  update(byId('moves'), panels.moves(cluster));
+  update(byId('nodes'), panels.nodeTable(cluster, selected));
+  update(byId('hot-keys'), panels.hotKeys(nodes));
+  update(byId('big-keys'), panels.bigKeys(nodes));
+  update(byId('commands'), panels.commands(nodes));
+  const server = findNode(state.servedBy)?.address ?? location.host;
+  update(byId('source'), `View ${cluster.epoch}, as seen by ${server} at ${state.updatedAt.toLocaleTimeString()}`);
+  showOwners();
+}
+
+// ---- polling ----
+
+async function load(name) {
+  // The path is relative, for proxies that add a prefix. fetch refuses a URL with a login in it.
+  const url = new URL(`dashboard/${name}`, location.origin + location.pathname);
+  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
+  if (response === null) throw new Error('it does not answer');
+  const text = await response.text();
+  if (!response.ok) throw new Error(text.trim().slice(0, 200) || `status ${response.status}`);
+  return text;
+}
+
+function recordHistory() {
+  const timeMs = Date.now();
+  const { nodes } = state.cluster;
+  const extend = (id, members) => {
+    const kept = (state.histories.get(id) ?? []).filter((point) => point.timeMs > timeMs - HISTORY_MS);
+    // A total that lacks nodes which are about to answer would draw a dip that never happened.
+    const partial = members.some(({ figures }) => figures.state !== 'silent' && figures.samples.length < 2);
+    return [id, [...kept.filter((point) => !point.partial), { timeMs, partial, ...summarize(members) }]];
+  };
+  state.histories = new Map([extend(ALL_NODES, nodes), ...nodes.map((node) => extend(node.id, [node]))]);
+}
+
+async function refresh() {
+  const { epoch, periodMs, servedBy, byNode } = parseFigures(await load('figures'));
+  if (epoch !== state.cluster?.epoch || servedBy !== state.servedBy) {
+    state.cluster = buildCluster(JSON.parse(await load('ring')), state.cluster);
+    drawRing(state.cluster, findNode(state.selectedId));
+  }
+  for (const node of state.cluster.nodes) {
+    if (byNode.has(node.id)) node.figures.add(byNode.get(node.id));
+  }
+  Object.assign(state, { periodMs, servedBy, updatedAt: new Date(), failure: null });
+  recordHistory();
+  showFigures();
+}
+
+async function poll() {
+  if (!state.paused && !document.hidden) {
+    await refresh().catch((error) => { state.failure = error.message; });
+    showHealth();
+  } else {
+    document.title = 'Torc'; // a tab that does not poll must not claim to be healthy
+  }
+  setTimeout(poll, state.periodMs);
+}
+
+// ---- controls ----
+
+function select(id) {
+  state.selectedId = id === state.selectedId ? ALL_NODES : id;
+  drawRing(state.cluster, findNode(state.selectedId));
+  showFigures();
+}
+
+// The theme is kept in the address, so it survives a reload and can be bookmarked.
+const currentTheme = () => THEMES.find((theme) => `#${theme}` === location.hash) ?? 'auto';
+
+function showTheme() {
+  document.documentElement.dataset.theme = currentTheme();
+  update(byId('theme'), `Theme: ${currentTheme()}`);
+}
+
+byId('theme').addEventListener('click', () => {
+  location.replace(`#${THEMES[(THEMES.indexOf(currentTheme()) + 1) % THEMES.length]}`);
+});
+byId('pause').addEventListener('click', () => {
+  state.paused = !state.paused;
+  update(byId('pause'), state.paused ? 'Resume' : 'Pause');
+  showHealth();
+});
+byId('nodes').addEventListener('click', (event) => {
+  const button = event.target.closest('button');
+  if (button) select(button.dataset.node);
+});
+byId('show-all').addEventListener('click', () => select(ALL_NODES));
+byId('key').addEventListener('input', showOwners);
+window.addEventListener('hashchange', showTheme);
+
+showTheme();
+poll();

@@ -1,0 +1,146 @@
+// The tiles, the table of nodes, and the lists. Each function returns new elements.
+
+import { countSlots, slotOfKey } from './cluster.js';
+import { html, svg } from './dom.js';
+import { commandRates, summarize } from './figures.js';
+import * as format from './format.js';
+import { healthOf } from './warnings.js';
+
+const RANKED_MAX = 10;
+
+const note = (text) => html('p', { class: 'note' }, text);
+const small = (...parts) => html('small', {}, parts.filter(Boolean).join(' · '));
+const nodeName = (node) => html('span', { class: `dot ${node?.color ?? 'no-owner'}` }, node?.address ?? 'no node');
+
+function bar(ratio) {
+  const width = format.percent(Math.min(1, ratio));
+  return svg('svg', { class: 'bar', 'aria-hidden': true }, svg('rect', { width, height: '100%' }));
+}
+
+// ---- tiles ----
+
+// The vertical axis starts at 0.
+function trend(history, field, show) {
+  const known = history.filter((point) => Number.isFinite(point[field]));
+  const peak = Math.max(...known.map((point) => point[field]));
+  const spanMs = history.at(-1).timeMs - known[0]?.timeMs;
+  const x = (point) => 100 * (point.timeMs - known[0].timeMs) / (spanMs || 1);
+  const points = known.map((point) => `${x(point)},${99 - 90 * point[field] / (peak || 1)}`).join(' ');
+  const shapes = known.length < 2 ? []
+    : [svg('polygon', { points: `0,100 ${points} ${x(known.at(-1))},100` }), svg('polyline', { points })];
+  return [
+    svg('svg', { class: 'trend', viewBox: '0 0 100 100', preserveAspectRatio: 'none', 'aria-hidden': true }, shapes),
+    html('div', { class: 'axis' }, small(format.seconds(spanMs / 1000)), small(`max ${show(peak)}`)),
+  ];
+}
+
+export function tiles(history) {
+  const { bytes, count, nanoseconds, percent } = format;
+  const now = history.at(-1);
+  const tile = (title, field, show, ...details) => html('div', { class: 'card tile', id: `tile-${field}` },
+    html('h3', {}, title), html('strong', {}, show(now[field])),
+    note(details.map((detail) => html('span', {}, detail))), trend(history, field, show));
+  return [
+    tile('Commands per second', 'commands', count, format.plural(now.clients, 'client'), `${count(now.errors)} errors/s`),
+    tile('Execution time, p99', 'p99', nanoseconds, `p50 ${nanoseconds(now.p50)}`, `p99.9 ${nanoseconds(now.p999)}`),
+    tile('Hit ratio', 'hitRatio', percent, `${count(now.misses)} misses/s`, `${count(now.evictions)} evictions/s`),
+    tile('Memory', 'memory', bytes,
+      now.memoryLimit ? `of ${bytes(now.memoryLimit)}` : 'no limit', `${bytes(now.dataset)} of data`),
+  ];
+}
+
+// ---- nodes ----
+
+function healthCell(node) {
+  const [word, severity] = healthOf(node);
+  return html('span', { class: `pill ${severity}` }, word);
+}
+
+const NODE_COLUMNS = [
+  ['Health', healthCell],
+  ['Slots', (node) => [format.whole(node.primary_slots), small(`${format.whole(node.replicaSlots)} as replica`)]],
+  ['Commands/s', (_, now) => [format.count(now.commands), small(`${format.count(now.fromNodes)} from nodes`)]],
+  ['p99', (_, now) => [format.nanoseconds(now.p99), small(`p50 ${format.nanoseconds(now.p50)}`)]],
+  ['Memory', (_, now) => [format.bytes(now.memory), now.memoryLimit ? bar(now.memory / now.memoryLimit) : '']],
+  ['Keys', (_, now) => [format.count(now.keys), small(`hits ${format.percent(now.hitRatio)}`)]],
+  ['CPU', (_, now) => [format.percent(now.cpu), small(format.plural(now.clients, 'client'))]],
+];
+
+function nodeRow(node, selected) {
+  const now = summarize([node]);
+  const { torc_version: version, torc_feature_level: level, uptime_in_seconds: uptime } = node.figures.now;
+  return html('tr', { class: `${node.color} ${selected ? 'selected' : ''}` },
+    html('th', { scope: 'row' },
+      html('button', { type: 'button', 'data-node': node.id, 'aria-pressed': selected }, nodeName(node)),
+      small(node.id.slice(0, 8), node.zone, node.voter && 'voter', node.weight !== 1 && `weight ${node.weight}`),
+      small(version, version && !level && 'older release', uptime && `started ${format.seconds(Number(uptime))} ago`)),
+    NODE_COLUMNS.map(([label, cell]) => html('td', { 'data-label': label }, cell(node, now))));
+}
+
+export function nodeTable(cluster, selected) {
+  const labels = ['Node', ...NODE_COLUMNS.map(([label]) => label)];
+  return html('table', {},
+    html('thead', {}, html('tr', {}, labels.map((label) => html('th', { scope: 'col' }, label)))),
+    html('tbody', {}, cluster.nodes.map((node) => nodeRow(node, node === selected))));
+}
+
+export function ownersOfKey(cluster, key) {
+  const slot = slotOfKey(key);
+  const [primary, ...replicas] = cluster.runs.findLast((run) => run.first <= slot).owners;
+  return [
+    html('p', {}, nodeName(primary), ` leads slot ${slot}`),
+    ...replicas.map((replica) => html('p', {}, nodeName(replica), ' has a copy')),
+  ];
+}
+
+// ---- lists ----
+
+// Rows are {label, value, color}.
+function ranking(rows, show, ifEmpty) {
+  const top = rows.toSorted((a, b) => b.value - a.value).slice(0, RANKED_MAX);
+  const item = (row) => html('li', { class: row.color ?? '' },
+    html('span', {}, row.label), html('span', {}, show(row.value)), bar(row.value / top[0].value));
+  return top.length > 0 ? html('ol', { class: 'ranking' }, top.map(item)) : note(ifEmpty);
+}
+
+const perSecond = (rate) => `${format.count(rate)}/s`;
+
+function keyRows(nodes, prefix, field) {
+  return nodes.flatMap((node) => node.figures.list(prefix).map((key) => ({
+    label: [
+      html('code', {}, format.keyName(key.name)),
+      ' ',
+      small(key.type, key.db !== '0' && `db ${key.db}`, node.address),
+    ],
+    value: Number(key[field]),
+    color: node.color,
+  })));
+}
+
+export const hotKeys = (nodes) => ranking(keyRows(nodes, 'hot_key', 'calls_per_sec'), perSecond, 'No key stands out.');
+export const bigKeys = (nodes) => ranking(keyRows(nodes, 'big_key', 'bytes'), format.bytes, 'None found so far.');
+
+export function commands(nodes) {
+  const rows = commandRates(nodes).map(({ name, rate, meanNs }) => ({
+    label: [html('code', {}, name), ' ', small(format.nanoseconds(meanNs))],
+    value: rate,
+  }));
+  return ranking(rows, perSecond, 'No commands in the last seconds.');
+}
+
+export function moves(cluster) {
+  // A slot goes from its primary to its new owner. If it has none, only the lead changes hands.
+  const receiverOf = (run) => run.targets.find((node) => !run.owners.includes(node)) ?? run.targets[0];
+  const flows = Map.groupBy(cluster.moving, (run) => `${run.owners[0]?.id} ${receiverOf(run).id}`);
+  const rows = [...flows.values()].map((runs) => ({
+    label: [nodeName(runs[0].owners[0]), ' → ', nodeName(receiverOf(runs[0]))],
+    value: countSlots(runs),
+    color: receiverOf(runs[0]).color,
+  }));
+  const slots = (number) => format.plural(number, 'slot');
+  const speed = format.bytes(summarize(cluster.nodes).migrated);
+  return [
+    html('p', {}, `${slots(countSlots(cluster.moving))} left, at ${speed}/s. They are marked at the edge of the ring.`),
+    ranking(rows, slots, ''),
+  ];
+}

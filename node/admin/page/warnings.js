@@ -1,0 +1,74 @@
+// What is wrong with the cluster, in words, and what to do about it.
+
+import { summarize } from './figures.js';
+import * as format from './format.js';
+
+const SEVERITIES = ['critical', 'warning', 'notice'];
+const NODES_NAMED = 3; // for one cause
+const LAG_BYTES_MAX = 16 * 2 ** 20;
+const CERTIFICATE_SECONDS_MIN = 14 * 86400;
+
+const isSilent = (node) => node.status !== 'down' && node.figures.state === 'silent';
+const lacksLease = (node) => node.status === 'up' && node.figures.value('lease_ms_left') === 0;
+
+// Returns a word and its severity.
+export function healthOf(node) {
+  if (node.status === 'down') return ['down', 'critical'];
+  if (isSilent(node)) return ['silent', 'warning'];
+  if (lacksLease(node)) return ['no lease', 'critical'];
+  if (node.status === 'syncing') return ['syncing', 'notice'];
+  return node.leaving ? ['leaving', 'notice'] : ['up', 'good'];
+}
+
+// Severity, condition, what the node does, and advice.
+const NODE_CHECKS = [
+  ['critical', lacksLease, 'has no lease and serves nothing',
+    'It cannot reach a majority of the voters. Check them and the network.'],
+  ['warning', (node) => node.status === 'down', 'is down',
+    'Start it again with its state directory, or add a new node.'],
+  ['warning', isSilent, 'does not answer', 'The totals below leave it out.'],
+  ['warning', ({ figures }) => figures.itemRates('errorstat_OOM').count > 0, 'refuses writes for lack of memory',
+    'Raise --memory, add a node, or allow eviction.'],
+  ['warning', ({ figures }) => figures.value('connected_clients') > 0.9 * figures.value('maxclients'),
+    'is near its limit of clients', 'Look for leaked connections in CLIENT LIST, or raise --clients-max.'],
+  ['warning', (node) => summarize([node]).lag > LAG_BYTES_MAX, 'has replicas that lag behind',
+    'Check their CPU and the network.'],
+  ['warning', ({ figures }) => figures.value('tls_cert_expires_in_seconds') < CERTIFICATE_SECONDS_MIN,
+    'has a certificate with less than 14 days left', 'Renew it.'],
+  ['warning', ({ figures }) => figures.now.runs_twice, 'sees two processes with one node id',
+    'A state directory was copied. Its log names both processes.'],
+  ['notice', ({ figures }) => figures.rate('acl_access_denied_auth') > 0, 'refuses logins', 'ACL LOG names the clients.'],
+  ['notice', (node) => node.status === 'syncing', 'is being refilled', 'It comes up by itself.'],
+];
+
+function* nodeWarnings(nodes) {
+  for (const [severity, applies, problem, advice] of NODE_CHECKS) {
+    const affected = nodes.filter(applies);
+    if (affected.length > NODES_NAMED) {
+      yield [severity, `${affected[0].address} ${problem}, like ${affected.length - 1} other nodes.`, advice];
+    } else {
+      yield* affected.map((node) => [severity, `${node.address} ${problem}.`, advice]);
+    }
+  }
+}
+
+function* clusterWarnings({ nodes, unowned, belowCopies, copies }) {
+  if (unowned > 0) {
+    yield ['critical', `No node serves ${format.plural(unowned, 'slot')}.`,
+      'Requests for their keys fail. Bring back the nodes that are down.'];
+  }
+  if (belowCopies > 0) {
+    yield ['warning', `Fewer than ${copies} copies of ${format.plural(belowCopies, 'slot')}.`,
+      nodes.length < copies ? 'Add a node.' : 'Stop no other node until they are restored.'];
+  }
+  if (nodes.some(({ figures }) => figures.value('torc_feature_level') === 0)) {
+    yield ['notice', 'Some nodes run an older release.',
+      'Until all are upgraded, only the node that serves this page reports times, keys and commands.'];
+  }
+}
+
+// Returns [severity, problem, advice] for each, the gravest first.
+export function warningsOf(cluster) {
+  return [...nodeWarnings(cluster.nodes), ...clusterWarnings(cluster)]
+    .sort(([a], [b]) => SEVERITIES.indexOf(a) - SEVERITIES.indexOf(b));
+}

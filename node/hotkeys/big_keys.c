@@ -1,0 +1,167 @@
+#include "node/hotkeys/big_keys.h"
+
+#include "node/store/databases.h"
+#include "ring/slot.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define SCAN_STEPS 2048 /* slots and keys per report; a worker may have to make the report */
+#define SCAN_KEYS_PER_LOCK 128
+
+static struct bytes name_of(const struct big_key *key)
+{
+    return (struct bytes){key->name, key->name_size};
+}
+
+static struct big_key *find(struct big_key_list *list, unsigned database, struct bytes name)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (list->keys[i].database == database && bytes_equal(name_of(&list->keys[i]), name)) {
+            return &list->keys[i];
+        }
+    }
+    return NULL;
+}
+
+/* NULL if the list is full of bigger keys. */
+static struct big_key *claim_place(struct big_key_list *list, uint64_t bytes)
+{
+    if (list->count < BIG_KEYS_MAX) {
+        return &list->keys[list->count++];
+    }
+    struct big_key *smallest = &list->keys[0];
+    for (size_t i = 1; i < list->count; i++) {
+        smallest = list->keys[i].bytes < smallest->bytes ? &list->keys[i] : smallest;
+    }
+    return smallest->bytes < bytes ? smallest : NULL;
+}
+
+void big_keys_offer(struct big_keys *big, const struct keyspace *keys, const struct object *object)
+{
+    const uint64_t bytes = object_memory(object);
+    if (bytes < BIG_KEY_BYTES_MIN || object_key(object).size > BIG_KEY_NAME_SIZE_MAX) {
+        return;
+    }
+    const struct bytes name = object_key(object);
+    const unsigned database = keyspace_number(keys);
+    spin_lock(&big->lock);
+    struct big_key *key = find(&big->list, database, name);
+    if (key == NULL) {
+        key = claim_place(&big->list, bytes);
+    }
+    if (key != NULL) {
+        key->bytes = bytes;
+        key->type = object_type_name(object);
+        key->database = (uint16_t)database;
+        key->name_size = (uint16_t)name.size;
+        memcpy(key->name, name.data, name.size);
+    }
+    spin_unlock(&big->lock);
+}
+
+static void unlist(struct big_keys *big, const struct big_key *gone)
+{
+    spin_lock(&big->lock);
+    struct big_key *key = find(&big->list, gone->database, name_of(gone));
+    if (key != NULL) {
+        big->list.count--;
+        memmove(key, &big->list.keys[big->list.count], sizeof(*key));
+    }
+    spin_unlock(&big->lock);
+}
+
+/* A key whose slot a long command holds keeps its last size. */
+static void measure_again(struct big_keys *big, struct slot *slots, const struct big_key *key)
+{
+    const struct bytes name = name_of(key);
+    struct slot *slot = &slots[slot_of_key(name)];
+    if (!slot_try_lock(slot)) {
+        return;
+    }
+    struct keyspace *keys =
+        slot_leads(slot) ? keyspace_find_in(slot_keys(slot), key->database) : NULL;
+    const struct object *object = keys == NULL ? NULL : keyspace_find(keys, name, key_hash(name));
+    if (object != NULL && object_memory(object) >= BIG_KEY_BYTES_MIN) {
+        big_keys_offer(big, keys, object);
+    } else {
+        unlist(big, key);
+    }
+    slot_unlock(slot);
+}
+
+struct scan {
+    struct big_keys *big;
+    struct keyspace *keys;
+    size_t steps;
+};
+
+static void visit(void *context, const struct object *object)
+{
+    struct scan *scan = context;
+    scan->steps++;
+    big_keys_offer(scan->big, scan->keys, object);
+}
+
+/* Returns the next cursor; 0 = the slot is done. */
+static uint64_t scan_slot_locked(struct scan *scan, struct slot *slot, uint64_t cursor)
+{
+    if (!slot_leads(slot) || databases_memory(slot_keys(slot)) < BIG_KEY_BYTES_MIN) {
+        return 0;
+    }
+    uint64_t place = 0;
+    scan->keys = databases_at(slot_keys(slot), cursor, &place);
+    if (scan->keys == NULL) {
+        return 0;
+    }
+    return databases_cursor(scan->keys,
+                            keyspace_scan(scan->keys, place, SCAN_KEYS_PER_LOCK, visit, scan));
+}
+
+static void scan_some(struct big_keys *big, struct slot *slots)
+{
+    for (struct scan scan = {.big = big}; scan.steps < SCAN_STEPS; scan.steps++) {
+        struct slot *slot = &slots[big->scan_slot];
+        uint64_t next = 0;
+        if (slot_try_lock(slot)) {
+            next = scan_slot_locked(&scan, slot, big->scan_cursor);
+            slot_unlock(slot);
+        }
+        big->scan_cursor = next;
+        if (next == 0) {
+            big->scan_slot = (big->scan_slot + 1) % SLOT_COUNT;
+        }
+    }
+}
+
+static void copy_list(struct big_keys *big, struct big_key_list *out)
+{
+    spin_lock(&big->lock);
+    out->count = big->list.count;
+    memcpy(out->keys, big->list.keys, out->count * sizeof(out->keys[0]));
+    spin_unlock(&big->lock);
+}
+
+static int bigger_first(const void *left, const void *right)
+{
+    const struct big_key *a = left;
+    const struct big_key *b = right;
+    return a->bytes == b->bytes  ? bytes_compare(name_of(a), name_of(b))
+           : a->bytes > b->bytes ? -1
+                                 : 1;
+}
+
+void big_keys_report(struct big_keys *big, struct slot *slots, struct big_key_list *out)
+{
+    /* Work on a copy, since a slot's lock must not be taken under the list's lock. */
+    copy_list(big, out);
+    for (size_t i = 0; i < out->count; i++) {
+        measure_again(big, slots, &out->keys[i]);
+    }
+    if (!atomic_exchange(&big->scanning, true)) {
+        scan_some(big, slots);
+        atomic_store(&big->scanning, false);
+    }
+    copy_list(big, out);
+    qsort(out->keys, out->count, sizeof(out->keys[0]), bigger_first);
+}

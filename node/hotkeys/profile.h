@@ -1,0 +1,56 @@
+/*
+ * This node's HOTKEYS session: CPU time and network bytes by key, from START until STOP. Any
+ * thread. Recording locks one shard. All other functions lock every shard, in order, so the lock of
+ * any shard is enough to read the session's state.
+ */
+#ifndef TORC_NODE_HOTKEYS_PROFILE_H
+#define TORC_NODE_HOTKEYS_PROFILE_H
+
+#include "node/hotkeys/profile_report.h"
+#include "node/os/spinlock.h"
+
+struct profile_clocks {
+    uint64_t wall_ms, monotonic_ms;
+    uint64_t user_us, system_us;
+};
+
+/* Zeroed: there is no session. */
+struct profile {
+    /* all locks to write, none to read */
+    _Atomic uint64_t active_until_ms; /* monotonic; 0 = not active */
+
+    /* all locks to write, any to read */
+    bool exists;
+    struct profile_options options;
+    struct profile_clocks started, stopped;
+
+    struct profile_shard {
+        struct spinlock lock;
+        uint64_t totals[PROFILE_METRICS][PROFILE_SCOPES];
+        struct key_sketch sketches[PROFILE_METRICS];
+    } shards[SKETCH_SHARDS];
+};
+
+/* One key's share of a command. */
+struct profile_use {
+    struct bytes key; /* borrowed */
+    uint64_t hash;
+    uint16_t slot;
+    uint64_t random; /* decides whether it is sampled; the same for all keys of a command */
+    uint64_t cost[PROFILE_METRICS];
+};
+
+/* Replaces the last session's results. False: a session is active. */
+bool profile_start(struct profile *profile, const struct profile_options *options) TORC_MUST_USE;
+/* Keeps the results. False: no session was active. */
+bool profile_stop(struct profile *profile);
+/* Drops the results. False: a session is active. */
+bool profile_reset(struct profile *profile) TORC_MUST_USE;
+/* False: there are no results. */
+bool profile_read(struct profile *profile, struct profile_report *out) TORC_MUST_USE;
+
+/* True if commands are to be recorded. Stops a session whose DURATION has passed. */
+bool profile_is_active(struct profile *profile, uint64_t monotonic_ms);
+void profile_record(struct profile *profile, const struct profile_use *use);
+
+#endif

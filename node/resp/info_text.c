@@ -1,0 +1,55 @@
+#include "node/resp/info_text.h"
+
+/* Returns what stands before the separator, and leaves in *text what follows it. Without a
+ * separator it returns everything, and text->data becomes NULL. */
+static struct bytes cut(struct bytes *text, char separator)
+{
+    struct bytes front = *text;
+    const char *at = text->size == 0 ? NULL : memchr(text->data, separator, text->size);
+    if (at == NULL) {
+        *text = (struct bytes){NULL, 0};
+    } else {
+        front.size = (size_t)(at - front.data);
+        *text = (struct bytes){at + 1, text->size - front.size - 1};
+    }
+    return front;
+}
+
+bool info_text_next(struct bytes *text, struct info_line *out)
+{
+    while (text->size > 0) {
+        struct bytes line = cut(text, '\n');
+        if (line.size > 0 && line.data[line.size - 1] == '\r') {
+            line.size--;
+        }
+        out->name = cut(&line, ':');
+        out->value = line;
+        if (line.data != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct bytes info_text_find(struct bytes text, const char *name)
+{
+    const struct bytes wanted = bytes_of(name);
+    struct info_line line;
+    while (info_text_next(&text, &line)) {
+        if (bytes_equal(line.name, wanted)) {
+            return line.value;
+        }
+    }
+    return (struct bytes){NULL, 0};
+}
+
+struct bytes info_text_item(struct bytes list, const char *name)
+{
+    while (list.size > 0) {
+        struct bytes item = cut(&list, ',');
+        if (bytes_equal(cut(&item, '='), bytes_of(name))) {
+            return item;
+        }
+    }
+    return (struct bytes){NULL, 0};
+}

@@ -1,0 +1,27 @@
+/*
+ * Reads text in the format of INFO: lines of "name:value", where a value may be a list such as
+ * "keys=3,expires=1". Results are borrowed from the text. Pure.
+ */
+#ifndef TORC_NODE_RESP_INFO_TEXT_H
+#define TORC_NODE_RESP_INFO_TEXT_H
+
+#include "base/bytes.h"
+
+struct info_line {
+    struct bytes name, value;
+};
+
+static inline bool info_line_starts_with(const struct info_line *line, const char *prefix)
+{
+    const size_t size = strlen(prefix);
+    return line->name.size >= size && memcmp(line->name.data, prefix, size) == 0;
+}
+
+/* Takes the next field from the front of *text, skipping headings. False at the end. */
+bool info_text_next(struct bytes *text, struct info_line *out);
+/* The value of the first field with this name. Its data is NULL if there is none. */
+struct bytes info_text_find(struct bytes text, const char *name);
+/* The same for an item of a list. */
+struct bytes info_text_item(struct bytes list, const char *name);
+
+#endif

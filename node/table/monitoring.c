@@ -1,0 +1,28 @@
+/* Rows of the command table: hot keys, and the figures of the dashboard. */
+#include "node/commands/handlers.h"
+#include "node/table/rows.h"
+
+static const struct command hotkeys_subcommands[] = {
+    {"hotkeys|get", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
+     "Returns the keys that used the most CPU time or network bytes.", "8.6.0", O_N_NODES, NULL},
+    {"hotkeys|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_help_command,
+     "Lists the subcommands.", "8.6.0", "O(1)", NULL},
+    {"hotkeys|reset", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
+     "Drops the results of the last tracking session.", "8.6.0", O_N_NODES, NULL},
+    {"hotkeys|start", -2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
+     "Starts tracking CPU time or network bytes by key.", "8.6.0", O_N_NODES, NULL},
+    {"hotkeys|stop", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
+     "Stops tracking and keeps the results.", "8.6.0", O_N_NODES, NULL},
+    {0},
+};
+
+const struct command monitoring_rows[] = {
+    {"hotkeys", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, NULL, "Commands that find hot keys.",
+     "8.6.0", O_SUBCOMMAND, hotkeys_subcommands},
+    {"torc.figures", 1, COMMAND_INTERNAL | COMMAND_LEVEL_ONE, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
+     torc_figures_command, "Returns the node's figures for a dashboard.", "7.0.0", "O(1)", NULL},
+    {"torc.hotkeys", -2, COMMAND_INTERNAL | COMMAND_LEVEL_ONE, ROUTE_ALL_CONCAT, NO_KEY,
+     GROUP_SERVER, torc_hotkeys_command, "Executes one node's part of HOTKEYS.", "7.0.0", "O(1)",
+     NULL},
+    {0},
+};

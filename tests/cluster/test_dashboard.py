@@ -1,0 +1,137 @@
+"""The dashboard, read and clicked in a real browser."""
+
+import pytest
+from selenium.webdriver import ActionChains, Keys
+
+from browser import Browser
+from monitoring import repeat, scrape
+from released import COMMITS, NEW, released
+from ring_tool import address
+from torc_cluster import slot_of, wait_until
+
+MARKUP = "<img/src=x/onerror=alert(1)>"
+
+
+@pytest.fixture(scope="module")
+def browser():
+    with Browser() as started:
+        yield started
+
+
+def row(node):
+    return f"#nodes tbody tr:nth-child({node.index + 1})"
+
+
+def test_a_healthy_cluster(cluster, browser):
+    hot, big = MARKUP + " größe", b"big\r\ndashboard_node:\xff" + b"g" * 200
+    owner = cluster.primary(hot)
+    other = cluster[(owner.index + 1) % 3]
+    other.client().mset({hot: "v", big: "x" * 500_000})
+    browser.show(other)
+
+    def shows_the_load():
+        repeat(owner, 500, "GET", hot)
+        repeat(owner, 100, "STRLEN", big)
+        return hot in browser.texts("#hot-keys code") and "GET" in browser.texts("#commands code")
+
+    wait_until(shows_the_load, 20)
+    browser.wait_for("#tile-hitRatio strong", "100%")
+    browser.wait_for("#tile-p99 strong", "s")
+    browser.wait_for("#big-keys code", r"big\x0d\x0adashboard_node:\xffggg")
+    browser.wait_for("#health", "Healthy")
+    assert browser.texts("#nodes button") == [address(node) for node in cluster.nodes]
+    assert f"{list(cluster.primaries().values()).count(owner):,}" in browser.texts(row(owner))[0]
+
+    browser.one(row(other) + " button").click()
+    assert browser.texts("#scope") == [f"Node {address(other)}"]
+    assert hot not in browser.texts("#hot-keys code")
+    browser.one("#show-all").click()
+    assert browser.texts("#scope") == ["Cluster of 3 nodes"]
+
+    for width in (320, 900):
+        browser.resize(width)
+        assert browser.execute_script("return document.documentElement.scrollWidth") <= width
+    loaded = dict(browser.execute_script(
+        "return performance.getEntries().filter(e => e.initiatorType).map(e => [e.name, e.encodedBodySize])"))
+    assert all(url.startswith(browser.current_url) for url in loaded)
+    assert sum(size for url, size in loaded.items() if not url.endswith("/figures")) < 100_000
+    assert browser.get_log("browser") == []
+
+
+def test_the_keyboard_reaches_every_control(cluster, browser):
+    def press(*keys):
+        ActionChains(browser).send_keys(*keys).perform()
+
+    def background():
+        return browser.one("body").value_of_css_property("background-color")
+
+    browser.prefer("dark")
+    browser.show(cluster[0])
+    browser.wait_for("#health", "Healthy")
+    dark = background()
+    press(Keys.TAB, Keys.ENTER)
+    assert browser.texts("#health") == ["Paused"]
+    press(Keys.ENTER, Keys.TAB, Keys.ENTER)
+    browser.wait_for("#theme", "light")
+    assert background() != dark
+
+    key = "cart:{user:42}:x"
+    press(Keys.TAB, key)
+    assert browser.texts("#owners p")[0] == f"{address(cluster.primary(key))} leads slot {slot_of(key)}"
+
+    press(Keys.TAB, Keys.TAB)
+    before = browser.texts("#source")
+    wait_until(lambda: browser.texts("#source") != before, what="a refresh, which must keep the focus")
+    press(Keys.ENTER)
+    assert browser.texts("#scope") == [f"Node {address(cluster[1])}"]
+
+
+def test_slots_move_and_nodes_fail(new_cluster, browser):
+    cluster = new_cluster(2, ["--cluster-name", MARKUP], room=3)
+    first, second = cluster.nodes
+
+    def limit_migration(rate):
+        for node in (first, second):
+            assert node.ask("CONFIG", "SET", "migration-rate", rate) == b"OK"
+
+    first.client().mset({f"key:{number}": "x" * 4000 for number in range(1000)})
+    limit_migration("16kb")
+    third = cluster.add("--zone", MARKUP)
+    browser.show(first)
+    browser.wait_for("#moves li", f"{address(first)} → {address(third)}")
+    assert browser.texts("h1") == [MARKUP] and MARKUP in browser.texts(row(third))[0]
+    assert scrape(first).value("torc_cluster_slots_to_move") > 0
+    limit_migration("1gb")
+    cluster.wait_formed()
+    wait_until(lambda: scrape(third).value("torc_ready") == 1)
+
+    owned = sum(int(scrape(third).value(name)) for name in ("torc_slots_primary", "torc_slots_replica"))
+    third.kill()
+    browser.wait_for("#warnings", f"{address(third)} is down")
+    browser.wait_for("#warnings", f"Fewer than 2 copies of {owned:,} slots")
+    assert browser.texts("#migration") == []
+    assert scrape(first).value("torc_cluster_slots_below_copies") == owned
+    assert scrape(first).value("torc_cluster_nodes_down") == 1
+
+    second.pause()  # no majority is left that could declare it down
+    browser.wait_for(row(second), "silent")
+    browser.wait_for("#warnings", f"{address(first)} has no lease")
+    assert browser.texts("#health") == ["Failing"]
+    assert scrape(first).value("torc_lease_remaining_seconds") == 0
+
+    second.kill()
+    first.kill()
+    browser.wait_for("#health", "Disconnected")
+
+
+def test_a_node_of_the_first_release_is_shown_as_such(new_cluster, browser):
+    cluster = new_cluster(1, room=2, program=released(COMMITS[0]).node)
+    cluster.program = NEW.node
+    new = cluster.add()
+    cluster.wait_formed()
+    browser.show(new)
+    browser.wait_for(row(cluster[0]), "older release")
+    browser.wait_for(row(cluster[0]), "MiB")
+    browser.wait_for("#warnings", "older release")
+    assert "only on the direct port" in str(new.ask("HOTKEYS", "START", "METRICS", 1, "CPU"))
+    assert "invalid message" not in cluster[0].log()

@@ -1,0 +1,102 @@
+"""/metrics, and the alert rules and dashboards that read it."""
+
+import json
+import re
+
+import yaml
+
+from monitoring import repeat, scrape
+from torc_cluster import ROOT, SLOT_COUNT, encode, parse_info, wait_until
+
+DEPLOY = ROOT / "deploy" / "monitoring"
+METRIC = re.compile(r"\b(?:redis|torc)_(?!exporter)\w+")
+# What Grafana's dashboard 763 queries: contrib/grafana_prometheus_redis_dashboard.json of redis_exporter.
+DASHBOARD_763 = """
+    redis_up redis_uptime_in_seconds redis_connected_clients redis_blocked_clients redis_memory_used_bytes
+    redis_memory_max_bytes redis_commands_total redis_commands_duration_seconds_total redis_db_keys
+    redis_db_keys_expiring redis_keyspace_hits_total redis_keyspace_misses_total redis_expired_keys_total
+    redis_evicted_keys_total redis_net_input_bytes_total redis_net_output_bytes_total"""
+
+
+def test_every_metric_that_is_named_anywhere_exists(cluster):
+    cluster[0].ask("no-such-command")
+    metrics = scrape(cluster[0])
+    files = [DEPLOY / "alerts.yml", DEPLOY / "grafana.json", ROOT / "docs" / "monitoring.md",
+             ROOT / "node" / "admin" / "metric_table.c"]
+    named = set(METRIC.findall(DASHBOARD_763 + " " + " ".join(file.read_text() for file in files)))
+    assert named - metrics.names == {"torc_feature_level"}  # a field of INFO in the table
+    assert all(family.documentation and family.samples for family in metrics.families)
+    series = [(sample.name, *sample.labels.items()) for sample in metrics.samples]
+    assert len(series) == len(set(series))
+    assert json.loads((DEPLOY / "grafana.json").read_text())["panels"]
+
+
+def test_every_alert_has_a_row_in_the_runbook():
+    (group,) = yaml.safe_load((DEPLOY / "alerts.yml").read_text())["groups"]
+    rows = re.findall(r"^\| `(Torc\w+)` \|", (ROOT / "docs" / "operations.md").read_text(), re.MULTILINE)
+    assert [rule["alert"] for rule in group["rules"]] == rows
+
+
+def test_counters_count_what_clients_did(cluster):
+    node = cluster.primary("k")
+    node.ask("CONFIG", "RESETSTAT")
+    node.ask("SET", "k", "v", "EX", 1000)
+    repeat(node, 2000, "GET", "k")
+    repeat(node, 7, "GET", "{k}:absent")
+    repeat(node, 3, "LPUSH", "k", "v")
+    metrics = scrape(node)
+    assert metrics.value("redis_commands_total", cmd="get") == 2007
+    assert metrics.value("redis_keyspace_hits_total") == 2000
+    assert metrics.value("redis_keyspace_misses_total") == 7
+    assert metrics.value("redis_commands_failed_calls_total", cmd="lpush") == 3
+    assert metrics.value("redis_errors_total", err="WRONGTYPE") == 3
+    assert metrics.value("redis_db_keys_expiring", db="db0") == 1
+    assert metrics.value("torc_hottest_key_calls_per_second") > 0
+
+    usec = node.client().info("commandstats")["cmdstat_get"]["usec"]
+    assert metrics.value("redis_commands_duration_seconds_total", cmd="get") == usec / 1e6
+    buckets = [sample.value for sample in metrics.all("redis_commands_latencies_usec_bucket", cmd="get")]
+    assert buckets == sorted(buckets)
+    assert 1800 < buckets[-1] == metrics.value("redis_commands_latencies_usec_count", cmd="get") <= 2200
+
+
+def test_the_nodes_add_up_to_the_cluster(cluster):
+    cluster[0].client().mset({f"key:{number}": 1 for number in range(300)})
+    pages = [scrape(node) for node in cluster.nodes]
+    assert sum(page.value("redis_db_keys", db="db0") for page in pages) == 300
+    assert sum(page.value("torc_slots_primary") for page in pages) == SLOT_COUNT
+    assert pages[0].value("torc_cluster_slots_below_copies") == 0
+    others = {parse_info(node.ask("INFO", "torc"))["node_id"] for node in cluster.nodes[1:]}
+    assert {sample.labels["replica"] for sample in pages[0].all("torc_replication_lag_bytes")} == others
+
+
+def test_odd_names_stay_labels(new_cluster):
+    name = 'a"}\\n,b="'
+    node = new_cluster(1, ["--cluster-name", name, "--zone", "\\"])[0]
+    assert scrape(node).value("torc_node_info", cluster_name=name, zone="\\") == 1
+
+
+def test_a_script_holds_its_slot(cluster):
+    node = cluster.primary("k")
+    with node.raw() as raw:
+        raw.send(encode("EVAL", "while true do end", 1, "k"))
+        wait_until(lambda: scrape(node).value("torc_slots_held") == 1)
+        wait_until(lambda: node.ask("SCRIPT", "KILL") == b"OK")
+        raw.reply()
+    wait_until(lambda: scrape(node).value("torc_slots_held") == 0)
+
+
+def test_big_keys_are_found_measured_again_and_dropped(cluster):
+    node = cluster.primary("k")
+
+    def biggest():
+        return scrape(node).value("torc_biggest_key_bytes")
+
+    with node.client(db=3) as client:
+        # No command names these keys, so only the scan can find them. There are more than the list holds.
+        client.eval("for i = 1, 15 do redis.call('SET', '{k}' .. i, ('x'):rep(i * 70000)) end", 1, "k")
+        wait_until(lambda: biggest() == client.memory_usage("{k}15"))
+        client.delete(*(f"{{k}}{number}" for number in range(2, 16)))
+        wait_until(lambda: 70000 <= biggest() < 140000)
+        client.set("{k}1", "small")
+        assert biggest() == 0
