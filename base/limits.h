@@ -114,6 +114,13 @@
  */
 #define DRAW_COUNT_MAX (1024 * 1024)
 
+/* The product of the sizes of the strings of LCS, as in Redis. */
+#define LCS_PAIRS_MAX (128u * 1024 * 1024)
+/* The values of a SORT with 16 bytes for each, so that a list can store them. */
+#define SORT_RESULT_SIZE_MAX CONTAINER_SIZE_MAX
+/* Keys that BY, or GET, reads across slots. All their slots are held meanwhile. */
+#define SORT_LOOKUPS_MAX 100000u
+
 /* Between nodes */
 /* Sent to one connection before others have their turn: a reader may be as fast as the sender, and
  * a large reply would keep a worker for as long as it is. */

@@ -19,7 +19,7 @@ class Row:
     value: float
     unit: str = ""
     form: str = ".2f"
-    target: float = None
+    target: float | None = None
     at_least: float = None
     table: list = None      # shown above it: rows of texts, the first of them heads
     figures: dict = dataclasses.field(default_factory=dict)

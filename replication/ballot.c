@@ -2,13 +2,18 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "base/limits.h"
 
 #include <stdlib.h>
+
+#define PARTS_UNINDEXED 64 /* a search through more costs more than an index */
 
 void ballot_deinit(struct ballot *ballot)
 {
     free(ballot->parts);
     ballot->parts = NULL;
+    free(ballot->by_slot);
+    ballot->by_slot = NULL;
     ballot->count = 0;
 }
 
@@ -21,11 +26,23 @@ int ballot_add(struct ballot *ballot, uint16_t slot, uint64_t hold)
     }
     ballot->parts = parts;
     parts[ballot->count++] = (struct ballot_part){.slot = slot, .hold = hold};
+    size_t indexed = ballot->count - 1;
+    if (ballot->count == PARTS_UNINDEXED) {
+        ballot->by_slot = calloc(SLOT_COUNT, sizeof(*ballot->by_slot));
+        indexed = 0;
+    }
+    for (; indexed < ballot->count && ballot->by_slot != NULL; indexed++) {
+        ballot->by_slot[parts[indexed].slot] = (uint16_t)(indexed + 1);
+    }
     return TORC_OK;
 }
 
 static struct ballot_part *find(const struct ballot *ballot, uint16_t slot)
 {
+    if (ballot->by_slot != NULL) {
+        const size_t place = slot < SLOT_COUNT ? ballot->by_slot[slot] : 0;
+        return place == 0 ? NULL : &ballot->parts[place - 1];
+    }
     for (size_t i = 0; i < ballot->count; i++) {
         if (ballot->parts[i].slot == slot) {
             return &ballot->parts[i];

@@ -21,6 +21,7 @@ struct ballot_part {
 struct ballot {
     struct ballot_part *parts; /* owned */
     size_t count;
+    uint16_t *by_slot; /* index of each part + 1; NULL while they are few, or without memory */
     bool break_decide_early; /* a deliberate mistake: does not wait for all votes */
 };
 

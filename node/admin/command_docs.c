@@ -17,11 +17,17 @@ static const struct {
     unsigned flag;
     const char *name;
 } flag_names[] = {
-    {COMMAND_WRITE, "write"},           {COMMAND_READONLY, "readonly"},
-    {COMMAND_DENYOOM, "denyoom"},       {COMMAND_ADMIN, "admin"},
-    {COMMAND_LOADING, "loading"},       {COMMAND_FAST, "fast"},
-    {COMMAND_NO_AUTH, "no_auth"},       {COMMAND_BLOCKING, "blocking"},
-    {COMMAND_KEY_COUNT, "movablekeys"}, {COMMAND_KEY_STREAMS, "movablekeys"},
+    {COMMAND_WRITE, "write"},
+    {COMMAND_READONLY, "readonly"},
+    {COMMAND_DENYOOM, "denyoom"},
+    {COMMAND_ADMIN, "admin"},
+    {COMMAND_LOADING, "loading"},
+    {COMMAND_FAST, "fast"},
+    {COMMAND_NO_AUTH, "no_auth"},
+    {COMMAND_BLOCKING, "blocking"},
+    {COMMAND_KEY_COUNT, "movablekeys"},
+    {COMMAND_KEY_STREAMS, "movablekeys"},
+    {COMMAND_KEY_OPTIONS, "movablekeys"},
 };
 
 #define FLAG_COUNT (sizeof(flag_names) / sizeof(flag_names[0]))
@@ -218,28 +224,58 @@ static void reply_counted_keys(struct reply_writer *reply, const struct command 
     reply_named_integer(reply, "keystep", command->key_step);
 }
 
-/* The first half of what follows the word STREAMS. */
-static void reply_keys_of_streams(struct reply_writer *reply, const struct command *command)
+/* The key after a word, or after STREAMS the first half of what follows. */
+static void reply_keys_after(struct reply_writer *reply, const struct command *command,
+                             const char *word, int from)
 {
-    const bool of_group = (command->flags & COMMAND_WRITE) != 0;
+    const bool streams = (command->flags & COMMAND_KEY_STREAMS) != 0;
     reply_map(reply, 3);
     reply_bulk_text(reply, "flags");
-    reply_key_access(reply, key_access_first(command));
+    reply_key_access(reply, key_access_rest(command));
     reply_search(reply, "begin_search", "keyword", 2);
     reply_bulk_text(reply, "keyword");
-    reply_bulk_text(reply, "STREAMS");
-    reply_named_integer(reply, "startfrom", of_group ? 4 : 1);
+    reply_bulk_text(reply, word);
+    reply_named_integer(reply, "startfrom", from);
     reply_search(reply, "find_keys", "range", 3);
-    reply_named_integer(reply, "lastkey", -1);
+    reply_named_integer(reply, "lastkey", streams ? -1 : 0);
     reply_named_integer(reply, "keystep", 1);
-    reply_named_integer(reply, "limit", 2);
+    reply_named_integer(reply, "limit", streams ? 2 : 0);
+}
+
+static void reply_unknown_keys(struct reply_writer *reply, unsigned access)
+{
+    reply_map(reply, 3);
+    reply_bulk_text(reply, "flags");
+    reply_key_access(reply, access);
+    reply_search(reply, "begin_search", "unknown", 0);
+    reply_search(reply, "find_keys", "unknown", 0);
+}
+
+static void reply_keys_of_options(struct reply_writer *reply, const struct command *command)
+{
+    const bool stores = (command->flags & COMMAND_KEY_STORE) != 0;
+    reply_set(reply, stores ? 3 : 2);
+    reply_key_range(reply, command, key_access_first(command), 0, 0);
+    if ((command->flags & COMMAND_KEY_PATTERNS) == 0) {
+        reply_keys_after(reply, command, "STORE", -command->arity);
+        reply_keys_after(reply, command, "STOREDIST", -command->arity);
+        return;
+    }
+    reply_unknown_keys(reply, key_access_first(command));
+    if (stores) {
+        reply_unknown_keys(reply, key_access_rest(command)); /* a pattern may be the word STORE */
+    }
 }
 
 static void reply_key_specifications(struct reply_writer *reply, const struct command *command)
 {
     if ((command->flags & COMMAND_KEY_STREAMS) != 0) {
         reply_set(reply, 1);
-        reply_keys_of_streams(reply, command);
+        reply_keys_after(reply, command, "STREAMS", (command->flags & COMMAND_WRITE) != 0 ? 4 : 1);
+        return;
+    }
+    if ((command->flags & COMMAND_KEY_OPTIONS) != 0) {
+        reply_keys_of_options(reply, command);
         return;
     }
     if (command->first_key == 0) {

@@ -1,5 +1,6 @@
 #include "node/commands/command.h"
 
+#include "node/commands/key_options.h"
 #include "node/commands/stream_read_options.h"
 
 #include "base/attributes.h"
@@ -10,12 +11,12 @@
 
 #define INDEX_BITS 10
 #define INDEX_SIZE (1u << INDEX_BITS)
-#define NAME_SIZE_MAX 16 /* of commands; what is longer is none */
+#define FOLDED_SIZE_MAX 16 /* of a name that two words hold completely */
 
 /*
  * A name in lower case as two words. One has all of a short name, so that there is little to do for
  * GET and SET. Else they are its beginning and its end, which may overlap. With the size that is
- * the whole name, so equal words are equal names.
+ * the whole name, so equal words are equal names. Only a longer name needs a comparison as well.
  */
 struct folded_name {
     uint64_t head;
@@ -61,13 +62,10 @@ static uint64_t lower_word(uint64_t word)
     return word | upper >> 2;
 }
 
-/* Size 0 when it is too long to be a command, or empty. */
-static inline struct folded_name fold_name(struct bytes name)
+/* The name must not be empty. */
+static inline __attribute__((always_inline)) struct folded_name fold_name(struct bytes name)
 {
     struct folded_name folded = {.size = name.size};
-    if (TORC_UNLIKELY(name.size == 0 || name.size > NAME_SIZE_MAX)) {
-        return (struct folded_name){0};
-    }
     if (name.size > 8) {
         folded.head = load64(name.data);
         folded.tail = lower_word(load64(name.data + name.size - 8));
@@ -87,12 +85,27 @@ static size_t index_start(const struct folded_name *name)
     return (size_t)(word * UINT64_C(0x9e3779b97f4a7c15) >> (64 - INDEX_BITS)); /* Fibonacci */
 }
 
+static inline __attribute__((always_inline)) const struct command *
+index_find(const struct command_table *table, struct bytes name)
+{
+    const struct folded_name folded = fold_name(name);
+    for (size_t i = index_start(&folded);; i = (i + 1) % INDEX_SIZE) {
+        const struct index_entry *entry = &table->entries[i];
+        if (entry->name.size == folded.size && entry->name.head == folded.head &&
+            entry->name.tail == folded.tail) {
+            return entry->command;
+        }
+        if (entry->name.size == 0) {
+            return NULL;
+        }
+    }
+}
+
 static void index_add(struct command_table *table, const struct command *command)
 {
     struct bytes text = bytes_of(command->name);
     assert(text.size > 0);
-    assert(text.size <= NAME_SIZE_MAX);
-    assert(command_find(table, text) == NULL);
+    assert(index_find(table, text) == NULL);
     struct folded_name name = fold_name(text);
     size_t i = index_start(&name);
     while (table->entries[i].name.size != 0) {
@@ -152,6 +165,22 @@ static const struct command *find_form(const struct command *command, const stru
                                : command;
 }
 
+/* These forms lie after all rows, so that they use up no numbers. */
+static void make_option_forms(struct command_table *table)
+{
+    struct command *forms = table->rows + table->row_count;
+    for (struct command *command = table->rows; command->name != NULL; command++) {
+        if ((command->flags & COMMAND_KEY_OPTIONS) != 0) {
+            const size_t count = key_options_form_count(command);
+            for (size_t i = 0; i < count; i++) {
+                forms[i] = key_options_form(command, i);
+            }
+            command->subcommands = forms;
+            forms += count + 1;
+        }
+    }
+}
+
 /* A node's part of a command has the number of the command: SCAN is TORC.SCAN at each node. */
 static void number_parts(struct command_table *table)
 {
@@ -170,17 +199,20 @@ struct command_table *command_table_create(const struct command *const *families
     struct command_table *table = calloc(1, sizeof(*table));
     size_t count = 0;
     size_t rows = 1;
+    size_t option_forms = 0;
     for (size_t i = 0; families[i] != NULL; i++) {
         for (const struct command *row = families[i]; row->name != NULL; row++) {
             bool has_forms = (row->flags & COMMAND_KEY_STREAMS) != 0;
             count++;
+            option_forms +=
+                (row->flags & COMMAND_KEY_OPTIONS) != 0 ? key_options_form_count(row) + 1 : 0;
             rows += 1 + (has_forms                  ? FORM_COUNT + 1
                          : row->subcommands != NULL ? list_length(row->subcommands) + 1
                                                     : 0);
         }
     }
     assert(rows <= COMMANDS_MAX);
-    struct command *copy = table == NULL ? NULL : calloc(rows, sizeof(*copy));
+    struct command *copy = table == NULL ? NULL : calloc(rows + option_forms, sizeof(*copy));
     if (copy == NULL) {
         free(table);
         return NULL;
@@ -202,6 +234,7 @@ struct command_table *command_table_create(const struct command *const *families
         index_add(table, command);
     }
     number_parts(table);
+    make_option_forms(table);
     return table;
 }
 
@@ -230,22 +263,19 @@ const struct command *command_table_at(const struct command_table *table, size_t
     return &table->rows[index];
 }
 
+static __attribute__((noinline)) const struct command *
+find_long_name(const struct command_table *table, struct bytes name)
+{
+    const struct command *command = name.size == 0 ? NULL : index_find(table, name);
+    return command != NULL && bytes_equal_nocase(name, command->name) ? command : NULL;
+}
+
 const struct command *command_find(const struct command_table *table, struct bytes name)
 {
-    struct folded_name folded = fold_name(name);
-    if (TORC_UNLIKELY(folded.size == 0)) {
-        return NULL;
+    if (TORC_UNLIKELY(name.size == 0 || name.size > FOLDED_SIZE_MAX)) {
+        return find_long_name(table, name);
     }
-    for (size_t i = index_start(&folded);; i = (i + 1) % INDEX_SIZE) {
-        const struct index_entry *entry = &table->entries[i];
-        if (entry->name.size == folded.size && entry->name.head == folded.head &&
-            entry->name.tail == folded.tail) {
-            return entry->command;
-        }
-        if (entry->name.size == 0) {
-            return NULL;
-        }
-    }
+    return index_find(table, name);
 }
 
 const struct command *command_resolve(const struct command *command, const struct bytes *argv,
@@ -256,6 +286,9 @@ const struct command *command_resolve(const struct command *command, const struc
     }
     if ((command->flags & COMMAND_KEY_STREAMS) != 0) {
         return find_form(command, argv, argc);
+    }
+    if ((command->flags & COMMAND_KEY_OPTIONS) != 0) {
+        return &command->subcommands[key_options_form_index(command, argv, argc)];
     }
     if (argc < 2) {
         return command->handler != NULL ? command : NULL;
@@ -311,5 +344,5 @@ size_t command_keys_end(const struct command *command, const struct bytes *argv,
 
 size_t command_subcommand_count(const struct command *command)
 {
-    return (command->flags & COMMAND_KEY_STREAMS) != 0 ? 0 : list_length(command->subcommands);
+    return (command->flags & COMMAND_HAS_FORMS) != 0 ? 0 : list_length(command->subcommands);
 }

@@ -40,6 +40,13 @@ enum command_flag {
     COMMAND_ANY_KEY = 1 << 19,     /* may change any key of its slot, not only those it names */
     COMMAND_LEVEL_ONE = 1 << 20,   /* nodes of feature level 0 do not know it */
     COMMAND_KEY_STREAMS = 1 << 21, /* the keys follow the word STREAMS, and are half of what does */
+
+    /* See key_options.h. */
+    COMMAND_KEY_STORE = 1 << 22,    /* a second key may follow the word STORE */
+    COMMAND_KEY_PATTERNS = 1 << 23, /* patterns may name keys; of a form: they do */
+    COMMAND_ANY_SLOT = 1 << 24,     /* of a form: those keys may be in any slot */
+    COMMAND_KEY_OPTIONS = COMMAND_KEY_STORE | COMMAND_KEY_PATTERNS,
+    COMMAND_HAS_FORMS = COMMAND_KEY_STREAMS | COMMAND_KEY_OPTIONS,
 };
 
 /* Which nodes execute a command. */
@@ -96,8 +103,8 @@ struct command {
     const char *summary;
     const char *since; /* Redis version that introduced it */
     const char *complexity;
-    /* Ends with a NULL name; or NULL. With KEY_STREAMS these are forms of the same command, made by
-     * the table, for each place where the first key may be, with and without BLOCK. */
+    /* Ends with a NULL name; or NULL. With HAS_FORMS these are forms of the same command, made by
+     * the table, for each place where the keys may be, with and without BLOCK. */
     const struct command *subcommands;
     uint16_t number; /* given by the table, for counters; below COMMANDS_MAX */
 };

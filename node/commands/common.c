@@ -1,10 +1,13 @@
 #include "node/commands/common.h"
 
+#include "base/error.h"
 #include "base/limits.h"
+#include "node/commands/key_options.h"
 #include "node/resp/number.h"
 #include "replication/copy.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
 struct object *find_typed_read(struct call *call, struct bytes key, uint64_t hash,
                                enum object_type type, bool *wrong)
@@ -17,6 +20,16 @@ struct object *find_typed_read(struct call *call, struct bytes key, uint64_t has
         return NULL;
     }
     return object;
+}
+
+bool read_string(struct call *call, size_t index, char scratch[OBJECT_SCRATCH_SIZE],
+                 struct bytes *out)
+{
+    const uint64_t hash = key_argument_hash(call, index, (size_t)call->command->first_key);
+    bool wrong;
+    const struct object *object = find_string_read(call, call->argv[index], hash, &wrong);
+    *out = object == NULL ? (struct bytes){NULL, 0} : object_string(object, scratch);
+    return !wrong;
 }
 
 struct object *find_unnoticed(struct call *call, struct bytes key, uint64_t hash)
@@ -109,6 +122,37 @@ bool string_size_ok(struct call *call, uint64_t size, uint64_t more)
     return false;
 }
 
+bool string_growth_ok(struct call *call, const struct object *string, size_t size)
+{
+    /* Growth into the spare room of the allocation moves nothing, and only writes the new bytes. */
+    const bool fits = string != NULL && size <= object_string_capacity(string);
+    if (fits) {
+        return !call_defer_bytes(call, size - object_string_size(string));
+    }
+    return allocation_ok(call, size) && !call_defer_bytes(call, size);
+}
+
+bool allocation_ok(struct call *call, uint64_t size)
+{
+    if (call->applying || size <= keyspace_allocation_max(call->keys)) {
+        return true;
+    }
+    reply_error(
+        call->reply,
+        "OOM the command needs %" PRIu64 " bytes at once, which is too much for 'maxmemory'", size);
+    return false;
+}
+
+char *string_edit_in_place(struct call *call, struct bytes text, size_t from, size_t count)
+{
+    char *data = NULL;
+    const int error =
+        keyspace_edit_string(call->keys, call->argv[1], call->hash, text.size, from, count, &data);
+    assert(error == TORC_OK);
+    assert(data == text.data);
+    return data;
+}
+
 bool known_everywhere(struct call *call, const char *feature)
 {
     if (call->copy == NULL || call->applying || call->copy->level >= 1) {
@@ -117,6 +161,41 @@ bool known_everywhere(struct call *call, const char *feature)
     reply_error(call->reply, "ERR %s can be used once all nodes of the cluster run this release",
                 feature);
     return false;
+}
+
+bool store_key_ok(struct call *call, size_t index)
+{
+    if (index == 0 || index == (size_t)call->command->last_key) {
+        return true;
+    }
+    reply_error(call->reply, "ERR STORE and its key must be among the first %d arguments",
+                STORE_INDEX_MAX);
+    return false;
+}
+
+void reply_stored_nothing(struct call *call, struct bytes key)
+{
+    const uint64_t hash = key_hash(key);
+    if (call_find(call, key, hash) != NULL && keyspace_delete(call->keys, key, hash)) {
+        call_effect_delete(call, key);
+    }
+    reply_integer(call->reply, 0);
+}
+
+void reply_stored_value(struct call *call, struct bytes key, size_t count)
+{
+    struct object *object = keyspace_find(call->keys, key, key_hash(key));
+    struct buf dump = {0};
+    keyspace_touch(call->keys, object, call->now_ms);
+    if (call->effects != NULL) {
+        object_dump(object, &dump);
+        call->effects->failed = call->effects->failed || dump.failed;
+    }
+    const struct bytes argv[] = {BYTES_LITERAL("RESTORE"), key, BYTES_LITERAL("0"),
+                                 buf_bytes(&dump), BYTES_LITERAL("REPLACE")};
+    call_effect(call, 5, argv);
+    buf_deinit(&dump);
+    reply_integer(call->reply, (int64_t)count);
 }
 
 void reply_lines(struct call *call, const char *const *lines, size_t count)

@@ -6,6 +6,7 @@
 #define TORC_NODE_COMMANDS_COMMON_H
 
 #include "node/commands/call.h"
+#include "node/commands/command.h"
 
 /* The hash of the key at argument `index`. The dispatcher has already computed that of the first
  * key. */
@@ -23,6 +24,10 @@ static inline struct object *find_string_read(struct call *call, struct bytes ke
 {
     return find_typed_read(call, key, hash, OBJECT_STRING, wrong);
 }
+/* Reads the string of the key at argument `index`; data NULL if it is absent. False after
+ * WRONGTYPE. */
+bool read_string(struct call *call, size_t index, char scratch[OBJECT_SCRATCH_SIZE],
+                 struct bytes *out) TORC_MUST_USE;
 /* Counts a hit or miss, but does not note the access: for commands that only inspect a key. */
 struct object *find_unnoticed(struct call *call, struct bytes key, uint64_t hash);
 
@@ -74,6 +79,28 @@ static inline bool refuse_call(struct call *call, const char *reason)
 }
 /* True if all nodes are at feature level 1. Otherwise replies that `feature` has to wait. */
 bool known_everywhere(struct call *call, const char *feature) TORC_MUST_USE;
+/* Before a string, which may be NULL, grows to `size` bytes. False after -OOM or call_defer. */
+bool string_growth_ok(struct call *call, const struct object *string, size_t size) TORC_MUST_USE;
+/* For a small request that needs much memory. Replies -OOM if --memory could never hold it. */
+bool allocation_ok(struct call *call, uint64_t size) TORC_MUST_USE;
+/* Returns `text` for writing `count` bytes at `from`. It is the first key's string, which must not
+ * be stored as an integer. */
+char *string_edit_in_place(struct call *call, struct bytes text, size_t from, size_t count);
+
+/* True if argument `index` is this word, and at least `values` arguments follow. */
+static inline bool option_is(const struct call *call, size_t index, const char *word, size_t values)
+{
+    return index + values < call->argc && bytes_equal_nocase(call->argv[index], word);
+}
+/* True if the destination at argument `index` (0 = none) was routed and checked as a key: see
+ * key_options.h. Otherwise replies with an error. */
+bool store_key_ok(struct call *call, size_t index) TORC_MUST_USE;
+/* For an empty result: deletes the destination, and replies 0. */
+void reply_stored_nothing(struct call *call, struct bytes key);
+/* For a stored result that replicas could not compute: records it as the effect, and replies
+ * `count`. */
+void reply_stored_value(struct call *call, struct bytes key, size_t count);
+
 /* Lines for people, as what HELP replies. */
 void reply_lines(struct call *call, const char *const *lines, size_t count);
 

@@ -12,6 +12,10 @@
  * node-wide commands. */
 #define COMMAND_HANDLERS_OF_KEYS(X)                                                                \
     X(append)                                                                                      \
+    X(bitcount)                                                                                    \
+    X(bitfield)                                                                                    \
+    X(bitop)                                                                                       \
+    X(bitpos)                                                                                      \
     X(blmove)                                                                                      \
     X(blmpop)                                                                                      \
     X(blpop)                                                                                       \
@@ -35,7 +39,16 @@
     X(expiretime)                                                                                  \
     X(flushall)                                                                                    \
     X(flushdb)                                                                                     \
+    X(geoadd)                                                                                      \
+    X(geodist)                                                                                     \
+    X(geohash)                                                                                     \
+    X(geopos)                                                                                      \
+    X(georadius)                                                                                   \
+    X(georadiusbymember)                                                                           \
+    X(geosearch)                                                                                   \
+    X(geosearchstore)                                                                              \
     X(get)                                                                                         \
+    X(getbit)                                                                                      \
     X(getdel)                                                                                      \
     X(getex)                                                                                       \
     X(getrange)                                                                                    \
@@ -73,6 +86,7 @@
     X(incrbyfloat)                                                                                 \
     X(increx)                                                                                      \
     X(keys)                                                                                        \
+    X(lcs)                                                                                         \
     X(lindex)                                                                                      \
     X(linsert)                                                                                     \
     X(llen)                                                                                        \
@@ -103,6 +117,11 @@
     X(pexpire)                                                                                     \
     X(pexpireat)                                                                                   \
     X(pexpiretime)                                                                                 \
+    X(pfadd)                                                                                       \
+    X(pfcount)                                                                                     \
+    X(pfdebug)                                                                                     \
+    X(pfmerge)                                                                                     \
+    X(pfselftest)                                                                                  \
     X(psetex)                                                                                      \
     X(pttl)                                                                                        \
     X(randomkey)                                                                                   \
@@ -119,6 +138,7 @@
     X(sdiff)                                                                                       \
     X(sdiffstore)                                                                                  \
     X(set)                                                                                         \
+    X(setbit)                                                                                      \
     X(setex)                                                                                       \
     X(setnx)                                                                                       \
     X(setrange)                                                                                    \
@@ -129,6 +149,7 @@
     X(smembers)                                                                                    \
     X(smismember)                                                                                  \
     X(smove)                                                                                       \
+    X(sort)                                                                                        \
     X(spop)                                                                                        \
     X(srandmember)                                                                                 \
     X(srem)                                                                                        \

@@ -52,6 +52,13 @@ static const struct access accesses[] = {
     {"delifeq", RM | KEY_DELETE, 0},
     {"msetex", OW | KEY_UPDATE, 0},
     {"xreadgroup", RO | KEY_ACCESS, 0},
+    {"bitfield", RW | KEY_ACCESS | KEY_UPDATE | KEY_VARIABLE, 0},
+    {"bitop geosearchstore", OW | KEY_UPDATE, RO | KEY_ACCESS},
+    {"geoadd", RW | KEY_UPDATE, 0},
+    {"georadius georadiusbymember sort", RO | KEY_ACCESS, OW | KEY_UPDATE},
+    {"pfadd", RW | KEY_INSERT, 0},
+    {"pfcount pfdebug", RW | KEY_ACCESS, 0},
+    {"pfmerge", RW | KEY_ACCESS | KEY_INSERT, RO | KEY_ACCESS},
 };
 
 static bool names(const char *commands, const char *name)

@@ -42,8 +42,13 @@ void key_event_add(const struct key_events *events, unsigned database, enum even
 static const struct {
     const char *command, *event;
 } renamed[] = {
+    {"bitfield", "setbit"},
+    {"bitop", "set"},
     {"decr", "incrby"},
     {"decrby", "incrby"},
+    {"geoadd", "zadd"},
+    {"georadius", "georadiusstore"},
+    {"georadiusbymember", "georadiusstore"},
     {"getset", "set"},
     {"hmset", "hset"},
     {"hsetex", "hset"},
@@ -51,10 +56,14 @@ static const struct {
     {"incr", "incrby"},
     {"lpushx", "lpush"},
     {"msetex", "set"},
+    {"pfcount", NULL},
+    {"pfdebug", NULL},
+    {"pfmerge", "pfadd"},
     {"psetex", "set"},
     {"rpushx", "rpush"},
     {"setex", "set"},
     {"setnx", "set"},
+    {"sort", "sortstore"},
     {"torc.hexpired", "hexpired"},
     {"xack", NULL},
     {"xgroup|create", "xgroup-create"},
@@ -68,13 +77,16 @@ static const struct {
 static enum event_class class_of(const struct command *command)
 {
     switch (command->group) {
+    case GROUP_BITMAP:
+    case GROUP_HYPERLOGLOG:
     case GROUP_STRING: return EVENT_STRING;
     case GROUP_LIST: return EVENT_LIST;
     case GROUP_HASH: return EVENT_HASH;
     case GROUP_SET: return EVENT_SET;
+    case GROUP_GEO:
     case GROUP_SORTED_SET: return EVENT_SORTED_SET;
     case GROUP_STREAM: return EVENT_STREAM;
-    default: return EVENT_GENERIC;
+    default: return strcmp(command->name, "sort") == 0 ? EVENT_LIST : EVENT_GENERIC;
     }
 }
 
@@ -185,7 +197,8 @@ void key_event_effect(const struct call *call, size_t argc, const struct bytes *
     if (event == NULL || add_common(call, argc, argv)) {
         return;
     }
-    const struct bytes key = argv[command->first_key == 2 && is(argv[0], "xgroup") ? 2 : 1];
+    const struct bytes key =
+        argv[command->first_key == 2 && (is(argv[0], "xgroup") || is(argv[0], "bitop")) ? 2 : 1];
     key_event_of(call, class_of(command), event, key);
     if (is(argv[0], "set") && argc > 3 && is(argv[3], "pxat") && !has_word(call, 3, "keepttl")) {
         key_event_of(call, EVENT_GENERIC, "expire", key);

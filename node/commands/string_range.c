@@ -86,6 +86,7 @@ void setrange_command(struct call *call)
     if (value.size == 0) {
         reply_integer(call->reply, (int64_t)size);
     } else if (string_size_ok(call, (uint64_t)offset, value.size) &&
+               ((uint64_t)offset <= size || allocation_ok(call, (uint64_t)offset)) &&
                !call_defer_bytes(call, (uint64_t)offset > size ? (uint64_t)offset : size)) {
         setrange_apply(call, size, (size_t)offset, value);
     }

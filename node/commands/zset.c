@@ -89,12 +89,7 @@ void zset_reply_stored(struct call *call, struct zset_large *set)
     struct object *zset = call_find(call, key, call->hash);
     if (count == 0) {
         zset_large_destroy(set);
-        if (zset != NULL) {
-            bool deleted = keyspace_delete(call->keys, key, call->hash);
-            assert(deleted);
-            call_effect_delete(call, key);
-        }
-        reply_integer(call->reply, 0);
+        reply_stored_nothing(call, key);
         return;
     }
     int error = zset_large_arrange(set);

@@ -6,10 +6,9 @@
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
 
-#define TOTAL_PERCENT 30  /* of --memory, for all requests together; but one always may arrive, */
-#define SINGLE_PERCENT 80 /* if it leaves that much */
-#define RESIDENT_PERCENT 103  /* of --memory: nothing more is read from there on */
-#define PATIENCE_MS 30000     /* a client that has waited so long gets an error */
+#define TOTAL_PERCENT 30     /* of --memory, for all requests together; but one always may arrive */
+#define RESIDENT_PERCENT 103 /* of --memory: nothing more is read from there on */
+#define PATIENCE_MS 30000    /* a client that has waited so long gets an error */
 #define PEER_PATIENCE_MS 2000 /* then the node reads on: others wait behind it; */
 #define EFFECT_PATIENCE_MS 20 /* that is for each step, and many may wait for a replica */
 #define LOOK_SHARE 256        /* measure again after so small a part of --memory was read, */
@@ -93,7 +92,7 @@ enum intake_answer intake_ask(struct worker *worker, struct intake_share *share,
     if (percent == 0) {
         return INTAKE_READ;
     }
-    if (size > memory_led_part(node, percent * SINGLE_PERCENT)) {
+    if (size > memory_led_part(node, percent * MEMORY_SINGLE_PERCENT)) {
         return INTAKE_REFUSE;
     }
     share->source = source;

@@ -446,10 +446,20 @@ void memory_compact(struct worker *worker)
     }
 }
 
+size_t memory_allocation_max(const struct node *node)
+{
+    const uint64_t limit =
+        atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
+    const uint64_t part = memory_led_part(node, limit) / 100 * MEMORY_SINGLE_PERCENT;
+    return limit == 0 ? SIZE_MAX : part > REQUEST_LARGE ? part : REQUEST_LARGE;
+}
+
 void memory_follow_config(struct node *node)
 {
     const struct config *config = &node->config;
     bool limited = atomic_load_explicit(&config->memory_bytes_max, memory_order_relaxed) != 0;
     int policy = atomic_load_explicit(&config->eviction, memory_order_relaxed);
     store_set_eviction(node->store, (enum eviction_policy)policy, limited);
+    store_set_allocation_max(node->store, memory_allocation_max(node));
+    store_set_allocation_max(node->incoming_store, memory_allocation_max(node));
 }

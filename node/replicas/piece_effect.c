@@ -1,5 +1,6 @@
 #include "node/replicas/piece_effect.h"
 
+#include "node/commands/bitmap.h"
 #include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
 #include "node/store/list.h"
@@ -62,6 +63,12 @@ static enum piece_verdict list_effect(const struct object *list, const struct by
     return PIECE_BEGIN;
 }
 
+/* For a change of the bytes from `first` to before `end`. */
+static enum piece_verdict range_effect(uint64_t first, uint64_t end, uint64_t sent)
+{
+    return first >= sent ? PIECE_SKIP : end <= sent ? PIECE_TELL : PIECE_BEGIN;
+}
+
 /* For a string the cursor is the number of bytes that were sent. */
 static enum piece_verdict string_effect(const struct bytes *argv, size_t argc,
                                         const uint64_t *cursor)
@@ -71,9 +78,14 @@ static enum piece_verdict string_effect(const struct bytes *argv, size_t argc,
         return PIECE_SKIP; /* it changes only what comes after that */
     }
     if (bytes_equal_nocase(argv[0], "setrange") && argc == 4 && parse_uint64(argv[2], &offset)) {
-        return offset >= *cursor                  ? PIECE_SKIP
-               : offset + argv[3].size <= *cursor ? PIECE_TELL
-                                                  : PIECE_BEGIN;
+        return range_effect(offset, offset + argv[3].size, *cursor);
+    }
+    if (bytes_equal_nocase(argv[0], "setbit") && parse_uint64(argv[2], &offset)) {
+        return range_effect(offset / 8, offset / 8 + 1, *cursor);
+    }
+    if (bytes_equal_nocase(argv[0], "bitfield")) {
+        const struct bit_range bits = bitfield_written(argv, argc);
+        return range_effect(bits.first / 8, (bits.end + 7) / 8, *cursor);
     }
     return PIECE_BEGIN;
 }

@@ -300,8 +300,10 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
 {
     struct worker *worker = connection->worker;
     enum command_route route = execution->command->route;
-    if (TORC_UNLIKELY((execution->command->flags & (COMMAND_BLOCKING | COMMAND_LONG)) != 0)) {
-        carry_out_blocking(connection, execution);
+    const unsigned flags = execution->command->flags;
+    if (TORC_UNLIKELY((flags & (COMMAND_BLOCKING | COMMAND_LONG | COMMAND_ANY_SLOT)) != 0)) {
+        (flags & COMMAND_ANY_SLOT) != 0 ? carry_out_together(connection, execution)
+                                        : carry_out_blocking(connection, execution);
         return;
     }
     if (TORC_UNLIKELY(is_node_wide(route)) && means_this_node(&connection->session, execution) &&
@@ -404,7 +406,9 @@ static void carry_out_instead(struct connection *connection, const struct execut
     }
     const bool waits_for_it =
         instead->has_scripts && may_cross(connection) && node_waits_for_scripts(worker->node);
-    if (next.asker != NULL || waits_for_it) {
+    if (instead->any_slot) {
+        carry_out_together(connection, &next);
+    } else if (next.asker != NULL || waits_for_it) {
         carry_out_first(connection, &next);
     } else {
         carry_out(connection, &next);

@@ -20,6 +20,7 @@ struct instead {
     size_t argc;
     const struct asker *asker;                /* who gets the reply first; NULL = the client */
     bool has_scripts;                         /* see node_waits_for_scripts */
+    bool any_slot;                            /* it contains a command with COMMAND_ANY_SLOT */
     bool is_read;                             /* the client knows of what it reads, though there is
                                                  an asker: see execution.tracked */
     void (*release)(struct instead *instead); /* the arguments are needed no more */

@@ -123,14 +123,20 @@ static bool may_cross(const struct call *call)
            call->session->access != ACCESS_DIRECT;
 }
 
+/* The script needs another slot. Returns the error for the case that it cannot begin again. */
+static const char *leave_slot(struct execution_of_script *execution)
+{
+    execution->crosses = may_cross(execution->call);
+    return "CROSSSLOT Script attempted to access keys that do not hash to the same slot";
+}
+
 /* Notes a key that is not among the arguments, for whoever has to know what was read or changed.
  * Returns why the command cannot use it, or NULL. */
 static const char *note_key(struct execution_of_script *execution, struct bytes key)
 {
     struct script_worker *own = execution->own;
     if (slot_of_key(key) != execution->slot) {
-        execution->crosses = may_cross(execution->call);
-        return "CROSSSLOT Script attempted to access keys that do not hash to the same slot";
+        return leave_slot(execution);
     }
     if (!is_noted(own, key)) {
         const struct bytes item = {NULL, key.size};
@@ -152,6 +158,10 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
         buf_append(&execution->own->wanted, argv[command->first_key].data,
                    argv[command->first_key].size);
         execution->wants_key = true;
+        return false;
+    }
+    if ((command->flags & COMMAND_ANY_SLOT) != 0) {
+        reply_error(reply, "%s", leave_slot(execution));
         return false;
     }
     const size_t end = command_keys_end(command, argv, argc);

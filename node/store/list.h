@@ -42,6 +42,9 @@ bool list_next(struct list_cursor *cursor, struct bytes *value);
 int keyspace_list_push(struct keyspace *keys, struct bytes key, uint64_t hash, enum list_end end,
                        const struct bytes *values, size_t count, struct object **out) TORC_MUST_USE;
 
+/* Appends the dump of a list with these values: see keyspace_restore. */
+void list_dump_values(const struct bytes *values, size_t count, struct buf *out);
+
 /* For the functions below the key must hold a list, and `index` must be that of a value. */
 
 /* Inserts before that value, or at the end if `index` is the count. 0, TORC_ETOOBIG,

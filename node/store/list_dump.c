@@ -14,6 +14,17 @@ void list_dump(const struct object *list, struct buf *out)
     }
 }
 
+void list_dump_values(const struct bytes *values, size_t count, struct buf *out)
+{
+    const size_t begin = buf_size(out);
+    dump_begin(out, OBJECT_LIST);
+    write_u32(out, (uint32_t)count);
+    for (size_t i = 0; i < count; i++) {
+        dump_write_value(out, values[i]);
+    }
+    dump_seal(out, begin);
+}
+
 /* Walks through all values; *size is what they take in runs. 0 or TORC_ECORRUPT. */
 static int measure(struct reader payload, uint32_t count, size_t *size)
 {

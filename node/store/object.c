@@ -156,6 +156,12 @@ bool object_overwrite(struct object *object, const struct object_draft *draft)
     return true;
 }
 
+size_t object_string_capacity(const struct object *object)
+{
+    return store_allocated_size(object) -
+           (size_t)(object_value(object).data - (const char *)object);
+}
+
 bool object_resize(struct object *object, size_t size)
 {
     size_t key_size = object_key_size(object);

@@ -47,6 +47,7 @@ struct store *store_create(void)
     atomic_init(&store->freeing, 0);
     atomic_init(&store->left, 0);
     atomic_init(&store->freed, 0);
+    atomic_init(&store->allocation_max, SIZE_MAX);
     atomic_init(&store->remains, NULL);
     for (size_t i = 0; i < DATABASES_MAX; i++) {
         atomic_init(&store->databases[i], NULL);
@@ -63,6 +64,16 @@ static void destroy_keys(struct database *database)
         keyspace_clear(&database->keyspaces[slot]);
     }
     free(atomic_load(&database->journals));
+}
+
+void store_set_allocation_max(struct store *store, size_t size)
+{
+    atomic_store_explicit(&store->allocation_max, size, memory_order_relaxed);
+}
+
+size_t keyspace_allocation_max(const struct keyspace *keys)
+{
+    return atomic_load_explicit(&keyspace_store(keys)->allocation_max, memory_order_relaxed);
 }
 
 void store_destroy(struct store *store)

@@ -63,6 +63,10 @@ void store_destroy(struct store *store);
  * the policy is not by frequency, their time. After a change, the information about a key is wrong
  * until its next access. Any thread. */
 void store_set_eviction(struct store *store, enum eviction_policy policy, bool limited);
+/* The most that a command may allocate at once; SIZE_MAX at first. The store only keeps the figure
+ * for the handlers. Any thread. */
+void store_set_allocation_max(struct store *store, size_t size);
+size_t keyspace_allocation_max(const struct keyspace *keys);
 /* Tells the store how many keys of both stores may be evicted. Call it when evictor_due says so. */
 void store_fit_eviction(struct store *store, size_t key_count);
 /* Bytes used to remember evicted keys; store_memory does not include them. Any thread. */
@@ -138,6 +142,7 @@ size_t object_memory(const struct object *object); /* all bytes that it uses, ke
  * object. */
 struct bytes object_string(const struct object *object, char scratch[OBJECT_SCRATCH_SIZE]);
 size_t object_string_size(const struct object *object);
+size_t object_string_capacity(const struct object *object); /* that its allocation has room for */
 /* True if the value is the canonical decimal text of an int64 (what Redis's string2ll accepts). */
 bool object_integer(const struct object *object, int64_t *out);
 

@@ -11,6 +11,9 @@
     X(set)                                                                                         \
     X(zset)                                                                                        \
     X(stream)                                                                                      \
+    X(bitmap)                                                                                      \
+    X(hyperloglog)                                                                                 \
+    X(geo)                                                                                         \
     X(key)                                                                                         \
     X(transaction)                                                                                 \
     X(script)                                                                                      \

@@ -11,6 +11,7 @@
 #include "node/resp/number.h"
 #include "node/store/databases.h"
 #include "node/transactions/combine_msetex.h"
+#include "node/transactions/combine_sort.h"
 #include "node/transactions/combine_streams.h"
 #include "node/transactions/scratch.h"
 #include "ring/slot.h"
@@ -34,6 +35,7 @@ enum kind {
     KIND_FIRST,
     KIND_STREAMS,
     KIND_MSETEX,
+    KIND_SORT,
     KIND_BRING
 };
 
@@ -49,6 +51,7 @@ struct combine {
     size_t chosen;     /* KIND_FIRST: index of the key's argument */
     struct buf value;  /* KIND_MOVE, KIND_COPY: that is moved or copied */
     struct copy_options copy;
+    struct combined_sort sort;
     struct brought *keys;
     size_t key_count;
     struct buf answer; /* KIND_BRING: the reply, while it is written back; KIND_FIRST: if no key has
@@ -64,6 +67,7 @@ static enum kind kind_of(const struct command *command)
            : strcmp(command->name, "smove") == 0         ? KIND_MOVE_MEMBER
            : strcmp(command->name, "copy") == 0          ? KIND_COPY
            : strcmp(command->name, "msetex") == 0        ? KIND_MSETEX
+           : strncmp(command->name, "sort", 4) == 0      ? KIND_SORT
            : strstr(command->name, "pop") != NULL        ? KIND_FIRST
            : (command->flags & COMMAND_KEY_STREAMS) != 0 ? KIND_STREAMS
                                                          : KIND_BRING;
@@ -94,6 +98,7 @@ void combine_destroy(struct combine *combine)
         buf_deinit(&combine->keys[i].dump);
     }
     free(combine->keys);
+    combine_sort_deinit(&combine->sort);
     buf_deinit(&combine->value);
     buf_deinit(&combine->answer);
     free(combine);
@@ -438,6 +443,21 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
     return finish(reply, plan_take(plan, slot_of_key(combine->argv[combine->chosen])));
 }
 
+/* ---- SORT ---- */
+
+static enum plan_state next_of_sort(struct combine *combine, struct plan *plan, struct buf *reply)
+{
+    struct reply_writer writer = writer_to(combine, reply);
+    struct call call = {.command = combine->command,
+                        .argv = combine->argv,
+                        .argc = combine->argc,
+                        .keys = scratch_keys(combine->worker, 0),
+                        .reply = &writer,
+                        .worker = combine->worker};
+    return call.keys == NULL ? steps_or_failure(TORC_ENOMEM, reply)
+                             : combine_sort_next(&combine->sort, &call, plan);
+}
+
 /* ---- all others ---- */
 
 /* Reads a key's value and expiry from the scratch keyspace. */
@@ -577,6 +597,7 @@ enum plan_state combine_next(struct combine *combine, struct plan *plan, struct 
     case KIND_FIRST: return next_of_first(combine, plan, reply);
     case KIND_STREAMS: return combine_streams_next(&streams, combine->round, plan, reply);
     case KIND_MSETEX: return next_of_msetex(combine, plan, reply);
+    case KIND_SORT: return next_of_sort(combine, plan, reply);
     case KIND_BRING: break;
     }
     return next_of_bring(combine, plan, reply);

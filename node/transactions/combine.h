@@ -6,6 +6,7 @@
  *      LMPOP, BLPOP, ZMPOP    ask each key how much it has, then take from the first that has any
  *      XREAD, XREADGROUP      read each stream on its own: see combine_streams.h
  *      MSETEX                 set each key on its own: see combine_msetex.h
+ *      SORT                   read the elements, then the keys that they name: see combine_sort.h
  *      all others             bring the values here (DUMP), execute the command on them, and write
  *                             back what has changed (RESTORE)
  */

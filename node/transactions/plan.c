@@ -17,6 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define STEPS_UNINDEXED 64 /* a search through more costs more than an index */
+
 struct plan {
     struct plan_origin origin;
     const struct bytes *argv; /* borrowed */
@@ -25,7 +27,9 @@ struct plan {
     bool is_batch;
     struct batch_reader reader; /* where the next command begins */
     struct buf items;           /* of struct item: commands of this round */
-    struct step *steps;
+    struct step *steps, *last_step;
+    size_t step_count;
+    struct step **by_slot;       /* NULL while the steps are few, or without memory */
     struct combine *combine;     /* the command under way whose keys are in several slots, */
     struct script_steps *script; /* or the script */
     struct buf reply, messages;
@@ -64,6 +68,9 @@ static void drop_steps(struct plan *plan)
         buf_deinit(&step->reply);
         free(step);
     }
+    free(plan->by_slot);
+    plan->by_slot = NULL;
+    plan->step_count = 0;
 }
 
 void plan_destroy(struct plan *plan)
@@ -125,15 +132,34 @@ static enum plan_state fail(struct plan *plan, const char *error)
 
 /* ---- steps ---- */
 
+static struct step *find_step(const struct plan *plan, uint16_t slot)
+{
+    struct step *step = plan->by_slot != NULL ? plan->by_slot[slot] : plan->steps;
+    while (step != NULL && step->slot != slot) {
+        step = step->next;
+    }
+    return step;
+}
+
+static void append_step(struct plan *plan, struct step *step)
+{
+    *(plan->steps == NULL ? &plan->steps : &plan->last_step->next) = step;
+    plan->last_step = step;
+    if (++plan->step_count == STEPS_UNINDEXED) {
+        plan->by_slot = calloc(SLOT_COUNT, sizeof(*plan->by_slot));
+        step = plan->steps;
+    }
+    for (; step != NULL && plan->by_slot != NULL; step = step->next) {
+        plan->by_slot[step->slot] = step;
+    }
+}
+
 /* The step of this round for a slot; NULL without memory. */
 static struct step *step_for(struct plan *plan, uint16_t slot)
 {
-    struct step **at = &plan->steps;
-    while (*at != NULL && (*at)->slot != slot) {
-        at = &(*at)->next;
-    }
-    if (*at == NULL) {
-        struct step *step = calloc(1, sizeof(*step));
+    struct step *step = find_step(plan, slot);
+    if (step == NULL) {
+        step = calloc(1, sizeof(*step));
         struct transaction *batch = transaction_create();
         if (step == NULL || batch == NULL) {
             free(step);
@@ -143,9 +169,9 @@ static struct step *step_for(struct plan *plan, uint16_t slot)
         step->slot = slot;
         step->protocol = plan->origin.protocol;
         step->batch = batch;
-        *at = step;
+        append_step(plan, step);
     }
-    return *at;
+    return step;
 }
 
 int plan_add_at(struct plan *plan, uint16_t slot, const struct command *command,
@@ -186,7 +212,7 @@ static bool is_in_one_slot(const struct command *command, const struct bytes *ar
 {
     const size_t end = command_keys_end(command, argv, argc);
     const size_t first = (size_t)command->first_key;
-    bool one = true;
+    bool one = (command->flags & COMMAND_ANY_SLOT) == 0;
     for (size_t i = first; i < end && one; i = command_key_next(command, i)) {
         one = slot_of_key(argv[i]) == slot_of_key(argv[first]);
     }
@@ -210,10 +236,7 @@ static int divide(struct plan *plan, const struct item *item)
 
 struct bytes plan_take(struct plan *plan, uint16_t slot)
 {
-    struct step *step = plan->steps;
-    while (step != NULL && step->slot != slot) {
-        step = step->next;
-    }
+    struct step *step = find_step(plan, slot);
     const size_t size = step == NULL ? 0 : element_size(step->left);
     if (size == 0) {
         return BYTES_LITERAL("-ERR a node has replied nothing\r\n");

@@ -2,6 +2,7 @@
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"
+#include "node/memory/memory.h"
 #include "node/requests/inner_command.h"
 #include "node/store/databases.h"
 
@@ -10,8 +11,11 @@ struct keyspace *scratch_keys(struct worker *worker, unsigned database)
     if (worker->scratch == NULL) {
         worker->scratch = store_create();
     }
-    return worker->scratch == NULL ? NULL
-                                   : keyspace_in(store_keyspace(worker->scratch, 0), database);
+    if (worker->scratch == NULL) {
+        return NULL;
+    }
+    store_set_allocation_max(worker->scratch, memory_allocation_max(worker->node));
+    return keyspace_in(store_keyspace(worker->scratch, 0), database);
 }
 
 void scratch_destroy(struct worker *worker)

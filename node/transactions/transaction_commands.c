@@ -283,6 +283,7 @@ void exec_command(struct call *call)
                                       .argv = argv,
                                       .argc = argc,
                                       .has_scripts = (transaction->flags & COMMAND_SCRIPT) != 0,
+                                      .any_slot = (transaction->flags & COMMAND_ANY_SLOT) != 0,
                                       .release = release},
                           .transaction = transaction};
     if (transaction->selects && exec->instead.command->route == ROUTE_LOCAL) {

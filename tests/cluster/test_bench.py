@@ -113,13 +113,22 @@ def test_a_whole_cluster_is_compared(tmp_path):
     assert all(row["value"] > 0 for name, row in rows.items() if name != "memory")
 
 
-def test_streams_are_compared(tmp_path):
+def quick_rows(script, tmp_path):
     done = subprocess.run(
-        [sys.executable, ROOT / "bench" / "streams.py", "--quick", "--json", tmp_path / "all.json"],
+        [sys.executable, ROOT / "bench" / script, "--quick", "--json", tmp_path / "all.json"],
         capture_output=True, text=True, timeout=100, check=False)
     assert done.returncode == 0, done.stderr
     assert all(len(line) <= 80 for line in done.stdout.splitlines()), done.stdout
-    rows = json.loads((tmp_path / "all.json").read_text())["rows"]
+    return json.loads((tmp_path / "all.json").read_text())["rows"]
+
+
+def test_bits_are_compared(tmp_path):
+    targets = {row["row"]: row["target_at_most"] for row in quick_rows("bits.py", tmp_path)}
+    assert (targets["BITCOUNT"], targets["GEOSEARCH, box"]) == (0.5, 0.7)
+
+
+def test_streams_are_compared(tmp_path):
+    rows = quick_rows("streams.py", tmp_path)
     assert [row["row"] for row in rows] == ["xadd", "xreadgroup", "xack"]
     assert all(row["value"] > 0 and row["target_at_most"] == 0.7 for row in rows)
 

@@ -11,7 +11,7 @@ LEFT_OUT = (
     "command|getkeys", "config|rewrite", "config|set", "debug", "exec", "hello", "multi", "quit", "reset",
     "psubscribe", "punsubscribe", "shutdown", "ssubscribe", "subscribe", "sunsubscribe", "unsubscribe",
     "bgrewriteaof", "bgsave", "failover", "migrate", "module|load", "module|unload", "monitor", "psync",
-    "replconf", "replicaof", "save", "script|debug", "slaveof", "sync",
+    "replconf", "replicaof", "save", "script|debug", "slaveof", "sync", "pfselftest",
 )
 DIFFERENT = {("ASKING",), ("READONLY",), ("READWRITE",)}
 VALUES = {"key": "k", "string": "a", "integer": "1", "double": "1", "pattern": "*", "unix-time": "9999999999"}

@@ -67,6 +67,8 @@ def test_what_released_nodes_cannot_do_waits_for_the_last_one(new_cluster, old):
         assert "once all nodes of the cluster run this release" in str(cluster[0].ask(*request))
     for key in "abcdefgh":  # of both nodes
         assert "once all nodes" in str(cluster[0].ask("HSETEX", key, "EX", 9, "FIELDS", 1, "f", "v"))
+        for request in (("SETBIT", key, 1, 1), ("BITOP", "NOT", key, key), ("PFADD", key), ("PFMERGE", key)):
+            assert "once all nodes of the cluster run this release" in str(cluster[0].ask(*request))
     with cluster[0].raw(limit=60) as raw:
         raw.send(b"*1048578\r\n$3\r\nDEL\r\n" + b"$1\r\n1\r\n" * 1_048_577 + encode("PING"))
         assert "more than 1048576 arguments" in raw.reply().args[0]

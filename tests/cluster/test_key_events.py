@@ -97,6 +97,23 @@ zrangestore {t}r {t}p 0 -1
 zrangestore {t}r {t}p 10 20
 zremrangebylex {t}q - +
 zrem {t}p e f g
+setbit {t}bits 9 1
+setbit {t}bits 9 1
+bitfield {t}bits incrby u8 0 1 set u8 8 3
+bitop not {t}out {t}bits
+bitop or {t}out {t}absent
+pfadd {t}hll a
+pfadd {t}hll a
+pfcount {t}hll
+pfdebug todense {t}hll
+pfmerge {t}out {t}hll
+geoadd {t}geo 1 1 incr
+georadius {t}geo 1 1 1 km store {t}out
+georadiusbymember {t}geo incr 1 km storedist {t}out
+geosearchstore {t}out {t}geo fromlonlat 1 1 byradius 1 km
+geosearchstore {t}out {t}geo fromlonlat 9 9 byradius 1 km
+sort {t}geo alpha store {t}out
+sort {t}absent store {t}out
 xadd {t}st 1-1 a b
 xadd {t}st 2-1 a b
 xadd {t}st maxlen 2 3-1 a b
@@ -129,6 +146,8 @@ class Listener:
         self.raw.send(b"PSUBSCRIBE __key*__:* %s\r\n" % MARK.encode())
         self.raw.reply(), self.raw.reply()
         self.client = redis.Redis(port=primary_port, socket_timeout=20, single_connection_client=True)
+        for name in ("GEORADIUS", "GEORADIUSBYMEMBER"):  # their parsers need the options of their methods
+            self.client.set_response_callback(name, lambda reply: reply)
 
     def heard(self):
         """Everything since the last time, as (channel, payload)."""

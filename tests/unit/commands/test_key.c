@@ -180,6 +180,17 @@ START_TEST(last_access_goes_along)
 }
 END_TEST
 
+START_TEST(sort_skips_what_has_expired)
+{
+    harness_run(&h, "RPUSH ids 1");
+    harness_run(&h, "SET s1 a PX 10");
+    harness_run(&h, "HSETEX h1 PX 10 FIELDS 1 f b");
+    EXPECT(&h, "SORT ids GET s* GET h*->f", "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+    h.now_ms += 10;
+    EXPECT(&h, "SORT ids GET s* GET h*->f", "*2\r\n" R_NULL R_NULL);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("commands/key");
@@ -196,6 +207,7 @@ int main(void)
     tcase_add_test(tests, copy_refuses);
     tcase_add_test(tests, copy_over_an_expired_key);
     tcase_add_test(tests, last_access_goes_along);
+    tcase_add_test(tests, sort_skips_what_has_expired);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -95,6 +95,15 @@ static const char *const commands[] = {
     "ZINCRBY large-zset 3 member:2",
     "ZUNIONSTORE union 2 zset set",
     "ZRANGESTORE range large-zset 0 300",
+    "SETBIT number 900 1",
+    "BITFIELD text SET u8 0 1 SET u8 900 1",
+    "BITOP OR new text number",
+    "BITOP XOR number number text",
+    "PFADD new a b c",
+    "PFMERGE new",
+    "GEOADD new 1 2 a",
+    "GEORADIUSBYMEMBER zset a 1 km STORE text",
+    "SORT large-set ALPHA STORE list",
 };
 
 static struct harness h;

@@ -55,7 +55,7 @@ START_TEST(every_row_is_whole)
             check_command(sub);
             ck_assert_ptr_nonnull(sub->handler);
             ck_assert_int_eq(strncmp(sub->name, command->name, strlen(command->name)), 0);
-            const char mark = (command->flags & COMMAND_KEY_STREAMS) != 0 ? '\0' : '|';
+            const char mark = (command->flags & COMMAND_HAS_FORMS) != 0 ? '\0' : '|';
             ck_assert_int_eq(sub->name[strlen(command->name)], mark);
         }
     }

@@ -1,5 +1,6 @@
 /* How copies reach the data and the streams of a node that is put together in memory. */
 #include "node/replicas/copy_adapter.h"
+#include "node/replicas/piece_effect.h"
 
 #include "base/error.h"
 #include "node/store/databases.h"
@@ -265,6 +266,36 @@ START_TEST(test_refill_with_damaged_keys)
     ck_assert_int_eq(receive(OP_REFILL_KEY, 0, bytes_of("x")), COPY_BROKEN);
     ck_assert_uint_eq(keyspace_count(slot->incoming), 0);
     buf_deinit(&payload);
+}
+END_TEST
+
+/* Two bytes of the string were sent. */
+START_TEST(test_bits_change_during_a_refill)
+{
+    static const struct {
+        const char *words[7];
+        enum piece_verdict verdict;
+    } cases[] = {
+        {{"SETBIT", "k", "15", "1"}, PIECE_TELL},
+        {{"SETBIT", "k", "16", "1"}, PIECE_SKIP},
+        {{"BITFIELD", "k", "SET", "u8", "#1", "1"}, PIECE_TELL},
+        {{"BITFIELD", "k", "INCRBY", "u8", "9", "1"}, PIECE_BEGIN},
+        {{"BITFIELD", "k", "SET", "u8", "#2", "1"}, PIECE_SKIP},
+    };
+    const struct bytes key = bytes_of("k");
+    struct object *object;
+    ck_assert_int_eq(
+        keyspace_set_string(slot_keys(slot), key, key_hash(key), bytes_of("text"), 0, &object),
+        TORC_OK);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct bytes argv[6];
+        size_t argc = 0;
+        uint64_t sent = 2;
+        for (; cases[i].words[argc] != NULL; argc++) {
+            argv[argc] = bytes_of(cases[i].words[argc]);
+        }
+        ck_assert_int_eq(piece_effect(object, argv, argc, &sent), cases[i].verdict);
+    }
 }
 END_TEST
 
@@ -537,6 +568,7 @@ int main(void)
     tcase_add_test(tests, test_expired_fields_do_not_restart_pieces);
     tcase_add_test(tests, test_effects_that_no_primary_sends);
     tcase_add_test(tests, test_refill);
+    tcase_add_test(tests, test_bits_change_during_a_refill);
     tcase_add_test(tests, test_refill_that_begins_anew_or_ends_early);
     tcase_add_test(tests, test_refill_with_damaged_keys);
     tcase_add_test(tests, test_scan_dumps_every_key);

@@ -274,7 +274,9 @@ static void content_visit(void *context, const struct object *object)
     buf_append(&line, key.data, key.size);
     buf_append_format(&line, " %" PRIu64 " ", keyspace_expire_at_ms(content->keys, object));
     struct buf dump = {0};
-    if (object_type(object) == OBJECT_STREAM) { /* has many forms */
+    /* These have several forms: SETBIT without a change turns an integer into text. */
+    if (object_type(object) == OBJECT_STREAM ||
+        (object_type(object) == OBJECT_STRING && object_integer(object, &(int64_t){0}))) {
         buf_append_format(&dump, "%" PRIu64, object_digest(object, 0));
     } else {
         object_dump(object, &dump);

@@ -1,0 +1,193 @@
+/* SORT and SORT_RO, when all keys are in one slot. */
+#include "base/error.h"
+#include "node/commands/common.h"
+#include "node/commands/expired_fields.h"
+#include "node/commands/handlers.h"
+#include "node/commands/members.h"
+#include "node/commands/sorting.h"
+#include "node/store/hash.h"
+#include "node/store/list.h"
+#include "node/store/set.h"
+#include "node/store/zset.h"
+
+#include <stdlib.h>
+
+#define ELEMENT_STEPS 3 /* to weigh and sort an element: see call_defer */
+
+/* The store keeps integers in binary. Their texts need a place that does not move. */
+struct text_block {
+    struct text_block *next;
+    size_t used;
+    char bytes[4080];
+};
+
+struct slot_sort {
+    struct call *call;
+    struct sorting sorting;
+    struct text_block *texts;
+    bool no_memory;
+};
+
+/* Copies a text that is short enough to be an integer. Longer ones lie in the store. */
+static struct bytes keep(struct slot_sort *sort, struct bytes text)
+{
+    struct text_block *block = sort->texts;
+    if (text.size > OBJECT_SCRATCH_SIZE) {
+        return text;
+    }
+    if (block == NULL || block->used + text.size > sizeof(block->bytes)) {
+        block = malloc(sizeof(*block));
+        if (block == NULL) {
+            sort->no_memory = true;
+            return BYTES_LITERAL("");
+        }
+        block->next = sort->texts;
+        block->used = 0;
+        sort->texts = block;
+    }
+    text.data = memcpy(block->bytes + block->used, text.data, text.size);
+    block->used += text.size;
+    return text;
+}
+
+/* Expired keys are left to the sweep: effects may only name keys that are arguments. */
+static struct bytes look_up(void *context, struct bytes key, struct bytes field)
+{
+    struct slot_sort *sort = context;
+    struct call *call = sort->call;
+    const struct bytes none = {NULL, 0};
+    uint64_t expire_at_ms;
+    struct object *object =
+        keyspace_find_with_expiry(call->keys, key, key_hash(key), &expire_at_ms);
+    if (object == NULL || object_expired_at(expire_at_ms, call->now_ms)) {
+        call->misses++;
+        return none;
+    }
+    call->hits++;
+    if (!call->no_touch) {
+        keyspace_touch(call->keys, object, call->now_ms);
+    }
+    if (object_type(object) != (field.size == 0 ? OBJECT_STRING : OBJECT_HASH)) {
+        return none;
+    }
+    if (field.size == 0) {
+        char scratch[OBJECT_SCRATCH_SIZE];
+        return keep(sort, object_string(object, scratch));
+    }
+    struct hash_field found;
+    return find_live_field(call, object, field, &found) ? found.value : none;
+}
+
+static void add_member(void *context, struct bytes member, struct bytes value)
+{
+    struct slot_sort *sort = context;
+    (void)value;
+    sorting_add(&sort->sorting, keep(sort, member));
+}
+
+/* Adds `count` elements from that rank on; of a set, all. */
+static void add_elements(struct slot_sort *sort, const struct object *source, size_t rank,
+                         size_t count, bool down)
+{
+    struct sorting *sorting = &sort->sorting;
+    if (object_type(source) == OBJECT_LIST) {
+        struct list_cursor cursor;
+        struct bytes value;
+        list_cursor_init(&cursor, source, rank, down ? LIST_HEAD : LIST_TAIL);
+        while (sorting->count < count && list_next(&cursor, &value)) {
+            sorting_add(sorting, value);
+        }
+    } else if (object_type(source) == OBJECT_ZSET) {
+        struct zset_cursor cursor;
+        struct zset_entry entry;
+        zset_cursor_init(&cursor, source, rank, down);
+        while (sorting->count < count && zset_next(&cursor, &entry)) {
+            sorting_add(sorting, entry.member);
+        }
+    } else {
+        uint64_t cursor = 0;
+        do {
+            cursor = set_scan(source, cursor, count, add_member, sort);
+        } while (cursor != 0);
+    }
+}
+
+/* False after an error reply or call_defer. */
+static bool read_source(struct slot_sort *sort)
+{
+    struct call *call = sort->call;
+    struct sorting *sorting = &sort->sorting;
+    const struct object *source = call_find_read(call, call->argv[1], call->hash);
+    size_t total = 0;
+    if (source == NULL) {
+        return sorting_reserve(sorting, call, 0);
+    }
+    switch (object_type(source)) {
+    case OBJECT_LIST: total = list_count(source); break;
+    case OBJECT_SET: total = set_count(source); break;
+    case OBJECT_ZSET: total = zset_count(source); break;
+    default: call_reply_wrong_type(call); return false;
+    }
+    size_t first = 0, count = total;
+    if (sorting->unsorted && object_type(source) != OBJECT_SET) {
+        count = sorting_window(sorting, total, &first); /* read only what LIMIT selects */
+        sorting->offset = 0;
+    } else if (sorting->unsorted && (sorting->store != 0 || call->inner)) {
+        /* A set has no order of its own. Stored results and scripts get a repeatable one. */
+        sorting->unsorted = false;
+        sorting->alpha = true;
+    }
+    const bool down = sorting->unsorted && sorting->descending;
+    if (call_defer(call, count * (ELEMENT_STEPS + sorting_get_count(sorting))) ||
+        defer_members(call, source, count, total) || !sorting_reserve(sorting, call, count)) {
+        return false;
+    }
+    if (count > 0) {
+        add_elements(sort, source, down ? total - 1 - first : first, count, down);
+    }
+    return true;
+}
+
+/* Replicas get the result, because they do not see which keys have expired. */
+static void store_result(struct call *call, const struct sorting *sorting)
+{
+    const struct bytes key = call->argv[sorting->store];
+    const uint64_t hash = key_hash(key);
+    if (sorting->value_count == 0) {
+        reply_stored_nothing(call, key);
+        return;
+    }
+    struct buf dump = {0};
+    list_dump_values(sorting->values, sorting->value_count, &dump);
+    (void)call_find(call, key, hash); /* deletes it if it has expired */
+    const int error =
+        dump.failed ? TORC_ENOMEM : keyspace_restore(call->keys, key, hash, buf_bytes(&dump), 0);
+    buf_deinit(&dump);
+    if (member_change_ok(call, "list", error)) {
+        reply_stored_value(call, key, sorting->value_count);
+    }
+}
+
+void sort_command(struct call *call)
+{
+    struct slot_sort sort = {.call = call};
+    struct sorting *sorting = &sort.sorting;
+    if (sorting_parse(sorting, call) && read_source(&sort) &&
+        sorting_weigh(sorting, call, look_up, &sort) && sorting_order(sorting, call) &&
+        sorting_project(sorting, call, look_up, &sort) &&
+        !call_defer_bytes(call, sorting->result_size)) {
+        if (sort.no_memory) {
+            call_reply_no_memory(call);
+        } else if (sorting->store != 0) {
+            store_result(call, sorting);
+        } else {
+            sorting_reply(sorting, call);
+        }
+    }
+    sorting_deinit(sorting);
+    while (sort.texts != NULL) {
+        struct text_block *next = sort.texts->next;
+        free(sort.texts);
+        sort.texts = next;
+    }
+}

@@ -1,0 +1,19 @@
+/* Rows of the command table: HyperLogLogs. */
+#include "node/commands/handlers.h"
+#include "node/table/rows.h"
+
+const struct command hyperloglog_rows[] = {
+    {"pfadd", -2, GROW | FAST | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY, GROUP_HYPERLOGLOG,
+     pfadd_command, "Adds elements to a HyperLogLog; creates it when absent.", "2.8.9",
+     "O(1) for each element.", NULL},
+    {"pfcount", -2, READ | COMMAND_LEVEL_ONE, ROUTE_SLOT, ALL_KEYS, GROUP_HYPERLOGLOG,
+     pfcount_command, "Estimates the number of distinct elements in the union of HyperLogLogs.",
+     "2.8.9", O_N_ARGUMENTS, NULL},
+    {"pfdebug", 3, GROW | ADMIN | COMMAND_LEVEL_ONE, ROUTE_SLOT, SECOND_IS_KEY, GROUP_HYPERLOGLOG,
+     pfdebug_command, "Shows or changes the encoding of a HyperLogLog.", "2.8.9", "O(1)", NULL},
+    {"pfmerge", -2, GROW | COMMAND_LEVEL_ONE, ROUTE_SLOT, ALL_KEYS, GROUP_HYPERLOGLOG,
+     pfmerge_command, "Merges HyperLogLogs into the first one.", "2.8.9", O_N_ARGUMENTS, NULL},
+    {"pfselftest", 1, ADMIN | COMMAND_LONG, ROUTE_LOCAL, NO_KEY, GROUP_HYPERLOGLOG,
+     pfselftest_command, "Tests the HyperLogLog code on this processor.", "2.8.9", "O(1)", NULL},
+    {0},
+};

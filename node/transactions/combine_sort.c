@@ -1,0 +1,186 @@
+#include "node/transactions/combine_sort.h"
+
+#include "base/error.h"
+#include "node/commands/command.h"
+#include "node/core/node.h"
+#include "node/resp/element.h"
+#include "node/resp/number.h"
+#include "node/store/list.h"
+#include "ring/slot.h"
+
+struct round {
+    struct combined_sort *sort;
+    struct sorting *sorting;
+    struct call *call;
+    struct plan *plan;
+    size_t commands;
+    int error;
+};
+
+void combine_sort_deinit(struct combined_sort *sort)
+{
+    sorting_deinit(&sort->sorting);
+    buf_deinit(&sort->elements);
+}
+
+static void add(struct round *round, const struct bytes *argv, size_t argc)
+{
+    const struct command_table *table = worker_node(round->call->worker)->commands;
+    if (++round->commands <= SORT_LOOKUPS_MAX && round->error == TORC_OK) {
+        round->error = plan_add(round->plan, command_find(table, argv[0]), argv, argc);
+    }
+}
+
+static struct bytes ask_value(void *context, struct bytes key, struct bytes field)
+{
+    const struct bytes argv[] = {bytes_of(field.size == 0 ? "get" : "hget"), key, field};
+    add(context, argv, field.size == 0 ? 2 : 3);
+    return (struct bytes){NULL, 0};
+}
+
+/* A key of another type counts as missing. */
+static struct bytes take_value(void *context, struct bytes key, struct bytes field)
+{
+    const struct round *round = context;
+    struct bytes value;
+    (void)field;
+    return reply_read_bulk(plan_take(round->plan, slot_of_key(key)), &value)
+               ? value
+               : (struct bytes){NULL, 0};
+}
+
+/* Each function below returns false once the command has its reply. */
+
+/* Without weights, the source's node sorts and applies LIMIT, so that few elements travel. */
+static bool ask_elements(struct round *round)
+{
+    const struct sorting *sorting = round->sorting;
+    char offset[NUMBER_INT64_SIZE], limit[NUMBER_INT64_SIZE];
+    struct bytes argv[9] = {BYTES_LITERAL("sort_ro"), round->call->argv[1]};
+    size_t argc = 2;
+    if (sorting->unsorted || sorting->by.size > 0) {
+        argv[argc++] = BYTES_LITERAL("by");
+        argv[argc++] = BYTES_LITERAL("nosort");
+    } else if (sorting->alpha) {
+        argv[argc++] = BYTES_LITERAL("alpha");
+    }
+    const bool weighs = sorting->by.size > 0;
+    argv[argc++] = bytes_of(!weighs && sorting->descending ? "desc" : "asc");
+    argv[argc++] = BYTES_LITERAL("limit");
+    argv[argc++] = (struct bytes){offset, format_int64(offset, weighs ? 0 : sorting->offset)};
+    argv[argc++] =
+        (struct bytes){limit, format_int64(limit, weighs ? SORT_LOOKUPS_MAX + 1 : sorting->limit)};
+    add(round, argv, argc);
+    return true;
+}
+
+/* Passes an error of a step on to the client. */
+static bool succeeded(const struct round *round, struct bytes reply)
+{
+    if (*reply.data == '-') {
+        buf_append(round->call->reply->out, reply.data, reply.size);
+    }
+    return *reply.data != '-';
+}
+
+static bool ask_weights(struct round *round)
+{
+    struct buf *elements = &round->sort->elements;
+    struct bytes rest = plan_take(round->plan, slot_of_key(round->call->argv[1]));
+    if (!succeeded(round, rest)) {
+        return false;
+    }
+    buf_append(elements, rest.data, rest.size);
+    plan_clear_steps(round->plan);
+    if (elements->failed) {
+        call_reply_no_memory(round->call);
+        return false;
+    }
+    const size_t count = (size_t)element_number(buf_bytes(elements), &rest);
+    if (!sorting_reserve(round->sorting, round->call, count)) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const size_t size = element_size(rest);
+        struct bytes element;
+        if (reply_read_bulk((struct bytes){rest.data, size}, &element)) {
+            sorting_add(round->sorting, element);
+        }
+        rest = (struct bytes){rest.data + size, rest.size - size};
+    }
+    return sorting_weigh(round->sorting, round->call, ask_value, round);
+}
+
+static bool ask_values(struct round *round)
+{
+    struct sorting *sorting = round->sorting;
+    if (sorting->by.size > 0 && (!sorting_weigh(sorting, round->call, take_value, round) ||
+                                 !sorting_order(sorting, round->call))) {
+        return false;
+    }
+    plan_clear_steps(round->plan);
+    return sorting_project(sorting, round->call, ask_value, round);
+}
+
+static bool deliver(struct round *round)
+{
+    struct sorting *sorting = round->sorting;
+    if (!sorting_project(sorting, round->call, take_value, round)) {
+        return false;
+    }
+    if (sorting->store == 0) {
+        sorting_reply(sorting, round->call);
+        return false;
+    }
+    const struct bytes key = round->call->argv[sorting->store];
+    struct buf dump = {0};
+    list_dump_values(sorting->values, sorting->value_count, &dump);
+    plan_clear_steps(round->plan);
+    round->error = dump.failed ? TORC_ENOMEM : TORC_OK;
+    if (sorting->value_count == 0) {
+        add(round, (const struct bytes[]){BYTES_LITERAL("del"), key}, 2);
+    } else {
+        const struct bytes argv[] = {BYTES_LITERAL("restore"), key, BYTES_LITERAL("0"),
+                                     buf_bytes(&dump), BYTES_LITERAL("replace")};
+        add(round, argv, 5);
+    }
+    buf_deinit(&dump);
+    return true;
+}
+
+static bool advance(struct round *round)
+{
+    switch (round->sort->awaited++) {
+    case SORT_START: return sorting_parse(round->sorting, round->call) && ask_elements(round);
+    case SORT_ELEMENTS: return ask_weights(round);
+    case SORT_WEIGHTS: return ask_values(round);
+    case SORT_VALUES: return deliver(round);
+    case SORT_STORED: break;
+    }
+    const struct bytes key = round->call->argv[round->sorting->store];
+    if (succeeded(round, plan_take(round->plan, slot_of_key(key)))) {
+        reply_integer(round->call->reply, (int64_t)round->sorting->value_count);
+    }
+    return false;
+}
+
+enum plan_state combine_sort_next(struct combined_sort *sort, struct call *call, struct plan *plan)
+{
+    struct round round = {.sort = sort, .sorting = &sort->sorting, .call = call, .plan = plan};
+    bool continues = true;
+    while (continues && round.commands == 0) {
+        continues = advance(&round);
+    }
+    if (continues && round.commands > SORT_LOOKUPS_MAX) {
+        reply_error(call->reply,
+                    "ERR SORT reads at most %u keys of other slots for BY, and as many for GET; "
+                    "give the patterns the hash tag of the key",
+                    SORT_LOOKUPS_MAX);
+    } else if (continues && round.error != TORC_OK) {
+        call_reply_no_memory(call);
+    } else if (continues) {
+        return PLAN_STEPS;
+    }
+    plan_clear_steps(plan);
+    return PLAN_DONE;
+}
