@@ -79,8 +79,7 @@ static const char *const commands[] = {
     "HPEXPIRE large-hash 9000 FIELDS 2 field:1 field:2",
     "HGETEX large-hash EX 9 FIELDS 1 field:1",
     "HSETEX new-hash EX 9 FIELDS 2 f 1 g a-text-that-does-not-fit-where-the-hash-is-now",
-    "HSETEX hash EX 9 FIELDS 2 f 1 g "
-    "more-than-sixty-four-bytes-make-of-a-small-hash-a-large-one-at-once",
+    "HSETEX hash EX 9 FIELDS 1 g more-than-sixty-four-bytes-make-a-large-hash-of-any-small-one-now",
     "HSETEX large-hash EX 9 FIELDS 2 field:1 a-text-that-is-longer-than-before new 1",
     "MSETEX 2 one 1 two 2 EX 9",
     "INCREX fresh EX 9",
