@@ -110,6 +110,19 @@
 #define SETTINGS_REMEMBERED 256                /* ids of the last changes: see settings.h */
 #endif
 
+/* Users. Each node reads their rules on its control thread, and compares each request with them. */
+#define USERS_MAX 4096u
+#define USER_NAME_SIZE_MAX 255
+#define USER_RULES_SIZE_MAX (64u * 1024) /* as text */
+#define USER_LIST_MAX 1024 /* passwords; in a selector: key patterns, channels, command rules */
+#define USER_SELECTORS_MAX 64
+#define PASSWORD_SIZE_MAX 4096 /* of requirepass; it must fit into an anonymous request */
+#define PREFIX_LIMITS_MAX 256u /* each key of a request is compared with all of them */
+#define LIMIT_PREFIX_SIZE_MAX 1024u
+/* Before a client has logged in: enough for the greeting of any client library. */
+#define ANONYMOUS_INPUT_MAX (16u * 1024)
+#define ANONYMOUS_REQUESTS_MAX 64
+
 /* Draws with repetition in one reply, which a client could ask for without end: SRANDMEMBER key -N.
  */
 #define DRAW_COUNT_MAX (1024 * 1024)

@@ -1,6 +1,7 @@
 #include "node/loop.h"
 
 #include "base/error.h"
+#include "node/access/access_filter.h"
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/core/rest.h"
@@ -55,8 +56,8 @@
 
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
-const struct session_filter *const node_filters[] = {&pubsub_filter, &monitor_filter,
-                                                     &transaction_filter, &tracking_filter, NULL};
+const struct session_filter *const node_filters[] = {
+    &access_filter, &pubsub_filter, &monitor_filter, &transaction_filter, &tracking_filter, NULL};
 
 /* ---- accepting ---- */
 
@@ -133,7 +134,8 @@ static void close_killed(struct worker *worker)
     struct connection *connection = worker->connections;
     while (connection != NULL) {
         struct connection *next = connection->next;
-        if (atomic_load_explicit(&connection->session.kill_wanted, memory_order_relaxed)) {
+        if (atomic_load_explicit(&connection->session.kill_wanted, memory_order_relaxed) ||
+            !filters_review(worker->node, connection)) {
             connection_close(connection);
         } else if (!connection_end_waiting(connection) && !connection->transport.reading) {
             connection_want_flush(connection); /* a pause may have ended */

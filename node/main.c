@@ -1,5 +1,6 @@
 /* torc-node: creates and starts the parts in order, waits, and stops them in reverse order. */
 #include "base/error.h"
+#include "node/access/access.h"
 #include "node/admin/http.h"
 #include "node/config/config_machine.h"
 #include "node/config/version.h"
@@ -95,7 +96,7 @@ static int create_parts(struct node *node)
         node->helper_count = i + 1;
     }
     node->helpers = helpers_create(node->workers + node->worker_count);
-    return node->helpers == NULL ? TORC_ENOMEM : TORC_OK;
+    return node->helpers == NULL ? TORC_ENOMEM : access_create(node);
 }
 
 static void destroy_parts(struct node *node)
@@ -118,6 +119,7 @@ static void destroy_parts(struct node *node)
         copy_deinit(&node->slots[i].copy);
         tracking_drop(node, &node->slots[i]);
     }
+    access_destroy(node);
     observe_destroy(node);
     tracking_destroy(node->tracking);
     pubsub_destroy(node);

@@ -9,7 +9,8 @@ from pathlib import Path
 
 NODE = ("node/os node/resp node/store node/rdb node/config node/security "
         "node/commands node/core node/bus node/replicas "
-        "node/memory node/hotkeys node/requests node/tracking+node/pubsub+node/transactions+node/scripts"
+        "node/memory node/hotkeys node/requests node/access "
+        "node/tracking+node/pubsub+node/transactions+node/scripts"
         "+node/observe node/control node/admin node/table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those

@@ -1,17 +1,14 @@
 #include "node/commands/call.h"
 #include "node/commands/help.h"
 
+#include "node/commands/categories.h"
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
 #include "node/commands/key_access.h"
 #include "node/core/node.h"
 #include "node/resp/glob.h"
 
-#include <assert.h>
-#include <string.h>
-
-#define NAME_SIZE_MAX 128 /* of a command or a category that is shown in an error or compared */
-#define CATEGORIES_MAX 8
+#include <stdio.h>
 
 static const struct {
     unsigned flag;
@@ -52,22 +49,6 @@ static size_t count_shown(const struct command_table *table)
     return count;
 }
 
-/* Finds a command by name; a subcommand is "client|list". NULL if there is none or it is hidden. */
-static const struct command *find_shown(const struct command_table *table, struct bytes name)
-{
-    const char *bar = name.size == 0 ? NULL : memchr(name.data, '|', name.size);
-    struct bytes first = name;
-    if (bar != NULL) {
-        first.size = (size_t)(bar - name.data);
-    }
-    const struct command *command = command_find(table, first);
-    if (command != NULL && bar != NULL) {
-        const struct bytes argv[2] = {first, {bar + 1, name.size - first.size - 1}};
-        command = command_subcommand_count(command) == 0 ? NULL : command_resolve(command, argv, 2);
-    }
-    return command == NULL || is_hidden(command) ? NULL : command;
-}
-
 /* XREAD blocks if it is asked to. */
 static unsigned shown_flags(const struct command *command)
 {
@@ -97,49 +78,16 @@ static const char *group_name(enum command_group group)
     return "generic";
 }
 
-/* Redis's ACL categories, as far as flags and group determine them. */
-static size_t categories_of(const struct command *command, const char *out[CATEGORIES_MAX])
+static void reply_categories(struct reply_writer *reply, unsigned categories)
 {
-    size_t count = 0;
-    if ((command->flags & COMMAND_WRITE) != 0) {
-        out[count++] = "@write";
+    reply_set(reply, (size_t)__builtin_popcount(categories));
+    for (unsigned i = 0; i < CATEGORY_COUNT; i++) {
+        if ((categories >> i & 1) != 0) {
+            char name[32];
+            snprintf(name, sizeof(name), "@%s", category_name(i));
+            reply_simple(reply, name);
+        }
     }
-    if ((command->flags & COMMAND_READONLY) != 0) {
-        out[count++] = "@read";
-    }
-    if (command->group == GROUP_STRING) {
-        out[count++] = "@string";
-    } else if (command->group == GROUP_LIST) {
-        out[count++] = "@list";
-    } else if (command->group == GROUP_HASH) {
-        out[count++] = "@hash";
-    } else if (command->group == GROUP_SET) {
-        out[count++] = "@set";
-    } else if (command->group == GROUP_SORTED_SET) {
-        out[count++] = "@sortedset";
-    } else if (command->group == GROUP_STREAM) {
-        out[count++] = "@stream";
-    } else if (command->group == GROUP_GENERIC) {
-        out[count++] = "@keyspace";
-    } else if (command->group == GROUP_CONNECTION) {
-        out[count++] = "@connection";
-    } else if (command->group == GROUP_PUBSUB) {
-        out[count++] = "@pubsub";
-    } else if (command->group == GROUP_TRANSACTIONS) {
-        out[count++] = "@transaction";
-    } else if (command->group == GROUP_SCRIPTING) {
-        out[count++] = "@scripting";
-    }
-    if ((command->flags & COMMAND_ADMIN) != 0) {
-        out[count++] = "@admin";
-        out[count++] = "@dangerous";
-    }
-    if ((shown_flags(command) & COMMAND_BLOCKING) != 0) {
-        out[count++] = "@blocking";
-    }
-    out[count++] = (command->flags & COMMAND_FAST) != 0 ? "@fast" : "@slow";
-    assert(count <= CATEGORIES_MAX);
-    return count;
 }
 
 static void reply_flags(struct reply_writer *reply, unsigned flags)
@@ -329,8 +277,6 @@ static void reply_tips(struct reply_writer *reply, enum command_route route)
 /* One element of the reply of COMMAND. */
 static void reply_command(struct reply_writer *reply, const struct command *command)
 {
-    const char *categories[CATEGORIES_MAX];
-    size_t category_count = categories_of(command, categories);
     size_t subcommands = command_subcommand_count(command);
     /* As in Redis: if an argument gives the number of keys, these three numbers cannot describe
      * them. */
@@ -343,10 +289,7 @@ static void reply_command(struct reply_writer *reply, const struct command *comm
     reply_integer(reply, told ? command->first_key : 0);
     reply_integer(reply, target ? command->first_key : told ? command->last_key : 0);
     reply_integer(reply, told ? command->key_step : 0);
-    reply_set(reply, category_count);
-    for (size_t i = 0; i < category_count; i++) {
-        reply_simple(reply, categories[i]);
-    }
+    reply_categories(reply, categories_of(command));
     reply_tips(reply, command->route);
     reply_key_specifications(reply, command);
     reply_array(reply, subcommands);
@@ -379,7 +322,7 @@ void command_info_command(struct call *call)
     }
     reply_array(call->reply, call->argc - 2);
     for (size_t i = 2; i < call->argc; i++) {
-        const struct command *command = find_shown(table_of(call), call->argv[i]);
+        const struct command *command = command_find_public(table_of(call), call->argv[i]);
         if (command == NULL) {
             reply_null_array(call->reply);
         } else {
@@ -425,11 +368,11 @@ void command_docs_command(struct call *call)
     }
     size_t known = 0;
     for (size_t i = 2; i < call->argc; i++) {
-        known += find_shown(table, call->argv[i]) != NULL ? 1 : 0;
+        known += command_find_public(table, call->argv[i]) != NULL ? 1 : 0;
     }
     reply_map(call->reply, known);
     for (size_t i = 2; i < call->argc; i++) {
-        const struct command *command = find_shown(table, call->argv[i]);
+        const struct command *command = command_find_public(table, call->argv[i]);
         if (command != NULL) {
             reply_docs(call->reply, command);
         }
@@ -440,18 +383,11 @@ enum list_filter { FILTER_NONE, FILTER_MODULE, FILTER_CATEGORY, FILTER_PATTERN }
 
 static bool passes(const struct command *command, enum list_filter filter, struct bytes value)
 {
-    const char *categories[CATEGORIES_MAX];
     switch (filter) {
     case FILTER_NONE: return true;
     case FILTER_MODULE: return false; /* there are none */
     case FILTER_PATTERN: return glob_match(value, bytes_of(command->name), true);
-    case FILTER_CATEGORY:
-        for (size_t i = categories_of(command, categories); i > 0; i--) {
-            if (bytes_equal_nocase(value, categories[i - 1] + 1)) {
-                return true;
-            }
-        }
-        return false;
+    case FILTER_CATEGORY: return (categories_of(command) & category_find(value)) != 0;
     }
     return false;
 }
@@ -540,8 +476,10 @@ static void reply_keys(struct call *call, bool with_flags)
         }
         reply_bulk(call->reply, call->argv[2 + i]);
         if (with_flags) {
+            const unsigned access =
+                i == first ? key_access_first(command) : key_access_rest(command);
             reply_key_access(call->reply,
-                             i == first ? key_access_first(command) : key_access_rest(command));
+                             key_access_narrow(access, command, call->argv + 2, call->argc - 2));
         }
     }
 }

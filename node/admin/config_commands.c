@@ -1,4 +1,5 @@
 #include "base/error.h"
+#include "node/access/user_change.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/commands/help.h"
@@ -113,7 +114,9 @@ static bool check_pair(struct call *call, size_t index)
                     shown(name), name.data);
     } else if (status != TORC_OK) {
         if (status == TORC_EEXIST) {
-            buf_append_text(&reason, "can't set immutable config");
+            buf_append_text(&reason, call_argument_is(call, index, "requirepass")
+                                         ? "set it by a command of its own"
+                                         : "can't set immutable config");
         }
         reply_error(call->reply,
                     "ERR CONFIG SET failed (possibly related to argument '%.*s') - %.*s",
@@ -229,6 +232,10 @@ void config_set_command(struct call *call)
     struct config_pairs pairs = {0};
     if (call->argc % 2 != 0) {
         call_reply_syntax_error(call);
+        return;
+    }
+    if (call->argc == 4 && call_argument_is(call, 2, "requirepass")) {
+        user_change_password(call);
         return;
     }
     for (size_t i = 2; i < call->argc; i += 2) {

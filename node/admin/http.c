@@ -1,6 +1,7 @@
 #include "node/admin/http.h"
 
 #include "base/error.h"
+#include "node/admin/http_login.h"
 #include "node/admin/http_routes.h"
 #include "node/admin/https.h"
 #include "node/core/node.h"
@@ -41,6 +42,9 @@ static enum MHD_Result answer(struct MHD_Connection *connection, unsigned status
     MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
     MHD_add_response_header(response, "Content-Security-Policy", CONTENT_POLICY);
     MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+    if (status == MHD_HTTP_UNAUTHORIZED) {
+        MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE, HTTP_LOGIN_CHALLENGE);
+    }
     enum MHD_Result result = MHD_queue_response(connection, status, response);
     MHD_destroy_response(response);
     return result;
@@ -85,7 +89,9 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     if (refusal != NULL) {
         return answer_text(connection, MHD_HTTP_FORBIDDEN, refusal);
     }
-    return answer_route(http, connection, url);
+    const struct http_refusal login = http_login_check(http->node, connection, url);
+    return login.status != 0 ? answer_text(connection, login.status, login.text)
+                             : answer_route(http, connection, url);
 }
 
 /* `fd` is the listening socket; -1 = another thread adds the connections. */

@@ -2,6 +2,7 @@
  * names, these are used. Torc's own figures are in the section "torc". */
 #include "base/buf.h"
 #include "base/error.h"
+#include "node/access/access.h"
 #include "node/admin/info_commands.h"
 #include "node/admin/memory_report.h"
 #include "node/commands/call.h"
@@ -266,6 +267,7 @@ static void write_stats(struct buf *out, struct node *node, const struct call *c
         (unsigned long long)stat_read(&node->tracking->items),
         (unsigned long long)stat_read(&node->tracking->prefixes), STAT(node, error_replies),
         STAT(node, transactions_committed), STAT(node, transactions_restarted));
+    access_write_stats(node->access, out);
 }
 
 /* For each other node: the bytes that were sent to it and are not acknowledged yet. */

@@ -302,6 +302,33 @@ const struct command *command_resolve(const struct command *command, const struc
     return NULL;
 }
 
+const struct command *command_find_public(const struct command_table *table, struct bytes name)
+{
+    const char *bar = name.size == 0 ? NULL : memchr(name.data, '|', name.size);
+    struct bytes first = name;
+    if (bar != NULL) {
+        first.size = (size_t)(bar - name.data);
+    }
+    const struct command *command = command_find(table, first);
+    if (command != NULL && bar != NULL) {
+        const struct bytes argv[2] = {first, {bar + 1, name.size - first.size - 1}};
+        command = command_subcommand_count(command) == 0 ? NULL : command_resolve(command, argv, 2);
+    }
+    return command == NULL || (command->flags & COMMAND_INTERNAL) != 0 ? NULL : command;
+}
+
+bool command_is_among(const struct command *command, const char *names)
+{
+    const char *name = command->name;
+    const size_t size = strlen(name);
+    for (const char *at = strstr(names, name); at != NULL; at = strstr(at + 1, name)) {
+        if ((at == names || at[-1] == ' ') && (at[size] == '\0' || at[size] == ' ')) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Of a command that says itself how many keys it has: `first` is the first that is counted. */
 static size_t counted_keys_end(size_t first, size_t step, const struct bytes *argv, size_t argc,
                                bool may_be_none)

@@ -128,6 +128,10 @@ const struct command *command_find(const struct command_table *table, struct byt
  * subcommand is unknown or missing. */
 const struct command *command_resolve(const struct command *command, const struct bytes *argv,
                                       size_t argc);
+/* Finds a command, or a subcommand as "client|list". NULL if clients have none of that name. */
+const struct command *command_find_public(const struct command_table *table, struct bytes name);
+/* True if the command's name is in a list that spaces separate. */
+bool command_is_among(const struct command *command, const char *names);
 /* The command or subcommand with this number; NULL if there is none. */
 const struct command *command_of_number(const struct command_table *table, size_t number);
 size_t command_subcommand_count(const struct command *command);

@@ -225,6 +225,18 @@
 
 /* Connections, the node, the cluster, and what nodes say to each other. */
 #define COMMAND_HANDLERS_OF_NODE(X)                                                                \
+    X(acl_cat)                                                                                     \
+    X(acl_deluser)                                                                                 \
+    X(acl_dryrun)                                                                                  \
+    X(acl_file)                                                                                    \
+    X(acl_genpass)                                                                                 \
+    X(acl_getuser)                                                                                 \
+    X(acl_help)                                                                                    \
+    X(acl_list)                                                                                    \
+    X(acl_log)                                                                                     \
+    X(acl_setuser)                                                                                 \
+    X(acl_users)                                                                                   \
+    X(acl_whoami)                                                                                  \
     X(asking)                                                                                      \
     X(auth)                                                                                        \
     X(client_caching)                                                                              \
@@ -384,6 +396,9 @@
     X(torc_figures)                                                                                \
     X(torc_hotkeys)                                                                                \
     X(torc_gossip)                                                                                 \
+    X(torc_limit_change)                                                                           \
+    X(torc_limit_list)                                                                             \
+    X(torc_seed)                                                                                   \
     X(torc_once)                                                                                   \
     X(torc_quorum)                                                                                 \
     X(torc_ring_cancel)                                                                            \

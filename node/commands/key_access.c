@@ -61,21 +61,10 @@ static const struct access accesses[] = {
     {"pfmerge", RW | KEY_ACCESS | KEY_INSERT, RO | KEY_ACCESS},
 };
 
-static bool names(const char *commands, const char *name)
-{
-    const size_t size = strlen(name);
-    for (const char *at = strstr(commands, name); at != NULL; at = strstr(at + 1, name)) {
-        if ((at == commands || at[-1] == ' ') && (at[size] == '\0' || at[size] == ' ')) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct access find(const struct command *command)
 {
     for (size_t i = 0; i < sizeof(accesses) / sizeof(accesses[0]); i++) {
-        if (names(accesses[i].commands, command->name)) {
+        if (command_is_among(command, accesses[i].commands)) {
             return accesses[i];
         }
     }
@@ -92,4 +81,43 @@ unsigned key_access_rest(const struct command *command)
 {
     const struct access access = find(command);
     return access.rest == 0 ? access.first : access.rest;
+}
+
+/* A comparison with the old value reveals it as well. */
+static bool set_reads(const struct bytes *argv, size_t argc)
+{
+    static const char *const options[] = {"get", "ifeq", "ifne", "ifdeq", "ifdne", NULL};
+    for (size_t i = 3; i < argc; i++) {
+        for (const char *const *option = options; *option != NULL; option++) {
+            if (bytes_equal_nocase(argv[i], *option)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool bitfield_only_reads(const struct bytes *argv, size_t argc)
+{
+    size_t at = 2;
+    while (at < argc &&
+           (bytes_equal_nocase(argv[at], "get") || bytes_equal_nocase(argv[at], "overflow"))) {
+        at += bytes_equal_nocase(argv[at], "get") ? 3 : 2;
+    }
+    return at == argc;
+}
+
+unsigned key_access_narrow(unsigned access, const struct command *command, const struct bytes *argv,
+                           size_t argc)
+{
+    if ((access & KEY_VARIABLE) == 0) {
+        return access;
+    }
+    if (strcmp(command->name, "set") == 0 && !set_reads(argv, argc)) {
+        return OW | KEY_UPDATE;
+    }
+    if (strcmp(command->name, "bitfield") == 0 && bitfield_only_reads(argv, argc)) {
+        return RO | KEY_ACCESS;
+    }
+    return access & ~(unsigned)KEY_VARIABLE;
 }

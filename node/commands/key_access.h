@@ -5,6 +5,8 @@
 #ifndef TORC_NODE_COMMANDS_KEY_ACCESS_H
 #define TORC_NODE_COMMANDS_KEY_ACCESS_H
 
+#include "base/bytes.h"
+
 struct command;
 
 enum key_access {
@@ -24,5 +26,8 @@ enum key_access {
 /* Of the first key, or of the others. */
 unsigned key_access_first(const struct command *command);
 unsigned key_access_rest(const struct command *command);
+/* Resolves KEY_VARIABLE in `access`: what the command does with these arguments. */
+unsigned key_access_narrow(unsigned access, const struct command *command, const struct bytes *argv,
+                           size_t argc);
 
 #endif

@@ -81,10 +81,8 @@ static const struct config_fixed fixed[] = {
     {"maxmemory-clients", "0", false},
     {"min-replicas-to-write", "0", false},
     {"proto-max-bulk-len", NULL, false}, /* REQUEST_BULK_SIZE_MAX */
-    {"protected-mode", "no", false},
     {"replica-read-only", "yes", false},
     {"replicaof", "", true},
-    {"requirepass", "", true},
     {"save", "", false},
     {"stop-writes-on-bgsave-error", "no", false},
     {"unixsocket", "", true},

@@ -75,6 +75,11 @@ struct config {
     char secret_file[CONFIG_PATH_SIZE_MAX + 1]; /* "" = the node has no secret */
     _Atomic int secret_mode;                    /* enum secret_mode; CONFIG SET may change it */
 
+    /* see access/user_options.h; "" = not given */
+    char requirepass[PASSWORD_SIZE_MAX + 1];
+    char requirepass_file[CONFIG_PATH_SIZE_MAX + 1];
+    char aclfile[CONFIG_PATH_SIZE_MAX + 1];
+
     _Atomic uint32_t databases; /* default 16; once in a cluster, the value of its founder */
 
     /* CONFIG SET may change these at any time: relaxed atomics, any thread */
@@ -84,6 +89,9 @@ struct config {
     _Atomic int log_level;
     _Atomic uint32_t proxy_timeout_ms;        /* default 5000 */
     _Atomic uint32_t busy_reply_threshold_ms; /* see core/script_run.h; default 5000; 0 = never */
+    _Atomic int protected_mode;               /* default yes */
+    _Atomic uint32_t login_timeout_s;         /* default 60; 0 = never */
+    _Atomic uint32_t acl_log_count_max;       /* default 128 */
     _Atomic uint32_t clients_max;             /* default 10000 */
     _Atomic uint32_t idle_timeout_s;          /* Redis's timeout; default 0 = never */
     _Atomic uint64_t tracking_keys_max;       /* see tracking.h; 0 = no limit */

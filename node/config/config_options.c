@@ -128,8 +128,9 @@ static bool parse_choice(const struct config_choice *choices, struct bytes text,
 static void explain(const struct config_option *option, const struct config_choice *choices,
                     struct bytes text, struct buf *error)
 {
-    buf_append_format(error, "'%.*s' is not ", (int)(text.size < 200 ? text.size : 200),
-                      text.size == 0 ? "" : text.data);
+    const struct bytes shown = option->hidden ? BYTES_LITERAL("...") : text;
+    buf_append_format(error, "'%.*s' is not ", (int)(shown.size < 200 ? shown.size : 200),
+                      shown.size == 0 ? "" : shown.data);
     switch (option->kind) {
     case CONFIG_INTEGER:
         buf_append_format(error, "a whole number from %llu to %llu",
@@ -280,7 +281,7 @@ void config_option_format(const struct config_option *option, const struct confi
         return;
     }
     if (option->kind == CONFIG_TEXT) {
-        buf_append_text(out, (const char *)config + option->offset);
+        buf_append_text(out, option->hidden ? "" : (const char *)config + option->offset);
         return;
     }
     uint64_t number = load_number(option, config);

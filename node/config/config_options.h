@@ -19,6 +19,7 @@ enum config_group {
     CONFIG_GROUP_CLUSTER,
     CONFIG_GROUP_ENCRYPTION,
     CONFIG_GROUP_RESOURCE,
+    CONFIG_GROUP_USERS,
     CONFIG_GROUP_OPERATION,
     CONFIG_GROUP_COUNT,
 };
@@ -64,6 +65,7 @@ struct config_option {
     enum config_group group;
     enum config_kind kind;
     enum config_storage storage;
+    bool hidden;     /* a password: neither CONFIG GET nor an error shows it */
     bool changeable; /* CONFIG SET may change it, */
     bool shared;     /* and does so at every node of the cluster */
     bool may_be_off; /* CONFIG_INTEGER: a negative number stands for CONFIG_OFF */

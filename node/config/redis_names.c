@@ -5,7 +5,7 @@
 
 /* clang-format off */
 static const char *const idle[] = {
-    "acl-pubsub-default", "acllog-max-len", "active-defrag-cycle-max", "active-defrag-cycle-min",
+    "acl-pubsub-default", "active-defrag-cycle-max", "active-defrag-cycle-min",
     "active-defrag-ignore-bytes", "active-defrag-max-scan-fields", "active-defrag-threshold-lower",
     "active-defrag-threshold-upper", "active-expire-effort", "activedefrag", "activerehashing",
     "always-show-logo", "aof-disable-auto-gc", "aof-load-truncated",
@@ -32,7 +32,7 @@ static const char *const idle[] = {
     "maxmemory-eviction-tenacity", "maxmemory-samples", "min-replicas-max-lag",
     "min-replicas-to-write", "min-slaves-max-lag", "min-slaves-to-write",
     "no-appendfsync-on-rewrite", "oom-score-adj", "oom-score-adj-values",
-    "pidfile", "proc-title-template", "propagation-error-behavior", "protected-mode",
+    "pidfile", "proc-title-template", "propagation-error-behavior",
     "proto-max-bulk-len", "rdb-del-sync-files", "rdb-save-incremental-fsync", "rdbchecksum",
     "rdbcompression", "repl-backlog-size", "repl-backlog-ttl", "repl-disable-tcp-nodelay",
     "repl-diskless-load", "repl-diskless-sync", "repl-diskless-sync-delay",
@@ -55,8 +55,8 @@ static const char *const idle[] = {
 };
 
 static const char *const needed[] = {
-    "aclfile", "include", "loadmodule", "masterauth", "masteruser", "rename-command", "replicaof",
-    "requirepass", "slaveof", "tls-ca-cert-dir",
+    "include", "loadmodule", "masterauth", "masteruser", "rename-command", "replicaof",
+    "slaveof", "tls-ca-cert-dir",
     "tls-ciphers", "tls-ciphersuites", "tls-client-cert-file",
     "tls-client-key-file", "tls-client-key-file-pass", "tls-cluster", "tls-dh-params-file",
     "tls-key-file-pass", "tls-prefer-server-ciphers", "tls-protocols",

@@ -2,64 +2,13 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "node/os/whole_file.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
 #include <xxhash.h>
 
 #define HEAD_SIZE (sizeof(uint32_t) + sizeof(uint16_t))
 #define CHECKSUM_SIZE sizeof(uint64_t)
-
-/* ---- writing ---- */
-
-static int write_all(int fd, struct bytes data)
-{
-    while (data.size > 0) {
-        ssize_t written = write(fd, data.data, data.size);
-        if (written < 0 && errno != EINTR) {
-            return TORC_EIO;
-        }
-        if (written > 0) {
-            data.data += written;
-            data.size -= (size_t)written;
-        }
-    }
-    return TORC_OK;
-}
-
-/* The rename is only durable once the folder is synced. */
-static int sync_folder(const char *path)
-{
-    char folder[1200];
-    snprintf(folder, sizeof(folder), "%s", path);
-    *strrchr(folder, '/') = '\0';
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int result = fd >= 0 && fsync(fd) == 0 ? TORC_OK : TORC_EIO;
-    if (fd >= 0) {
-        close(fd);
-    }
-    return result;
-}
-
-static int replace_file(const char *path, struct bytes data)
-{
-    char temporary[1300];
-    snprintf(temporary, sizeof(temporary), "%s.new", path);
-    int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-    if (fd < 0) {
-        return TORC_EIO;
-    }
-    int result = write_all(fd, data) == TORC_OK && fsync(fd) == 0 && rename(temporary, path) == 0
-                     ? sync_folder(path)
-                     : TORC_EIO;
-    int error = errno;
-    close(fd);
-    errno = error;
-    return result;
-}
 
 int checked_file_write(const char *path, const struct checked_format *format, struct bytes content)
 {
@@ -70,32 +19,11 @@ int checked_file_write(const char *path, const struct checked_format *format, st
     if (!out.failed) {
         write_u64(&out, XXH3_64bits(buf_head(&out), buf_size(&out)));
     }
-    int result = out.failed ? TORC_ENOMEM : replace_file(path, buf_bytes(&out));
+    int result = out.failed ? TORC_ENOMEM : whole_file_replace(path, buf_bytes(&out));
     int error = errno;
     buf_deinit(&out);
     errno = error;
     return result;
-}
-
-/* ---- reading ---- */
-
-/* One byte more than there may be is read, to tell a file that is too long. */
-static int read_all(int fd, size_t size_max, struct buf *out)
-{
-    while (buf_size(out) <= size_max) {
-        if (buf_reserve(out, 64u * 1024) != TORC_OK) {
-            return TORC_ENOMEM;
-        }
-        ssize_t got = read(fd, buf_tail(out), buf_room(out));
-        if (got < 0 && errno != EINTR) {
-            return TORC_EIO;
-        }
-        if (got == 0) {
-            return TORC_OK;
-        }
-        buf_commit(out, got < 0 ? 0 : (size_t)got);
-    }
-    return TORC_ECORRUPT;
 }
 
 static int check(struct bytes all, const struct checked_format *format, struct bytes *content)
@@ -121,13 +49,9 @@ int checked_file_read(const char *path, const struct checked_format *format, str
 {
     struct buf all = {0};
     struct bytes content = {NULL, 0};
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return errno == ENOENT ? TORC_ENOTFOUND : TORC_EIO;
-    }
-    int result = read_all(fd, format->size_max, &all);
+    int result = whole_file_read(path, format->size_max, &all);
     int error = errno;
-    close(fd);
+    result = result == TORC_ETOOBIG ? TORC_ECORRUPT : result;
     if (result == TORC_OK) {
         result = check(buf_bytes(&all), format, &content);
     }

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/control/control.h"
+#include "node/control/seed_proof.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
@@ -68,6 +69,7 @@ static void hang_up(struct seed *seed)
     buf_reset(&seed->in, 0);
     buf_reset(&seed->out, 0);
     seed->received = 0;
+    seed->proof = PROOF_NONE;
     seed->asked = false;
 }
 
@@ -189,7 +191,7 @@ static void on_reply(struct seed *seed, const redisReply *reply)
         return;
     }
     seed->asked = false;
-    seed->calls->answered(seed->calls->context, seed, reply, "");
+    seed_proof_take_reply(seed, reply);
     if (!seed->asked) {
         hang_up(seed);
     }

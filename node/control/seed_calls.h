@@ -25,10 +25,13 @@ struct seed;
 typedef void seed_answered(void *context, struct seed *seed, const redisReply *reply,
                            const char *why);
 
+enum seed_proof { PROOF_NONE, PROOF_SENT, PROOF_ACCEPTED }; /* see seed_proof.h */
+
 struct seed {
     struct seed_calls *calls;
     char host[HOST_SIZE_MAX + 1];
     uint16_t port;
+    enum seed_proof proof;
     bool foreign; /* for the user of the calls: its last answer was not that of a Torc node */
     bool is_new;  /* for bootstrap.h: its last answer was that it has no cluster */
     struct gossip_address address;

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "node/access/access.h"
 #include "node/config/config_shared.h"
 #include "node/control/control.h"
 #include "node/control/control_request.h"
@@ -38,6 +39,7 @@ struct settings_driver {
     uint64_t write_at_ms;                 /* the file failed: not before */
     uint16_t level;                       /* of the installed view, */
     bool syncing;                         /* and this node's status in it */
+    bool has_view, was_member;            /* the second: before this run, or before level 1 */
     int refused_last;                     /* what a message was last refused for */
 };
 
@@ -73,6 +75,10 @@ int settings_post_message(struct control *control, struct bytes message)
 
 static void answer(struct node *node, struct shared_change *change, const char *error)
 {
+    if (change->reply == NULL) {
+        shared_change_destroy(change);
+        return;
+    }
     if (error != NULL) {
         buf_reset(&change->reply->bytes, 0);
         buf_append_format(&change->reply->bytes, "-%s\r\n", error);
@@ -219,6 +225,18 @@ static enum forwarding choose_forwarding(const struct settings_driver *driver)
     return driver->syncing ? FORWARD_ALWAYS : FORWARD_WITH_LEASE;
 }
 
+static void tell_access(struct settings_driver *driver)
+{
+    if (driver->has_view) {
+        const struct access_news news = {.settings = settings_agreement_settings(driver->agreement),
+                                         .shared = driver->level >= SETTINGS_SHARED_LEVEL,
+                                         .current =
+                                             settings_agreement_is_current(driver->agreement),
+                                         .was_member = driver->was_member};
+        access_follow(driver->node, &news);
+    }
+}
+
 static void tell_workers(struct settings_driver *driver)
 {
     struct node *node = driver->node;
@@ -234,6 +252,7 @@ static void settle(struct control *control, struct settings_driver *driver)
 {
     send_messages(control, driver); /* others can write while this node does */
     apply(driver);
+    tell_access(driver); /* before this node confirms that it has the set */
     write_down(control, driver);
     send_messages(control, driver);
     tell_workers(driver);
@@ -299,9 +318,9 @@ void settings_driver_tick(struct control *control)
 
 /* What CONFIG SET has changed at this node alone, before the cluster had settings in common. If no
  * node has any, and this one leads, they become the cluster's. */
-static void offer_own_options(struct settings_driver *driver)
+static void offer_own_options(struct settings_driver *driver, bool founds)
 {
-    struct setting_edit edits[CONFIG_SHARED_MAX];
+    struct setting_edit edits[CONFIG_SHARED_MAX + 1];
     char names[CONFIG_SHARED_MAX][64];
     size_t count = 0;
     config_shared_keep(&driver->options, &driver->node->config);
@@ -313,6 +332,10 @@ static void offer_own_options(struct settings_driver *driver)
                                                  .value = buf_bytes(&option->own)};
             count++;
         }
+    }
+    if (founds) {
+        edits[count++] = (struct setting_edit){.name = BYTES_LITERAL(SETTING_PROTECTED),
+                                               .value = BYTES_LITERAL("yes")};
     }
     if (count > 0 && settings_agreement_set_first(driver->agreement, edits, count) != TORC_OK) {
         log_warning(&driver->node->log, "out of memory for settings");
@@ -327,13 +350,16 @@ void settings_driver_install(struct control *control, const struct view *view)
         return;
     }
     if (shared && driver->level < SETTINGS_SHARED_LEVEL) {
-        offer_own_options(driver);
+        offer_own_options(driver, view->epoch == 1);
     }
     int self = view_find(view, &driver->node->id);
     driver->syncing = self >= 0 && view->nodes[self].status == NODE_SYNCING &&
                       view->nodes[self].incarnation == driver->node->incarnation;
     driver->level = view->level;
+    driver->has_view = true;
+    driver->was_member |= !shared;
     settings_agreement_install(driver->agreement, view, shared, clock_monotonic_ms());
+    tell_access(driver);
     tell_workers(driver); /* before they go by this view */
 }
 
@@ -354,8 +380,14 @@ int settings_driver_open(struct control *control, bool joins)
     struct settings_driver *driver = control->settings;
     struct node *node = driver->node;
     atomic_store(&node->forwarding, joins ? FORWARD_LATER : FORWARD_ALWAYS);
-    return settings_file_open(&driver->file, node->config.state_dir, &node->log,
-                              &driver->cluster_id, &driver->remembered);
+    const int result = settings_file_open(&driver->file, node->config.state_dir, &node->log,
+                                          &driver->cluster_id, &driver->remembered);
+    driver->was_member = control->remembers_cluster;
+    const struct access_news news = {.settings = driver->was_member ? driver->remembered : NULL,
+                                     .shared = true,
+                                     .was_member = driver->was_member};
+    access_follow(node, &news);
+    return result;
 }
 
 int settings_driver_start(struct control *control, const struct view *view)

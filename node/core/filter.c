@@ -2,6 +2,16 @@
 
 #include "node/core/node.h"
 
+static void report_refusal(const struct session_filter *const *later, struct connection *connection,
+                           const struct prepared *prepared)
+{
+    for (; *later != NULL; later++) {
+        if ((*later)->refused != NULL) {
+            (*later)->refused(connection, prepared);
+        }
+    }
+}
+
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer)
 {
@@ -10,11 +20,32 @@ enum filtered filters_before(const struct node *node, struct connection *connect
         enum filtered one =
             (*at)->before == NULL ? FILTER_PASS : (*at)->before(connection, prepared, writer);
         if (one == FILTER_ANSWERED || one == FILTER_INSTEAD) {
+            if (writer->errors > 0) {
+                report_refusal(at + 1, connection, prepared);
+            }
             return one;
         }
         result = one == FILTER_NOTE_READS ? one : result;
     }
     return result;
+}
+
+void filters_began(struct worker *worker, struct session *session)
+{
+    for (const struct session_filter *const *at = worker_node(worker)->filters; *at != NULL; at++) {
+        if ((*at)->began != NULL) {
+            (*at)->began(worker, session);
+        }
+    }
+}
+
+bool filters_review(const struct node *node, struct connection *connection)
+{
+    bool stays = true;
+    for (const struct session_filter *const *at = node->filters; *at != NULL && stays; at++) {
+        stays = (*at)->review == NULL || (*at)->review(connection);
+    }
+    return stays;
 }
 
 void filters_ended(struct node *node, struct session *session)

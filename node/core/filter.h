@@ -13,6 +13,7 @@ struct connection;
 struct node;
 struct prepared;
 struct session;
+struct worker;
 
 enum filtered {
     FILTER_PASS = 0,
@@ -23,8 +24,14 @@ enum filtered {
 
 /* Functions may be NULL. One thread: the worker that owns the session. */
 struct session_filter {
+    /* A client's session begins, or begins again after RESET. */
+    void (*began)(struct worker *worker, struct session *session);
     enum filtered (*before)(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer);
+    /* An earlier filter has answered the command with an error. */
+    void (*refused)(struct connection *connection, const struct prepared *prepared);
+    /* The client's permissions may have changed. False: close the connection. */
+    bool (*review)(struct connection *connection);
     /* The session ends, or is reset (RESET). */
     void (*ended)(struct node *node, struct session *session);
 };
@@ -32,6 +39,8 @@ struct session_filter {
 /* Asks the filters in order, until one has answered. */
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer);
+void filters_began(struct worker *worker, struct session *session);
+bool filters_review(const struct node *node, struct connection *connection);
 void filters_ended(struct node *node, struct session *session);
 
 #endif

@@ -28,6 +28,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct access;
 struct copy_audit;
 struct cluster_text;
 struct control;
@@ -104,6 +105,7 @@ struct node {
     struct credentials *credentials;
     struct handshaker *client_handshaker, *bus_handshaker; /* NULL = not needed */
     struct session_registry sessions;
+    struct access *access; /* see access/access.h */
     struct peers *peers;
     struct slot *slots; /* SLOT_COUNT of them */
     struct handover_stats handovers;
@@ -150,6 +152,7 @@ struct node {
     _Atomic uint64_t pause_until_ms;      /* CLIENT PAUSE; wall clock; 0 = not paused */
     _Atomic bool pause_writes_only;
     _Atomic uint64_t http_warning_due_ms; /* no warning is logged before; monotonic clock */
+    _Atomic uint32_t missed_user_changes; /* times it learned of new users or limits late */
     _Atomic bool stopping;
     _Atomic unsigned quiet_seconds; /* see rest.h */
     _Atomic uint32_t blocked_clients;

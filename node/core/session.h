@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 struct command;
+struct login;
 struct monitor;
 struct subscription;
 struct tracker;
@@ -51,6 +52,7 @@ enum session_mode {
     SESSION_REDIRECTED_TO = 1 << 8,   /* it gets the invalidations of other clients */
     SESSION_MULTI = 1 << 9,           /* between MULTI and EXEC or DISCARD */
     SESSION_DATABASE = 1 << 10,       /* `database` is not 0 */
+    SESSION_CHECKED = 1 << 11,        /* by access rules; set by other threads too: see login.h */
     SESSION_MONITOR = 1 << 14,        /* it has sent MONITOR */
     SESSION_MONITORED = 1 << 15,      /* monitors see its commands; set by other threads too */
 };
@@ -79,8 +81,10 @@ struct session {
     bool close_after_reply; /* after QUIT or a protocol error: see session_end */
     bool halted;            /* execute nothing that it sends: it is closing or blocked */
     bool no_touch;
+    bool anonymous;                  /* it has yet to log in, and may send only a little */
     bool counts_nodes;               /* it adds up what DBSIZE says of each node: see dispatch.c */
     bool readonly;                   /* READONLY: a replica may answer its reads */
+    struct login *login;             /* see access/login.h; NULL for other nodes */
     struct monitor *monitor;         /* see observe/monitor.c; NULL = it is none */
     struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
@@ -89,6 +93,7 @@ struct session {
     uint16_t next_database; /* to be selected once the EXEC under way has succeeded */
 
     /* registry lock */
+    const char *user_name; /* borrowed from the login; NULL = "default" */
     char name[SESSION_NAME_SIZE_MAX + 1];
     char library_name[SESSION_NAME_SIZE_MAX + 1];
     char library_version[SESSION_NAME_SIZE_MAX + 1];
@@ -124,6 +129,12 @@ static inline uint64_t session_writer(const struct session *session)
 {
     unsigned modes = atomic_load_explicit(&session->modes, memory_order_relaxed);
     return (modes & SESSION_NOLOOP) != 0 ? session->id : 0;
+}
+
+/* Under the registry's lock, or by the worker that owns the session. */
+static inline const char *session_user_name(const struct session *session)
+{
+    return session->user_name == NULL ? "default" : session->user_name;
 }
 
 /* Only the worker that owns the session selects. */

@@ -43,6 +43,7 @@ void worker_begin(struct worker *worker)
     worker->term = atomic_load_explicit(&worker->node->term, memory_order_acquire);
     worker->has_lease = worker_may_answer(worker, worker->term);
     worker->may_execute = worker->has_lease;
+    worker->missed_user_changes = atomic_load(&worker->node->missed_user_changes);
     worker->all_events = (struct key_events){
         .classes = atomic_load_explicit(&worker->node->config.event_classes, memory_order_relaxed),
         .messages = &worker->messages};

@@ -130,7 +130,8 @@ struct worker {
     uint64_t wait_ms;        /* how long the WAIT that was just executed has to wait */
     bool has_lease;          /* when the present batch began */
     bool may_execute;        /* it has the lease, and the request is not a large one */
-    uint64_t term;           /* when the present batch began */
+    uint32_t missed_user_changes; /* of the node, when the present batch began */
+    uint64_t term;                /* when the present batch began */
     struct copy_adapter *adapter;
     struct refills *refills;
     struct copy_audit_walk *audit_walk;     /* its part in checking copies */

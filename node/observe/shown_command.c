@@ -28,7 +28,7 @@ static bool show_script(struct shown_command *shown, const char *name, const str
     uint64_t declared = 0;
     uint64_t keys = 0;
     if (!parse_uint64(argv[DECLARED], &declared) || !parse_uint64(argv[KEY_COUNT], &keys) ||
-        keys > argc - FIRST_KEY) {
+        keys >= argc - FIRST_KEY) {
         return false;
     }
     const size_t first = FIRST_KEY + (declared == 0 ? keys : 0);
@@ -36,7 +36,7 @@ static bool show_script(struct shown_command *shown, const char *name, const str
                                     .head = {bytes_of(name), argv[TEXT], argv[DECLARED]},
                                     .head_count = 3,
                                     .rest = argv + first,
-                                    .rest_count = argc - first};
+                                    .rest_count = argc - first - 1}; /* without the caller */
     return true;
 }
 
@@ -84,6 +84,7 @@ static const struct secret {
     size_t count;
 } secrets[] = {
     {"auth", NULL, 1},
+    {"torc.seed", NULL, 2},
     {"acl|setuser", NULL, 2},
     {"acl|dryrun", NULL, 4},
     {"hello", "auth", 2},

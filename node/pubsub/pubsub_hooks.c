@@ -31,4 +31,5 @@ static void ended(struct node *node, struct session *session)
     }
 }
 
-const struct session_filter pubsub_filter = {.before = before, .ended = ended};
+const struct session_filter pubsub_filter = {
+    .before = before, .review = subscriptions_are_permitted, .ended = ended};

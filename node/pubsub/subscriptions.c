@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/list.h"
+#include "node/access/login.h"
 #include "node/pubsub/listening.h"
 #include "node/pubsub/pubsub.h"
 #include "node/requests/connection.h"
@@ -68,6 +69,21 @@ struct bytes subscriptions_first(const struct connection *connection, enum liste
     const struct subscription *first = connection->session.subscribed[kind];
     return first == NULL ? (struct bytes){NULL, 0}
                          : channel_name(channels_of(connection), first->channel);
+}
+
+bool subscriptions_are_permitted(struct connection *connection)
+{
+    const struct user *user = login_restricted_user(&connection->session);
+    for (unsigned kind = 0; kind < LISTEN_KINDS && user != NULL; kind++) {
+        for (const struct subscription *at = connection->session.subscribed[kind]; at != NULL;
+             at = at->own_next) {
+            if (!permit_channel(user, channel_name(channels_of(connection), at->channel),
+                                kind == LISTEN_PATTERN)) {
+                return false;
+            }
+        }
+    }
+    return true;
 }
 
 void subscriptions_end(struct connection *connection)

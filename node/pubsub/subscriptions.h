@@ -22,6 +22,8 @@ int subscriptions_add(struct connection *connection, enum listen_kind kind,
 void subscriptions_remove(struct connection *connection, enum listen_kind kind, struct bytes name);
 /* The oldest one of that kind; data NULL = none. Borrowed until it is removed. */
 struct bytes subscriptions_first(const struct connection *connection, enum listen_kind kind);
+/* True if the client's user may have all of them. */
+bool subscriptions_are_permitted(struct connection *connection);
 /* Ends all of them. */
 void subscriptions_end(struct connection *connection);
 /* As Redis counts in its replies: channels and patterns together, shard channels alone. */

@@ -4,6 +4,7 @@
 #include "node/core/prefetch.h"
 #include "node/core/rest.h"
 #include "node/core/worker.h"
+#include "node/requests/anonymous_input.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
 #include "node/requests/long_command.h"
@@ -259,6 +260,9 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     if (TORC_UNLIKELY(done < input->count && !connection->session.close_after_reply)) {
         keep_rest(connection, batch + done, input->count - done, &rest);
         input->ended = true; /* what follows must not overtake them */
+    }
+    if (TORC_UNLIKELY(connection->session.anonymous) && input->ended) {
+        anonymous_input_check(connection, input->size - input->used);
     }
     replies_seal(connection);
     if (input->ended) {

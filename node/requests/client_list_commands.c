@@ -5,6 +5,8 @@
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 #include "node/core/session.h"
+#include "node/requests/session_commands.h"
+#include "node/requests/shared_change.h"
 #include "node/resp/number.h"
 
 #include <stdlib.h>
@@ -52,9 +54,9 @@ static uint64_t seconds_since(uint64_t now_ms, uint64_t then_ms)
     return now_ms > then_ms ? (now_ms - then_ms) / 1000 : 0;
 }
 
-/* Registry lock held. Writes one line as in Redis. Fields that have no meaning in Torc have the
+/* Fields that have no meaning in Torc have the
  * value of an idle client in Redis. */
-static void describe(struct buf *out, struct session *session, uint64_t now_ms)
+void client_describe(struct buf *out, struct session *session, uint64_t now_ms)
 {
     const struct command *command =
         atomic_load_explicit(&session->last_command, memory_order_relaxed);
@@ -84,7 +86,7 @@ static void describe(struct buf *out, struct session *session, uint64_t now_ms)
         out,
         "id=%llu addr=%s laddr=%s fd=%d name=%s age=%llu idle=%llu flags=%s db=%u sub=%u psub=%u "
         "ssub=%u multi=%d qbuf=%llu qbuf-free=%llu argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 "
-        "omem=%llu tot-mem=%llu events=%s cmd=%s user=default redir=%lld resp=%d lib-name=%s "
+        "omem=%llu tot-mem=%llu events=%s cmd=%s user=%s redir=%lld resp=%d lib-name=%s "
         "lib-ver=%s tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu\n",
         (unsigned long long)session->id, session->address, session->local_address, session->fd,
         session->name, (unsigned long long)seconds_since(now_ms, session->created_ms),
@@ -95,7 +97,7 @@ static void describe(struct buf *out, struct session *session, uint64_t now_ms)
         (unsigned)stat_read(&session->subscriptions[LISTEN_SHARD]), multi ? 0 : -1,
         (unsigned long long)unread, (unsigned long long)room, (unsigned long long)unsent,
         (unsigned long long)(unread + room + unsent + sizeof(*session)), unsent > 0 ? "rw" : "r",
-        command == NULL ? "NULL" : command->name,
+        command == NULL ? "NULL" : command->name, session_user_name(session),
         tracks ? (long long)stat_read(&session->redirect) : -1LL, protocol == 3 ? 3 : 2,
         session->library_name, session->library_version,
         (unsigned long long)stat_read(&session->bytes_in),
@@ -108,7 +110,7 @@ void client_info_command(struct call *call)
     struct session_registry *registry = &worker_node(call->worker)->sessions;
     struct buf line = {0};
     pthread_mutex_lock(&registry->lock);
-    describe(&line, call->session, call->now_ms);
+    client_describe(&line, call->session, call->now_ms);
     pthread_mutex_unlock(&registry->lock);
     call_reply_text(call, &line);
 }
@@ -180,7 +182,7 @@ void client_list_command(struct call *call)
     for (struct session *session = registry->first; session != NULL; session = session->next) {
         if ((type == TYPE_ANY || type == type_of(session)) && id_wanted(&set, session->id) &&
             !is_killed(session)) {
-            describe(&lines, session, call->now_ms);
+            client_describe(&lines, session, call->now_ms);
         }
     }
     pthread_mutex_unlock(&registry->lock);
@@ -190,8 +192,8 @@ void client_list_command(struct call *call)
 
 /* A client is killed if all of this is true for it. */
 struct kill_filter {
-    uint64_t id;                         /* 0 = any */
-    struct bytes address, local_address; /* size 0 = any */
+    uint64_t id;                               /* 0 = any */
+    struct bytes address, local_address, user; /* size 0 = any */
     enum client_type type;
     uint64_t age_s_min;
     bool skip_me;
@@ -214,6 +216,8 @@ static bool matches(const struct kill_filter *filter, const struct session *sess
             bytes_equal(filter->address, bytes_of(session->address))) &&
            (filter->local_address.size == 0 ||
             bytes_equal(filter->local_address, bytes_of(session->local_address))) &&
+           (filter->user.size == 0 ||
+            bytes_equal(filter->user, bytes_of(session_user_name(session)))) &&
            is_of_type(session, filter) && !is_killed(session) &&
            seconds_since(now_ms, session->created_ms) >= filter->age_s_min;
 }
@@ -243,6 +247,19 @@ static size_t kill_matching(struct call *call, const struct kill_filter *filter)
     return killed;
 }
 
+static bool user_exists(struct node *node, struct bytes name)
+{
+    const struct settings *settings = node_settings(node);
+    struct buf setting = {0};
+    struct bytes ignored;
+    buf_append_text(&setting, SETTING_USER);
+    buf_append(&setting, name.data, name.size);
+    const bool stored = settings != NULL && settings_find(settings, buf_bytes(&setting), &ignored);
+    buf_deinit(&setting);
+    settings_release(settings);
+    return stored || bytes_equal(name, BYTES_LITERAL("default"));
+}
+
 /* Reads one filter, at arguments `index` and `index + 1`. Otherwise replies with an error. */
 static bool read_filter(struct call *call, size_t index, struct kill_filter *filter)
 {
@@ -259,7 +276,8 @@ static bool read_filter(struct call *call, size_t index, struct kill_filter *fil
     } else if (call_argument_is(call, index, "type")) {
         return read_type(call, index + 1, &filter->type);
     } else if (call_argument_is(call, index, "user")) {
-        if (!bytes_equal(value, BYTES_LITERAL("default"))) {
+        filter->user = value;
+        if (!user_exists(worker_node(call->worker), value)) {
             reply_error(call->reply, "ERR No such user '%.*s'",
                         (int)(value.size < 128 ? value.size : 128), value.data);
             return false;

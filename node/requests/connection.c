@@ -58,6 +58,7 @@ void connection_open(struct worker *worker, int fd, enum session_access access,
     net_peer_name(fd, session->address, sizeof(session->address));
     net_local_name(fd, session->local_address, sizeof(session->local_address));
     session_register(&worker->node->sessions, session);
+    filters_began(worker, session);
     client_index_add(worker->client_index, connection);
     request_parser_init(&connection->parser);
     LIST_APPEND(worker->connections, connection, next, previous);
@@ -185,7 +186,9 @@ static bool wants_input(const struct connection *connection)
         return false;
     }
     return TORC_UNLIKELY(connection->blocked != NULL)
-               ? buf_size(&connection->in) < CONNECTION_BLOCKED_INPUT
+               ? buf_size(&connection->in) < (connection->session.anonymous
+                                                  ? ANONYMOUS_INPUT_MAX
+                                                  : CONNECTION_BLOCKED_INPUT)
                : !connection->stalled && client_batch_accepts(connection);
 }
 

@@ -30,6 +30,7 @@ struct operation *operation_create(struct worker *worker, const struct asker *as
         operation->worker = worker;
         operation->asker = asker;
         operation->sequence = ++worker->last_sequence;
+        operation->missed_user_changes = worker->missed_user_changes;
         operation->slot = FRAME_NO_SLOT;
         operation->target = PEER_NONE;
         operation->answer.count = 1;
@@ -505,6 +506,11 @@ static void attempt(struct operation *operation)
     }
     if (operation->asker->refuse == NULL && !worker_is_current(worker)) {
         hold(operation); /* nor would it be executed here: the node leads no slot then */
+        return;
+    }
+    if (operation->asker->refuse == NULL &&
+        operation->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {
+        give_up(operation); /* outdated users have permitted it */
         return;
     }
     if (operation->slot == FRAME_NO_SLOT && operation->target != PEER_NONE) {

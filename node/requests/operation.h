@@ -60,6 +60,8 @@ struct operation {
     uint32_t told_before; /* remote_reads_stamp when it was sent */
     uint64_t writer;      /* id of the client, if it is not to be told of its own changes; or 0 */
 
+    uint32_t missed_user_changes; /* of the node, when the client was permitted to ask */
+
     struct operation *wait_next, *wait_previous;
     uint64_t deadline_ms; /* monotonic */
     uint64_t heard;       /* ack_set_heard when the deadline was set */

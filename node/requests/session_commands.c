@@ -123,31 +123,11 @@ void reset_command(struct call *call)
     session->readonly = false;
     session_select(session, 0);
     filters_ended(worker_node(call->worker), session);
+    if (session->access != ACCESS_BUS) {
+        filters_began(call->worker, session);
+    }
     atomic_store_explicit(&session->no_evict, false, memory_order_relaxed);
     reply_simple(call->reply, "RESET");
-}
-
-/* There is only the user "default". It has no password, and as in Redis any password is
- * accepted. */
-static bool user_is_known(struct call *call, struct bytes user)
-{
-    if (bytes_equal(user, BYTES_LITERAL("default"))) {
-        return true;
-    }
-    reply_error(call->reply, "WRONGPASS invalid username-password pair or user is disabled.");
-    return false;
-}
-
-void auth_command(struct call *call)
-{
-    if (call->argc == 2) {
-        reply_error(call->reply, "ERR AUTH <password> called without any password configured for "
-                                 "the default user. Are you sure your configuration is correct?");
-    } else if (call->argc > 3) {
-        call_reply_syntax_error(call);
-    } else if (user_is_known(call, call->argv[1])) {
-        reply_ok(call->reply);
-    }
 }
 
 static void reply_hello(struct call *call)
@@ -172,43 +152,47 @@ static void reply_hello(struct call *call)
     reply_bulk_text(reply, TORC_VERSION);
 }
 
-/* HELLO [protocol [AUTH user password] [SETNAME name]]. Checks everything before it changes
- * anything. */
-void hello_command(struct call *call)
+bool hello_read(struct call *call, struct hello *hello)
 {
     int64_t protocol = call->session->protocol;
     if (call->argc >= 2 && !parse_int64(call->argv[1], &protocol)) {
         reply_error(call->reply, "ERR Protocol version is not an integer or out of range");
-        return;
+        return false;
     }
     if (protocol != 2 && protocol != 3) {
         reply_error(call->reply, "NOPROTO unsupported protocol version");
-        return;
+        return false;
     }
-    const struct bytes *name = NULL;
+    *hello = (struct hello){.protocol = (int)protocol};
     for (size_t i = 2; i < call->argc; i++) {
         size_t left = call->argc - 1 - i;
         if (call_argument_is(call, i, "auth") && left >= 2) {
-            if (!user_is_known(call, call->argv[i + 1])) {
-                return;
-            }
+            hello->user_index = i + 1;
             i += 2;
         } else if (call_argument_is(call, i, "setname") && left >= 1) {
-            name = &call->argv[i + 1];
-            if (!name_is_lawful(call, *name)) {
-                return;
+            const struct bytes name = call->argv[i + 1];
+            if (!name_is_lawful(call, name)) {
+                return false;
             }
+            hello->has_name = true;
+            memcpy(hello->name, name.data, name.size);
+            hello->name[name.size] = '\0';
             i += 1;
         } else {
             reply_error(call->reply, "ERR Syntax error in HELLO option '%.*s'",
                         (int)(call->argv[i].size < 128 ? call->argv[i].size : 128),
                         call->argv[i].data);
-            return;
+            return false;
         }
     }
-    if (name != NULL) {
-        put_name(call, *name);
+    return true;
+}
+
+void hello_apply(struct call *call, const struct hello *hello)
+{
+    if (hello->has_name) {
+        put_name(call, bytes_of(hello->name));
     }
-    set_protocol(call, (int)protocol);
+    set_protocol(call, hello->protocol);
     reply_hello(call);
 }

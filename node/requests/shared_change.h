@@ -21,13 +21,14 @@ struct node;
 /* Names of settings begin with what they belong to. */
 #define SETTING_CONFIG "config:"   /* an option: the value is as CONFIG SET accepts it */
 #define SETTING_LIBRARY "library:" /* a library of functions: see scripts/library_set.h */
+#define SETTING_USER "user:"       /* see access/policy.h */
 
 /* A change that a client waits for. On the heap; belongs to the control thread once it is posted.
  */
 struct shared_change {
     struct mail mail;
     struct buf edits;         /* setting_edits_encode */
-    struct late_reply *reply; /* has the reply for when every node that is up has the change */
+    struct late_reply *reply; /* for when every node that is up has the change; or NULL */
     struct buf context;       /* for these two: */
     /* Called then, on the control thread; NULL = nothing else is to be done. */
     void (*made)(struct node *node, struct bytes context);

@@ -64,6 +64,8 @@ struct engine_host {
     void (*log)(void *context, int level, struct bytes text); /* level: 0 debug ... 3 warning */
     /* True if there is such a command: redis.acl_check_cmd. */
     bool (*knows)(void *context, const struct bytes *argv, size_t argc);
+    /* True if the caller may run this known command. */
+    bool (*permits)(void *context, const struct bytes *argv, size_t argc);
 };
 
 struct engine_limits {

@@ -2,13 +2,17 @@
  * EVAL and its kin. What the client sends is executed at its node, without a slot. That turns it
  * into a command for the slot of its keys, with the text of the script:
  *
- *      torc.eval text <declared keys> <all keys> key ... argument ...
+ *      torc.eval text <declared keys> <all keys> key ... argument ... caller
  *      torc.fcall function ... for a function of a library
+ *
+ * The caller is the user whose rules the script obeys (access/script_access.h). In a transaction,
+ * EVAL itself has it as an additional last argument.
  *
  * A script that declares no keys begins at the node that was asked. When it wants one, nothing has
  * happened yet, and it begins again in the slot of that key.
  */
 #include "base/error.h"
+#include "node/access/script_access.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
@@ -50,14 +54,17 @@ static void release(struct instead *instead)
     free(eval);
 }
 
-static struct eval *create(struct call *call, const char *name, size_t argc)
+/* A command of `count` arguments and the caller. */
+static struct eval *create(struct call *call, const char *name, size_t count)
 {
+    const size_t argc = count + 1;
     struct eval *eval = malloc(sizeof(*eval) + argc * sizeof(struct bytes));
     if (eval == NULL) {
         reply_error(call->reply, "ERR out of memory");
         return NULL;
     }
     eval->argv[0] = bytes_of(name);
+    eval->argv[count] = script_access_caller(call->session);
     eval->script = NULL;
     eval->instead =
         (struct instead){.command = command_find(call->worker->node->commands, eval->argv[0]),
@@ -180,6 +187,7 @@ static void begin_long(struct call *call, const struct script_request *request,
 static bool read_arguments(struct call *call, struct script_request *request)
 {
     int64_t count;
+    const size_t argc = call->argc - (call->inner ? 1 : 0);
     if (request->is_function && !parse_int64(call->argv[2], &count)) {
         reply_error(call->reply, "ERR Bad number of keys provided");
         return false;
@@ -187,7 +195,7 @@ static bool read_arguments(struct call *call, struct script_request *request)
     if (!call_argument_int64(call, 2, &count)) {
         return false;
     }
-    if (count > (int64_t)call->argc - 3) {
+    if (count > (int64_t)argc - 3) {
         reply_error(call->reply, "ERR Number of keys can't be greater than number of args");
         return false;
     }
@@ -198,7 +206,8 @@ static bool read_arguments(struct call *call, struct script_request *request)
     request->keys = call->argv + 3;
     request->key_count = (size_t)count;
     request->values = request->keys + count;
-    request->value_count = call->argc - 3 - (size_t)count;
+    request->value_count = argc - 3 - (size_t)count;
+    request->caller = call->inner ? call->argv[argc] : script_access_caller(call->session);
     return true;
 }
 
@@ -401,7 +410,7 @@ static void run_in_slot(struct call *call, bool is_function)
     uint64_t all;
     struct bytes key;
     if (!parse_uint64(call->argv[2], &declared) || !parse_uint64(call->argv[3], &all) ||
-        declared > all || all > call->argc - KEYS_AT) {
+        declared > all || all >= call->argc - KEYS_AT) {
         reply_error(call->reply, "ERR malformed script request");
         return;
     }
@@ -410,7 +419,8 @@ static void run_in_slot(struct call *call, bool is_function)
                                            .keys = call->argv + KEYS_AT,
                                            .key_count = declared,
                                            .values = call->argv + KEYS_AT + all,
-                                           .value_count = call->argc - KEYS_AT - all,
+                                           .value_count = call->argc - KEYS_AT - all - 1,
+                                           .caller = call->argv[call->argc - 1],
                                            .readonly = (call->command->flags & COMMAND_WRITE) == 0};
     (void)!script_run(call, &request, &key); /* in a slot it replies or is deferred */
 }
@@ -432,7 +442,8 @@ static void run_locally(struct call *call, bool is_function)
                                            .is_function = is_function,
                                            .keys = call->argv + KEYS_AT,
                                            .values = call->argv + KEYS_AT,
-                                           .value_count = call->argc - KEYS_AT,
+                                           .value_count = call->argc - KEYS_AT - 1,
+                                           .caller = call->argv[call->argc - 1],
                                            .readonly = call->argv[2].data[0] == '1'};
     if (script_run(call, &request, &key) == SCRIPT_NEEDS_KEY) {
         buf_append(call->reply->out, (const char[]){WANTS_KEY}, 1);

@@ -192,7 +192,11 @@ static int check_access(lua_State *lua)
     if (fault == NULL && !engine->host->knows(engine->host->context, engine->argv, count)) {
         fault = "ERR Invalid command passed to redis.acl_check_cmd()";
     }
-    return fault != NULL ? raise(lua, fault) : return_true(lua);
+    if (fault != NULL) {
+        return raise(lua, fault);
+    }
+    lua_pushboolean(lua, engine->host->permits(engine->host->context, engine->argv, count));
+    return 1;
 }
 
 struct named_number {

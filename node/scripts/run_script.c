@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "node/access/script_access.h"
 #include "node/commands/command.h"
 #include "node/commands/messages.h"
 #include "node/core/replay.h"
@@ -30,6 +31,7 @@ struct execution_of_script {
     const struct script_request *request;
     const struct script *script;
     struct script_worker *own;
+    const struct script_access *access;
     struct script_run *run; /* of a helper; else NULL */
     uint16_t slot;          /* SLOT_COUNT = none */
     uint64_t ends_us;       /* monotonic clock; 0 = whenever it does */
@@ -257,6 +259,13 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         reply_error(reply, "%s", fault);
         return;
     }
+    const struct invocation request = {command, argv, argc};
+    if (!script_access_permits(execution->access, &request)) {
+        const struct replay *replay = call->worker->replay;
+        script_access_refuse(execution->access, &request,
+                             replay == NULL || !replay_is_guessing(replay), reply);
+        return;
+    }
     if (TORC_UNLIKELY(call->worker->replay != NULL)) {
         call_elsewhere(execution, command, argv, argc, reply);
         return;
@@ -276,6 +285,13 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
 static bool knows_command(void *context, const struct bytes *argv, size_t argc)
 {
     return find_command(context, argv, argc) != NULL;
+}
+
+static bool permits_command(void *context, const struct bytes *argv, size_t argc)
+{
+    const struct execution_of_script *execution = context;
+    const struct invocation request = {find_command(execution, argv, argc), argv, argc};
+    return script_access_permits(execution->access, &request);
 }
 
 static void write_log(void *context, int level, struct bytes text)
@@ -463,15 +479,16 @@ static enum script_result end_unloaded(struct call *call)
     return SCRIPT_REPLIED;
 }
 
-enum script_result script_run(struct call *call, const struct script_request *request,
-                              struct bytes *key)
+static enum script_result run_as(const struct script_access *access, struct call *call,
+                                 const struct script_request *request, struct bytes *key)
 {
     struct script_worker *own = script_worker_of(call->worker);
     if (own == NULL) {
         reply_error(call->reply, "ERR out of memory");
         return SCRIPT_REPLIED;
     }
-    struct execution_of_script execution = {.call = call, .request = request, .own = own};
+    struct execution_of_script execution = {
+        .call = call, .request = request, .own = own, .access = access};
     const bool briefly = !call->worker->is_helper;
     const struct engine_limits limits = {briefly ? SCRIPT_MEMORY_SHORT : SCRIPT_MEMORY_MAX,
                                          briefly ? CHURN_SHORT : SIZE_MAX};
@@ -493,7 +510,8 @@ enum script_result script_run(struct call *call, const struct script_request *re
                                      .call = call_command,
                                      .must_stop = must_stop,
                                      .log = write_log,
-                                     .knows = knows_command};
+                                     .knows = knows_command,
+                                     .permits = permits_command};
     const struct engine_arguments arguments = {.keys = request->keys,
                                                .key_count = request->key_count,
                                                .values = request->values,
@@ -528,4 +546,16 @@ enum script_result script_run(struct call *call, const struct script_request *re
     }
     call->keys = keys; /* what the script has selected, it has selected for itself */
     return outcome;
+}
+
+enum script_result script_run(struct call *call, const struct script_request *request,
+                              struct bytes *key)
+{
+    struct script_access access;
+    if (!script_access_init(&access, call->worker->node, request->caller, call->reply)) {
+        return SCRIPT_REPLIED;
+    }
+    const enum script_result result = run_as(&access, call, request, key);
+    script_access_deinit(&access);
+    return result;
 }

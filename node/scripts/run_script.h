@@ -17,6 +17,7 @@ struct script_request {
     const struct bytes *keys, *values;
     size_t key_count, value_count;
     bool readonly;
+    struct bytes caller; /* see script_access_caller */
 };
 
 enum script_result {

@@ -51,7 +51,7 @@ const struct command connection_rows[] = {
     {"asking", 1, FAST, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, asking_command,
      "Announces a command that follows an ASK redirection.", "3.0.0", "O(1)", NULL},
     {"auth", -2, FAST | LOADING | NO_AUTH, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, auth_command,
-     "Refused: no password is set.", "1.0.0", "O(1)", NULL},
+     "Logs the connection in as a user.", "1.0.0", "O(1)", NULL},
     {"client", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, NULL, "Commands about connections.",
      "2.4.0", O_SUBCOMMAND, client_subcommands},
     {"echo", 2, FAST | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, echo_command,

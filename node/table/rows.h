@@ -19,6 +19,7 @@
     X(script)                                                                                      \
     X(connection)                                                                                  \
     X(monitoring)                                                                                  \
+    X(access)                                                                                      \
     X(pubsub)                                                                                      \
     X(server)                                                                                      \
     X(observe)                                                                                     \

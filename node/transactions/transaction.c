@@ -24,6 +24,7 @@ void transaction_destroy(struct transaction *transaction)
         buf_deinit(&transaction->keys);
         buf_deinit(&transaction->watched);
         buf_deinit(&transaction->commands);
+        buf_deinit(&transaction->scripts);
         free(transaction);
     }
 }

@@ -15,6 +15,7 @@
 struct transaction {
     struct buf bytes;                    /* of all arguments below, one after the other */
     struct buf keys, watched, commands;  /* of struct span: arguments of a batch, see batch.h */
+    struct buf scripts;                  /* of uint16_t: command->number of each, as it was sent */
     size_t watched_count, command_count; /* of keys, and of commands */
     unsigned flags;                      /* of all commands together */
     bool aborted;                        /* a command was refused: EXEC executes nothing */

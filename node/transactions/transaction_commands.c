@@ -1,4 +1,5 @@
 #include "base/error.h"
+#include "node/access/access_filter.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/filter.h"
@@ -12,6 +13,7 @@
 #include "node/requests/inner_command.h"
 #include "node/requests/instead.h"
 #include "node/resp/number.h"
+#include "node/transactions/batch.h"
 #include "node/transactions/transaction.h"
 #include "node/transactions/transactions.h"
 
@@ -68,25 +70,39 @@ static bool is_by_name(const struct command *command)
     return strncmp(command->name, "evalsha", 7) == 0;
 }
 
-/* Queues a command. EVALSHA becomes EVAL, because the node that executes it may not know the
- * script. Returns why it cannot be queued, or NULL. */
-static const char *queue(const struct node *node, struct transaction *transaction,
-                         const struct command *command, const struct bytes *argv, size_t argc)
+/* The caller's name follows the arguments of a script. EVALSHA becomes EVAL, because the node that
+ * executes it may not know the script. */
+static int queue_script(const struct node *node, struct session *session,
+                        const struct command *command, const struct bytes *argv, size_t argc)
 {
+    struct bytes *words = malloc((argc + 1) * sizeof(*argv));
+    if (words == NULL) {
+        return TORC_ENOMEM;
+    }
+    memcpy(words, argv, argc * sizeof(*argv));
+    words[argc] = bytes_of(session_user_name(session));
     struct known_script *script =
         is_by_name(command) ? script_cache_find(node->scripts, argv[1]) : NULL;
-    struct bytes *with_text = script == NULL ? NULL : malloc(argc * sizeof(*argv));
-    if (with_text != NULL) {
-        memcpy(with_text, argv, argc * sizeof(*argv));
-        with_text[0] = bytes_of((command->flags & COMMAND_READONLY) != 0 ? "eval_ro" : "eval");
-        with_text[1] = script->text;
-        argv = with_text;
+    if (script != NULL) {
+        words[0] = bytes_of((command->flags & COMMAND_READONLY) != 0 ? "eval_ro" : "eval");
+        words[1] = script->text;
     }
-    int result = transaction_queue(transaction, command, argv, argc);
+    const int result = transaction_queue(session->transaction, command, words, argc + 1);
+    buf_append(&session->transaction->scripts, &command->number, sizeof(command->number));
     if (script != NULL) {
         script_cache_release(script);
     }
-    free(with_text);
+    free(words);
+    return session->transaction->scripts.failed ? TORC_ENOMEM : result;
+}
+
+/* Queues a command. Returns why it cannot be queued, or NULL. */
+static const char *queue(const struct node *node, struct session *session,
+                         const struct command *command, const struct bytes *argv, size_t argc)
+{
+    const int result = command->group == GROUP_SCRIPTING
+                           ? queue_script(node, session, command, argv, argc)
+                           : transaction_queue(session->transaction, command, argv, argc);
     return result == TORC_OK        ? NULL
            : result == TORC_ETOOBIG ? "ERR the transaction is too large"
                                     : "ERR out of memory";
@@ -119,8 +135,8 @@ static void deliver_script(struct operation *operation)
         size_t argc = 0;
         const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
         struct transaction *transaction = operation->connection->session.transaction;
-        const char *fault =
-            queue(node, transaction, command_find(node->commands, argv[2]), argv + 2, argc - 2);
+        const char *fault = queue(node, &operation->connection->session,
+                                  command_find(node->commands, argv[2]), argv + 2, argc - 2);
         buf_reset(&operation->answer.bytes, 0);
         struct reply_writer writer = {.out = &operation->answer.bytes,
                                       .protocol = operation->protocol};
@@ -193,14 +209,26 @@ static enum filtered before(struct connection *connection, const struct prepared
         return FILTER_INSTEAD;
     }
     if (fault == NULL) {
-        fault = queue(node, session->transaction, command, prepared->argv, prepared->request.count);
+        fault = queue(node, session, command, prepared->argv, prepared->request.count);
         note_selection(node, session, prepared);
     }
     reply_queued(writer, session->transaction, fault);
     return FILTER_ANSWERED;
 }
 
-const struct session_filter transaction_filter = {.before = before, .ended = ended};
+static void refused(struct connection *connection, const struct prepared *prepared)
+{
+    struct session *session = &connection->session;
+    if (in_multi(session) && prepared->command != NULL &&
+        prepared->command->handler == exec_command) {
+        transaction_destroy(end_transaction(session));
+    } else if (in_multi(session)) {
+        session->transaction->aborted = true;
+    }
+}
+
+const struct session_filter transaction_filter = {
+    .before = before, .refused = refused, .ended = ended};
 
 void multi_command(struct call *call)
 {
@@ -254,6 +282,31 @@ static void deliver_selecting(struct operation *operation)
 static const struct asker selecting_asker = {.deliver = deliver_selecting,
                                              .session = asker_session};
 
+/* Checks the queued commands against the user's new rules. False: an error was replied. */
+static bool is_still_permitted(struct call *call, const struct exec *exec)
+{
+    const struct command_table *table = call->worker->node->commands;
+    const uint16_t *script = (const void *)buf_head(&exec->transaction->scripts);
+    struct batch_reader reader;
+    struct bytes key;
+    struct key_state state;
+    struct invocation request;
+    bool permitted = true;
+    batch_reader_init(&reader, exec->instead.argv, exec->instead.argc);
+    while (batch_next_watch(&reader, &key, &state)) {
+    }
+    while (permitted && batch_next(&reader, &request.argv, &request.argc)) {
+        request.command =
+            command_resolve(command_find(table, request.argv[0]), request.argv, request.argc);
+        if (request.command->group == GROUP_SCRIPTING) {
+            request.command = command_of_number(table, *script++);
+            request.argc--;
+        }
+        permitted = access_check_queued(call->session, &request, call->reply);
+    }
+    return permitted;
+}
+
 void exec_command(struct call *call)
 {
     if (!in_multi(call->session)) {
@@ -286,6 +339,10 @@ void exec_command(struct call *call)
                                       .any_slot = (transaction->flags & COMMAND_ANY_SLOT) != 0,
                                       .release = release},
                           .transaction = transaction};
+    if (access_changed_in_multi(call->session) && !is_still_permitted(call, exec)) {
+        release(&exec->instead);
+        return;
+    }
     if (transaction->selects && exec->instead.command->route == ROUTE_LOCAL) {
         session_select(call->session, transaction->database);
     } else if (transaction->selects) {

@@ -201,7 +201,7 @@ class NetNode(Node):
         self.host = cluster.network.address(index)
         self.runner = ("ip", "netns", "exec", self.namespace.name)
         super().__init__(cluster, index, port,
-                         ["--bind", self.host, "--announce", self.host, *arguments])
+                         ["--bind", self.host, "--announce", self.host, "--protected-mode", "no", *arguments])
 
     def raw(self, direct=False, limit=10.0):
         """From within its namespace."""

@@ -104,6 +104,6 @@ def test_a_password_is_said_on_every_connection(tmp_path, cluster):
             with Shell(seed, password=password, connected=False) as shell:
                 assert error_code(shell.connect_error) == -17 and words in shell.connect_error
                 assert words in shell.ask("GET k")
-    # Torc's nodes have no passwords, and say so.
+    # A cluster without a password says so.
     with Shell(seeds_of(cluster), password="any", connected=False) as shell:
         assert "AUTH" in shell.connect_error and error_code(shell.connect_error) == -17

@@ -444,13 +444,13 @@ START_TEST(test_file_of_redis)
     ck_assert_uint_eq(parse.config.memory_bytes_max, 100 << 20);
     ck_assert_int_eq(parse.config.eviction, EVICTION_VOLATILE_LRU);
     expect_file_says(content, "torc-node: %s: these have no effect in Torc:\n"
-                              "    protected-mode proc-title-template save\n");
+                              "    proc-title-template save\n");
     parse_file(&parse, "bind * -::*\n", "", path);
     ck_assert_str_eq(parse.config.bind, "0.0.0.0");
 
     /* Without these the node would be open, or hold something else. */
-    expect_file_refused("port 1\nrequirepass secret\n",
-                        "2: Torc does not support 'requirepass'; to start without it, remove the "
+    expect_file_refused("port 1\nmasterauth secret\n",
+                        "2: Torc does not support 'masterauth'; to start without it, remove the "
                         "line");
     expect_file_refused("replicaof 10.0.0.1 6379\n",
                         "1: Torc does not support 'replicaof'; to start without it, remove the "
@@ -607,8 +607,8 @@ START_TEST(test_set)
     ck_assert_int_eq(set(&config, "port", "7001"), TORC_EEXIST);
     ck_assert_int_eq(set(&config, "cluster-node-timeout", "1000"), TORC_EEXIST);
     ck_assert_int_eq(set(&config, "databases", "17"), TORC_EEXIST);
-    ck_assert_int_eq(set(&config, "requirepass", "secret"), TORC_EEXIST);
-    ck_assert_int_eq(set(&config, "requirepass", ""), TORC_OK);
+    ck_assert_int_eq(set(&config, "masterauth", "secret"), TORC_EEXIST);
+    ck_assert_int_eq(set(&config, "masterauth", ""), TORC_OK);
     ck_assert_uint_eq(config.memory_bytes_max, 100 * 1048576);
 }
 END_TEST

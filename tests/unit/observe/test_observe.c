@@ -20,8 +20,8 @@ static const struct {
     {"config|set", "CONFIG SET hz 1 RequirePass pw", "CONFIG SET hz 1 RequirePass (redacted)"},
     {"migrate", "MIGRATE AUTH2 ann pw COPY", "MIGRATE AUTH2 (redacted) (redacted) COPY"},
     {"set", "SET auth value", "SET auth value"},
-    {"torc.eval", "torc.eval text 1 1 key a", "EVAL text 1 key a"},
-    {"torc.fcall.read", "torc.fcall.read f 0 1 key a", "FCALL f 0 a"},
+    {"torc.eval", "torc.eval text 1 1 key a caller", "EVAL text 1 key a"},
+    {"torc.fcall.read", "torc.fcall.read f 0 1 key a caller", "FCALL f 0 a"},
 };
 
 START_TEST(commands_are_shown_as_sent_but_for_passwords)

@@ -58,8 +58,12 @@ static void setup(void)
     engine = engine_create();
     ck_assert_ptr_nonnull(engine);
     fake = (struct fake){0};
-    fake.host = (struct engine_host){
-        .context = &fake, .call = call, .must_stop = must_stop, .log = write_log, .knows = knows};
+    fake.host = (struct engine_host){.context = &fake,
+                                     .call = call,
+                                     .must_stop = must_stop,
+                                     .log = write_log,
+                                     .knows = knows,
+                                     .permits = knows};
     buf_init(&out);
 }
 

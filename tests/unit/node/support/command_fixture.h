@@ -3,10 +3,13 @@
 #define TORC_TESTS_COMMAND_FIXTURE_H
 
 #include "base/error.h"
+#include "node/access/access.h"
+#include "node/access/login.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/control/cluster_text.h"
 #include "node/control/control.h"
+#include "node/core/filter.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/script_cache.h"
@@ -54,6 +57,9 @@ static inline void open_session(struct fixture *fixture, size_t index, enum sess
     snprintf(session->address, sizeof(session->address), "10.0.0.%zu:5000", index + 1);
     snprintf(session->local_address, sizeof(session->local_address), "10.0.0.9:7001");
     session_register(&fixture->node.sessions, session);
+    if (access != ACCESS_BUS) {
+        filters_began(&fixture->workers[session->worker_index], session);
+    }
 }
 
 static inline void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
@@ -94,6 +100,7 @@ static inline struct fixture *fixture_create(void)
     struct node *node = &fixture->node;
     fixture->protocol = 2;
     config_defaults(&node->config);
+    node->config.protected_mode = 0; /* the sessions are not on loopback */
     log_init(&node->log, -1, LOG_INFO, "test");
     memset(node->id.bytes, 1, NODE_ID_SIZE);
     make_threads(fixture);
@@ -121,6 +128,7 @@ static inline struct fixture *fixture_create(void)
     node->config.threads = WORKERS;
     ck_assert(node->copy_audit != NULL && node->tracking != NULL);
     ck_assert_int_eq(pubsub_create(node), TORC_OK);
+    ck_assert_int_eq(access_create(node), TORC_OK);
     session_registry_init(&node->sessions);
     atomic_store(&node->sessions.last_id, 10);
     open_session(fixture, 0, ACCESS_ANY);
@@ -133,6 +141,7 @@ static inline void fixture_destroy(struct fixture *fixture)
 {
     struct node *node = &fixture->node;
     for (size_t i = 0; i < SESSIONS; i++) {
+        login_end(&fixture->sessions[i]);
         session_unregister(&node->sessions, &fixture->sessions[i]);
     }
     session_registry_deinit(&node->sessions);
@@ -153,6 +162,7 @@ static inline void fixture_destroy(struct fixture *fixture)
     peers_destroy(node->peers);
     handover_stats_deinit(&node->handovers);
     copy_audit_destroy(node->copy_audit);
+    access_destroy(node);
     pubsub_destroy(node);
     tracking_destroy(node->tracking);
     script_cache_destroy(node->scripts);

@@ -1,6 +1,7 @@
 #include "fake_node.h"
 
 #include "base/error.h"
+#include "node/access/access.h"
 #include "node/control/view_install.h"
 #include "node/core/script_cache.h"
 #include "node/hotkeys/key_stats.h"
@@ -82,6 +83,7 @@ struct fake_node *fake_node_create(void)
     node->config.threads = 1;
     ck_assert(node->copy_audit != NULL && node->tracking != NULL);
     ck_assert_int_eq(pubsub_create(node), TORC_OK);
+    ck_assert_int_eq(access_create(node), TORC_OK);
     make_slots(node);
     make_worker(fake);
     fake->control.node = node;
@@ -135,6 +137,7 @@ void fake_node_destroy(struct fake_node *fake)
     peers_destroy(node->peers);
     copy_audit_destroy(node->copy_audit);
     tracking_destroy(node->tracking);
+    access_destroy(node);
     pubsub_destroy(node);
     script_cache_destroy(node->scripts);
     free(node->key_stats);

@@ -1,0 +1,181 @@
+#include "node/access/access_filter.h"
+
+#include "node/access/access.h"
+#include "node/access/denials.h"
+#include "node/access/login.h"
+#include "node/access/seed_login.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/connection.h"
+#include "node/requests/dispatch.h"
+#include "node/requests/long_command.h"
+#include "node/requests/operation.h"
+
+#define EXEC_DENIED "EXECABORT Transaction discarded because of: NOPERM"
+
+static bool in_multi(const struct session *session)
+{
+    return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0;
+}
+
+/* The checks below return false after they have replied with an error. */
+
+static bool check_rules(struct login *login, const struct invocation *request, bool at_exec,
+                        struct reply_writer *writer)
+{
+    struct node *node = login->worker->node;
+    const struct verdict verdict = permit_request(login->user, &node->access->catalog, request);
+    if (TORC_LIKELY(verdict.denial == DENIED_NOTHING)) {
+        return true;
+    }
+    const struct denied_client client = {
+        .context = at_exec || in_multi(login->session) ? "multi" : "toplevel",
+        .session = login->session};
+    const char *code = at_exec || command_is_among(request->command, "exec") ? EXEC_DENIED
+                       : verdict.denial == DENIED_SORT                       ? "ERR"
+                                                                             : "NOPERM";
+    denials_add_request(node, &client, login->user, request, verdict);
+    verdict_reply(verdict, login->user, request, code, writer);
+    return false;
+}
+
+static bool check_limits(struct login *login, const struct invocation *request,
+                         struct reply_writer *writer)
+{
+    struct access *access = login->worker->node->access;
+    if ((login->limit == NULL && login->policy->prefix_limits.count == 0) ||
+        access->catalog.entries[request->command->number].unlimited) {
+        return true;
+    }
+    uint64_t wait_ns = 0;
+    const struct limit *limit =
+        policy_charge(login->policy, login->limit, request, clock_monotonic_ns(), &wait_ns);
+    if (limit != NULL) {
+        atomic_fetch_add(&access->limited, 1);
+        reply_error(
+            writer, "LIMITED retry in %llu ms: the %s '%.*s' is limited to %u commands a second",
+            (unsigned long long)(wait_ns + 999999) / 1000000, limit->of_user ? "user" : "prefix",
+            word_shown(limit->name), limit->name.data, limit->rate.per_second);
+    }
+    return limit == NULL;
+}
+
+/* An open cluster keeps serving through a node that is behind; operation.c drops the requests that
+ * it holds if the users turn out to have changed. */
+static bool check_provisional(struct login *login, const struct command *command,
+                              struct reply_writer *writer)
+{
+    const struct access *access = login->worker->node->access;
+    if (access->catalog.entries[command->number].diagnostic) {
+        return true;
+    }
+    if (login->state == LOGIN_ASSUMED && !atomic_load(&access->expects_users)) {
+        login->has_acted = true;
+        return true;
+    }
+    reply_error(writer, ACCESS_BEHIND);
+    return false;
+}
+
+/* `request` is NULL if the dispatcher will refuse it anyway. */
+static bool check_anonymous(struct connection *connection, const struct invocation *request,
+                            struct reply_writer *writer)
+{
+    struct login *login = connection->session.login;
+    if (login->state == LOGIN_REVOKED) {
+        reply_error(writer, "NOAUTH the login of this connection is no longer valid");
+    } else if (++login->anonymous_requests > ANONYMOUS_REQUESTS_MAX) {
+        reply_error(writer, "NOAUTH too many requests without a login");
+    } else if (login_is_barred(login)) {
+        reply_error(writer, "DENIED %s", access_protected_text);
+    } else if (request == NULL || (request->command->flags & COMMAND_NO_AUTH) != 0 ||
+               (login->is_node && seed_login_permits(request))) {
+        return true;
+    } else {
+        reply_error(writer, "NOAUTH Authentication required.");
+        return false;
+    }
+    session_end(&connection->session);
+    connection->refused = true;
+    return false;
+}
+
+static enum filtered before(struct connection *connection, const struct prepared *prepared,
+                            struct reply_writer *writer)
+{
+    struct session *session = &connection->session;
+    struct login *login = session->login;
+    if ((atomic_load(&session->modes) & SESSION_CHECKED) == 0) {
+        return FILTER_PASS;
+    }
+    login_refresh(login);
+    login->user_changed = login->user_changed && in_multi(session);
+    const struct command *command = prepared->command;
+    const struct invocation request = {command, prepared->argv, prepared->request.count};
+    const bool lawful = prepared_is_lawful(prepared) && (command->flags & COMMAND_INTERNAL) == 0;
+    bool passes = true;
+    if (login->user == NULL) {
+        passes = check_anonymous(connection, lawful ? &request : NULL, writer);
+    } else if (lawful && (command->flags & COMMAND_NO_AUTH) == 0) {
+        passes = (login->state == LOGIN_CONFIRMED || check_provisional(login, command, writer)) &&
+                 check_rules(login, &request, false, writer) &&
+                 check_limits(login, &request, writer);
+    }
+    return passes ? FILTER_PASS : FILTER_ANSWERED;
+}
+
+bool access_changed_in_multi(const struct session *session)
+{
+    return login_restricted_user(session) != NULL && session->login->user_changed;
+}
+
+bool access_check_queued(struct session *session, const struct invocation *request,
+                         struct reply_writer *writer)
+{
+    return check_rules(session->login, request, true, writer);
+}
+
+/* True if the user's new rules permit the command for which the client waits. */
+static bool may_keep_waiting(struct connection *connection, const struct user *user)
+{
+    struct operation *operation = connection->blocked;
+    if (operation->blocked == NULL) {
+        /* The channels of a SUBSCRIBE under way are not among the subscriptions yet. */
+        return atomic_load(&connection->session.last_command)->group != GROUP_PUBSUB;
+    }
+    if (request_is_large(buf_size(&operation->request))) {
+        return false; /* a helper may be using it */
+    }
+    struct invocation request = {.command = operation->command};
+    request.argv = operation_parse(operation, connection->worker, &request.argc);
+    return permit_request(user, &connection->worker->node->access->catalog, &request).denial ==
+           DENIED_NOTHING;
+}
+
+static bool review(struct connection *connection)
+{
+    struct session *session = &connection->session;
+    struct login *login = session->login;
+    if (login == NULL || (atomic_load(&session->modes) & SESSION_CHECKED) == 0) {
+        return true;
+    }
+    login_refresh(login);
+    if (login->state == LOGIN_REVOKED) {
+        /* A client that deletes its own user still gets the reply. */
+        session_end(session);
+        return connection->blocked != NULL &&
+               command_is_among(atomic_load(&session->last_command), "acl|deluser acl|load");
+    }
+    const struct user *user = login_restricted_user(session);
+    return user == NULL || !login->user_changed || connection->blocked == NULL ||
+           may_keep_waiting(connection, user);
+}
+
+static void ended(struct node *node, struct session *session)
+{
+    (void)node;
+    login_end(session);
+}
+
+const struct session_filter access_filter = {
+    .began = login_begin, .before = before, .review = review, .ended = ended};

@@ -1,0 +1,187 @@
+#include "node/access/permit.h"
+
+#include "node/commands/key_access.h"
+#include "node/resp/glob.h"
+
+static bool has_command(const struct selector *selector, const struct invocation *request)
+{
+    const unsigned number = request->command->number;
+    if ((selector->commands[number / 64] >> number % 64 & 1) != 0 ||
+        (request->command->flags & COMMAND_NO_AUTH) != 0) {
+        return true;
+    }
+    for (size_t i = 0; i < selector->first_arguments.count && request->argc > 1; i++) {
+        const struct word *argument = &selector->first_arguments.items[i];
+        if (argument->tag == number && bytes_equal_nocase(request->argv[1], argument->text.data)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* One pattern must give all that is needed. Any permission will do to see a key's type or size. */
+static bool has_key(const struct selector *selector, struct bytes key, unsigned access)
+{
+    const unsigned needed =
+        ((access & KEY_ACCESS) != 0 ? MAY_READ : 0u) |
+        ((access & (KEY_INSERT | KEY_UPDATE | KEY_DELETE)) != 0 ? MAY_WRITE : 0u);
+    for (size_t i = 0; i < selector->keys.count; i++) {
+        const struct word *pattern = &selector->keys.items[i];
+        if ((pattern->tag & needed) == needed && glob_match(pattern->text, key, false)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool reads_all_keys(const struct selector *selector)
+{
+    const struct word *all = words_find(&selector->keys, BYTES_LITERAL("*"));
+    return selector->all_keys || (all != NULL && (all->tag & MAY_READ) != 0);
+}
+
+static bool has_channel(const struct selector *selector, struct bytes name, bool is_pattern)
+{
+    for (size_t i = 0; i < selector->channels.count; i++) {
+        const struct bytes rule = selector->channels.items[i].text;
+        if (is_pattern ? bytes_equal(rule, name) : glob_match(rule, name, false)) {
+            return true;
+        }
+    }
+    return selector->all_channels;
+}
+
+static struct verdict check_keys(const struct selector *selector, const struct catalog_entry *entry,
+                                 const struct invocation *request)
+{
+    const struct command *command = request->command;
+    const size_t end = command_keys_end(command, request->argv, request->argc);
+    unsigned access =
+        key_access_narrow(entry->first_key_access, command, request->argv, request->argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        if (!has_key(selector, request->argv[i], access)) {
+            return (struct verdict){DENIED_KEY, i};
+        }
+        access = entry->other_key_access;
+    }
+    return (struct verdict){0};
+}
+
+/* Refuses the first option of SORT that reads other keys. BY without a "*" reads none. */
+static struct verdict check_sort(const struct invocation *request)
+{
+    for (size_t i = 2; i + 1 < request->argc; i++) {
+        const struct bytes option = request->argv[i];
+        const struct bytes value = request->argv[i + 1];
+        const bool by = bytes_equal_nocase(option, "by");
+        if (bytes_equal_nocase(option, "get") ||
+            (by && memchr(value.data, '*', value.size) != NULL)) {
+            return (struct verdict){DENIED_SORT, i + 1};
+        }
+        i += by || bytes_equal_nocase(option, "store") ? 1 : 0;
+    }
+    return (struct verdict){0};
+}
+
+static struct verdict check_selector(const struct selector *selector,
+                                     const struct catalog_entry *entry,
+                                     const struct invocation *request)
+{
+    if (!has_command(selector, request)) {
+        return (struct verdict){DENIED_COMMAND, 0};
+    }
+    const struct verdict verdict =
+        selector->all_keys ? (struct verdict){0} : check_keys(selector, entry, request);
+    if (verdict.denial != DENIED_NOTHING || entry->use == USES_KEYS_ONLY) {
+        return verdict;
+    }
+    if (entry->use == USES_KEY_PATTERNS) {
+        return reads_all_keys(selector) ? verdict : check_sort(request);
+    }
+    const size_t end = entry->use == USES_ONE_CHANNEL && request->argc > 2 ? 2 : request->argc;
+    for (size_t i = 1; i < end; i++) {
+        if (!has_channel(selector, request->argv[i], entry->use == USES_CHANNEL_PATTERNS)) {
+            return (struct verdict){DENIED_CHANNEL, i};
+        }
+    }
+    return verdict;
+}
+
+struct verdict permit_request(const struct user *user, const struct catalog *catalog,
+                              const struct invocation *request)
+{
+    const struct catalog_entry *entry = &catalog->entries[request->command->number];
+    struct verdict closest = {DENIED_COMMAND, 0};
+    for (size_t i = 0; i < user->selector_count; i++) {
+        const struct verdict verdict = check_selector(&user->selectors[i], entry, request);
+        if (verdict.denial == DENIED_NOTHING) {
+            return verdict;
+        }
+        if (verdict.denial > closest.denial ||
+            (verdict.denial == closest.denial && verdict.index > closest.index)) {
+            closest = verdict;
+        }
+    }
+    return closest;
+}
+
+bool permit_command(const struct user *user, const struct catalog *catalog, const char *name)
+{
+    const struct bytes word = bytes_of(name);
+    const struct invocation request = {command_find_public(catalog->table, word), &word, 1};
+    return permit_request(user, catalog, &request).denial == DENIED_NOTHING;
+}
+
+bool permit_channel(const struct user *user, struct bytes name, bool is_pattern)
+{
+    bool permitted = false;
+    for (size_t i = 0; i < user->selector_count && !permitted; i++) {
+        permitted = has_channel(&user->selectors[i], name, is_pattern);
+    }
+    return permitted;
+}
+
+bool permit_all_reads(const struct user *user)
+{
+    bool permitted = false;
+    for (size_t i = 0; i < user->selector_count && !permitted; i++) {
+        permitted = reads_all_keys(&user->selectors[i]);
+    }
+    return permitted;
+}
+
+bool permit_everything(const struct user *user)
+{
+    const struct selector *root = &user->selectors[0];
+    return root->all_keys && root->all_channels && root->from_all_commands &&
+           root->command_rules.count == 0;
+}
+
+void verdict_explain(struct verdict verdict, const struct user *user,
+                     const struct invocation *request, bool verbose, struct buf *out)
+{
+    const struct bytes object = request->argv[verdict.index];
+    const char *kind = verdict.denial == DENIED_KEY ? "key" : "channel";
+    if (verdict.denial == DENIED_COMMAND) {
+        buf_append_format(out, "User %s has no permissions to run the '%s' command", user->name,
+                          request->command->name);
+    } else if (verdict.denial == DENIED_SORT) {
+        buf_append_format(out, "%s option of SORT denied due to insufficient ACL permissions.",
+                          bytes_equal_nocase(request->argv[verdict.index - 1], "by") ? "BY"
+                                                                                     : "GET");
+    } else if (verbose) {
+        buf_append_format(out, "User %s has no permissions to access the '%.*s' %s", user->name,
+                          word_shown(object), object.data, kind);
+    } else {
+        buf_append_format(out, "No permissions to access a %s", kind);
+    }
+}
+
+void verdict_reply(struct verdict verdict, const struct user *user,
+                   const struct invocation *request, const char *code, struct reply_writer *reply)
+{
+    struct buf text = {0};
+    verdict_explain(verdict, user, request, false, &text);
+    reply_error(reply, "%s %.*s", code, (int)buf_size(&text), text.failed ? "" : buf_head(&text));
+    buf_deinit(&text);
+}

@@ -1,0 +1,50 @@
+/*
+ * Decides whether a user may run a request, as Redis 7.2 does. Pure; any thread.
+ */
+#ifndef TORC_NODE_ACCESS_PERMIT_H
+#define TORC_NODE_ACCESS_PERMIT_H
+
+#include "node/access/user.h"
+#include "node/resp/reply.h"
+
+/* A command or subcommand that clients know, with its arguments. */
+struct invocation {
+    const struct command *command;
+    const struct bytes *argv;
+    size_t argc;
+};
+
+/* If all selectors refuse, the reason that comes last here is reported. */
+enum denial {
+    DENIED_NOTHING,
+    DENIED_COMMAND,
+    DENIED_KEY,
+    DENIED_SORT,
+    DENIED_CHANNEL,
+    DENIED_LOGIN
+};
+
+struct verdict {
+    enum denial denial;
+    size_t index; /* of the argument that was refused; DENIED_SORT: the pattern after BY or GET */
+};
+
+struct verdict permit_request(const struct user *user, const struct catalog *catalog,
+                              const struct invocation *request);
+/* For a command of the table that needs no arguments. */
+bool permit_command(const struct user *user, const struct catalog *catalog, const char *name);
+/* A pattern is permitted only if a rule has exactly the same one. */
+bool permit_channel(const struct user *user, struct bytes name, bool is_pattern);
+/* True if the user may read every key. */
+bool permit_all_reads(const struct user *user);
+/* True if no request of the user needs a check. */
+bool permit_everything(const struct user *user);
+
+/* Appends Redis's text for a denial, without an error code. `verbose` names the key or channel. */
+void verdict_explain(struct verdict verdict, const struct user *user,
+                     const struct invocation *request, bool verbose, struct buf *out);
+/* Replies with that text as an error that begins with `code`. */
+void verdict_reply(struct verdict verdict, const struct user *user,
+                   const struct invocation *request, const char *code, struct reply_writer *reply);
+
+#endif

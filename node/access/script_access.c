@@ -1,0 +1,55 @@
+#include "node/access/script_access.h"
+
+#include "node/access/access.h"
+#include "node/access/denials.h"
+#include "node/access/login.h"
+#include "node/core/node.h"
+
+struct bytes script_access_caller(const struct session *session)
+{
+    const struct user *user = login_restricted_user(session);
+    return bytes_of(user == NULL ? "" : user->name);
+}
+
+bool script_access_init(struct script_access *access, struct node *node, struct bytes caller,
+                        struct reply_writer *reply)
+{
+    *access = (struct script_access){.node = node};
+    if (caller.size == 0) {
+        return true;
+    }
+    access->policy = access_policy(node->access);
+    access->user = policy_user(access->policy, caller);
+    if (access->user == NULL) {
+        reply_error(reply, "NOPERM the user who called the script was deleted");
+        script_access_deinit(access);
+    }
+    return access->user != NULL;
+}
+
+void script_access_deinit(struct script_access *access)
+{
+    policy_release(access->policy);
+    access->policy = NULL;
+}
+
+static struct verdict judge(const struct script_access *access, const struct invocation *request)
+{
+    return permit_request(access->user, &access->node->access->catalog, request);
+}
+
+bool script_access_permits(const struct script_access *access, const struct invocation *request)
+{
+    return access->user == NULL || judge(access, request).denial == DENIED_NOTHING;
+}
+
+void script_access_refuse(const struct script_access *access, const struct invocation *request,
+                          bool logs, struct reply_writer *reply)
+{
+    const struct verdict verdict = judge(access, request);
+    if (logs) {
+        denials_add_request(access->node, &(struct denied_client){.context = "lua"}, access->user,
+                            request, verdict);
+    }
+    verdict_reply(verdict, access->user, request, "ERR ACL failure in script:", reply);
+}

@@ -1,0 +1,36 @@
+/*
+ * The rules for the commands of a script. A script may run at any node, so its request carries the
+ * caller's name, and that node looks the user up. A node that serves a slot has the current users.
+ * Any thread; may be used under a slot's lock.
+ */
+#ifndef TORC_NODE_ACCESS_SCRIPT_ACCESS_H
+#define TORC_NODE_ACCESS_SCRIPT_ACCESS_H
+
+#include "node/access/policy.h"
+#include "node/resp/reply.h"
+
+struct node;
+struct session;
+
+/* Zeroed = everything is permitted. */
+struct script_access {
+    struct node *node;
+    struct policy *policy;   /* retained */
+    const struct user *user; /* NULL = no checks are needed */
+};
+
+/* The name to send with a script of this client; empty if its commands need no checks. Borrowed
+ * until the client's next command. The worker that owns the session. */
+struct bytes script_access_caller(const struct session *session);
+
+/* False: there is no such user any more, and an error was replied. */
+bool script_access_init(struct script_access *access, struct node *node, struct bytes caller,
+                        struct reply_writer *reply) TORC_MUST_USE;
+void script_access_deinit(struct script_access *access);
+
+bool script_access_permits(const struct script_access *access, const struct invocation *request);
+/* Replies with the error for a command that is not permitted. `logs`: also adds it to ACL LOG. */
+void script_access_refuse(const struct script_access *access, const struct invocation *request,
+                          bool logs, struct reply_writer *reply);
+
+#endif

@@ -1,0 +1,18 @@
+/*
+ * How a node gets its answers from the client port of a seed (--join) that asks for a login. It
+ * proves the cluster secret, or by TORC.SEED the password of a user who may ask these questions.
+ * It may then ask those two and nothing else. docs/protocol.md, "TORC.SEED", is normative.
+ */
+#ifndef TORC_NODE_ACCESS_SEED_LOGIN_H
+#define TORC_NODE_ACCESS_SEED_LOGIN_H
+
+#include "node/access/policy.h"
+
+struct catalog;
+
+/* The user whose password a node should prove; borrowed from the policy. NULL if there is none. */
+const struct user *seed_login_user(const struct policy *policy, const struct catalog *catalog);
+/* True for the questions of a node to its seeds. */
+bool seed_login_permits(const struct invocation *request);
+
+#endif

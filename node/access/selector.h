@@ -1,0 +1,46 @@
+/*
+ * One set of permissions: commands, keys and channels. A user has one or more, and a request must
+ * pass one of them as a whole. This file builds and describes them; permit.h checks requests.
+ * Pure. Source: Redis's documentation of ACL SETUSER.
+ */
+#ifndef TORC_NODE_ACCESS_SELECTOR_H
+#define TORC_NODE_ACCESS_SELECTOR_H
+
+#include "base/buf.h"
+#include "node/access/catalog.h"
+#include "node/access/words.h"
+
+enum key_permission { MAY_READ = 1, MAY_WRITE = 2 };
+
+/* Zeroed = permits nothing. */
+struct selector {
+    uint64_t commands[COMMANDS_MAX / 64]; /* a bit for each command->number */
+    bool from_all_commands;               /* command_rules follow +@all, not -@all */
+    bool all_keys, all_channels;
+    struct words command_rules;   /* for the description: lower case; the tag is '+' or '-' */
+    struct words first_arguments; /* of +select|1: lower case; the tag is the command's number */
+    struct words keys;            /* patterns; the tag is enum key_permission */
+    struct words channels;        /* patterns */
+};
+
+#define RULE_SYNTAX_ERROR "Syntax error"
+
+struct rule_reader {
+    const struct catalog *catalog;
+    bool stored; /* a newer release may have written the rules: keep unknown command names */
+};
+
+/* Applies one rule. Returns NULL, or what is wrong with it; then only selector_deinit may follow.
+ */
+const char *selector_apply(struct selector *selector, const struct rule_reader *reader,
+                           struct bytes rule) TORC_MUST_USE;
+/* Leaves it zeroed. */
+void selector_deinit(struct selector *selector);
+
+/* These append rules that give the same permissions, with a space before each. */
+void selector_describe_commands(const struct selector *selector, struct buf *out);
+void selector_describe_keys(const struct selector *selector, struct buf *out);
+void selector_describe_channels(const struct selector *selector, struct buf *out);
+void selector_describe(const struct selector *selector, struct buf *out);
+
+#endif

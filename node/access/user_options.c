@@ -1,0 +1,254 @@
+#include "node/access/user_options.h"
+
+#include "base/error.h"
+#include "node/access/access.h"
+#include "node/config/config_file.h"
+#include "node/core/node.h"
+#include "node/os/clock.h"
+#include "node/os/whole_file.h"
+#include "node/requests/shared_change.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define SETTING_IMPORTED "access:imported" /* digest of the options that were imported last */
+#define SETTING_OPTIONS "access:options:"  /* and a node's id: digest of that node's options */
+#define RETRY_MS 1000
+
+/* ---- files ---- */
+
+static void read_text(struct draft *draft, const char *path, struct buf *out)
+{
+    int result = whole_file_read(path, SETTINGS_BYTES_MAX, out);
+    const char *reason =
+        result == TORC_EIO || result == TORC_ENOTFOUND ? strerror(errno) : torc_strerror(result);
+    if (result == TORC_OK) {
+        result = config_file_decode(out);
+        reason = "it is not a text file in UTF-8 or UTF-16";
+    }
+    if (result != TORC_OK) {
+        buf_append_format(&draft->error, "cannot read %s: %s", path, reason);
+    }
+}
+
+static void read_password(struct draft *draft, const struct config *config, struct buf *out)
+{
+    if (config->requirepass_file[0] == '\0') {
+        buf_append_text(out, config->requirepass);
+        draft->error.failed |= out->failed;
+        return;
+    }
+    if (config->requirepass[0] != '\0') {
+        buf_append_text(&draft->error, "give --requirepass or --requirepass-file, not both");
+        return;
+    }
+    read_text(draft, config->requirepass_file, out);
+    while (buf_size(out) > 0 && buf_tail(out)[-1] == '\n') {
+        out->end--;
+    }
+    const size_t size = buf_size(out);
+    if (!draft_failed(draft) &&
+        (size == 0 || size > PASSWORD_SIZE_MAX || memchr(buf_head(out), '\n', size) != NULL)) {
+        buf_append_format(&draft->error, "%s must have one line with a password of 1 to %d bytes",
+                          config->requirepass_file, PASSWORD_SIZE_MAX);
+    }
+}
+
+/* ---- edits ---- */
+
+static struct password_hash digest_of(const struct user_options *options, const struct buf *file)
+{
+    const struct password_hash both[] = {password_hash(buf_bytes(&options->password)),
+                                         password_hash(buf_bytes(file))};
+    return password_hash((struct bytes){(const char *)both, sizeof(both)});
+}
+
+static void record(struct draft *draft, const struct node *node, struct password_hash digest,
+                   bool imported)
+{
+    const struct bytes value = {digest.digits, sizeof(digest)};
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_format(&node->id, id);
+    (void)draft_put(draft, SETTING_OPTIONS, bytes_of(id), value);
+    if (imported) {
+        (void)draft_put(draft, SETTING_IMPORTED, BYTES_LITERAL(""), value);
+    }
+}
+
+static void forget_removed_nodes(struct draft *draft, struct node *node)
+{
+    const struct view *view = node_view(node);
+    const struct setting_range range = setting_range(draft->settings, SETTING_OPTIONS);
+    for (size_t i = 0; i < range.count && view != NULL; i++) {
+        const struct bytes name = word_after(range.items[i].name, strlen(SETTING_OPTIONS));
+        struct node_id id;
+        if (node_id_parse(&id, name) == TORC_OK && view_was_removed(view, &id)) {
+            (void)draft_put(draft, SETTING_OPTIONS, name, BYTES_LITERAL(""));
+        }
+    }
+    view_release(view);
+}
+
+/* Always stores the default user: that shows every node that the cluster has users. */
+static void import(struct draft *draft, const struct user_options *options, const char *path)
+{
+    const struct user_file file = {path, buf_bytes(&options->file), buf_bytes(&options->password)};
+    if (path[0] != '\0' && draft_load(draft, &file)) {
+        return;
+    }
+    if (file.password.size > 0) {
+        draft_set_password(draft, file.password);
+    } else {
+        draft_set_user(draft, USER_DEFAULT, NULL, 0);
+    }
+}
+
+void user_options_load(struct draft *draft, const struct node *node)
+{
+    const struct user_options *options = &node->access->options;
+    struct buf text = {0};
+    read_text(draft, node->config.aclfile, &text);
+    const struct user_file file = {node->config.aclfile, buf_bytes(&text),
+                                   buf_bytes(&options->password)};
+    (void)draft_load(draft, &file);
+    record(draft, node, digest_of(options, &text), true);
+    buf_deinit(&text);
+}
+
+void user_options_save(struct draft *draft, const struct node *node)
+{
+    struct policy *policy = policy_create(draft->catalog, draft->settings, NULL);
+    struct buf text = {.failed = policy == NULL};
+    for (size_t i = 0; policy != NULL && i < policy->user_count; i++) {
+        user_file_line(policy->users[i], &text);
+        buf_append_text(&text, "\n");
+    }
+    draft->error.failed |= text.failed;
+    pthread_mutex_lock(&node->access->file_lock);
+    if (!text.failed && whole_file_replace(node->config.aclfile, buf_bytes(&text)) != TORC_OK) {
+        buf_append_format(&draft->error, "cannot write %s: %s", node->config.aclfile,
+                          strerror(errno));
+    }
+    pthread_mutex_unlock(&node->access->file_lock);
+    record(draft, node, digest_of(&node->access->options, &text), true);
+    buf_deinit(&text);
+    policy_release(policy);
+}
+
+/* ---- life ---- */
+
+int user_options_init(struct user_options *options, const struct node *node)
+{
+    const struct config *config = &node->config;
+    options->users = settings_create();
+    options->given = config->requirepass[0] != '\0' || config->requirepass_file[0] != '\0' ||
+                     config->aclfile[0] != '\0';
+    if (options->users == NULL || !options->given) {
+        return options->users == NULL ? TORC_ENOMEM : TORC_OK;
+    }
+    struct settings *none = options->users;
+    struct draft draft = {.catalog = &node->access->catalog, .settings = none};
+    read_password(&draft, config, &options->password);
+    if (config->aclfile[0] != '\0' && !draft_failed(&draft)) {
+        read_text(&draft, config->aclfile, &options->file);
+    }
+    options->digest = digest_of(options, &options->file);
+    import(&draft, options, config->aclfile);
+    int result = TORC_EINVAL;
+    options->users = NULL;
+    if (draft_failed(&draft)) {
+        log_error(&node->log, "%s", draft_error(&draft));
+    } else {
+        result = settings_change(none, none->number, 0, draft.edits, draft.count, &options->users);
+    }
+    draft_deinit(&draft);
+    settings_release(none);
+    return result;
+}
+
+void user_options_deinit(struct user_options *options)
+{
+    buf_deinit(&options->password);
+    buf_deinit(&options->file);
+    settings_release(options->users);
+}
+
+/* ---- telling the cluster ---- */
+
+static bool has_digest(const struct user_options *options, const struct settings *settings,
+                       const char *name)
+{
+    struct bytes value;
+    return settings_find(settings, bytes_of(name), &value) &&
+           bytes_equal(value, (struct bytes){options->digest.digits, sizeof(options->digest)});
+}
+
+/* The newer set leads to the next attempt. */
+static void drop_change(struct node *node, struct shared_change *change)
+{
+    (void)node;
+    shared_change_destroy(change);
+}
+
+static void post(const struct user_options *options, struct node *node,
+                 const struct settings *settings, bool imports)
+{
+    struct draft draft = {.catalog = &node->access->catalog, .settings = settings};
+    if (imports) {
+        import(&draft, options, node->config.aclfile);
+    }
+    record(&draft, node, options->digest, imports);
+    forget_removed_nodes(&draft, node);
+    struct shared_change *change = draft_failed(&draft) ? NULL : calloc(1, sizeof(*change));
+    if (change != NULL) {
+        setting_edits_encode(draft.edits, draft.count, &change->edits);
+        change->after = settings->number;
+        change->outdated = drop_change;
+        shared_change_post(node, change);
+    }
+    draft_deinit(&draft);
+}
+
+static void settle(struct user_options *options, struct node *node, const struct settings *settings)
+{
+    const struct password_hash hash = password_hash(buf_bytes(&options->password));
+    struct user *user = stored_user_read(&node->access->catalog, settings, USER_DEFAULT, 0);
+    options->settled = true;
+    if (user != NULL && buf_size(&options->password) > 0 &&
+        (user->nopass || !user_accepts(user, &hash))) {
+        log_warning(&node->log, "the password in this node's options does not count: the cluster "
+                                "has other rules for the default user");
+    }
+    if (node->config.aclfile[0] != '\0' && !has_digest(options, settings, SETTING_IMPORTED)) {
+        log_warning(&node->log, "the cluster's users are not from %s; ACL LOAD would replace them",
+                    node->config.aclfile);
+    }
+    user_release(user);
+}
+
+bool user_options_follow(struct user_options *options, struct node *node,
+                         const struct settings *settings, const struct access_news *news)
+{
+    if (!options->given || options->settled || settings == NULL) {
+        return options->given && !options->settled;
+    }
+    char own[sizeof(SETTING_OPTIONS) + NODE_ID_TEXT_SIZE] = SETTING_OPTIONS;
+    node_id_format(&node->id, own + strlen(SETTING_OPTIONS));
+    if (has_digest(options, settings, own)) {
+        if (news->current) {
+            settle(options, node, settings);
+        }
+        return false;
+    }
+    /* A new node may come from an old template: it must not replace the cluster's users. */
+    const bool imports = !has_digest(options, settings, SETTING_IMPORTED) &&
+                         (news->was_member || stored_user_find(settings, USER_DEFAULT).size == 0);
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (news->current && (now_ms >= options->retry_at_ms ||
+                          settings_number_compare(settings->number, options->tried) != 0)) {
+        options->tried = settings->number;
+        options->retry_at_ms = now_ms + RETRY_MS;
+        post(options, node, settings, imports);
+    }
+    return imports;
+}

@@ -1,0 +1,40 @@
+/*
+ * The users that --requirepass, --requirepass-file and --aclfile describe. They are in force at
+ * this node until the cluster has users. The node imports them into the cluster once, when they are
+ * new; so a restart with the same options undoes no ACL SETUSER. Control thread, unless said.
+ */
+#ifndef TORC_NODE_ACCESS_USER_OPTIONS_H
+#define TORC_NODE_ACCESS_USER_OPTIONS_H
+
+#include "node/access/draft.h"
+
+struct access_news;
+struct node;
+
+struct user_options {
+    /* constant after start */
+    bool given;
+    struct buf password;
+    struct buf file;             /* the text of --aclfile at the start */
+    struct password_hash digest; /* of both */
+    struct settings *users;      /* what they describe; empty if none is given */
+
+    bool settled;                 /* the cluster has recorded them */
+    struct settings_number tried; /* the set on which the last attempt rests */
+    uint64_t retry_at_ms;         /* monotonic clock */
+};
+
+/* Reads and checks the files. TORC_ENOMEM; TORC_EINVAL, logged. Call user_options_deinit in any
+ * case. */
+int user_options_init(struct user_options *options, const struct node *node) TORC_MUST_USE;
+void user_options_deinit(struct user_options *options);
+/* Asks the cluster to import or record the options if that is due. `settings` may be NULL. True
+ * while an import is outstanding. */
+bool user_options_follow(struct user_options *options, struct node *node,
+                         const struct settings *settings, const struct access_news *news);
+
+/* ACL LOAD and ACL SAVE. Any thread that may wait for the disk. */
+void user_options_load(struct draft *draft, const struct node *node);
+void user_options_save(struct draft *draft, const struct node *node);
+
+#endif

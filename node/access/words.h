@@ -1,0 +1,50 @@
+/*
+ * The words of ACL rules: splitting a text into them, and an ordered list that owns its words, each
+ * with a tag. Pure; one owner.
+ */
+#ifndef TORC_NODE_ACCESS_WORDS_H
+#define TORC_NODE_ACCESS_WORDS_H
+
+#include "base/attributes.h"
+#include "base/bytes.h"
+
+struct word {
+    struct bytes text; /* owned */
+    unsigned tag;
+};
+
+/* Zeroed = empty. */
+struct words {
+    struct word *items;
+    size_t count;
+};
+
+/* Appends a copy. Returns NULL, or why it cannot: no memory, or USER_LIST_MAX words. */
+const char *words_add(struct words *words, struct bytes text, unsigned tag) TORC_MUST_USE;
+struct word *words_find(const struct words *words, struct bytes text); /* NULL = absent */
+void words_remove(struct words *words, struct word *word);
+void words_clear(struct words *words);
+
+/* Removes the next word from the front of the text and returns it; size 0 at the end. */
+struct bytes word_next(struct bytes *text);
+/* True if the text has no white space and no zero byte, so that it can be read back as one word. */
+bool word_is_plain(struct bytes text);
+
+/* The text without its first `count` bytes, which it must have. */
+static inline struct bytes word_after(struct bytes text, size_t count)
+{
+    return (struct bytes){text.data + count, text.size - count};
+}
+
+static inline bool word_begins(struct bytes text, struct bytes prefix)
+{
+    return text.size >= prefix.size && bytes_equal((struct bytes){text.data, prefix.size}, prefix);
+}
+
+/* How much of a client's text an error shows: the precision for "%.*s". */
+static inline int word_shown(struct bytes text)
+{
+    return (int)(text.size < 256 ? text.size : 256);
+}
+
+#endif

@@ -1,0 +1,24 @@
+/*
+ * Who may use the HTTP port: the users of the client ports, by Basic authentication (RFC 7617).
+ * Probes need no login. A path that this file does not know needs the most permissions. HTTP
+ * thread.
+ */
+#ifndef TORC_NODE_ADMIN_HTTP_LOGIN_H
+#define TORC_NODE_ADMIN_HTTP_LOGIN_H
+
+struct MHD_Connection;
+struct node;
+
+#define HTTP_LOGIN_CHALLENGE                                                                       \
+    "Basic realm=\"Torc\", charset=\"UTF-8\"" /* send it with status 401                           \
+                                               */
+
+struct http_refusal {
+    unsigned status;  /* 0 = the request may be answered */
+    const char *text; /* static */
+};
+
+struct http_refusal http_login_check(struct node *node, struct MHD_Connection *connection,
+                                     const char *path);
+
+#endif

@@ -1,0 +1,62 @@
+/* Rows of the command table: users and rate limits. */
+#include "node/commands/handlers.h"
+#include "node/table/rows.h"
+
+#define O_N_USERS "O(N) where N is the number of users."
+#define O_N_RULES "O(N) where N is the number of the user's rules."
+#define O_N_LIMITS "O(N) where N is the number of limits."
+
+static const struct command acl_subcommands[] = {
+    {"acl|cat", -2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_cat_command,
+     "Lists the categories, or the commands of one.", "6.0.0", "O(1)", NULL},
+    {"acl|deluser", -3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_deluser_command,
+     "Deletes users and closes their connections, at every node.", "6.0.0", O_N_USERS, NULL},
+    {"acl|dryrun", -4, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_dryrun_command,
+     "Tells whether a user may run a command, without running it.", "7.0.0", O_N_RULES, NULL},
+    {"acl|genpass", -2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_genpass_command,
+     "Returns a random password.", "6.0.0", "O(1)", NULL},
+    {"acl|getuser", 3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_getuser_command,
+     "Describes a user.", "6.0.0", O_N_RULES, NULL},
+    {"acl|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_help_command,
+     "Lists the subcommands.", "6.0.0", "O(1)", NULL},
+    {"acl|list", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_list_command,
+     "Returns the users as lines of an ACL file.", "6.0.0", O_N_USERS, NULL},
+    {"acl|load", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_file_command,
+     "Replaces the cluster's users by those of the node's ACL file.", "6.0.0", O_N_USERS, NULL},
+    {"acl|log", -2, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_log_command,
+     "Returns or clears the requests and logins that the node has refused.", "6.0.0",
+     "O(N) where N is the number of entries.", NULL},
+    {"acl|save", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_file_command,
+     "Writes the cluster's users to the node's ACL file.", "6.0.0", O_N_USERS, NULL},
+    {"acl|setuser", -3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_setuser_command,
+     "Creates or changes a user at every node.", "6.0.0", O_N_USERS, NULL},
+    {"acl|users", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_users_command,
+     "Returns the names of the users.", "6.0.0", O_N_USERS, NULL},
+    {"acl|whoami", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_whoami_command,
+     "Returns the name of the connection's user.", "6.0.0", "O(1)", NULL},
+    {0},
+};
+
+static const struct command limit_subcommands[] = {
+    {"torc.limit|del", 4, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, torc_limit_change_command,
+     "Removes the rate limit of a user or key prefix.", "7.2.0", O_N_LIMITS, NULL},
+    {"torc.limit|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, acl_help_command,
+     "Lists the subcommands.", "7.2.0", "O(1)", NULL},
+    {"torc.limit|list", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, torc_limit_list_command,
+     "Returns the rate limits, and how many commands each has refused at the node.", "7.2.0",
+     O_N_LIMITS, NULL},
+    {"torc.limit|set", -5, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, torc_limit_change_command,
+     "Limits the commands a second of a user or key prefix, at every node.", "7.2.0", O_N_LIMITS,
+     NULL},
+    {0},
+};
+
+const struct command access_rows[] = {
+    {"acl", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, NULL, "Commands about users.", "6.0.0",
+     O_SUBCOMMAND, acl_subcommands},
+    {"torc.limit", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, NULL, "Commands about rate limits.",
+     "7.2.0", O_SUBCOMMAND, limit_subcommands},
+    {"torc.seed", 3, FAST | LOADING | NO_AUTH, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, torc_seed_command,
+     "Lets a joining node ask for the view.", "7.2.0", "O(1)", NULL},
+    {0},
+};
