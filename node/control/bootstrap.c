@@ -11,7 +11,8 @@ static bool is_founder(const struct seed_calls *calls)
     const struct node *node = calls->control->node;
     const struct seed *first = &calls->seeds[0];
     return node->config.bootstrap && strcmp(first->host, node->announce) == 0 &&
-           first->port == node->config.announce_port;
+           (first->port == node->config.announce_port ||
+            first->port == node->config.announce_tls_port);
 }
 
 void bootstrap_explain(const struct seed_calls *calls)

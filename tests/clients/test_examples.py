@@ -33,7 +33,10 @@ MARK = re.compile(r"<!-- not run: (?P<commands>.+?), which .+? -->\n\n\Z")
 # What an example may not do here: each is marked on its page. The value says whether that is still so.
 BARRED = {
     "sudo": True,
-    "docker": not (ROOT / "Dockerfile").exists(),
+    "docker": True,
+    "helm": True,
+    "kubectl": True,
+    "./dev package": True,
     "./dev test": True,
     "./dev lint": True,
     "ninja -C build sim_cluster": True,

@@ -116,6 +116,7 @@ def test_down_leaves_alone_what_is_not_ours(dev):
     (["up", "--nodes", "many"], "many"),
     (["up", "--nodes"], "--nodes"),
     (["up", "--count", "3"], "--count"),
+    (["package", "--rpm"], "--trials"),
     (["sim", "--seed", "x"], "--seed"),
     (["fuzz", "--seconds", "x"], "--seconds"),
     (["bench", "everything"], "traces"),
@@ -128,7 +129,7 @@ def test_wrong_arguments_are_named(dev, arguments, said):
 def test_help_has_a_line_for_each_verb(dev):
     code, text = dev("help")
     assert code == 0
-    for verb in ("up", "down", "test", "lint", "bench", "fuzz", "sim", "clean", "help"):
+    for verb in ("up", "down", "test", "lint", "bench", "fuzz", "sim", "package", "clean", "help"):
         assert re.search(rf"^  {verb}\b.{{20,}}$", text, re.MULTILINE)
     assert all(len(line) <= 80 for line in text.splitlines())
 

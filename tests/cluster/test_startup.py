@@ -6,6 +6,7 @@ import socket
 
 import pytest
 
+from secure_cluster import Keys
 from torc_cluster import PATIENCE, Cluster, Node, listening_socket, slot_of, wait_until
 
 FOUNDING = "founding the cluster"
@@ -103,3 +104,13 @@ def test_no_cluster_is_founded_if(empty, bootstrap, first, answer):
                 connection.recv(4096)
                 connection.sendall(answer)
     assert FOUNDING not in node.log()
+
+
+def test_bootstrap_with_tls_ports_a_secret_and_a_password(empty):
+    keys = Keys(empty.folder)
+    ports = (empty.base, empty.base + 1)
+    options = [*keys.options(), "--secret-file", keys.secret, "--requirepass", "sesame", "--bootstrap", "yes",
+               "--join", ",".join(f"127.0.0.1:{port}" for port in ports)]
+    nodes = [add_node(empty, "--port", 0, "--tls-port", port, *options).start() for port in ports]
+    wait_until(lambda: "has all its copies" in nodes[1].log(), 20)
+    assert [node.log().count(FOUNDING) for node in nodes] == [1, 0]

@@ -1,0 +1,12 @@
+{{- /* The list is not in the pod template, so a change of replicas restarts no pod. 16 names fit --join. */}}
+{{- $seeds := list }}
+{{- range until (min .Values.replicas 16 | int) }}
+{{- $seeds = append $seeds (printf "%s-%d.%s:7001" (include "torc.name" $) . (include "torc.domain" $)) }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "torc.name" . }}
+  {{- include "torc.metadata" . | nindent 2 }}
+data:
+  join: {{ join "," $seeds | quote }}

@@ -1,0 +1,29 @@
+# For clients: any pod that is ready serves any key.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "torc.name" . }}
+  {{- include "torc.metadata" . | nindent 2 }}
+  annotations: {{ toJson .Values.service.annotations }}
+spec:
+  type: {{ .Values.service.type }}
+  selector:
+    {{- include "torc.selector" . | nindent 4 }}
+  ports:
+    - {name: client, port: 7001, targetPort: client}
+    - {name: direct, port: 8001, targetPort: direct}
+---
+# Gives each pod its name. The pods must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "torc.name" . }}-nodes
+  {{- include "torc.metadata" . | nindent 2 }}
+    app.kubernetes.io/component: nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "torc.selector" . | nindent 4 }}
+  ports:
+    - {name: admin, port: 9001, targetPort: admin}

@@ -1,0 +1,67 @@
+image:
+  # Required: where you have pushed the image of deploy/Dockerfile.
+  repository: ""
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# Three pods survive the loss of one. Before you lower this, read "Scale" in docs/install.md.
+replicas: 3
+
+# More options of torc-node, without their dashes. For example: {copies: 3, eviction: lru}
+options: {}
+
+# A node uses 80 % of the memory limit. Its threads follow the CPU limit, or options.threads.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+auth:
+  # A Secret with the keys "secret" (between nodes) and "password" (of the default user).
+  # Without one the chart draws both. Tools that only render the chart, such as Argo CD, need one.
+  existingSecret: ""
+  # A Secret with the key "users.acl", in Redis's ACL format. It replaces the password.
+  usersSecret: ""
+
+tls:
+  # A Secret with the keys tls.crt, tls.key and ca.crt. With it, the ports speak only TLS.
+  existingSecret: ""
+  # Client certificates: "no", optional or required.
+  clients: "no"
+
+shutdown:
+  # How long a pod that is deleted waits for /safe-to-stop.
+  waitSeconds: 60
+  # How long it may then spend on handing its slots over.
+  handOverSeconds: 30
+
+# The volume of each pod holds its identity, its votes and the cluster's settings, but no keys.
+storage:
+  size: 1Gi
+  className: ""
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  labels: {}
+  # A Secret with the keys "username" and "password". Required if you set a Secret under auth.
+  existingSecret: ""
+
+# ScheduleAnyway prefers an even spread of the pods. DoNotSchedule demands it.
+spread:
+  zones: ScheduleAnyway
+  machines: ScheduleAnyway
+
+clusterDomain: cluster.local
+podAnnotations: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+affinity: {}

@@ -1,0 +1,255 @@
+# Made by tools/render_chart.sh from sources with the digest 68c1117d1fc720503de946b721e9e3d3. Do not edit.
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: torc
+      app.kubernetes.io/instance: "cache"
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+data:
+  join: "cache-torc-0.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-1.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-2.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-3.cache-torc-nodes.shop.svc.cluster.local:7001"
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+  annotations: {"team":"a: b"}
+spec:
+  type: LoadBalancer
+  selector:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+  ports:
+    - {name: client, port: 7001, targetPort: client}
+    - {name: direct, port: 8001, targetPort: direct}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: cache-torc-nodes
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/component: nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+  ports:
+    - {name: admin, port: 9001, targetPort: admin}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  replicas: 4
+  serviceName: cache-torc-nodes
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  minReadySeconds: 5
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: torc
+      app.kubernetes.io/instance: "cache"
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: torc
+        app.kubernetes.io/instance: "cache"
+      annotations: {"team":"shop"}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 480
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        seccompProfile: {type: RuntimeDefault}
+      imagePullSecrets:
+        - name: "registry"
+      nodeSelector: {"pool":"memory"}
+      priorityClassName: "high"
+      tolerations: [{"key":"cache","operator":"Exists"}]
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: torc
+              app.kubernetes.io/instance: "cache"
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: torc
+              app.kubernetes.io/instance: "cache"
+      containers:
+        - name: torc
+          image: "registry.example/torc:1"
+          imagePullPolicy: IfNotPresent
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            - name: JOIN
+              valueFrom:
+                configMapKeyRef: {name: cache-torc, key: join}
+          args:
+            - --announce=$(POD_NAME).cache-torc-nodes.shop.svc.cluster.local
+            - --join=$(JOIN)
+            - --bootstrap=yes
+            - --zone=$(ZONE)
+            - --leave-timeout=120
+            - --secret-file=/etc/torc/secrets/secret
+            - --aclfile=/etc/torc/secrets/users.acl
+            - --port=0
+            - --tls-port=7001
+            - --tls-cert=/etc/torc/secrets/tls.crt
+            - --tls-key=/etc/torc/secrets/tls.key
+            - --tls-ca=/etc/torc/secrets/ca.crt
+            - --tls-clients=required
+            - "--cluster-name=a\"$$(POD_NAME)"
+            - "--latency-tracking=no"
+            - "--tracking-table-max-keys=2000000"
+            - "--weight=1.5"
+          ports:
+            - {name: client, containerPort: 7001}
+            - {name: direct, containerPort: 8001}
+            - {name: admin, containerPort: 9001}
+            - {name: bus, containerPort: 17001}
+            - {name: gossip, containerPort: 17001, protocol: UDP}
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          livenessProbe:
+            httpGet: {path: /healthz, port: admin}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - timeout
+                  - "303"
+                  - sh
+                  - -c
+                  - sleep 2; until torc-probe /safe-to-stop; do sleep 1; done
+          resources: {"limits":{"memory":"1Gi"},"requests":{"cpu":"500m","memory":"1Gi"}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: state, mountPath: /var/lib/torc}
+            - {name: secrets, mountPath: /etc/torc/secrets, readOnly: true}
+      volumes:
+        - name: secrets
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret:
+                  name: "own"
+                  items:
+                    - {key: secret, path: secret}
+              - secret:
+                  name: "users"
+                  items:
+                    - {key: users.acl, path: users.acl}
+              - secret:
+                  name: "certificate"
+                  items:
+                    - {key: tls.crt, path: tls.crt}
+                    - {key: tls.key, path: tls.key}
+                    - {key: ca.crt, path: ca.crt}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: state
+      spec:
+        accessModes: [ReadWriteOnce]
+        storageClassName: "fast"
+        resources:
+          requests: {storage: "1Gi"}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    release: prometheus
+spec:
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: torc
+      app.kubernetes.io/instance: "cache"
+      app.kubernetes.io/component: nodes
+  endpoints:
+    - port: admin
+      path: /metrics
+      scheme: https
+      interval: "15s"
+      basicAuth:
+        username: {name: "login", key: username}
+        password: {name: "login", key: password}
+      tlsConfig:
+        serverName: cache-torc-0.cache-torc-nodes.shop.svc.cluster.local
+        ca:
+          secret: {name: "certificate", key: ca.crt}
+        cert:
+          secret: {name: "certificate", key: tls.crt}
+        keySecret: {name: "certificate", key: tls.key}

@@ -1,0 +1,19 @@
+# The other branch of each condition in the templates.
+image: {repository: registry.example/torc, tag: "1", pullSecrets: [registry]}
+replicas: 4
+options:
+  cluster-name: a"$(POD_NAME)
+  latency-tracking: no
+  tracking-table-max-keys: 2000000
+  weight: 1.5
+auth: {existingSecret: own, usersSecret: users}
+tls: {existingSecret: certificate, clients: required}
+shutdown: {waitSeconds: 300, handOverSeconds: 120}
+storage: {className: fast}
+service: {type: LoadBalancer, annotations: {team: "a: b"}}
+serviceMonitor: {enabled: true, labels: {release: prometheus}, existingSecret: login}
+spread: {zones: DoNotSchedule}
+podAnnotations: {team: shop}
+priorityClassName: high
+nodeSelector: {pool: memory}
+tolerations: [{key: cache, operator: Exists}]

@@ -1,0 +1,115 @@
+"""The compose file and the Helm chart, by their schemas. trial_containers.py runs their commands."""
+
+import json
+import os
+import subprocess
+
+import jsonschema
+import pytest
+import yaml
+
+from deployment import DEPLOY, Chart, compose_services, dockerfile, options_of, run
+from torc_cluster import NODE, ROOT
+
+CHART = DEPLOY / "helm" / "torc"
+
+
+@pytest.fixture(params=["default", "full"])
+def chart(request):
+    return Chart(request.param)
+
+
+def schema_faults(objects):
+    return run("node", ROOT / "tests/deploy/check_schemas.js", input=json.dumps(objects),
+               env=dict(os.environ, NODE_PATH=str(ROOT / "tests/clients/node_modules")))
+
+
+def as_options(words):
+    options = dict(word.split("=", 1) for word in words)
+    assert options.keys() <= options_of(NODE)
+    return options
+
+
+def test_the_rendered_chart_is_current():
+    run(ROOT / "tools/render_chart.sh", "--check", limit=600)
+
+
+def test_the_objects_fit_their_schemas(chart):
+    assert schema_faults(chart.objects) == ""
+
+
+def test_the_schemas_find_a_wrong_type_and_a_misspelt_field():
+    chart = Chart("default")
+    chart.container["readynessProbe"] = {}
+    chart.pod["terminationGracePeriodSeconds"] = "long"
+    faults = schema_faults(chart.objects)
+    assert "readynessProbe is unknown" in faults and "terminationGracePeriodSeconds must be" in faults
+
+
+def test_services_budget_and_spread_select_the_pods(chart):
+    (budget,) = chart.all("PodDisruptionBudget")
+    selectors = [budget["spec"]["selector"]["matchLabels"]]
+    selectors += [rule["labelSelector"]["matchLabels"] for rule in chart.pod["topologySpreadConstraints"]]
+    for service in chart.all("Service"):
+        selectors.append(service["spec"]["selector"])
+        assert all(chart.ports[port["targetPort"]] == port["port"] for port in service["spec"]["ports"])
+    assert selectors == [chart.template["metadata"]["labels"]] * 5
+    headless = chart.named("Service", chart.stateful_set["spec"]["serviceName"])
+    assert headless["spec"]["publishNotReadyAddresses"]
+
+
+def test_prometheus_scrapes_each_pod_once():
+    chart = Chart("full")
+    monitor = chart.all("ServiceMonitor")[0]["spec"]
+    (service,) = [each for each in chart.all("Service")
+                  if monitor["selector"]["matchLabels"].items() <= each["metadata"]["labels"].items()]
+    assert monitor["endpoints"][0]["port"] in [port["name"] for port in service["spec"]["ports"]]
+
+
+def test_a_pod_finds_the_others_its_files_and_time_to_stop(chart):
+    options = as_options(chart.arguments(0, "east"))
+    hosts = [chart.host(index) for index in range(chart.stateful_set["spec"]["replicas"])]
+    assert options["--join"].split(",") == [f"{host}:{chart.ports['client']}" for host in hosts]
+    assert (options["--announce"], options["--zone"]) == (hosts[0], "east")
+    assert {value for value in options.values() if value.startswith("/")} == chart.secret_files().keys()
+    wait_s = int(chart.container["lifecycle"]["preStop"]["exec"]["command"][1])
+    assert chart.pod["terminationGracePeriodSeconds"] > wait_s + int(options["--leave-timeout"])
+    assert dict(dockerfile())["USER"] == "{runAsUser}:{runAsGroup}".format(**chart.pod["securityContext"])
+
+
+def test_options_reach_the_node_as_they_were_written():
+    assert Chart("full").arguments(0, "")[-4:] == [
+        '--cluster-name=a"$(POD_NAME)', "--latency-tracking=no", "--tracking-table-max-keys=2000000",
+        "--weight=1.5"]
+
+
+@pytest.mark.parametrize("values", [
+    {"replicas": 0}, {"replicaCount": 3}, {"options": {"port": 6379}}, {"options": {"--copies": 3}},
+    {"tls": {"clients": "yes"}},
+], ids=str)
+def test_wrong_values_are_refused(values):
+    with pytest.raises(jsonschema.ValidationError):
+        jsonschema.validate(values, json.loads((CHART / "values.schema.json").read_text()))
+
+
+def test_the_compose_file_fits_its_schema_and_the_node():
+    run("docker-compose", "-f", DEPLOY / "compose.yaml", "config", "--quiet")
+    nodes = {name: each for name, each in compose_services().items() if "ports" in each}
+    assert len(nodes) == 3
+    for name, service in nodes.items():
+        options = as_options(service["entrypoint"][1:] + service["command"])
+        assert options["--join"].split(",") == [f"{each}:7001" for each in nodes]
+        assert options["--announce"] == name and f"{name}:{options['--state-dir']}" in service["volumes"]
+
+
+def test_chart_and_compose_file_name_this_version():
+    version = run(NODE, "--version").split()[1]
+    assert yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"] == version
+    assert {service["image"] for service in compose_services().values()} == {f"torc:{version}"}
+
+
+def test_the_probe_fails_with_the_reason_unless_the_node_answers_200(new_cluster):
+    port = str(new_cluster(1)[0].http_port)
+    assert run(DEPLOY / "torc-probe", "/healthz", port) == "ok\n"
+    done = subprocess.run([DEPLOY / "torc-probe", "/safe-to-stop", port], capture_output=True, check=False)
+    assert done.returncode == 1 and b"no other node" in done.stdout

@@ -1,0 +1,117 @@
+"""The Debian packages, unpacked and used far from the source tree. trial_packages.py installs them."""
+
+import os
+import re
+import shlex
+import shutil
+
+import pytest
+
+from deployment import DEPLOY, options_of, run
+from torc_cluster import BUILD, NODE, ROOT
+
+# Each prints what its shell offers at the end of LINE.
+COMPLETE = {
+    "bash": r'''
+        read -ra COMP_WORDS <<<"$LINE"; [[ $LINE != *" " ]] || COMP_WORDS+=("")
+        COMP_LINE=$LINE COMP_POINT=${#LINE} COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+        source "bash-completion/completions/$COMP_WORDS"
+        $(complete -p "$COMP_WORDS" | cut -d " " -f 3-) "${COMP_WORDS[-1]}" "${COMP_WORDS[-2]}"
+        echo "${COMPREPLY[@]}"''',
+    "fish": r'''
+        set fish_complete_path
+        for file in fish/vendor_completions.d/*; source $file; end
+        complete -C "$LINE" | cut -f 1''',
+    # zsh completes only at a terminal. Its widget inserts all matches into the line.
+    "zsh": r'''
+        export SETUP='fpath+=($PWD/zsh/vendor-completions); autoload compinit; compinit -u
+            zstyle ":completion:*" completer _all_matches _complete
+            zstyle ":completion:*" insert true
+            zle-line-init() { LBUFFER=$LINE; zle complete-word; print -r "<<${BUFFER#${LINE% *}}>>" }
+            zle -N zle-line-init'
+        zmodload zsh/zpty; zpty shell zsh -f; zpty -w shell 'eval $SETUP'
+        zpty -r shell text '*\<\<*\>\>*'; zpty -d shell; print -r -- ${${text##*<<}%%>>*}''',
+}
+
+
+@pytest.fixture(scope="module")
+def packages(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("packages")
+    run(ROOT / "tools/make_packages.sh", BUILD, folder, limit=300,
+        env=dict(os.environ, DEB_BUILD_OPTIONS="noautodbgsym"))
+    return {path.name.split("_")[0]: path for path in folder.glob("*.deb")}
+
+
+@pytest.fixture(scope="module")
+def root(packages, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("unpacked")
+    for package in packages.values():
+        run("dpkg-deb", "--extract", package, folder)
+    return folder
+
+
+def test_each_package_has_its_licence_manuals_and_dependencies(packages, root):
+    assert packages.keys() == {"torc-node", "torc-tools", "libtorc0", "libtorc-dev"}
+    for name, package in packages.items():
+        assert (root / f"usr/share/doc/{name}/copyright").read_text() == (ROOT / "LICENSE").read_text()
+        assert "libhiredis" in run("dpkg-deb", "--field", package, "Depends")
+    manuals = {path.stem for path in root.glob("usr/share/man/*/*.gz")}
+    assert manuals == set(os.listdir(ROOT / "docs/man"))
+    assert "/etc/torc/torc.conf" in run("dpkg-deb", "--info", packages["torc-node"], "conffiles")
+
+
+def test_the_image_is_built_with_the_libraries_that_dev_installs():
+    installed = re.search(r"PACKAGES_BUILD=\(([^)]*)", (ROOT / "dev").read_text())[1].split()
+    declared = re.split(r"[,\s]+", (DEPLOY / "debian/control").read_text().split("\n\n")[0])
+    assert set(installed) - set(declared) == {"gcc", "libc6-dev", "check"}
+
+
+def test_the_programs_work_with_the_packaged_options(root, new_cluster):
+    cluster = new_cluster(1, ["--config", root / "etc/torc/torc.conf"], program=root / "usr/bin/torc-node")
+    server = f"127.0.0.1:{cluster[0].port}"
+    run(root / "usr/bin/torc-bench", "-s", server, "--keys", 100, "--seconds", 0, cwd=root)
+    assert cluster[0].ask("DBSIZE") == 100
+    assert server in run(root / "usr/bin/torc-ring", "-s", server, "slots", "key", cwd=root)
+
+
+def test_the_examples_in_the_config_file_are_options():
+    names = re.findall(r"^#(\S+)", (DEPLOY / "torc.conf").read_text(), re.MULTILINE)
+    assert names and {f"--{name}" for name in names} <= options_of(NODE)
+
+
+def test_systemd_accepts_the_unit_and_rates_it_as_hardened(root, tmp_path):
+    (packaged,) = root.rglob("torc-node.service")
+    unit = tmp_path / packaged.name
+    unit.write_text(packaged.read_text().replace("=/usr/bin", f"={root}/usr/bin"))
+    run("systemd-analyze", "verify", "--man=no", "--recursive-errors=no", unit)
+    run("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+
+
+def test_a_c_program_builds_against_the_library(root, cluster, tmp_path):
+    (libraries,) = [path.parent for path in root.rglob("libtorc.so")]
+    environment = dict(os.environ, PKG_CONFIG_PATH=f"{libraries}/pkgconfig", LD_LIBRARY_PATH=str(libraries),
+                       CMAKE_PREFIX_PATH=f"{root}/usr")
+    shutil.copy(ROOT / "client/examples/quickstart.c", tmp_path)
+    (tmp_path / "CMakeLists.txt").write_text(
+        "cmake_minimum_required(VERSION 3.22)\nproject(user C)\nfind_package(torc REQUIRED)\n"
+        "add_executable(static quickstart.c)\ntarget_link_libraries(static torc::static)\n")
+    for command in ("cc quickstart.c $(pkg-config --cflags --libs torc) -o shared && ./shared",
+                    "cmake -G Ninja . && ninja && ./static"):
+        said = run("sh", "-c", f"{command} 127.0.0.1:{cluster[0].port}", cwd=tmp_path, env=environment)
+        assert "user:9 is 81" in said
+
+
+def offered(root, shell, line):
+    environment = {"PATH": f"{root}/usr/bin:/usr/bin:/bin", "HOME": str(root), "TERM": "vt100", "LINE": line}
+    words = run(shell, "-c", COMPLETE[shell], cwd=root / "usr/share", env=environment, limit=20)
+    return {word.rstrip("=") for word in shlex.split(words)}
+
+
+@pytest.mark.parametrize("shell", COMPLETE)
+def test_completion_offers_every_option_and_their_choices(root, shell):
+    for start in ("torc-node", "torc-bench", "torc-ring rebalance"):
+        assert offered(root, shell, start + " --") == options_of(root / "usr/bin" / start.split()[0])
+    assert offered(root, shell, "torc-node --acks ") == {"in-sync", "primary"}
+    assert offered(root, shell, "torc-bench --mode ") == {"any", "direct"}
+    assert offered(root, shell, "torc-ring re") == {"remove", "rebalance"}
+    assert offered(root, shell, "torc-ring rebalance --by ") == {"bytes", "ops", "slots"}

@@ -1,0 +1,152 @@
+"""The life of the packages on a bare Debian that runs systemd. `./dev package --trials` runs this."""
+
+import os
+import platform
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from debian_folders import ENVIRONMENT, RELEASES, TRIALS, build_stages, child_of, copy_of_bare, run_in
+from deployment import run
+from released import COMMITS
+from torc_cluster import BUILD, ROOT, wait_until
+
+INSTALL = "apt-get install -y --no-install-recommends"
+KEYS = 5000
+
+
+def make_packages(release, root):
+    """Into /new, and an older torc-node into /old. On this machine's release it has the released program."""
+    native = platform.freedesktop_os_release().get("VERSION_CODENAME") == RELEASES[release]
+    if native:
+        run(ROOT / "tools/make_packages.sh", BUILD, root / "new")
+    else:
+        shutil.copytree(build_stages(release)["packages"], root / "new")
+    run_in(root, "mkdir /old && dpkg-deb --raw-extract /new/torc-node_*.deb /old/tree")
+    tree = root / "old/tree"
+    run("sed", "-i", "s/^Version: .*/Version: 0.0.1/", tree / "DEBIAN/control")
+    if native:
+        run(ROOT / "tools/build_released.sh", limit=1800)
+        shutil.copy(ROOT / "build-released" / COMMITS[-1] / "node/torc-node", tree / "usr/bin")
+        run("sed", "-i", "s/Type=notify/Type=exec/", *tree.rglob("*.service"))  # it does not notify
+    run("dpkg-deb", "-Znone", "--build", tree, root / "old")
+
+
+@pytest.fixture(scope="module", params=RELEASES)
+def booted(request):
+    """Runs a script on the machine, which has no network but its own loopback."""
+    root = copy_of_bare(request.param, TRIALS / f"machine-{request.param}")
+    make_packages(request.param, root)
+    shutil.copy(ROOT / "client/examples/quickstart.c", root / "new")
+    run_in(root, f"apt-get update && {INSTALL} systemd redis-tools openssl && "
+                 f"{INSTALL} --download-only /new/*.deb gcc pkgconf")
+    with open(TRIALS / "boot.log", "w") as log:
+        nspawn = subprocess.Popen(
+            ["systemd-nspawn", "--boot", "--directory", root, "--private-network", "--register=no",
+             "--keep-unit", "--link-journal=no", "--console=read-only"],
+            stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+            env=dict(os.environ, SYSTEMD_NSPAWN_UNIFIED_HIERARCHY="1"))
+    try:
+        init = wait_until(lambda: child_of(nspawn, "systemd"), what=f"the machine boots; see {log.name}")
+
+        def shell(script):
+            return run("nsenter", "--all", "--target", init, "sh", "-ec", script, env=ENVIRONMENT).strip()
+
+        wait_until(lambda: shell("systemctl is-active multi-user.target || true") == "active", 60)
+        yield shell
+    finally:
+        nspawn.terminate()
+        nspawn.wait(timeout=120)
+    shutil.rmtree(root)
+
+
+@pytest.fixture
+def shell(booted, request):
+    failures = request.session.testsfailed
+    yield booted
+    if request.session.testsfailed > failures:
+        print(booted("journalctl --lines 60"))
+    booted("systemctl stop 'peer-*'; dpkg --purge torc-node torc-tools; rm -rf /var/lib/torc /etc/torc")
+
+
+def service(shell, field):
+    return shell(f"systemctl show --value --property {field} torc-node")
+
+
+def test_install_use_and_purge(shell):
+    before = os.times()
+    shell(f"{INSTALL} /new/torc-node_*.deb")
+    assert shell("redis-cli -p 7001 set hello world") == "OK"
+    _, _, user_s, system_s, elapsed_s = (now - then for now, then in zip(os.times(), before))
+    print(f"\nfrom apt-get install to the first SET: {elapsed_s:.1f} s, {user_s + system_s:.1f} s of CPU")
+    assert (service(shell, "ActiveState"), service(shell, "UnitFileState")) == ("active", "enabled")
+    status = shell(f"cat /proc/{service(shell, 'MainPID')}/status")
+    assert f"Uid:\t{shell('id -u torc')}\t" in status and "CapBnd:\t0000000000000000" in status
+    assert "warning" not in shell("journalctl --unit torc-node")
+    assert "io_transport:uring" in shell("redis-cli -p 7001 info server")
+
+    shell(f"{INSTALL} /new/*.deb gcc pkgconf")
+    assert "user:9 is 81" in shell("cd /new; cc quickstart.c $(pkg-config --cflags --libs torc); ./a.out")
+
+    identity = shell("redis-cli -p 7001 cluster myid")
+    shell("apt-get purge -y torc-node torc-tools libtorc0 libtorc-dev")
+    assert shell("find /etc /usr /var -name '*torc*'") == "/var/lib/torc"
+    # passwd- and the like are the backups that userdel makes.
+    assert shell("grep -rlw --exclude='*-' torc /etc /proc/[0-9]*/comm || true") == ""
+    shell(f"{INSTALL} /new/torc-node_*.deb")
+    assert shell("redis-cli -p 7001 cluster myid") == identity
+
+
+def test_an_upgrade_loses_no_key(shell):
+    def wait_for_three_nodes():
+        wanted = {"cluster_size:3", "cluster_ring_changing:0", "cluster_nodes_syncing:0",
+                  "cluster_nodes_down:0"}
+        for port in (7001, 7002, 7003):
+            wait_until(lambda: wanted <= set(shell(f"redis-cli -p {port} cluster info || true").split()), 60)
+
+    def start_peer(port, program, kind):
+        shell(f"systemd-run --unit peer-{port} --service-type {kind} {program} --port {port} "
+              f"--state-dir /tmp/{port} --join 127.0.0.1:7001")
+
+    shell(f"{INSTALL} /old/*.deb /new/torc-tools_*.deb; echo 'clients-max 77' >>/etc/torc/torc.conf")
+    wait_until(lambda: shell("redis-cli -p 7001 exists key || true") == "0")
+    shell(f"torc-bench -s 127.0.0.1:7001 --keys {KEYS} --seconds 0")
+    pid = service(shell, "MainPID")
+    assert "still runs the previous version" in shell(f"{INSTALL} /new/torc-node_*.deb")
+    assert service(shell, "MainPID") == pid and int(shell("redis-cli -p 7001 dbsize")) == KEYS
+
+    for port in (7002, 7003):
+        start_peer(port, "/old/tree/usr/bin/torc-node", "exec")
+    wait_for_three_nodes()
+    # From here on only systemd's idea of readiness separates the restarts.
+    shell("systemctl restart torc-node")
+    for port in (7002, 7003):
+        shell(f"systemctl stop peer-{port}")
+        start_peer(port, "torc-node", "notify")
+    assert service(shell, "MainPID") != pid and int(shell("redis-cli -p 7001 dbsize")) == KEYS
+    assert "nothing depends on this node any more" in shell("journalctl --unit torc-node")
+    assert shell("redis-cli -p 7001 config get clients-max").endswith("77")
+
+
+def test_a_crash_restarts_the_node_and_a_wrong_option_does_not(shell):
+    shell(f"{INSTALL} /new/torc-node_*.deb")
+    shell(f"kill -KILL {int(service(shell, 'MainPID')) or 'none'}")
+    wait_until(lambda: (service(shell, "NRestarts"), service(shell, "ActiveState")) == ("1", "active"), 30)
+    shell("echo 'memory much' >>/etc/torc/torc.conf; ! systemctl restart torc-node")
+    assert service(shell, "ActiveState") == "failed"
+    wait_until(lambda: "memory: 'much'" in shell("journalctl --identifier torc-node"))
+
+
+def test_the_manual_turns_the_node_into_one_of_a_cluster(shell):
+    section = (ROOT / "docs/install.md").read_text().split("### A cluster of three")[1].split("###")[0]
+    options = re.search(r"```text\n(.*?)```", section, re.DOTALL)[1]
+    options = re.sub(r"10\.0\.0\.(\d):7001", r"127.0.0.1:700\1", options).replace("10.0.0.1", "127.0.0.1")
+    shell(f"{INSTALL} /new/torc-node_*.deb; echo '{options}' >>/etc/torc/torc.conf")
+    shell("\n".join(re.findall(r"^    sudo (.*)", section, re.MULTILINE)))
+    for port in (7002, 7003):
+        shell(f"systemd-run --unit peer-{port} torc-node --config /etc/torc/torc.conf --port {port} "
+              "--state-dir $(mktemp -d)")
+    ask = "REDISCLI_AUTH=$(cat /etc/torc/password) redis-cli -p 7001 cluster info || true"
+    wait_until(lambda: "cluster_size:3" in shell(ask) and service(shell, "ActiveState") == "active", 60)
