@@ -9,8 +9,6 @@
 #include "node/resp/info_text.h"
 #include "node/resp/number.h"
 
-#include <inttypes.h>
-
 #define HISTOGRAM "redis_commands_latencies_usec"
 #define HISTOGRAM_BOUND_US_MAX (1u << 20) /* bounds are powers of two, as in Redis */
 
@@ -28,7 +26,8 @@ static void write_metric_heading(struct buf *out, const struct plain_metric *met
 /* Values are printable ASCII: options and the names of errors allow nothing else. */
 static void write_label(struct buf *out, const char *name, struct bytes value)
 {
-    buf_append_format(out, "%s=\"", name);
+    buf_append_text(out, name);
+    buf_append_text(out, "=\"");
     for (size_t i = 0; i < value.size; i++) {
         if (value.data[i] == '"' || value.data[i] == '\\') {
             buf_append_text(out, "\\");
@@ -45,7 +44,9 @@ static void write_value(struct buf *out, const struct plain_metric *metric, stru
     if (metric->divisor != 0 && parse_double(value, &number)) {
         value = (struct bytes){digits, format_double(digits, number / metric->divisor)};
     }
-    buf_append_format(out, " %.*s\n", (int)value.size, value.data);
+    buf_append_text(out, " ");
+    buf_append(out, value.data, value.size);
+    buf_append_text(out, "\n");
 }
 
 static void write_plain(struct buf *out, const struct plain_metric *metric, struct bytes figures)
@@ -79,7 +80,8 @@ static void write_labeled(struct buf *out, const struct labeled_metric *row, str
         }
         const struct bytes value = info_text_item(line.value, row->metric.field);
         if (value.size > 0) {
-            buf_append_format(out, "%s{", row->metric.name);
+            buf_append_text(out, row->metric.name);
+            buf_append_text(out, "{");
             write_label(out, row->label, label_of(row, &line));
             buf_append_text(out, "}");
             write_value(out, &row->metric, value);
@@ -121,6 +123,24 @@ static void write_state(struct buf *out, struct node *node, struct bytes figures
     write_flag(out, "torc_ready", "1 if /readyz answers 200.", readiness_look(node));
 }
 
+/* `bound` is NULL unless the sample is a bucket. There may be thousands of these lines, and printf
+ * would double the time of a scrape. */
+static void write_histogram_sample(struct buf *out, const char *name, const char *command,
+                                   const char *bound, uint64_t value)
+{
+    char digits[NUMBER_INT64_SIZE];
+    buf_append_text(out, name);
+    buf_append_text(out, "{cmd=\"");
+    buf_append_text(out, command);
+    if (bound != NULL) {
+        buf_append_text(out, "\",le=\"");
+        buf_append_text(out, bound);
+    }
+    buf_append_text(out, "\"} ");
+    buf_append(out, digits, format_uint64(digits, value));
+    buf_append_text(out, "\n");
+}
+
 static void write_histogram(struct buf *out, const char *command, const struct command_total *total)
 {
     uint64_t calls = 0;
@@ -130,17 +150,16 @@ static void write_histogram(struct buf *out, const char *command, const struct c
              bucket <= last; bucket++) {
             calls += total->latency[bucket];
         }
-        buf_append_format(out, HISTOGRAM "_bucket{cmd=\"%s\",le=\"%" PRIu64 "\"} %" PRIu64 "\n",
-                          command, bound_us, calls);
+        char bound[NUMBER_INT64_SIZE] = "";
+        format_uint64(bound, bound_us);
+        write_histogram_sample(out, HISTOGRAM "_bucket", command, bound, calls);
     }
     for (; bucket < LATENCY_BUCKETS; bucket++) {
         calls += total->latency[bucket];
     }
-    buf_append_format(out, HISTOGRAM "_bucket{cmd=\"%s\",le=\"+Inf\"} %" PRIu64 "\n", command,
-                      calls);
-    buf_append_format(out, HISTOGRAM "_sum{cmd=\"%s\"} %" PRIu64 "\n", command,
-                      total->time_ns / 1000);
-    buf_append_format(out, HISTOGRAM "_count{cmd=\"%s\"} %" PRIu64 "\n", command, calls);
+    write_histogram_sample(out, HISTOGRAM "_bucket", command, "+Inf", calls);
+    write_histogram_sample(out, HISTOGRAM "_sum", command, NULL, total->time_ns / 1000);
+    write_histogram_sample(out, HISTOGRAM "_count", command, NULL, calls);
 }
 
 static void write_histograms(struct buf *out, struct node *node)

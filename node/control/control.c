@@ -142,7 +142,6 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     quorum_driver_tick(control);
     settings_driver_tick(control);
     takeover_driver_tick(control->takeover, clock_monotonic_ms());
-    peer_figures_tick(control);
 }
 
 static void on_view_fetched(struct control *control, struct bytes content)
@@ -420,7 +419,7 @@ struct control *control_create(struct node *node)
     }
     pthread_mutex_init(&control->offer_lock, NULL);
     pthread_mutex_init(&control->twins.lock, NULL);
-    peer_figures_init(&control->figures);
+    peer_figures_init(control);
     prng_init(&control->prng, clock_ms(CLOCK_REALTIME) ^ clock_ms(CLOCK_MONOTONIC) << 20);
     control->transports.loop = control->loop;
     control->links = (struct links){.node = node, .transports = &control->transports};
@@ -493,7 +492,7 @@ void control_destroy(struct control *control)
     ring_wish_deinit(&control->wish_ring);
     old_members_deinit(&control->old_members);
     state_file_close(&control->state_file);
-    peer_figures_deinit(&control->figures);
+    peer_figures_deinit(control);
     pthread_mutex_destroy(&control->twins.lock);
     pthread_mutex_destroy(&control->offer_lock);
     ev_loop_destroy(control->loop);

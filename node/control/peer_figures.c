@@ -23,13 +23,21 @@ struct peer_answer {
     uint64_t unanswered_since_ms; /* 0 = no request is open */
 };
 
-void peer_figures_init(struct peer_figures *figures)
+static void ask_all(struct ev_loop *loop, ev_async *watcher, int events);
+
+void peer_figures_init(struct control *control)
 {
+    struct peer_figures *figures = &control->figures;
     pthread_mutex_init(&figures->lock, NULL);
+    ev_async_init(&figures->wanted, ask_all);
+    figures->wanted.data = control;
+    ev_async_start(control->loop, &figures->wanted);
 }
 
-void peer_figures_deinit(struct peer_figures *figures)
+void peer_figures_deinit(struct control *control)
 {
+    struct peer_figures *figures = &control->figures;
+    ev_async_stop(control->loop, &figures->wanted);
     for (size_t i = 0; i < NODES_MAX; i++) {
         if (figures->by_peer[i] != NULL) {
             buf_deinit(&figures->by_peer[i]->text);
@@ -46,8 +54,7 @@ uint64_t peer_figures_period_ms(const struct view *view)
 
 void peer_figures_refresh(struct control *control)
 {
-    atomic_store(&control->figures.wanted, true);
-    node_wake_control(control->node);
+    ev_async_send(control->loop, &control->figures.wanted);
 }
 
 static enum figures_state state_of(const struct peer_answer *answer, const struct view *view)
@@ -115,12 +122,12 @@ static void ask(struct control *control, struct peer *peer)
     control_request_send(control, peer, 1, &command, on_answer);
 }
 
-void peer_figures_tick(struct control *control)
+static void ask_all(struct ev_loop *loop, ev_async *watcher, int events)
 {
+    (void)loop;
+    (void)events;
+    struct control *control = watcher->data;
     struct node *node = control->node;
-    if (!atomic_exchange(&control->figures.wanted, false)) {
-        return;
-    }
     const struct view *view = node_view(node);
     for (size_t i = 0; view != NULL && i < view->node_count; i++) {
         const struct view_node *other = &view->nodes[i];

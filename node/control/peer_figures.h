@@ -10,14 +10,14 @@
 #include "base/limits.h"
 #include "ring/view.h"
 
+#include <ev.h>
 #include <pthread.h>
-#include <stdatomic.h>
 
 struct control;
 struct peer_answer;
 
 struct peer_figures {
-    _Atomic bool wanted;
+    ev_async wanted; /* not node_wake_control, which would end an idle node's rest */
     pthread_mutex_t lock;
     struct peer_answer *by_peer[NODES_MAX]; /* lock; NULL until the peer is asked */
 };
@@ -28,8 +28,8 @@ enum figures_state {
     FIGURES_SILENT,
 };
 
-void peer_figures_init(struct peer_figures *figures);
-void peer_figures_deinit(struct peer_figures *figures);
+void peer_figures_init(struct control *control);
+void peer_figures_deinit(struct control *control);
 
 /* How often a page should ask. It grows with the cluster, which keeps the cost per second flat. */
 uint64_t peer_figures_period_ms(const struct view *view);
@@ -38,7 +38,5 @@ void peer_figures_refresh(struct control *control);
 /* Any thread. If the node's figures are fresh, appends them, in the format of INFO. */
 enum figures_state peer_figures_read(struct control *control, const struct view *view,
                                      const struct node_id *id, struct buf *out);
-/* Control thread, when it is woken. */
-void peer_figures_tick(struct control *control);
 
 #endif

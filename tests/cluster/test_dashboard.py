@@ -4,7 +4,7 @@ import pytest
 from selenium.webdriver import ActionChains, Keys
 
 from browser import Browser
-from monitoring import repeat, scrape
+from http_port import repeat, scrape
 from released import COMMITS, NEW, released
 from ring_tool import address
 from torc_cluster import slot_of, wait_until

@@ -2,7 +2,7 @@
 
 import pytest
 
-from monitoring import repeat
+from http_port import repeat
 from torc_cluster import encode, key_for, pairs, slot_of, wait_until
 
 NULL_SIZE = len(b"$-1\r\n")

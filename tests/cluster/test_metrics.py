@@ -5,7 +5,7 @@ import re
 
 import yaml
 
-from monitoring import repeat, scrape
+from http_port import repeat, scrape
 from torc_cluster import ROOT, SLOT_COUNT, encode, parse_info, wait_until
 
 DEPLOY = ROOT / "deploy" / "monitoring"
