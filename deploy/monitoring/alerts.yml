@@ -114,3 +114,24 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "One key at {{ $labels.instance }} uses {{ $value | humanize1024 }}B."
+
+      - alert: TorcCertificateExpiring
+        expr: torc_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} has less than 14 days left."
+
+      - alert: TorcFailedLogins
+        expr: rate(redis_acl_access_denied_auth_total[5m]) > 0.1 and on (job, instance) torc_node_info
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Logins keep failing at {{ $labels.instance }}."
+
+      - alert: TorcRateLimited
+        expr: rate(torc_rate_limited_commands_total[5m]) > 1
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "Rate limits refuse {{ $value | humanize }} commands a second at {{ $labels.instance }}."

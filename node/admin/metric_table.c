@@ -79,6 +79,23 @@ const struct plain_metric plain_metrics[] = {
     {"biggest_key_bytes", "torc_biggest_key_bytes", GAUGE,
      "Memory of the biggest key found; 0 = none of 64 KiB or more."},
 
+    /* Security */
+    {"acl_access_denied_auth", "redis_acl_access_denied_auth_total", COUNTER, "Failed logins."},
+    {"acl_access_denied_cmd", "redis_acl_access_denied_cmd_total", COUNTER, "Commands denied."},
+    {"acl_access_denied_key", "redis_acl_access_denied_key_total", COUNTER, "Keys denied."},
+    {"acl_access_denied_channel", "redis_acl_access_denied_channel_total", COUNTER,
+     "Channels denied."},
+    {"rate_limited_commands", "torc_rate_limited_commands_total", COUNTER,
+     "Commands refused by a rate limit."},
+    {"tls_cert_expires_at", "torc_tls_certificate_expiry_timestamp_seconds", GAUGE,
+     "When the certificate expires, in Unix time."},
+    {"tls_handshakes_failed", "torc_tls_handshakes_failed_total", COUNTER,
+     "Failed TLS handshakes."},
+    {"failed_reloads", "torc_credential_reloads_failed_total", COUNTER,
+     "Failed reloads of the certificate or the cluster secret."},
+    {"datagrams_refused", "torc_datagrams_refused_total", COUNTER,
+     "Datagrams that failed the check of the cluster secret."},
+
     /* The cluster, by this node's view */
     {"cluster_enabled", "redis_cluster_enabled", GAUGE, "Always 1."},
     {"cluster_known_nodes", "redis_cluster_known_nodes", GAUGE, "Nodes in the view."},

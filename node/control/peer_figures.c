@@ -12,7 +12,7 @@
 
 #define PERIOD_MS 1000
 #define NODES_PER_PERIOD 16
-#define FRESH_PERIODS 3
+#define FRESH_PERIODS 10 /* a page on a slow link polls less often than it should */
 #define SILENT_AFTER_MS 1500
 #define FIGURES_SIZE_MAX (256u * 1024) /* several times the size with every command in use */
 

@@ -91,6 +91,15 @@ def test_a_pipeline_keeps_its_order_and_its_reply_mode(cluster, hotkeys):
     assert report(hotkeys("GET"))["by-net-bytes"][0] == b"a"
 
 
+def test_transactions_and_scripts_count_for_their_keys(cluster, hotkeys):
+    hotkeys("START METRICS 1 NET")
+    client = cluster[0].client()
+    client.pipeline().set("a", 1).set("b", 1).execute()
+    client.pipeline().incr("c").execute()
+    client.eval("return redis.call('GET', KEYS[1])", 1, "d")
+    assert set(report(hotkeys("GET"))["by-net-bytes"][::2]) == {b"a", b"b", b"c", b"d"}
+
+
 def test_bad_arguments_start_nothing(hotkeys):
     for arguments, error in {
         "": "METRICS parameter is required",

@@ -1,11 +1,15 @@
 """/metrics, and the alert rules and dashboards that read it."""
 
+import base64
 import json
 import re
+import ssl
 
+import pytest
 import yaml
 
-from http_port import repeat, scrape
+from http_port import Metrics, repeat, scrape
+from secure_cluster import Keys, TlsCluster, http_get
 from torc_cluster import ROOT, SLOT_COUNT, encode, parse_info, wait_until
 
 DEPLOY = ROOT / "deploy" / "monitoring"
@@ -18,9 +22,50 @@ DASHBOARD_763 = """
     redis_evicted_keys_total redis_net_input_bytes_total redis_net_output_bytes_total"""
 
 
-def test_every_metric_that_is_named_anywhere_exists(cluster):
-    cluster[0].ask("no-such-command")
-    metrics = scrape(cluster[0])
+@pytest.fixture(scope="module")
+def secured(tmp_path_factory):
+    """A node of a cluster with TLS, a secret, and users."""
+    keys = Keys(tmp_path_factory.mktemp("keys"))
+    with TlsCluster(keys, 2, ["--secret-file", keys.secret], password="admin-password") as cluster:
+        assert cluster[0].ask("ACL", "SETUSER", "scraper", "on", ">pw", "+info") == b"OK"
+        assert cluster[0].ask("ACL", "SETUSER", "viewer", "on", ">pw", "+info", "%R~*") == b"OK"
+        yield cluster[0]
+
+
+def get_as(login, node, path):
+    header = {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()}
+    return http_get(node, path, node.cluster.context, header)
+
+
+def scrape_secured(node):
+    return Metrics(get_as("scraper:pw", node, "/metrics")[1].decode())
+
+
+def test_the_page_and_the_metrics_need_tls_and_a_login(secured):
+    for path in ["/metrics", "/", "/dashboard/main.js", "/dashboard/ring", "/dashboard/figures"]:
+        assert b"https" in http_get(secured, path, None)[1].lower()
+        assert http_get(secured, path, secured.cluster.context)[0] == 401
+        assert get_as("scraper:pw", secured, path)[0] == (200 if path == "/metrics" else 403)
+        assert get_as("viewer:pw", secured, path)[0] == 200
+    assert get_as("viewer:pw", secured, "/dashboard/../http.c")[0] == 404
+    wait_until(lambda: get_as("viewer:pw", secured, "/dashboard/figures")[1].count(b"state:fresh") == 2)
+
+
+def test_failed_logins_refused_rates_and_the_certificate(secured):
+    assert get_as("scraper:wrong", secured, "/metrics")[0] == 401
+    with secured.raw() as raw:
+        expiry = ssl.cert_time_to_seconds(raw.socket.getpeercert()["notAfter"])
+        raw.command("TORC.LIMIT", "SET", "PREFIX", "slow:", 1)
+        refused = sum("LIMITED" in str(raw.command("GET", "slow:1")) for _ in range(20))
+    metrics = scrape_secured(secured)
+    assert metrics.value("redis_acl_access_denied_auth_total") == 1
+    assert metrics.value("torc_rate_limited_commands_total") == refused > 0
+    assert metrics.value("torc_tls_certificate_expiry_timestamp_seconds") == expiry
+
+
+def test_every_metric_that_is_named_anywhere_exists(secured):
+    secured.ask("no-such-command")
+    metrics = scrape_secured(secured)
     files = [DEPLOY / "alerts.yml", DEPLOY / "grafana.json", ROOT / "docs" / "monitoring.md",
              ROOT / "node" / "admin" / "metric_table.c"]
     named = set(METRIC.findall(DASHBOARD_763 + " " + " ".join(file.read_text() for file in files)))
@@ -58,6 +103,16 @@ def test_counters_count_what_clients_did(cluster):
     buckets = [sample.value for sample in metrics.all("redis_commands_latencies_usec_bucket", cmd="get")]
     assert buckets == sorted(buckets)
     assert 1800 < buckets[-1] == metrics.value("redis_commands_latencies_usec_count", cmd="get") <= 2200
+
+
+def test_the_histogram_is_in_microseconds(cluster):
+    cluster[0].ask("CONFIG", "RESETSTAT")
+    cluster[0].ask("ECHO", "x" * 100_000)
+    metrics = scrape(cluster[0])
+    usec = metrics.value("redis_commands_latencies_usec_sum", cmd="echo")
+    for bucket in metrics.all("redis_commands_latencies_usec_bucket", cmd="echo"):
+        bound = float(bucket.labels["le"])
+        assert usec <= bound * 1.07 if bucket.value == 1 else usec >= bound  # times are known within 6 %
 
 
 def test_the_nodes_add_up_to_the_cluster(cluster):

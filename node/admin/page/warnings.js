@@ -38,6 +38,8 @@ const NODE_CHECKS = [
   ['warning', ({ figures }) => figures.now.runs_twice, 'sees two processes with one node id',
     'A state directory was copied. Its log names both processes.'],
   ['notice', ({ figures }) => figures.rate('acl_access_denied_auth') > 0, 'refuses logins', 'ACL LOG names the clients.'],
+  ['notice', ({ figures }) => figures.rate('rate_limited_commands') > 0, 'refuses commands over a rate limit',
+    'TORC.LIMIT LIST shows which limit.'],
   ['notice', (node) => node.status === 'syncing', 'is being refilled', 'It comes up by itself.'],
 ];
 
