@@ -2,7 +2,6 @@ include(${PROJECT_SOURCE_DIR}/cmake/layer.cmake)
 find_library(LIBEV ev REQUIRED)
 pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
-pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl>=3.0)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 
 # The rooms of the node, each a library that links only rooms before it; see tools/check_layers.py for

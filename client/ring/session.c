@@ -143,6 +143,20 @@ static void asked_deinit(struct asked *asked)
     free(asked->nodes);
 }
 
+/* Without this a user who lacks a right would only see nodes that seem not to answer. */
+static int report_denial(const struct answers *answers)
+{
+    for (size_t i = 0; i < answers->count; i++) {
+        const redisReply *reply = answers->replies[i];
+        if (reply != NULL && reply->type == REDIS_REPLY_ERROR &&
+            strncmp(reply->str, "NOPERM", strlen("NOPERM")) == 0) {
+            (void)fprintf(stderr, "torc-ring: %.200s\n", reply->str);
+            return TORC_EREPLY;
+        }
+    }
+    return TORC_OK;
+}
+
 int session_ask(struct session *session, const struct question *question, struct answers *out)
 {
     const size_t count = question->view->node_count;
@@ -157,6 +171,7 @@ int session_ask(struct session *session, const struct question *question, struct
         out->replies[asked.nodes[i]] = asked.replies[i];
     }
     asked_deinit(&asked);
+    result = result == TORC_OK ? report_denial(out) : result;
     if (result != TORC_OK) {
         answers_deinit(out);
     }

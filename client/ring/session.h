@@ -64,7 +64,8 @@ struct answers {
     redisReply **replies; /* owned */
     size_t count;         /* of the view's nodes */
 };
-/* 0, TORC_ENOMEM: nothing to be freed then, but answers_deinit does no harm. */
+/* 0, TORC_ENOMEM, or TORC_EREPLY after printing that the user lacks the right: nothing to be freed
+ * then, but answers_deinit does no harm. */
 int session_ask(struct session *session, const struct question *question,
                 struct answers *out) TORC_MUST_USE;
 void answers_deinit(struct answers *answers);

@@ -1,4 +1,4 @@
-"""Passwords, TLS and URLs in libtorc, torc-ring and torc-bench: with Redis, and with peers that misbehave."""
+"""Passwords, TLS and URLs in libtorc, torc-ring and torc-bench: with Torc, Redis, and faulty peers."""
 
 import contextlib
 import os
@@ -9,7 +9,8 @@ import threading
 
 import pytest
 
-from torc_cluster import BENCH, BUILD, PATIENCE, ROOT, Raw, free_port_base, listening_socket, wait_until
+from secure_cluster import Keys, TlsCluster
+from torc_cluster import BENCH, BUILD, PATIENCE, Raw, free_port_base, listening_socket, wait_until
 
 PASSWORD = "hunter2,@%/"
 IN_URL = "hunter2%2C%40%25%2f"
@@ -24,11 +25,15 @@ CLIENT = f"{CA} --tls-cert client.crt --tls-key client.key"
 
 
 @pytest.fixture(scope="module")
-def files(tmp_path_factory):
+def keys(tmp_path_factory):
+    return Keys(tmp_path_factory.mktemp("secure"))
+
+
+@pytest.fixture(scope="module")
+def files(keys):
     """Certificates, those of a second authority in other/, and a file with the password."""
-    folder = tmp_path_factory.mktemp("secure")
-    for place in (folder, folder / "other"):
-        subprocess.run([ROOT / "tools" / "make_certificates.sh", place], check=True)
+    folder = keys.folder
+    Keys(folder / "other")
     sign = "x509 -req -in node.csr -CA ca.crt -CAkey ca.key"
     for words in ("req -new -key node.key -subj /CN=node -addext subjectAltName=IP:127.0.0.1 -out node.csr",
                   f"{sign} -copy_extensions copy -days -1 -out expired.crt", f"{sign} -out nameless.crt",
@@ -79,6 +84,56 @@ def peer(serve):
         finally:
             server.shutdown(socket.SHUT_RDWR)
             thread.join()
+
+
+@pytest.fixture(scope="module")
+def protected(keys):
+    """TLS ports beside plain ones, so that a client that picks the wrong kind fails."""
+    options = ["--secret-file", keys.secret, "--tls-clients", "required"]
+    with TlsCluster(keys, 2, options, plain=True, password=PASSWORD) as cluster:
+        assert cluster[0].ask("ACL", "SETUSER", "ann", "on", ">hunter2", "~*", "&*", "+@all",
+                              "-@dangerous") == b"OK"
+        yield cluster
+
+
+def test_every_kind_of_connection_of_a_user_without_administrative_rights(files, protected):
+    address = f"127.0.0.1:{protected[0].tls_port}"
+    succeed(files, PROGRAMS["libtorc"], f"rediss://ann:hunter2@{address} {CLIENT}")
+    for mode in ("any", "direct"):
+        succeed(files, PROGRAMS["torc-bench"], f"{address} {CLIENT} --mode {mode}", TORC_USER="ann",
+                TORC_PASSWORD="hunter2")
+
+
+def test_a_program_that_knows_only_seeds_gets_a_login(files, protected):
+    quickstart = [BUILD / "client" / "examples" / "quickstart"]
+    succeed(files, quickstart, f"redis://:{IN_URL}@127.0.0.1:{protected[0].port}")
+    code, text = run(files, quickstart, f"127.0.0.1:{protected[0].port}", TORC_PASSWORD=PASSWORD)
+    assert code != 0 and "NOAUTH" in text  # it has not asked for the environment
+
+
+def test_sources_of_the_password_in_their_order(files, protected):
+    address = f"127.0.0.1:{protected[0].port}"
+    for words in (f"redis://:no@{address} --password-file empty --password {PASSWORD}",
+                  f"redis://:no@{address} --password-file password", f"redis://:{IN_URL}@{address}"):
+        succeed(files, PROGRAMS["torc-bench"], words, TORC_PASSWORD="no")
+
+
+def test_refusals_of_a_node_are_explained(files, protected):
+    plain, tls = (f"127.0.0.1:{port}" for port in (protected[0].port, protected[0].tls_port))
+    for words, cause in (
+            (f"{tls} {CLIENT}", "NOAUTH"), (f"{tls} {CLIENT} --password hunter2", "WRONGPASS"),
+            (tls, "requires TLS"), (f"{tls} --password-file password", "requires TLS"),
+            (f"{plain} {CLIENT}", "is this a TLS port?"), (f"{tls} {CA}", "asks for a client certificate"),
+            (f"{tls} {CA} --tls-cert other/client.crt --tls-key other/client.key", "client certificate")):
+        all_fail(files, words, cause, 3)
+
+
+def test_torc_ring_over_tls(files, protected):
+    ring = [*PROGRAMS["torc-ring"][:1], "-s", f"localhost:{protected[0].tls_port}", *CLIENT.split()]
+    for verb in ("status", "check", f"weight 127.0.0.1:{protected[1].tls_port} 1.01 --yes --watch"):
+        code, text = run(files, ring, verb, TORC_USER="ann", TORC_PASSWORD="hunter2")
+        assert code != 0 and "NOPERM" in text, text
+        succeed(files, ring, verb, TORC_PASSWORD=PASSWORD)
 
 
 @pytest.mark.parametrize("protocol", ["TLSv1.2", "TLSv1.3"])

@@ -70,6 +70,9 @@ def test_up_is_idempotent_grows_and_down_leaves_nothing(dev):
     code, text = dev("up", "--nodes", 2)
     assert code != 0 and "down" in text
 
+    code, text = dev("up", "--secure")
+    assert code != 0 and "not secure" in text
+
     pids = dev.pids()
     code, text = dev("down")
     assert code == 0 and "5" in text
@@ -88,6 +91,23 @@ def test_the_commands_that_up_suggests_work(dev):
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=30,
                               check=False)
         assert done.returncode == 0, line + "\n" + done.stdout
+
+
+def test_up_secure(dev):
+    code, text = dev("up", "--secure", "--nodes", 1)
+    assert code == 0, text
+    code, text = dev("up", "--nodes", 2)  # the new node is secure too
+    assert code == 0, text
+    files = dev.folder / "secure"
+    assert (files / "password").read_text().strip() not in text and files.stat().st_mode & 0o077 == 0
+    suggested = text[text.index("Try:") + len("Try:"):text.index("Stop with")]
+    done = subprocess.run(["bash", "-ec", suggested], cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0 and done.stdout.startswith("OK\nworld\n"), done
+    with pytest.raises(redis.ResponseError, match="TLS"):
+        redis.Redis(port=dev.port + 2).get("hello")
+    with pytest.raises(redis.AuthenticationError):
+        redis.Redis(port=dev.port + 2, ssl=True, ssl_ca_certs=files / "ca.crt").get("hello")
+    assert dev("down")[0] == 0 and not dev.folder.exists()
 
 
 def test_a_port_in_use_is_named(dev):

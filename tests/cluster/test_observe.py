@@ -178,7 +178,7 @@ def test_monitor_cuts_long_commands(cluster):
 
 
 def test_monitors_that_leave_or_do_not_read_and_a_node_that_dies(new_cluster):
-    cluster = new_cluster(3, ["--client-output-buffer-limit", "pubsub 1mb 0 0", "--lease-ms", 1000])
+    cluster = new_cluster(3, ["--client-output-buffer-limit", "pubsub 1mb 0 0"])
     for _ in range(20):
         with cluster[0].raw() as raw:
             raw.send(encode("MONITOR"))
