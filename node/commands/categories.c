@@ -67,6 +67,7 @@ static const struct {
     {"wait waitaof", CONNECTION, KEYSPACE | BLOCKING},
     {"function|delete function|flush function|load function|restore", WRITE, 0},
     {"eval_ro evalsha_ro fcall_ro cluster|countkeysinslot cluster|getkeysinslot", 0, READ},
+    {"debug|object", 0, READ},
     {"pubsub|help", 0, PUBSUB},
 };
 
