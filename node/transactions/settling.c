@@ -16,6 +16,7 @@
 #define LOOK_MS 100      /* between two looks at the slots */
 #define SILENCE_MS 200   /* a slot asks, and is told again, after that */
 #define UNANSWERED_MAX 5 /* then a slot that has not voted gives the transaction up */
+#define SEEN_LISTS 251   /* one SORT may hold all slots; a prime spreads those of each worker */
 
 /* A decision that slots are told. */
 struct telling {
@@ -39,7 +40,7 @@ struct seen {
 
 struct settling {
     struct worker *worker;
-    struct seen *seen;
+    struct seen *seen[SEEN_LISTS]; /* by slot */
     uint64_t look_at_ms;
 };
 
@@ -54,10 +55,12 @@ struct settling *settling_create(struct worker *worker)
 
 void settling_destroy(struct settling *settling)
 {
-    while (settling != NULL && settling->seen != NULL) {
-        struct seen *seen = settling->seen;
-        settling->seen = seen->next;
-        free(seen);
+    for (size_t i = 0; settling != NULL && i < SEEN_LISTS; i++) {
+        while (settling->seen[i] != NULL) {
+            struct seen *seen = settling->seen[i];
+            settling->seen[i] = seen->next;
+            free(seen);
+        }
     }
     free(settling);
 }
@@ -152,7 +155,8 @@ void settling_tell(struct settling *settling, const struct transaction_name *nam
 static struct seen *look(struct settling *settling, uint16_t slot, bool decided,
                          const struct transaction_name *name, uint64_t now_ms)
 {
-    struct seen *seen = settling->seen;
+    struct seen **list = &settling->seen[slot % SEEN_LISTS];
+    struct seen *seen = *list;
     while (seen != NULL && !(seen->slot == slot && seen->decided == decided &&
                              transaction_name_equal(&seen->name, name))) {
         seen = seen->next;
@@ -162,12 +166,9 @@ static struct seen *look(struct settling *settling, uint16_t slot, bool decided,
         if (seen == NULL) {
             return NULL;
         }
-        *seen = (struct seen){.next = settling->seen,
-                              .slot = slot,
-                              .decided = decided,
-                              .since_ms = now_ms,
-                              .name = *name};
-        settling->seen = seen;
+        *seen = (struct seen){
+            .next = *list, .slot = slot, .decided = decided, .since_ms = now_ms, .name = *name};
+        *list = seen;
     }
     seen->still = true;
     if (now_ms < seen->since_ms + SILENCE_MS) {
@@ -186,7 +187,8 @@ static void take_state(struct errand *errand, struct bytes reply)
     struct bytes body;
     const int64_t state =
         reply.size > 0 && *reply.data == ':' ? element_number(reply, &body) : TRANSACTION_ELSEWHERE;
-    for (struct seen *seen = settling->seen; seen != NULL; seen = seen->next) {
+    for (struct seen *seen = settling->seen[about->slot % SEEN_LISTS]; seen != NULL;
+         seen = seen->next) {
         if (reply.size > 0 && seen->slot == about->slot) {
             seen->unanswered = 0;
         }
@@ -282,9 +284,8 @@ static void look_at_slot(struct settling *settling, struct slot *slot, uint64_t 
     }
 }
 
-static void forget_gone(struct settling *settling)
+static void forget_gone(struct seen **at)
 {
-    struct seen **at = &settling->seen;
     while (*at != NULL) {
         struct seen *seen = *at;
         if (seen->still) {
@@ -314,5 +315,7 @@ void settling_tick(struct settling *settling, uint64_t now_ms)
             }
         }
     }
-    forget_gone(settling);
+    for (size_t i = 0; i < SEEN_LISTS; i++) {
+        forget_gone(&settling->seen[i]);
+    }
 }
