@@ -104,6 +104,9 @@ static void consider(struct search *search, struct zset_entry entry)
 static void scan(struct search *search, size_t rank, size_t end)
 {
     struct zset_cursor cursor;
+    if (rank == end) {
+        return;
+    }
     zset_cursor_init(&cursor, search->zset, rank, false);
     while (rank < end && !is_over(search)) {
         /* Read a batch first, so that its cache misses overlap. */

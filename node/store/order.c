@@ -104,7 +104,11 @@ static uint32_t child_before(const struct order_node *node, const struct zset_bo
     uint32_t high = node->length - 1;
     while (low < high) {
         uint32_t middle = low + (high - low + 1) / 2;
-        struct zset_entry first = {object_key(node->firsts[middle]), node->scores[middle]};
+        struct zset_entry first = {.score = node->scores[middle]};
+        /* Reading the member costs a cache miss, and the score usually decides. */
+        if (bound->kind == ZSET_BOUND_MEMBER || first.score == bound->entry.score) {
+            first.member = object_key(node->firsts[middle]);
+        }
         if (zset_lies_before(first, bound)) {
             low = middle;
         } else {
@@ -120,6 +124,9 @@ static uint32_t entries_before(const struct order_leaf *leaf, const struct zset_
     uint32_t high = leaf->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
+        /* One of these two is compared next. */
+        __builtin_prefetch(leaf->entries[(low + middle) / 2]);
+        __builtin_prefetch(leaf->entries[high - middle > 1 ? (middle + 1 + high) / 2 : middle]);
         if (zset_lies_before(order_entry(leaf->entries[middle]), bound)) {
             low = middle + 1;
         } else {
@@ -127,6 +134,14 @@ static uint32_t entries_before(const struct order_leaf *leaf, const struct zset_
         }
     }
     return low;
+}
+
+/* A binary search would wait for one cache line after the other. */
+static inline __attribute__((always_inline)) void prefetch_block(const void *block, size_t size)
+{
+    for (size_t at = 0; at < size; at += 64) {
+        __builtin_prefetch((const char *)block + at);
+    }
 }
 
 size_t order_count_before(const struct order *order, const struct zset_bound *bound)
@@ -139,10 +154,13 @@ size_t order_count_before(const struct order *order, const struct zset_bound *bo
     for (unsigned level = order->height; level > 0; level--) {
         const struct order_node *node = at;
         uint32_t child = child_before(node, bound);
+        at = node->children[child];
+        if (level <= 2) { /* the levels above are few, and stay in the cache */
+            prefetch_block(at, level == 1 ? sizeof(struct order_leaf) : sizeof(struct order_node));
+        }
         for (uint32_t i = 0; i < child; i++) {
             before += node->counts[i];
         }
-        at = node->children[child];
     }
     return before + entries_before(at, bound);
 }
