@@ -19,7 +19,7 @@ import rows
 import servers
 from servers import torc_cluster
 
-PIPELINE = 16
+PIPELINE = 128  # so that the commands count, not the waking of the server
 MEGABYTE = 2**20
 DENSE_SIZE = 12304  # of a HyperLogLog
 Request = list[Any]
@@ -62,16 +62,16 @@ def fill(both: list[servers.Server], share: float) -> None:
 def cases(share: float) -> list[Case]:
     rng = random.Random(2)
 
-    def searches(*words: Any) -> list[Request]:
-        return [["GEOSEARCH", "places", "FROMLONLAT", *point(rng), *words, "ASC"] for _ in range(256)]
+    def searches(count: int, *words: Any) -> list[Request]:
+        return [["GEOSEARCH", "places", "FROMLONLAT", *point(rng), *words, "ASC"] for _ in range(count)]
 
     return [
         Case("BITCOUNT", [["BITCOUNT", "{t}bits:a"]] * 128, 0.5),
         Case("BITOP AND", [["BITOP", "AND", "{t}out", "{t}bits:a", "{t}bits:b"]] * 128, 0.5),
         Case("PFCOUNT, union", [["PFCOUNT", *hyperloglogs(share)]] * 16, 0.5),
-        Case("GEOSEARCH, 1 km", searches("BYRADIUS", 1, "km"), 0.7),
-        Case("GEOSEARCH, 5 km", searches("BYRADIUS", 5, "km"), 0.7),
-        Case("GEOSEARCH, box", searches("BYBOX", 20, 20, "km", "COUNT", 10, "WITHDIST"), 0.7),
+        Case("GEOSEARCH, 1 km", searches(2048, "BYRADIUS", 1, "km"), 0.7),
+        Case("GEOSEARCH, 5 km", searches(256, "BYRADIUS", 5, "km"), 0.7),
+        Case("GEOSEARCH, box", searches(256, "BYBOX", 20, 20, "km", "COUNT", 10, "WITHDIST"), 0.7),
         Case("LCS", [["LCS", "{t}text:a", "{t}text:b"]] * 16),
         Case("SORT", [["SORT", "list", "STORE", "{list}out"]] * 4),
     ]
@@ -94,13 +94,14 @@ def measure(server: servers.Server, case: Case, replies: list[Any]) -> dict[str,
 def run(rounds: int, share: float) -> tuple[dict[str, dict[str, float]], list[list[str]]]:
     """The CPU of each case at each server, and a table of memory."""
     cpu = {}
-    with servers.start_redis() as redis, servers.start_torc() as torc:
+    with servers.start_redis() as redis, servers.start_torc() as torc, servers.start_torc() as tenth:
         both = {"torc": torc, "redis": redis}
         fill(list(both.values()), share)
-        for case in cases(share):
+        fill([tenth], share / 10)
+        for case, smaller in zip(cases(share), cases(share / 10)):
             replies: list[Any] = []
-            seen = rows.medians(rounds, {name: functools.partial(measure, server, case, replies)
-                                         for name, server in both.items()})
+            runs = {name: functools.partial(measure, server, case, replies) for name, server in both.items()}
+            seen = rows.medians(rounds, {**runs, "tenth": functools.partial(measure, tenth, smaller, [])})
             if replies[0] != replies[1]:
                 raise servers.Failed(f"{case.name}: the replies differ")
             cpu[case.name] = {name: figures["us"] for name, figures in seen.items()}
@@ -119,10 +120,9 @@ def main() -> None:
     rounds, share = (options.rounds or 1, 0.01) if options.quick else (options.rounds or 5, 1)
     print(textwrap.fill(f"{servers.machine()}; medians of {rounds} rounds", rows.WIDTH) + "\n")
     os.sched_setaffinity(0, {servers.LOAD_CORE})
-    tenth, _ = run(rounds, share / 10)
     cpu, memory = run(rounds, share)
     rows.print_table([["CPU us", "torc", "redis", "growth"]] + [
-        [name, *[f"{figure:.1f}" for figure in (us["torc"], us["redis"], us["torc"] / tenth[name]["torc"])]]
+        [name, *[f"{figure:.1f}" for figure in (us["torc"], us["redis"], us["torc"] / us["tenth"])]]
         for name, us in cpu.items()])
     print()
     rows.print_table(memory)

@@ -112,6 +112,11 @@ bool sorting_weigh(struct sorting *sorting, struct call *call, sort_lookup *look
 /* Laxer than other numbers, as in Redis: empty means 0, and white space may lead. */
 static bool parse_weight(struct bytes text, double *out)
 {
+    int64_t integer;
+    if (parse_int64(text, &integer)) { /* common, and much faster */
+        *out = (double)integer;
+        return true;
+    }
     while (text.size > 1 && isspace((unsigned char)text.data[0])) {
         text = (struct bytes){text.data + 1, text.size - 1};
     }

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/commands/command.h"
+#include "node/commands/key_options.h"
 #include "node/core/node.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
@@ -26,7 +27,8 @@ void combine_sort_deinit(struct combined_sort *sort)
 static void add(struct round *round, const struct bytes *argv, size_t argc)
 {
     const struct command_table *table = worker_node(round->call->worker)->commands;
-    if (++round->commands <= SORT_LOOKUPS_MAX && round->error == TORC_OK) {
+    round->commands++;
+    if (round->error == TORC_OK) {
         round->error = plan_add(round->plan, command_find(table, argv[0]), argv, argc);
     }
 }
@@ -83,6 +85,22 @@ static bool succeeded(const struct round *round, struct bytes reply)
     return *reply.data != '-';
 }
 
+static bool lookups_ok(const struct round *round, const struct bytes *patterns, size_t count)
+{
+    size_t lookups = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct key_pattern pattern;
+        lookups += key_pattern_parse(patterns[i], &pattern) ? round->sorting->count : 0;
+    }
+    if (lookups > SORT_LOOKUPS_MAX) {
+        reply_error(round->call->reply,
+                    "ERR SORT reads at most %u keys of other slots for BY, and as many for GET; "
+                    "give the patterns the hash tag of the key",
+                    SORT_LOOKUPS_MAX);
+    }
+    return lookups <= SORT_LOOKUPS_MAX;
+}
+
 static bool ask_weights(struct round *round)
 {
     struct buf *elements = &round->sort->elements;
@@ -108,7 +126,8 @@ static bool ask_weights(struct round *round)
         }
         rest = (struct bytes){rest.data + size, rest.size - size};
     }
-    return sorting_weigh(round->sorting, round->call, ask_value, round);
+    return lookups_ok(round, &round->sorting->by, 1) &&
+           sorting_weigh(round->sorting, round->call, ask_value, round);
 }
 
 static bool ask_values(struct round *round)
@@ -119,7 +138,8 @@ static bool ask_values(struct round *round)
         return false;
     }
     plan_clear_steps(round->plan);
-    return sorting_project(sorting, round->call, ask_value, round);
+    return lookups_ok(round, (const void *)buf_head(&sorting->gets), sorting_get_count(sorting)) &&
+           sorting_project(sorting, round->call, ask_value, round);
 }
 
 static bool deliver(struct round *round)
@@ -171,12 +191,7 @@ enum plan_state combine_sort_next(struct combined_sort *sort, struct call *call,
     while (continues && round.commands == 0) {
         continues = advance(&round);
     }
-    if (continues && round.commands > SORT_LOOKUPS_MAX) {
-        reply_error(call->reply,
-                    "ERR SORT reads at most %u keys of other slots for BY, and as many for GET; "
-                    "give the patterns the hash tag of the key",
-                    SORT_LOOKUPS_MAX);
-    } else if (continues && round.error != TORC_OK) {
+    if (continues && round.error != TORC_OK) {
         call_reply_no_memory(call);
     } else if (continues) {
         return PLAN_STEPS;

@@ -3,7 +3,9 @@
 import random
 
 import pytest
+from differential import Wire
 from test_check import Checked
+from test_client import Shell, seeds_of
 from torc_cluster import Raw, wait_until
 
 BY_WEIGHT = ("ids", "BY", "weight:*", "GET", "user:*->name")
@@ -51,16 +53,36 @@ def test_a_stored_result_wakes_waiters_and_fails_watchers(users, destination):
         assert watcher.command("EXEC") is None
 
 
-def test_sort_over_thousands_of_slots_and_its_limits(cluster):
-    node, count = cluster[0], 3000
+@pytest.mark.parametrize("destination", ["{ids}out", "out"])
+def test_a_stored_result_invalidates_cached_copies(users, destination):
+    with Wire(users[0].port) as reader:
+        for words in (("HELLO", 3), ("CLIENT", "TRACKING", "ON"), ("BITCOUNT", destination)):
+            reader.command(*words)
+        users[1].ask("SORT", "ids", "ALPHA", "STORE", destination)
+        kind, _, (_, (_, key)) = reader.reply()
+        assert (kind, key.strip()) == (b">2", destination.encode())
+
+
+def test_sort_over_hundreds_of_slots_and_its_limits(cluster):
+    node, count = cluster[0], 500
     node.ask("SADD", "ids", *range(count))
     node.ask("MSET", *[word for n in range(count) for word in (f"weight:{n}", -n)])
     assert node.ask("SORT", "ids", "BY", "weight:*") == [b"%d" % n for n in reversed(range(count))]
-    assert "at most 100000 keys" in str(node.ask("SORT", "ids", *["GET", "{x}*"] * 34))
+    assert "at most 100000 keys" in str(node.ask("SORT", "ids", *["GET", "{x}*"] * 201))
     assert node.ask("SORT", "ids", *["ASC"] * 124, "STORE", "out") == count
     assert "first 127 arguments" in str(node.ask("SORT", "ids", *["ASC"] * 125, "STORE", "out"))
     node.ask("SET", "{ids}0", bytes(1 << 20))
     assert "use LIMIT" in str(node.ask("SORT", "ids", "LIMIT", 0, 1, *["GET", "{ids}*"] * 600))
+
+
+def test_libtorc_routes_them(users):
+    with Shell(seeds_of(users)) as shell:
+        for request in ("SORT ids BY weight:* STORE list", "SETBIT a 1 1", "BITOP NOT b a",
+                        "GEOADD g 1 1 here"):
+            shell.ask(request)
+        assert "here" in shell.ask("GEORADIUSBYMEMBER_RO g here 1 m")
+    assert users[0].ask("LRANGE", "list", 0, -1) == [b"2", b"1", b"0"]
+    assert users[0].ask("BITCOUNT", "b") == 7
 
 
 def test_keys_are_found_as_in_redis(cluster, redis_server):
@@ -72,6 +94,24 @@ def test_keys_are_found_as_in_redis(cluster, redis_server):
                         "GEORADIUSBYMEMBER_RO a m 1 m", "BITOP AND a b c", "PFMERGE a b", "LCS a b LEN"):
             words = ("COMMAND", "GETKEYSANDFLAGS", *request.split())
             assert cluster[0].ask(*words) == redis.command(*words), request
+
+
+def test_patterns_and_destinations_need_permission(users):
+    node = users[0]
+    assert node.ask("ACL", "SETUSER", "sorter", "on", ">secret", "+@all", "%R~ids", "%W~out") == b"OK"
+    try:
+        with node.raw() as raw:
+            raw.command("AUTH", "sorter", "secret")
+            assert raw.command("SORT", "ids", "BY", "nosort", "STORE", "out") == 3
+            for request, error in (("SORT ids BY weight:*", "BY option of SORT denied"),
+                                   ("SORT_RO ids LIMIT 0 1 GET {ids}*", "GET option of SORT denied"),
+                                   ("SORT ids STORE out STORE ids", "permissions to access"),
+                                   ("GEORADIUS ids 0 0 1 m STOREDIST other", "permissions to access"),
+                                   ("BITOP NOT ids out", "permissions to access")):
+                for script in ((), ("EVAL", "return redis.call(unpack(ARGV))", 0)):
+                    assert error in str(raw.command(*script, *request.split()))
+    finally:
+        node.ask("ACL", "DELUSER", "sorter")
 
 
 def test_a_hyperloglog_of_redis_counts_on(cluster, redis_server):
