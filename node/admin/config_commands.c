@@ -104,6 +104,11 @@ static bool check_pair(struct call *call, size_t index)
     if (status == TORC_OK) {
         status = make_room(worker_node(call->worker), name, call->argv[index + 1], &reason);
     }
+    if (status == TORC_OK && bytes_equal_nocase(name, "secret-mode") &&
+        worker_node(call->worker)->config.secret_file[0] == '\0') {
+        status = TORC_EINVAL; /* OK would suggest that the bus is closed */
+        buf_append_text(&reason, "the node was started without --secret-file");
+    }
     if (status == TORC_OK && named_before(call, index)) {
         status = TORC_EINVAL;
         buf_append_text(&reason, "duplicate parameter");

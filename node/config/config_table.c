@@ -146,7 +146,7 @@ static bool check_join(struct bytes text)
 #define AT(member) .offset = offsetof(struct config, member)
 #define CREDENTIALS_FILE                                                                           \
     .argument = "FILE", .group = CONFIG_GROUP_ENCRYPTION, .kind = CONFIG_TEXT,                     \
-    .storage = STORE_CHARS, .max = CONFIG_PATH_SIZE_MAX, .initial = ""
+    .storage = STORE_CHARS, .min = 1, .max = CONFIG_PATH_SIZE_MAX
 #define PORT_OR_ZERO .kind = CONFIG_INTEGER, .storage = STORE_U16, .max = UINT16_MAX
 #define TLS_PORT .argument = "PORT", .group = CONFIG_GROUP_ENCRYPTION, PORT_OR_ZERO
 #define PORT_NUMBER .kind = CONFIG_INTEGER, .storage = STORE_U16, .min = 1, .max = UINT16_MAX

@@ -166,8 +166,9 @@ static void try_next_way(struct seed *seed, const char *error)
         return;
     }
     snprintf(seed->tls_failure, sizeof(seed->tls_failure), "%s (%s)",
-             seed->way == WAY_CERTIFICATE ? "the TLS handshake failed"
-                                          : "it does not accept this node's cluster secret",
+             seed->way == WAY_CERTIFICATE || tunnel->failure == NULL
+                 ? "the TLS handshake failed"
+                 : "it does not accept this node's cluster secret",
              tunnel->failure != NULL ? tunnel->failure : error);
     hang_up(seed);
     connect_from(seed, seed->way + 1);

@@ -153,8 +153,8 @@ static void on_received(void *context, ssize_t size)
     if (size > 0) {
         buf_commit(&tunnel->codec.wire_in, (size_t)size);
         advance(handshake);
-    } else if (tunnel->kind == TUNNEL_PLAIN && buf_size(&tunnel->codec.wire_in) == 0) {
-        end(handshake); /* a check whether the port is open */
+    } else if (tunnel->kind != TUNNEL_CERTIFICATE && buf_size(&tunnel->codec.wire_in) == 0) {
+        end(handshake); /* a check of the port, or a --join that another node has answered */
     } else {
         fail(handshake, "it closed the connection during the handshake");
     }

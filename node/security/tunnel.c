@@ -17,7 +17,11 @@
 #define ENCODE_SIZE_MAX ((size_t)64 * 1024)
 /* RFC 8446, section 5.5, allows 2^24.5 full records under one AES-GCM key. A replication stream
  * gets there, and OpenSSL does not change keys by itself. */
+#ifdef TORC_TINY_LIMITS
+#define REKEY_BYTES 100000
+#else
 #define REKEY_BYTES (UINT64_C(1) << 36)
+#endif
 
 /* ---- OpenSSL reads and writes the codec's buffers ---- */
 

@@ -94,6 +94,7 @@ def test_nodes_without_the_secret_get_nothing_and_the_log_says_why_once(new_clus
     assert cluster.info(member)["cluster_known_nodes"] == "1"
     assert member.log().count("does not use the cluster secret") == 1
     assert member.log().count("a cluster secret that this node does not have") == 1
+    assert "without --secret-file" in str(without.ask("CONFIG", "SET", "secret-mode", "require"))
     without.kill()
 
 

@@ -1,5 +1,6 @@
 """TLS on the ports for clients and for HTTP: who gets in, and what bad input does."""
 
+import base64
 import contextlib
 import os
 import random
@@ -8,12 +9,12 @@ import ssl
 import subprocess
 
 import pytest
-from secure_cluster import Keys, TlsCluster, connect, http_get, security
+from secure_cluster import Keys, TlsCluster, TlsNode, connect, http_get, security
 from torc_cluster import (PATIENCE, encode, free_port_base, pairs, parse_nodes, raise_file_limit, run_node,
                           wait_until)
 
 VERSIONS = [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3]
-PASSWORD = None
+PASSWORD = "the right password"
 
 
 @pytest.fixture(scope="module")
@@ -48,8 +49,9 @@ def is_served(port, context, password=None, session=None):
 
 
 def status_of(node, path, context, password=None):
+    login = {"Authorization": b"Basic " + base64.b64encode(f"default:{password}".encode())}
     try:
-        return http_get(node, path, context)[0]
+        return http_get(node, path, context, login if password else None)[0]
     except (ssl.SSLError, ConnectionError):
         return None
 
@@ -82,6 +84,11 @@ def test_each_port_with_each_credential(keys, other_keys, mode, admitted, plain)
             assert is_served(port, cluster.context, PASSWORD) != plain
         assert status_of(node, "/view", None, PASSWORD) == (200 if plain else 403)
         assert status_of(node, "/healthz", None) == 200
+        for password in None, "a wrong one":
+            assert status_of(node, "/view", cluster.context, password) == 401
+            for port, context in [(node.tls_port, cluster.context), (node.tls_direct_port, cluster.context),
+                                  (node.port, None), (node.direct_port, None)]:
+                assert not is_served(port, context, password)
         for name in "client", "node":  # no certificate opens the bus
             with pytest.raises(ssl.SSLError, match="HANDSHAKE_FAILURE"):
                 connect(node.bus_port, keys.context(keys.pair(name)))
@@ -264,6 +271,7 @@ def test_bad_files_stop_the_start(keys, tmp_path):
 
 
 @pytest.mark.parametrize("words, error", [
+    ("--secret-file=", "--secret-file: "),
     ("--port 0", "needs --tls-port"), ("--tls-port 7101", "needs --tls-cert"),
     ("--tls-cert c --tls-key k", "without --tls-port"), ("--secret-mode require", "needs --secret-file"),
     ("--tls-port 7101 --tls-cert c --tls-key k --tls-clients required", "needs --tls-ca"),
@@ -279,6 +287,18 @@ def test_a_redis_conf_requires_client_certificates_as_in_redis(keys, tmp_path):
     with TlsCluster(keys, 1, ["--config", tmp_path / "redis.conf"]) as cluster:
         assert cluster[0].ask("CONFIG", "GET", "tls-auth-clients")[1] == b"yes"
         assert not is_served(cluster[0].tls_port, keys.context())
+
+
+def test_the_secret_alone_lets_a_node_join_a_cluster_with_passwords_and_certificates(keys, other_keys):
+    arguments = ["--secret-file", keys.secret, "--tls-clients", "required"]
+    with TlsCluster(keys, 1, arguments, room=2, password=PASSWORD) as cluster:
+        joiner = TlsNode(cluster, 1, cluster.base + 1,
+                         [*other_keys.options(), *arguments, *cluster.join_words()])
+        cluster.nodes.append(joiner.start())
+        context = other_keys.context(other_keys.pair("client"))
+        wait_until(lambda: status_of(joiner, "/readyz", context) == 200)
+        assert is_served(joiner.tls_port, context, PASSWORD)
+        assert not is_served(joiner.tls_port, context)
 
 
 def test_without_a_secret_joining_verifies_the_certificate(keys):
