@@ -145,18 +145,28 @@ static uint64_t inode_of(int fd)
     return fstat(fd, &status) == 0 ? status.st_ino : 0;
 }
 
-/* True if the ports for clients would accept such a connection. */
+/* http_login.c relies on this: a required certificate ends protected mode. */
 static bool is_admitted(const struct config *config, const struct tunnel *tunnel)
 {
-    return tunnel->kind == TUNNEL_PLAIN
-               ? config->port != 0
-               : config->tls_clients != TLS_CLIENTS_REQUIRED || tunnel_has_peer_certificate(tunnel);
+    if (config->tls_clients == TLS_CLIENTS_REQUIRED) {
+        return tunnel_has_peer_certificate(tunnel);
+    }
+    return tunnel->kind != TUNNEL_PLAIN || config->port != 0;
+}
+
+static bool is_probe(struct MHD_Connection *connection, const char *path)
+{
+    const void *address =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    struct gossip_address from;
+    return strcmp(path, "/healthz") == 0 || strcmp(path, "/readyz") == 0 ||
+           (strcmp(path, "/safe-to-stop") == 0 && net_from_sockaddr(address, &from) &&
+            net_is_loopback(&from));
 }
 
 const char *https_refusal(struct https *https, struct MHD_Connection *connection, const char *path)
 {
-    if (https == NULL || strcmp(path, "/healthz") == 0 || strcmp(path, "/readyz") == 0 ||
-        strcmp(path, "/safe-to-stop") == 0) {
+    if (https == NULL || is_probe(connection, path)) {
         return NULL;
     }
     const uint64_t inode = inode_of(

@@ -82,7 +82,8 @@ def test_each_port_with_each_credential(keys, other_keys, mode, admitted, plain)
         for port in node.port, node.direct_port:
             assert is_served(port, None, PASSWORD) == plain
             assert is_served(port, cluster.context, PASSWORD) != plain
-        assert status_of(node, "/view", None, PASSWORD) == (200 if plain else 403)
+        assert status_of(node, "/view", None, PASSWORD) == (200 if plain and mode != "required" else 403)
+        assert status_of(node, "/safe-to-stop", None) in (200, 503)
         assert status_of(node, "/healthz", None) == 200
         for password in None, "a wrong one":
             assert status_of(node, "/view", cluster.context, password) == 401
@@ -225,7 +226,7 @@ def test_https_keeps_connections_alive_and_frees_them(both):
     for i in range(80):  # more than there may be at once
         with connect(both[0].http_port, both.context if i % 2 else None) as raw:
             raw.send((request + b"\r\n") * 2 + request + b"Connection: close\r\n\r\n")
-            assert raw.rest().count(b'"epoch"') == 3
+            assert raw.rest().count(b'"epoch"' if i % 2 else b"requires https") == 3
 
 
 def test_changed_files_are_reloaded_unless_they_are_bad(keys, other_keys, tmp_path):
