@@ -37,8 +37,8 @@ def measure(keys: Keys, options: argparse.Namespace) -> dict[str, list[float]]:
             "--tls-auth-clients", "no", "--tls-ciphersuites", "TLS_AES_128_GCM_SHA256") as redis:
         for server in torc, redis:
             servers.run_bench(server, *data, "--load", "--seconds", 0, "--clients", 4, "--pipeline", 64)
-        for name, where, words in (("plain", [torc.port, redis.port], []),
-                                   ("TLS", ports, ["--tls", "--tls-ca", keys.ca])):
+        for name, where in ("plain", [torc.port, redis.port]), ("TLS", ports):
+            words = ["--tls", "--tls-ca", keys.ca] if name == "TLS" else []
             rounds = [[cpu_per_request(server, port, *data, *words, "--seconds", options.seconds)
                        for server, port in zip((torc, redis), where)] for _ in range(options.rounds)]
             figures[name] = [statistics.median(column) for column in zip(*rounds)]
