@@ -56,10 +56,16 @@ def sweep(server: servers.Server, hashes: int, count: int) -> Row:
     """All fields expire at one time, after the last one is set."""
     server.command("FLUSHALL")
     at_once = min(count, PIPELINE)
-    at_s = int(server.command("TIME")[0]) + 2 + hashes * count // 150_000
-    send(server, (("HSETEX", key, "EXAT", at_s, "FIELDS", at_once,
-                   *(word for number in range(first, first + at_once) for word in (number, "value")))
-                  for key in range(hashes) for first in range(0, count, at_once)))
+
+    def fill(*expiry: Any) -> None:
+        send(server, (("HSETEX", key, *expiry, "FIELDS", at_once,
+                       *(word for number in range(first, first + at_once) for word in (number, "value")))
+                      for key in range(hashes) for first in range(0, count, at_once)))
+
+    began = time.monotonic()
+    fill()  # shows how long that takes
+    at_s = int(server.command("TIME")[0]) + 2 + int(2 * (time.monotonic() - began))
+    fill("EXAT", at_s)
     if int(server.command("TIME")[0]) >= at_s:
         raise servers.Failed("the fields expired while they were set: the machine is too busy")
     before = server.cpu_ns()

@@ -23,7 +23,7 @@ HEAD = """# Compatibility with Redis
 
 This is what becomes of each command and each configuration name of Redis 7.4. In RESP2 and RESP3, a command
 that is listed here takes Redis's arguments and options, and gives Redis's replies and errors, except for what
-its line says. A command that is *not there yet* gets `-ERR unknown command`.
+its line says.
 
 Torc also has some [commands of Redis 8 and Valkey 9](#commands-of-redis-8-and-valkey-9). It accepts the
 options of both. Where the two reply differently, mostly in errors, Torc follows Redis 8.8.

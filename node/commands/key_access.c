@@ -116,6 +116,9 @@ unsigned key_access_narrow(unsigned access, const struct command *command, const
     if (strcmp(command->name, "set") == 0 && !set_reads(argv, argc)) {
         return OW | KEY_UPDATE;
     }
+    if (strcmp(command->name, "delex") == 0 && argc == 2) {
+        return RM | KEY_DELETE;
+    }
     if (strcmp(command->name, "bitfield") == 0 && bitfield_only_reads(argv, argc)) {
         return RO | KEY_ACCESS;
     }

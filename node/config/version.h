@@ -6,6 +6,6 @@
 #define TORC_NODE_CONFIG_VERSION_H
 
 #define TORC_VERSION "0.1.0" /* as in CMakeLists.txt */
-#define REDIS_COMPATIBLE_VERSION "7.2.0"
+#define REDIS_COMPATIBLE_VERSION "7.4.0"
 
 #endif

@@ -146,9 +146,10 @@ bool maintenance_sweep(struct worker *worker)
             continue;
         }
         bool expires = false;
-        if (maintenance_may_delete(worker, slot) && !sweep_slot(&sweep, &expires) &&
-            slot_index >= node->worker_count) {
-            worker->sweep_slot = (uint16_t)(slot_index - node->worker_count);
+        if (maintenance_may_delete(worker, slot) && !sweep_slot(&sweep, &expires)) {
+            /* Step back, so that this slot is the next one again. */
+            worker->sweep_slot =
+                (uint16_t)((slot_index + SLOT_COUNT - node->worker_count) % SLOT_COUNT);
         }
         slot_unlock(slot);
         if (expires && clock_monotonic_us() - started > SWEEP_BUDGET_US) {

@@ -41,3 +41,15 @@ def test_links_name_the_other_nodes(cluster):
     others = {node.ask("CLUSTER", "MYID") for node in cluster.nodes[1:]}
     assert {link[b"node"] for link in described} == others
     assert cluster[0].ask("CLUSTER", "REPLICAS", next(iter(others))) == []
+
+
+def test_keys_of_newer_commands_have_the_flags_of_redis_8(cluster):
+    for request, flags in {
+            "hexpire k 1 fields 1 f": "RW update", "httl k fields 1 f": "RO access",
+            "hsetex k fields 1 f v": "RW update", "hgetex k fields 1 f": "RW access update",
+            "hgetdel k fields 1 f": "RW access delete", "increx k": "RW access update",
+            "delex k": "RM delete", "delex k ifeq v": "RW delete", "digest k": "RO access",
+            "msetex 2 k v k v ex 1": "OW update"}.items():
+        words = request.split()
+        expected = [[b"k", flags.encode().split()]] * words.count("k")
+        assert cluster[0].ask("COMMAND", "GETKEYSANDFLAGS", *words) == expected, request

@@ -84,6 +84,13 @@ def test_dumps_of_redis_are_restored_and_copied(cluster, dump):
     assert cluster[1].ask("HPEXPIRETIME", "c", *fields("abc")) == [FAR_MS, FAR_MS + 69_999, -1]
 
 
+def test_a_dump_has_the_format_of_redis(cluster):
+    """redis-server 7.4 restores these bytes with the same times."""
+    cluster[0].ask("RESTORE", "a", 0, bytes.fromhex(DUMPS[0]))
+    assert cluster[0].ask("DUMP", "a").hex() == \
+        "1801409452a3030000030101610131800001117001620374776f00016301330c00d42503b2ee8cf6ce"
+
+
 def test_a_script_over_slots_sets_an_expiry_once(cluster):
     """The script is undone when it reaches the second slot, and begins again."""
     cluster[0].ask("HSET", "a", "f", "long" * 20)
