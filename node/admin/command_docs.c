@@ -1,3 +1,4 @@
+#include "node/admin/routing_hints.h"
 #include "node/commands/call.h"
 #include "node/commands/help.h"
 
@@ -90,13 +91,16 @@ static void reply_categories(struct reply_writer *reply, unsigned categories)
     }
 }
 
-static void reply_flags(struct reply_writer *reply, unsigned flags)
+static void reply_flags(struct reply_writer *reply, unsigned flags, bool pubsub)
 {
     size_t count = 0;
     for (size_t i = 0; i < FLAG_COUNT; i++) {
         count += (flags & flag_names[i].flag) != 0 ? 1 : 0;
     }
-    reply_set(reply, count);
+    reply_set(reply, count + (pubsub ? 1 : 0));
+    if (pubsub) {
+        reply_simple(reply, "pubsub"); /* cluster clients then route by the channel */
+    }
     for (size_t i = 0; i < FLAG_COUNT; i++) {
         if ((flags & flag_names[i].flag) != 0) {
             reply_simple(reply, flag_names[i].name);
@@ -108,9 +112,10 @@ static const struct {
     enum key_access flag;
     const char *name;
 } access_names[] = {
-    {KEY_READ_ONLY, "RO"},  {KEY_READ_WRITE, "RW"}, {KEY_OVERWRITE, "OW"},
-    {KEY_REMOVE, "RM"},     {KEY_ACCESS, "access"}, {KEY_UPDATE, "update"},
-    {KEY_INSERT, "insert"}, {KEY_DELETE, "delete"}, {KEY_VARIABLE, "variable_flags"},
+    {KEY_READ_ONLY, "RO"},    {KEY_READ_WRITE, "RW"}, {KEY_OVERWRITE, "OW"},
+    {KEY_REMOVE, "RM"},       {KEY_ACCESS, "access"}, {KEY_UPDATE, "update"},
+    {KEY_INSERT, "insert"},   {KEY_DELETE, "delete"}, {KEY_VARIABLE, "variable_flags"},
+    {KEY_NOT_KEY, "not_key"},
 };
 
 static void reply_key_access(struct reply_writer *reply, unsigned access)
@@ -275,8 +280,10 @@ static void reply_tips(struct reply_writer *reply, enum command_route route)
 }
 
 /* One element of the reply of COMMAND. */
-static void reply_command(struct reply_writer *reply, const struct command *command)
+static void reply_command(struct reply_writer *reply, const struct command *row)
 {
+    const struct command shown = command_as_routed(row);
+    const struct command *command = &shown;
     size_t subcommands = command_subcommand_count(command);
     /* As in Redis: if an argument gives the number of keys, these three numbers cannot describe
      * them. */
@@ -285,7 +292,7 @@ static void reply_command(struct reply_writer *reply, const struct command *comm
     reply_array(reply, 10);
     reply_bulk_text(reply, command->name);
     reply_integer(reply, command->arity);
-    reply_flags(reply, shown_flags(command));
+    reply_flags(reply, shown_flags(command), command->group == GROUP_PUBSUB);
     reply_integer(reply, told ? command->first_key : 0);
     reply_integer(reply, target ? command->first_key : told ? command->last_key : 0);
     reply_integer(reply, told ? command->key_step : 0);

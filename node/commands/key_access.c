@@ -49,6 +49,7 @@ static const struct access accesses[] = {
     {"hexpire hexpireat hpersist hpexpire hpexpireat hsetex", RW | KEY_UPDATE, 0},
     {"hgetdel", RW | KEY_ACCESS | KEY_DELETE, 0},
     {"delex", RW | KEY_DELETE | KEY_VARIABLE, 0},
+    {"clusterscan spublish ssubscribe sunsubscribe", KEY_NOT_KEY, 0},
     {"delifeq", RM | KEY_DELETE, 0},
     {"msetex", OW | KEY_UPDATE, 0},
     {"xreadgroup", RO | KEY_ACCESS, 0},

@@ -21,6 +21,7 @@ enum key_access {
     KEY_INSERT = 1 << 6,
     KEY_DELETE = 1 << 7,
     KEY_VARIABLE = 1 << 8, /* depends on the arguments; the flags say the most that may happen */
+    KEY_NOT_KEY = 1 << 9,  /* alone: the argument only routes the command */
 };
 
 /* Of the first key, or of the others. */

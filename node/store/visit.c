@@ -156,7 +156,8 @@ static void sweep_segment(struct sweep *sweep, struct segment *segment, uint64_t
     }
     if (sweep->keys != NULL) {
         keyspace_give_room(sweep->keys, hash);
-    } else {
+    } else if (ended) {
+        /* Not sooner: the rest all lies at one end, and would crowd together in a smaller table. */
         table_give_room(sweep->table, hash);
     }
 }

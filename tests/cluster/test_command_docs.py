@@ -1,5 +1,6 @@
 """COMMAND describes commands as Redis does: clients find keys by it, and proxies and rules rely on it."""
 
+from redis import RedisCluster
 from redis.connection import Connection
 
 KEY_SPECS = 8  # element of a command's description
@@ -27,8 +28,8 @@ def comparable(specs):
 def test_keys_are_described_as_in_redis(cluster, redis_server):
     ours = described(cluster[0].port)
     theirs = described(redis_server)
-    # Redis routes shard channels as if they were keys; here any node takes them. MIGRATE is refused.
-    both = ours.keys() & theirs.keys() - {"spublish", "ssubscribe", "sunsubscribe", "migrate"}
+    # MIGRATE is refused.
+    both = ours.keys() & theirs.keys() - {"migrate"}
     assert len(both) > 150
     different = {name: (ours[name], theirs[name]) for name in sorted(both)
                  if comparable(ours[name]) != comparable(theirs[name])}
@@ -53,3 +54,10 @@ def test_keys_of_newer_commands_have_the_flags_of_redis_8(cluster):
         words = request.split()
         expected = [[b"k", flags.encode().split()]] * words.count("k")
         assert cluster[0].ask("COMMAND", "GETKEYSANDFLAGS", *words) == expected, request
+
+
+def test_a_cluster_client_routes_commands_without_keys(cluster):
+    with RedisCluster("127.0.0.1", cluster[0].direct_port) as client:
+        client.set("key", 1)
+        assert client.execute_command("PUBLISH", "channel", "text") == 0
+        assert client.execute_command("CLUSTERSCAN", 0) == [b"0", [b"key"]]
