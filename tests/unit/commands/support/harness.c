@@ -281,9 +281,14 @@ static void content_visit(void *context, const struct object *object)
     } else {
         object_dump(object, &dump);
     }
-    for (size_t i = 0; i < buf_size(&dump); i++) {
-        buf_append_format(&line, "%02x", (unsigned char)buf_head(&dump)[i]);
+    const struct bytes bytes = buf_bytes(&dump);
+    ck_assert_int_eq(buf_reserve(&line, 2 * bytes.size), 0);
+    char *hex = buf_tail(&line);
+    for (size_t i = 0; i < bytes.size; i++) {
+        hex[2 * i] = "0123456789abcdef"[(uint8_t)bytes.data[i] >> 4];
+        hex[2 * i + 1] = "0123456789abcdef"[bytes.data[i] & 0xf];
     }
+    buf_commit(&line, 2 * bytes.size);
     buf_append(&line, "", 1);
     buf_deinit(&dump);
     content->lines = realloc(content->lines, (content->count + 1) * sizeof(char *));
