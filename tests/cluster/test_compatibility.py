@@ -9,6 +9,7 @@ from redis.connection import Connection, PythonParser
 
 # Those that concern more than their own reply, or what only one of the servers is.
 LEFT_OUT = (
+    "acl|load", "acl|save", "acl|setuser",
     "auth", "client|caching", "client|kill", "client|pause", "client|reply", "client|unblock", "cluster|",
     "command|getkeys", "config|rewrite", "config|set", "debug", "exec", "hello", "multi", "quit", "reset",
     "psubscribe", "punsubscribe", "shutdown", "ssubscribe", "subscribe", "sunsubscribe", "unsubscribe",

@@ -8,6 +8,7 @@ import pytest
 from netns import NetCluster, Network
 from recovery import fast_arguments
 from released import COMMITS, NEW, released
+from secure_cluster import Keys, TlsCluster, write_secrets
 from torc_cluster import Node, Raw, encode, free_port_base, parse_info, run_node, wait_until
 from users import (EVERYTHING, LockedCluster, add_user, anonymous, code, error, http_get, login, set_user,
                    try_login)
@@ -277,6 +278,30 @@ def test_protected_mode_refuses_clients_from_elsewhere(outside):
         assert node.ask("CONFIG", "SET", "requirepass", "pw") == b"OK"
         assert ask_from(outside, node, "AUTH", "pw") == b"OK"
         assert [http_get(node, path, host=outside).status for path in paths] == [200, 401, 401]
+
+
+def test_the_secret_admits_nodes_but_no_clients(outside, tmp_path):
+    options = ["--bind", "0.0.0.0", "--secret-file", write_secrets(tmp_path / "secret", "5e" * 32)]
+    with LockedCluster(1, options, [], room=3) as cluster:
+        cluster.join_words = lambda: ["--join", f"{outside}:{cluster[0].port}"]
+        cluster.add()
+        cluster.wait_formed()
+        assert code(ask_from(outside, cluster[1], "PING")) == "DENIED"
+        assert cluster[0].ask("CONFIG", "SET", "requirepass", "pw") == b"OK"
+        cluster.credentials = ["pw"]
+        late = cluster.add("--requirepass", "outdated")
+        wait_until(lambda: "options does not count" in late.log())
+        assert ask_from(outside, late, "AUTH", "pw") == b"OK"
+        assert code(ask_from(outside, late, "AUTH", "outdated")) == "WRONGPASS"
+
+
+def test_a_required_certificate_passes_protected_mode(outside, tmp_path):
+    with TlsCluster(Keys(tmp_path), 1, ["--bind", "0.0.0.0", "--tls-clients", "required"],
+                    plain=True) as cluster:
+        assert code(ask_from(outside, cluster[0], "PING")) == "DENIED"
+        with Raw(cluster[0].tls_port, host=outside) as client:
+            client.socket = cluster.context.wrap_socket(client.socket, server_hostname="127.0.0.1")
+            assert client.command("PING") == b"PONG"
 
 
 def test_a_cluster_of_a_release_serves_on_and_gets_users_after_its_upgrade(outside):

@@ -162,6 +162,15 @@ def test_no_wrapper_or_mode_lifts_the_rules(cluster):
             assert client.command("GET", "mine") is None  # still in database 1
 
 
+def test_commands_newer_than_redis_7_check_their_keys(cluster):
+    add_user(cluster[0], "app", "+@all", "%W~w", "%R~r")
+    with login(cluster[1], "app") as client:
+        for line in ("SET w v IFEQ old", "MSETEX 2 w 1 r 1", "HGETDEL w FIELDS 1 f", "HEXPIRE r 1 FIELDS 1 f",
+                     "DELEX r", "DIGEST w"):
+            assert code(client.command(*line.split())) == "NOPERM", line
+        assert client.command("MSETEX", 1, "w", "r") == 1
+
+
 def test_refusals_are_logged_and_counted(cluster):
     node = cluster[1]
     add_user(node, "app", "+get", "+publish", "+multi")

@@ -220,7 +220,7 @@ class Node:
     """One torc-node process, its ports and its folder."""
 
     host = "127.0.0.1"
-    runner = ()  # words before the program: what it is run by
+    runner: tuple[str, ...] = ()  # words before the program: what it is run by
 
     def __init__(self, cluster, index, port, arguments):
         self.cluster = cluster

@@ -479,7 +479,7 @@ START_TEST(test_settings_without_effect)
                      TORC_ENOTFOUND);
     ck_assert_int_eq(config_set(&config, BYTES_LITERAL("requirepass"), BYTES_LITERAL("x"), &error),
                      TORC_EEXIST);
-    ck_assert_int_eq(config_set(&config, BYTES_LITERAL("aclfile"), BYTES_LITERAL("x"), &error),
+    ck_assert_int_eq(config_set(&config, BYTES_LITERAL("loadmodule"), BYTES_LITERAL("x"), &error),
                      TORC_ENOTFOUND);
     ck_assert(config_has_no_effect(BYTES_LITERAL("hz")));
     ck_assert(!config_has_no_effect(BYTES_LITERAL("timeout")));
