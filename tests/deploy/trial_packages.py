@@ -18,7 +18,7 @@ KEYS = 5000
 
 
 def make_packages(release, root):
-    """Into /new, and an older torc-node into /old. On this machine's release it has the released program."""
+    """Into /new, and an older torc-node into /old: on this machine's release, the released program."""
     native = platform.freedesktop_os_release().get("VERSION_CODENAME") == RELEASES[release]
     if native:
         run(ROOT / "tools/make_packages.sh", BUILD, root / "new")
