@@ -219,7 +219,7 @@ static bool may_rest(const struct worker *worker)
 /* Sets how often the worker ticks: as often as it has a reason to. */
 static void set_tick(struct worker *worker)
 {
-    bool expires = node_has_expiries(worker->node);
+    bool expires = maintenance_sweep_wanted(worker);
     bool awaited =
         atomic_load_explicit(&worker->waiting_count, memory_order_relaxed) > worker->patient_count;
     bool busy = worker->held_first != NULL || refills_wanted(worker->refills) || awaited ||

@@ -178,11 +178,13 @@ struct worker {
     struct remote_reads *remote_reads;     /* keys that its clients cache from other nodes */
     struct remote_changes *remote_changes; /* changes at other nodes; NULL until a client asks */
     unsigned told_everywhere;              /* number of those clients */
-    uint32_t sent_total;  /* sum of sent_count: usually 0, and then the table is not read */
-    uint16_t sweep_slot;  /* where the expiry sweep goes on */
-    unsigned sweep_idle;  /* slots looked at since one had expired keys; at most SLOT_COUNT */
-    uint64_t swept_at_us; /* monotonic clock */
-    bool sweep_behind;    /* the expiry sweep has more to do than its budget allows */
+    uint32_t sent_total;    /* sum of sent_count: usually 0, and then the table is not read */
+    uint16_t sweep_slot;    /* where the expiry sweep goes on */
+    unsigned sweep_idle;    /* slots looked at since one had expired keys; at most SLOT_COUNT */
+    unsigned swept_at_rest; /* slots looked at since the node began to rest, */
+    uint64_t sweep_due_ms;  /* and the first expiry in them; wall clock */
+    uint64_t swept_at_us;   /* monotonic clock */
+    bool sweep_behind;      /* the expiry sweep has more to do than its budget allows */
     struct evictor evictor;
     unsigned compact_slot; /* where compaction goes on */
     uint64_t compact_cursor;

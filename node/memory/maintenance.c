@@ -3,6 +3,7 @@
 #include "node/commands/call.h"
 #include "node/commands/expired_fields.h"
 #include "node/core/listener.h"
+#include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/publish.h"
@@ -14,6 +15,7 @@
 #define SWEEP_KEYS_PER_SLOT 64    /* deleted while holding a slot's lock */
 #define SWEEP_SLOTS_PER_TICK 4096 /* checked; a slot without work costs about 20 ns */
 #define SWEEP_IDLE_US 35000       /* between two looks, if no key has expired lately */
+#define SWEEP_AHEAD_MS 1000       /* longer than the tick of a worker that rests */
 #define SWEEP_BUDGET_US 350       /* of each tick: a command may have to wait so long */
 
 bool maintenance_may_delete(const struct worker *worker, const struct slot *slot)
@@ -112,6 +114,9 @@ static bool sweep_slot(struct sweep *sweep, bool *expires)
          keys != NULL && found < SWEEP_KEYS_PER_SLOT; keys = keyspace_next(keys)) {
         const uint64_t soonest_ms = keyspace_next_expiry_ms(keys);
         *expires = *expires || soonest_ms != 0;
+        if (soonest_ms != 0 && soonest_ms < sweep->worker->sweep_due_ms) {
+            sweep->worker->sweep_due_ms = soonest_ms;
+        }
         if (soonest_ms != 0 && soonest_ms <= now_ms) {
             sweep->worker->sweep_idle = 0;
             found +=
@@ -121,11 +126,23 @@ static bool sweep_slot(struct sweep *sweep, bool *expires)
     return found < SWEEP_KEYS_PER_SLOT;
 }
 
+/* A node that rests gets no new expiry times, so one round over the slots finds the first. */
+bool maintenance_sweep_wanted(const struct worker *worker)
+{
+    return node_has_expiries(worker->node) &&
+           (!node_rests(worker->node) || worker->swept_at_rest < SLOT_COUNT ||
+            worker->sweep_due_ms < worker->now_wall_ms + SWEEP_AHEAD_MS);
+}
+
 bool maintenance_sweep(struct worker *worker)
 {
     struct node *node = worker->node;
-    if (!node_has_expiries(node)) {
+    if (!maintenance_sweep_wanted(worker)) {
         return false;
+    }
+    if (!node_rests(node) || worker->swept_at_rest >= SLOT_COUNT) {
+        worker->swept_at_rest = 0;
+        worker->sweep_due_ms = UINT64_MAX;
     }
     uint64_t started = clock_monotonic_us();
     if (worker->sweep_idle >= SLOT_COUNT && started < worker->swept_at_us + SWEEP_IDLE_US) {
@@ -143,8 +160,10 @@ bool maintenance_sweep(struct worker *worker)
         struct slot *slot = &node->slots[slot_index];
         struct sweep sweep = {worker, slot};
         if (!slot_try_lock(slot)) {
+            worker->sweep_due_ms = 0; /* unknown */
             continue;
         }
+        worker->swept_at_rest += node_rests(node);
         bool expires = false;
         if (maintenance_may_delete(worker, slot) && !sweep_slot(&sweep, &expires)) {
             /* Step back, so that this slot is the next one again. */

@@ -26,5 +26,7 @@ void maintenance_delete(struct worker *worker, struct slot *slot, struct keyspac
 /* Deletes expired keys in this worker's share of the slots, within a time budget. True if the
  * budget ran out, so that there is probably more to delete. */
 bool maintenance_sweep(struct worker *worker);
+/* False if no key of its slots can expire within the next second. */
+bool maintenance_sweep_wanted(const struct worker *worker);
 
 #endif

@@ -158,6 +158,8 @@ def wakeups(node):
 
 def test_nodes_without_load_rest_and_still_notice_a_failure(new_cluster):
     cluster = new_cluster(3, ["--threads", 1])
+    for number in range(50):
+        cluster[0].ask("SET", f"later:{number}", 1, "EX", 1000)
 
     def rests():
         before = wakeups(cluster[0])
@@ -169,3 +171,11 @@ def test_nodes_without_load_rest_and_still_notice_a_failure(new_cluster):
     cluster[2].kill()
     wait_until(lambda: cluster[0].log().count("is carried out") > views)  # a request would end the rest
     assert cluster[0].client().mset({f"key:{number}": 1 for number in range(50)})
+
+
+def test_keys_expire_at_a_node_that_rests(new_cluster):
+    node = new_cluster(1, ["--notify-keyspace-events", "Ex"])[0]
+    with node.raw() as raw:
+        assert raw.command("SET", "soon", 1, "PX", 4000) == b"OK"
+        raw.command("SUBSCRIBE", "__keyevent@0__:expired")
+        assert raw.reply()[-1] == b"soon"
