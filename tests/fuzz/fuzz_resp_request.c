@@ -336,6 +336,10 @@ static void check_all_against_hiredis(const char *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const char *input = (const char *)data;
+    struct bytes key;
+    if (request_peek_argument((struct bytes){input, size}, &key)) {
+        CHECK(key.data > input && key.data + key.size < input + size);
+    }
     struct session whole;
     session_init(&whole);
     if (size > 0) {

@@ -2,6 +2,9 @@
 # alone, so that a unit test cannot reach above the module it tests. What a test includes from a support/
 # folder it is linked with as well: that of node/ is a whole node, put together in memory.
 
+# Check's macros are slow to optimize. The libraries under test keep the flags of the build.
+add_compile_options(-O0)
+
 # What tests share: archives, so that a test may define a symbol itself.
 foreach(library replication commands node client)
   file(GLOB support_sources CONFIGURE_DEPENDS ${library}/support/*.c)

@@ -141,6 +141,18 @@ START_TEST(arrays)
 }
 END_TEST
 
+START_TEST(peeking_finds_a_whole_first_argument_or_none)
+{
+    const struct bytes whole = BYTES_LITERAL("*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n");
+    struct bytes key;
+    ck_assert(request_peek_argument(whole, &key) && bytes_equal(key, BYTES_LITERAL("key")));
+    for (size_t size = 0; size < whole.size; size++) {
+        ck_assert(!request_peek_argument((struct bytes){whole.data, size}, &key));
+    }
+    ck_assert(!request_peek_argument(BYTES_LITERAL("*1\r\n$4\r\nPING\r\n$3\r\nkey\r\n"), &key));
+}
+END_TEST
+
 START_TEST(bulks_of_every_size)
 {
     char value[1100];
@@ -518,6 +530,7 @@ int main(void)
     Suite *suite = suite_create("request");
     TCase *arrays_case = tcase_create("arrays");
     tcase_add_test(arrays_case, arrays);
+    tcase_add_test(arrays_case, peeking_finds_a_whole_first_argument_or_none);
     tcase_add_test(arrays_case, bulks_of_every_size);
     tcase_add_test(arrays_case, arguments_borrow_from_the_input);
     tcase_add_test(arrays_case, pipelines);

@@ -248,6 +248,24 @@ START_TEST(a_silent_node_goes_down_after_one_lease_and_not_before)
 }
 END_TEST
 
+START_TEST(the_calm_ends_long_before_a_lease_does)
+{
+    struct net net;
+    net_init(&net, 4, 3);
+    run(&net, 2 * LEASE);
+    for (size_t i = 0; i < 4; i++) {
+        ck_assert_uint_gt(quorum_calm_until_ms(net.nodes[i]), net.now_ms);
+        ck_assert_uint_le(quorum_calm_until_ms(net.nodes[i]), net.now_ms + LEASE / 8);
+        net.cut[i][3] = net.cut[3][i] = true;
+    }
+    run(&net, LEASE / 2);
+    for (size_t i = 0; i < 4; i++) {
+        ck_assert_uint_eq(quorum_calm_until_ms(net.nodes[i]), 0);
+    }
+    net_deinit(&net);
+}
+END_TEST
+
 START_TEST(a_minority_decides_nothing)
 {
     struct net net;
@@ -722,6 +740,7 @@ int main(void)
     tcase_add_test(tcase, everybody_gets_and_keeps_a_lease);
     tcase_add_test(tcase, a_majority_of_voters_is_enough_for_a_lease_and_less_is_not);
     tcase_add_test(tcase, a_silent_node_goes_down_after_one_lease_and_not_before);
+    tcase_add_test(tcase, the_calm_ends_long_before_a_lease_does);
     tcase_add_test(tcase, a_minority_decides_nothing);
     tcase_add_test(tcase, nothing_of_a_vote_leaves_before_it_is_on_disk);
     tcase_add_test(tcase, a_vote_survives_a_restart);
