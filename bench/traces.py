@@ -19,7 +19,6 @@ import servers
 ROOT = servers.ROOT
 TORC_POLICIES = ("s3fifo", "lru", "lfu", "random")
 REDIS_POLICIES = ("allkeys-lru", "allkeys-lfu")
-LIMIT_MIN = 8 << 20     # of the smallest size: buffers and tables are to be small beside it
 VALUE_MAX = 65536
 FLIGHT_SHARE = 64       # of the objects that fit, at most one is in flight: order is what matters
 FLIGHT_MAX = 64
@@ -50,7 +49,7 @@ def start(kind, policy):
 
 
 class Trace:
-    def __init__(self, path, sizes):
+    def __init__(self, path, sizes, megabytes):
         self.path = path
         self.name = path.name.split(".")[0]
         opened = lzma.open(path, "rt") if path.suffix == ".xz" else open(path)
@@ -60,7 +59,7 @@ class Trace:
         self.objects = len(set(keys))
         smallest = max(1, int(self.objects * min(sizes) / 100))
         self.value_bytes = 64
-        while self.value_bytes < VALUE_MAX and self.value_bytes * smallest < LIMIT_MIN:
+        while self.value_bytes < VALUE_MAX and self.value_bytes * smallest < megabytes << 20:
             self.value_bytes *= 2
         # The header and the key are to end in the same class of the allocator as the value.
         self.value_bytes -= 48 if self.value_bytes > 64 else 0
@@ -139,6 +138,8 @@ def main():
                         help="shares of the distinct objects (1 5 10 30)")
     parser.add_argument("--policies", nargs="+", choices=TORC_POLICIES, default=TORC_POLICIES,
                         help="of torc-node, beside s3fifo (all)")
+    parser.add_argument("--megabytes", type=int, default=8,
+                        help="least memory of the smallest size; buffers should be small beside it (8)")
     parser.add_argument("--json", metavar="FILE", help="write all figures to FILE too")
     options = parser.parse_args()
     print(f"miss ratios; {servers.machine()}\n", flush=True)
@@ -146,7 +147,7 @@ def main():
     policies = ["s3fifo", *(policy for policy in options.policies if policy != "s3fifo")]
     print_head(policies)
     for path in options.traces:
-        trace = Trace(path.resolve(), options.sizes)
+        trace = Trace(path.resolve(), options.sizes, options.megabytes)
         object_bytes = trace.object_bytes()
         for size in options.sizes:
             rows.append(measure(trace, size, object_bytes, policies))

@@ -441,12 +441,8 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
     struct call call = call_in_slot(worker, slot, execution, &writer);
     struct call_wait wait = {0};
     struct large_value large = {0};
-    if (waiter != NULL) {
-        call.wait = &wait;
-    }
-    if (by_helper) {
-        call.large = &large;
-    }
+    call.wait = waiter != NULL ? &wait : NULL;
+    call.large = by_helper ? &large : NULL;
     /* Of the commands that wait only those which read streams may find more than a moment's work.
      */
     call.may_defer = !by_helper && (waiter == NULL || (command->flags & COMMAND_KEY_STREAMS) != 0);

@@ -47,7 +47,7 @@ def test_replay_of_a_trace_with_room_for_everything_misses_each_key_once(cluster
 
 def test_the_default_eviction_misses_less_than_redis(tmp_path):
     done = subprocess.run(
-        [sys.executable, ROOT / "bench" / "traces.py", "--sizes", "30", "--policies",
+        [sys.executable, ROOT / "bench" / "traces.py", "--sizes", "30", "--megabytes", "32", "--policies",
          "s3fifo", "--json", tmp_path / "traces.json"],
         capture_output=True, text=True, timeout=200, check=False)
     assert done.returncode == 0, done.stderr

@@ -16,8 +16,7 @@ LEFT_OUT = (
     "bgrewriteaof", "bgsave", "failover", "migrate", "module|load", "module|unload", "monitor", "psync",
     "replconf", "replicaof", "save", "script|debug", "slaveof", "sync", "pfselftest",
 )
-DIFFERENT = {("ASKING",), ("READONLY",), ("READWRITE",),
-             ("ACL", "LOAD"), ("ACL", "SAVE"), ("ACL", "SETUSER", "a", "a")}  # errors in other words
+DIFFERENT = {("ASKING",), ("READONLY",), ("READWRITE",)}
 VALUES = {"key": "k", "string": "a", "integer": "1", "double": "1", "pattern": "*", "unix-time": "9999999999"}
 
 

@@ -4,6 +4,7 @@
 
 # Check's macros are slow to optimize. The libraries under test keep the flags of the build.
 add_compile_options(-O0)
+set_source_files_properties(store/test_stream.c PROPERTIES COMPILE_OPTIONS -O2) # its model is slow
 
 # What tests share: archives, so that a test may define a symbol itself.
 foreach(library replication commands node client)
