@@ -6,6 +6,9 @@
 add_compile_options(-O0)
 set_source_files_properties(store/test_stream.c PROPERTIES COMPILE_OPTIONS -O2) # its model is slow
 
+add_library(unit_mark_point OBJECT mark_point.c)
+add_link_options(-Wl,--wrap=_mark_point)
+
 # What tests share: archives, so that a test may define a symbol itself.
 foreach(library replication commands node client)
   file(GLOB support_sources CONFIGURE_DEPENDS ${library}/support/*.c)
@@ -32,7 +35,7 @@ foreach(library base ring replication os resp store rdb config security commands
     if(NOT TARGET "${support}")
       set(support "") # headers alone
     endif()
-    add_executable(${target} ${source})
+    add_executable(${target} ${source} $<TARGET_OBJECTS:unit_mark_point>)
     target_link_libraries(${target} PRIVATE ${support} torc_${library} PkgConfig::CHECK PkgConfig::XXHASH m)
     add_test(NAME ${library}/${name} COMMAND ${target})
   endforeach()

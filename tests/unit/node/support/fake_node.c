@@ -126,6 +126,7 @@ void fake_node_destroy(struct fake_node *fake)
     view_release(fake->worker.view);
     argument_list_deinit(&fake->worker.arguments);
     argument_list_deinit(&fake->worker.replayed);
+    argument_list_deinit(&fake->worker.looked_at);
     operation_pool_clear(&fake->worker);
     buf_deinit(&fake->worker.frame_head);
     buf_deinit(&fake->worker.effects);
