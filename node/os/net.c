@@ -183,17 +183,6 @@ int net_connect(const struct gossip_address *to, int *out)
     return TORC_OK;
 }
 
-int net_connect_result(int fd)
-{
-    int error = 0;
-    socklen_t size = sizeof(error);
-    if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0 || error != 0) {
-        errno = error;
-        return TORC_ECONNECT;
-    }
-    return TORC_OK;
-}
-
 void net_format_host(const struct gossip_address *address, char *out, size_t size)
 {
     bool mapped = is_mapped(address);

@@ -26,10 +26,8 @@ int net_listen(const char *address, uint16_t port, bool shared, int *fd) TORC_MU
  * silently share the first one's port. */
 int net_probe_free(const char *address, uint16_t port) TORC_MUST_USE;
 int net_udp(const char *address, uint16_t port, int *fd) TORC_MUST_USE;
-/* Starts to connect. The socket becomes writable when that has succeeded or failed: then ask
- * net_connect_result. */
+/* Starts to connect, without blocking. A later failure shows in the first send or receive. */
 int net_connect(const struct gossip_address *to, int *fd) TORC_MUST_USE;
-int net_connect_result(int fd) TORC_MUST_USE; /* 0 or TORC_ECONNECT */
 /* Turns on TCP_NODELAY and keep-alive, and, where the kernel can, makes it send unacknowledged data
  * again after at most NET_RETRY_MS_MAX. */
 void net_tune(int fd);
