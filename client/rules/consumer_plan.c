@@ -228,11 +228,17 @@ void consumer_plan_succeeded(struct consumer_plan *plan, const redisReply *reply
     }
 }
 
+/* Redis 7.0 has an error of its own for a stream that is deleted while a read waits. */
+static bool reports_lost_group(const redisReply *reply)
+{
+    return is_error(reply, "NOGROUP") || is_error(reply, "UNBLOCKED the stream key");
+}
+
 void consumer_plan_failed(struct consumer_plan *plan, const redisReply *reply)
 {
     plan->recovers = true;
     plan->failures++;
-    if (reply != NULL && is_error(reply, "NOGROUP")) {
+    if (reply != NULL && reports_lost_group(reply)) {
         for (size_t i = 0; i < plan->count; i++) {
             plan->streams[i].missing = true;
             begin_again(&plan->streams[i]);

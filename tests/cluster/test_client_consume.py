@@ -92,6 +92,15 @@ def test_consumers_share_the_entries(server, consume):
     assert sorted(seen) == sorted([*map(str, range(300)), *["stop"] * 3])
 
 
+def test_a_stream_deleted_under_a_waiting_read_is_no_outage(redis_server, consume):
+    client = redis.Redis(port=redis_server)
+    process = consume(f"127.0.0.1:{redis_server}", "a")
+    wait_until(lambda: client.info("clients")["blocked_clients"] == 1)
+    client.delete("jobs")
+    client.xadd("jobs", {"text": "stop"})
+    finish(process, "stop")
+
+
 def test_the_stream_is_deleted_or_replaced(server, consume):
     seeds, client = server
     process = consume(seeds, "a")
@@ -103,7 +112,8 @@ def test_the_stream_is_deleted_or_replaced(server, consume):
     client.xadd("jobs", {"text": "second"})
     assert process.stdout.readline() == "second\n"
     client.set("jobs", "")
-    assert "no entries at present: " in process.stderr.readline()
+    outage = process.stderr.readline()
+    assert outage.startswith("no entries at present: ") and "WRONGTYPE" in outage
     client.delete("jobs")
     client.xadd("jobs", {"text": "stop"})
     finish(process, "stop")

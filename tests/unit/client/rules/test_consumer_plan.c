@@ -118,11 +118,13 @@ END_TEST
 
 START_TEST(a_lost_group_is_created_again)
 {
+    static const char *const errors[] = {"-NOGROUP No such key\r\n",
+                                         "-UNBLOCKED the stream key no longer exists\r\n"};
     begin();
     expect(100, READ("BLOCK 501 ", "> >"));
     answer("*1\r\n" OF("{s}a", "1", ENTRY("3-1")), 100);
     expect(100, READ("BLOCK 501 ", "> >"));
-    answer("-NOGROUP No such key\r\n", 100);
+    answer(errors[_i], 100);
     expect(100, "XGROUP CREATE {s}a g $ MKSTREAM");
     answer("+OK\r\n", 100);
     ck_assert_uint_eq(plan.failures, 1);
@@ -185,7 +187,7 @@ int main(void)
     tcase_add_test(tests, it_reads_what_is_new);
     tcase_add_test(tests, it_claims_in_pieces);
     tcase_add_test(tests, after_a_failure_it_asks_for_what_it_has_missed);
-    tcase_add_test(tests, a_lost_group_is_created_again);
+    tcase_add_loop_test(tests, a_lost_group_is_created_again, 0, 2);
     tcase_add_test(tests, other_replies_are_failures);
     tcase_add_test(tests, commands_go_to_the_slot_of_their_streams);
     Suite *suite = suite_create("client/consumer_plan");
