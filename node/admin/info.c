@@ -100,7 +100,7 @@ static const char *human(char out[32], uint64_t bytes)
     return out;
 }
 
-static void write_bytes(struct buf *out, const char *name, uint64_t bytes)
+void info_write_size(struct buf *out, const char *name, uint64_t bytes)
 {
     char text[32];
     buf_append_format(out, "%s:%llu\r\n%s_human:%s\r\n", name, (unsigned long long)bytes, name,
@@ -153,19 +153,19 @@ static void write_memory(struct buf *out, struct node *node, const struct call *
     (void)call;
     struct memory_report report;
     memory_report_take(&report, node);
-    write_bytes(out, "used_memory", report.used);
-    write_bytes(out, "used_memory_rss", report.resident);
-    write_bytes(out, "used_memory_peak", report.peak);
-    write_bytes(out, "total_system_memory", report.machine);
-    write_bytes(out, "maxmemory", report.limit);
+    info_write_size(out, "used_memory", report.used);
+    info_write_size(out, "used_memory_rss", report.resident);
+    info_write_size(out, "used_memory_peak", report.peak);
+    info_write_size(out, "total_system_memory", report.machine);
+    info_write_size(out, "maxmemory", report.limit);
     size_t scripts;
     size_t script_bytes;
     script_cache_measure(node->scripts, &scripts, &script_bytes);
-    write_bytes(out, "used_memory_scripts", script_bytes);
+    info_write_size(out, "used_memory_scripts", script_bytes);
     const struct settings *settings = node_settings(node);
     const struct library_totals functions = library_totals_of(settings);
     settings_release(settings);
-    write_bytes(out, "used_memory_functions", functions.bytes);
+    info_write_size(out, "used_memory_functions", functions.bytes);
     buf_append_format(out,
                       "number_of_cached_scripts:%zu\r\n"
                       "number_of_functions:%zu\r\n"

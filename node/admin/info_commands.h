@@ -2,8 +2,11 @@
 #ifndef TORC_NODE_ADMIN_INFO_COMMANDS_H
 #define TORC_NODE_ADMIN_INFO_COMMANDS_H
 
+#include "base/bytes.h"
+
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct buf;
 struct call;
@@ -19,7 +22,11 @@ void info_write_errors(struct buf *out, struct node *node, const struct call *ca
 void info_write_latencies(struct buf *out, struct node *node, const struct call *call);
 
 void info_write_keyspace(struct buf *out, struct node *node, const struct call *call);
+/* Adds up the keyspace lines of several nodes. */
+void info_write_keyspace_sums(struct buf *out, struct bytes all);
 
+/* Two lines: NAME in bytes, and NAME_human. */
+void info_write_size(struct buf *out, const char *name, uint64_t bytes);
 /* The sections that the call asks for, with or without the last one, which is keyspace. */
 void info_write_sections(struct buf *out, const struct call *call, bool keyspace);
 /* True if the other nodes are asked first, and the reply comes when they have answered. */

@@ -392,7 +392,7 @@
     X(torc_changes)                                                                                \
     X(torc_check_start)                                                                            \
     X(torc_check_status)                                                                           \
-    X(torc_databases)                                                                              \
+    X(torc_totals)                                                                                 \
     X(torc_figures)                                                                                \
     X(torc_hotkeys)                                                                                \
     X(torc_gossip)                                                                                 \

@@ -31,6 +31,7 @@ enum io_choice { IO_AUTO, IO_URING, IO_POLL };
 #define CONFIG_OFF UINT64_MAX /* of an option that a negative number turns off */
 
 enum config_acks { ACKS_IN_SYNC, ACKS_PRIMARY };
+enum info_scope { INFO_SCOPE_NODE, INFO_SCOPE_CLUSTER };
 enum tls_clients { TLS_CLIENTS_NO, TLS_CLIENTS_OPTIONAL, TLS_CLIENTS_REQUIRED };
 enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT };
 
@@ -96,6 +97,7 @@ struct config {
     _Atomic uint32_t idle_timeout_s;          /* Redis's timeout; default 0 = never */
     _Atomic uint64_t tracking_keys_max;       /* see tracking.h; 0 = no limit */
     _Atomic uint32_t tcp_keepalive_s;         /* of clients; default 300; 0 = none */
+    _Atomic int info_scope;                   /* enum info_scope */
     _Atomic int latency_tracking;   /* keep the times of commands for INFO latencystats; 0 = no */
     _Atomic uint32_t event_classes; /* notify-keyspace-events: see event_classes.h; default 0 */
     _Atomic uint64_t slowlog_threshold_us; /* default 10000; CONFIG_OFF = no slow log */

@@ -29,6 +29,8 @@ static const struct config_choice tls_clients_choices[] = {{"no", TLS_CLIENTS_NO
 
 static const struct config_choice last_copy_choices[] = {{"empty", 0}, {"older", 1}, {NULL, 0}};
 
+static const struct config_choice info_scope_choices[] = {
+    {"node", INFO_SCOPE_NODE}, {"cluster", INFO_SCOPE_CLUSTER}, {NULL, 0}};
 static const struct config_choice yes_choices[] = {{"yes", 1}, {"no", 0}, {NULL, 0}};
 
 const struct config_choice config_eviction_choices[] = {
@@ -671,6 +673,18 @@ static const struct config_option options[] = {
      .shared = true,
      .initial = "0",
      .help = "LATENCY records commands that run for this many milliseconds; 0: none (default 0)"},
+    {.name = "info-scope",
+     .argument = "SCOPE",
+     .group = CONFIG_GROUP_OPERATION,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(info_scope),
+     .choices = info_scope_choices,
+     .changeable = true,
+     .shared = true,
+     .initial = "node",
+     .help = "node or cluster: whose memory, clients and requests plain INFO and redis-cli --stat "
+             "show on the client port (default node)"},
     {.name = "latency-tracking",
      .argument = "YES",
      .group = CONFIG_GROUP_OPERATION,

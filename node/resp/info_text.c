@@ -1,5 +1,7 @@
 #include "node/resp/info_text.h"
 
+#include "node/resp/number.h"
+
 /* Returns what stands before the separator, and leaves in *text what follows it. Without a
  * separator it returns everything, and text->data becomes NULL. */
 static struct bytes cut(struct bytes *text, char separator)
@@ -52,4 +54,18 @@ struct bytes info_text_item(struct bytes list, const char *name)
         }
     }
     return (struct bytes){NULL, 0};
+}
+
+uint64_t info_text_sum(struct bytes text, const char *name)
+{
+    const struct bytes wanted = bytes_of(name);
+    struct info_line line;
+    uint64_t sum = 0;
+    while (info_text_next(&text, &line)) {
+        uint64_t value;
+        if (bytes_equal(line.name, wanted) && parse_uint64(line.value, &value)) {
+            sum += value;
+        }
+    }
+    return sum;
 }

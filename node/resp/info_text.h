@@ -7,6 +7,8 @@
 
 #include "base/bytes.h"
 
+#include <stdint.h>
+
 struct info_line {
     struct bytes name, value;
 };
@@ -23,5 +25,7 @@ bool info_text_next(struct bytes *text, struct info_line *out);
 struct bytes info_text_find(struct bytes text, const char *name);
 /* The same for an item of a list. */
 struct bytes info_text_item(struct bytes list, const char *name);
+/* The sum of all fields with this name whose value is a whole number. */
+uint64_t info_text_sum(struct bytes text, const char *name);
 
 #endif

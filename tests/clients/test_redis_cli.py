@@ -158,6 +158,25 @@ def test_stat_counts_the_keys_of_the_cluster(cluster):
     wait_until(lambda: first_lines(cluster[0].port, 3, "--stat")[2].split()[0] == "300", what="300 keys")
 
 
+def test_stat_adds_up_all_nodes_on_request(new_cluster):
+    cluster = new_cluster(3)
+    asked, other = cluster[0].client(), cluster[1].client()
+    for number in range(1000):
+        other.set(number, "x" * 10000)
+    idle = [cluster[2].client(client_name="idle") for _ in range(20)]
+    assert all(client.ping() for client in idle)
+    assert asked.info()["connected_clients"] < 20 and "nodes_summed" not in asked.info()
+
+    other.config_set("info-scope", "cluster")
+    keys, memory, clients, _, requests = first_lines(cluster[0].port, 3, "--stat")[2].split()[:5]
+    used = sum(node.client().info("memory")["used_memory"] for node in cluster.nodes)
+    assert (keys, memory) == ("1000", f"{used / 2**20:.2f}M")
+    assert int(clients) >= 23 and int(requests) > 1020
+    assert (asked.info()["nodes_summed"], asked.info()["used_memory_human"]) == (3, memory)
+    assert asked.info("default")["used_memory"] < used / 2
+    assert cluster[0].client(direct=True).info()["used_memory"] < used / 2
+
+
 def test_latency_history(cluster):
     least, most, mean, samples = first_lines(cluster[0].port, 1, "--latency-history")[0].split()
     assert float(least) <= float(mean) <= float(most) and int(samples) > 0
