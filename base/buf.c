@@ -153,3 +153,11 @@ void buf_consume(struct buf *buf, size_t size)
         buf->end = 0;
     }
 }
+
+void buf_consume_spent(struct buf *buf, size_t size)
+{
+    if (buf->capacity >= BLOCK_HUGE) {
+        block_spend(buf->data, buf->start, size);
+    }
+    buf_consume(buf, size);
+}

@@ -43,6 +43,8 @@ void buf_append_format(struct buf *buf, const char *format, ...) TORC_PRINTF(2, 
 
 /* Drops `size` readable bytes from the front; size <= buf_size(). */
 void buf_consume(struct buf *buf, size_t size);
+/* The same if nobody points to consumed bytes: a huge buffer gives their pages back. */
+void buf_consume_spent(struct buf *buf, size_t size);
 
 static inline size_t buf_size(const struct buf *buf)
 {

@@ -3,8 +3,8 @@
 
 Two nodes hold a sorted set of N members and a string of N megabytes. Clients in processes of their own ask
 for keys of other slots, every two milliseconds if the answer is there: GET, and SET, which answers when the
-replica has it. For each long command: its time, and the 99.9th percentile of their delays during it, less
-that just before.
+replica has it. For each long command: its time, and the 99.9th percentile of their delays during it and
+until both nodes have applied and freed everything, less that just before.
 """
 
 import argparse
@@ -84,6 +84,11 @@ def read_all(connection):
         got += len(connection.recv(MEGABYTE))
 
 
+def is_quiet(node):
+    info = node.client().execute_command("INFO", "memory", "torc")
+    return info["lazyfree_pending_bytes"] == info["slots_held"] == 0
+
+
 def measure(cluster, node, name, words):
     own = torc_cluster.slot_of("{t}")
     table = cluster.primaries()
@@ -91,7 +96,7 @@ def measure(cluster, node, name, words):
               for prefix in ("get", "set")]
     probers = [Prober(node, ("GET", others[0])), Prober(node, ("SET", others[1], "x"))]
     request = torc_cluster.encode(*words)
-    with node.raw(direct=True, limit=300) as raw:
+    with node.raw(limit=300) as raw:
         time.sleep(WINDOW_SECONDS / 2)
         begin = time.monotonic()
         time.sleep(WINDOW_SECONDS)
@@ -100,6 +105,8 @@ def measure(cluster, node, name, words):
         read_all(raw.socket)
         took = time.monotonic() - middle
     time.sleep(max(0.0, WINDOW_SECONDS - took))
+    while not all(map(is_quiet, cluster.nodes)):
+        time.sleep(WINDOW_SECONDS / 4)
     end = time.monotonic()
     seen = [prober.stop() for prober in probers]
     row = {"seconds": took}
@@ -111,33 +118,46 @@ def measure(cluster, node, name, words):
     return row
 
 
+def long_commands(value, tag):
+    """[(name, words)]; results are stored under the hash tag `tag`."""
+    return [
+        ("ZUNIONSTORE", ("ZUNIONSTORE", tag + "union", 1, "{t}zset")),
+        ("COPY", ("COPY", "{t}zset", tag + "copy")),
+        ("ZRANGE of all", ("ZRANGE", "{t}zset", 0, -1)),
+        ("DUMP", ("DUMP", "{t}zset")),
+        ("DEL of three", ("DEL", "{t}zset", tag + "union", tag + "copy")),
+        ("SET", ("SET", "{t}string", value)),
+        ("GET", ("GET", "{t}string")),
+        ("BITOP", ("BITOP", "NOT", tag + "bits", "{t}string")),
+        ("APPEND", ("APPEND", "{t}string", "x")),
+        ("DEL of two", ("DEL", "{t}string", tag + "bits")),
+    ]
+
+
 def main():
     parser = argparse.ArgumentParser(prog="./dev bench giants", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--members", type=int, default=1_000_000, help="of the sorted set (default 1000000)")
     parser.add_argument("--megabytes", type=int, default=200, help="of the string (default 200)")
     parser.add_argument("--threads", type=int, default=2, help="workers of each node (default 2)")
+    parser.add_argument("--forwarded", action="store_true", help="all clients use the node with the replica")
+    parser.add_argument("--across", action="store_true", help="results go to a slot of the other node")
     parser.add_argument("--json", metavar="FILE", help="write the figures there too")
     options = parser.parse_args()
     value = os.urandom(MEGABYTE) * options.megabytes
-    commands = [
-        ("ZUNIONSTORE", ("ZUNIONSTORE", "{t}union", 1, "{t}zset")),
-        ("COPY", ("COPY", "{t}zset", "{t}copy")),
-        ("ZRANGE of all", ("ZRANGE", "{t}zset", 0, -1)),
-        ("DUMP", ("DUMP", "{t}zset")),
-        ("DEL of three", ("DEL", "{t}zset", "{t}union", "{t}copy")),
-        ("SET", ("SET", "{t}string", value)),
-        ("GET", ("GET", "{t}string")),
-    ]
     figures = {}
     with torc_cluster.Cluster(2, ["--threads", options.threads]) as cluster:
         cluster.wait_formed()
         node = cluster.primary("{t}")
         with node.raw(direct=True, limit=60) as raw:
             fill(raw, options.members)
+        table = cluster.primaries()
+        tag = torc_cluster.key_for(lambda slot: table[slot] is not node) if options.across else "t"
+        if options.forwarded:
+            node = next(other for other in cluster.nodes if other is not node)
         print("| | s | GET of others, ms more (before) | SET of others, ms more (before) |")
         print("|---|---|---|---|")
-        for name, words in commands:
+        for name, words in long_commands(value, "{" + tag + "}"):
             figures[name] = measure(cluster, node, name, words)
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(figures, indent=1))

@@ -12,6 +12,7 @@
 #include "node/observe/observe.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
+#include "node/os/thread.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/pubsub_hooks.h"
 #include "node/replicas/stream_sender.h"
@@ -502,6 +503,7 @@ struct worker *worker_create(struct node *node, unsigned index)
 void *worker_run(void *context)
 {
     struct worker *worker = context;
+    thread_set_name("torc-worker");
     ev_run(worker->loop, 0);
     return NULL;
 }

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/os/thread.h"
 
 #include <stdlib.h>
 
@@ -16,6 +17,7 @@ struct helpers {
     uint16_t busy[HELPERS];     /* lock; the slot of the task that each runs */
     bool waiting;               /* lock; one of them runs a task that waits */
     unsigned endless;           /* lock; how many run one that may never end */
+    unsigned idle;              /* lock; how many wait for a task */
     bool stopping;              /* lock */
 };
 
@@ -88,6 +90,8 @@ static void *help(void *context)
     while (helpers->workers[index] != self) {
         index++;
     }
+    thread_set_name("torc-helper");
+    thread_set_background();
     pthread_mutex_lock(&helpers->lock);
     for (;;) {
         struct task *task = take(helpers);
@@ -95,7 +99,9 @@ static void *help(void *context)
             if (helpers->stopping) {
                 break;
             }
+            helpers->idle++;
             pthread_cond_wait(&helpers->posted, &helpers->lock);
+            helpers->idle--;
             continue;
         }
         bool stopping = helpers->stopping;
@@ -145,6 +151,17 @@ void helpers_stop(struct helpers *helpers)
         pthread_join(helpers->workers[i]->thread, NULL);
     }
     helpers->started = 0;
+}
+
+bool helpers_are_free(struct helpers *helpers)
+{
+    if (helpers == NULL) {
+        return false;
+    }
+    pthread_mutex_lock(&helpers->lock);
+    const bool any = helpers->idle > 0 && !helpers->stopping;
+    pthread_mutex_unlock(&helpers->lock);
+    return any;
 }
 
 void helpers_post(struct worker *worker, struct task *task)

@@ -47,6 +47,8 @@ int helpers_start(struct helpers *helpers) TORC_MUST_USE;
 /* Waits for what is running. Tasks that have not begun go back to their workers. */
 void helpers_stop(struct helpers *helpers);
 
+/* True if a task would begin at once. `helpers` may be NULL. */
+bool helpers_are_free(struct helpers *helpers);
 /* The task belongs to the helpers until it is done. */
 void helpers_post(struct worker *worker, struct task *task);
 /* Of the worker: ends the tasks that have run. */

@@ -176,6 +176,7 @@ struct node {
     _Atomic int64_t copied_since_bytes;  /* growth since then of the slots it only copies */
     _Atomic uint64_t led_share_permille; /* part of --memory for the slots it leads */
     _Atomic bool compact_tables;         /* the present round of compaction moves only tables */
+    _Atomic size_t helper_freeing;       /* bytes that a helper is to free: see deferred_free.h */
     _Atomic bool compact_pressed;        /* memory is short: compact with the shortest ticks */
     _Atomic uint64_t compact_budget_us;  /* time for compaction in each tick of a worker */
     _Atomic uint64_t memory_peak;        /* most bytes of keys and values, looked at each second */

@@ -1,8 +1,12 @@
 #include "node/memory/deferred_free.h"
 
+#include "base/spend.h"
+#include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
+
+#include <stdlib.h>
 
 #define STEP_BLOCKS 256u /* about 50 us */
 #define TICK_US 500      /* of each tick: a command may have to wait so long */
@@ -10,14 +14,80 @@
 #define KEEP_UP_US (250u * 1000)
 #define BEHIND_BYTES (128u * 1024 * 1024)
 
-static void free_for(struct worker *worker, uint64_t started_us, uint64_t budget_us)
+static size_t free_step(struct node *node)
+{
+    return store_free_some(node->store, STEP_BLOCKS) +
+           store_free_some(node->incoming_store, STEP_BLOCKS);
+}
+
+/* ---- on a helper ---- */
+
+struct freeing_task {
+    struct task task;
+    void *block; /* to be freed; NULL: what the stores have left */
+};
+
+static void run(struct task *task, struct worker *helper, bool stopping)
+{
+    struct node *node = helper->node;
+    void *block = ((struct freeing_task *)task)->block;
+    if (block != NULL) {
+        free(block);
+        return;
+    }
+    for (size_t left = atomic_load(&node->helper_freeing); left > 0;) {
+        const size_t freed = stopping || atomic_load(&node->stopping) ? 0 : free_step(node);
+        left = freed == 0 || freed > left ? 0 : left - freed;
+        atomic_store(&node->helper_freeing, left);
+    }
+}
+
+static void done(struct task *task)
+{
+    free(task);
+}
+
+/* False if the worker has to do it. */
+static bool post(struct worker *worker, void *block)
+{
+    struct freeing_task *task =
+        helpers_are_free(worker->node->helpers) ? malloc(sizeof(*task)) : NULL;
+    if (task != NULL) {
+        *task = (struct freeing_task){{.slot = SLOT_COUNT, .run = run, .done = done}, block};
+        helpers_post(worker, &task->task);
+    }
+    return task != NULL;
+}
+
+/* Starts a helper if that pays. True if the workers need not take part. */
+static bool leave_to_helper(struct worker *worker)
 {
     struct node *node = worker->node;
+    const size_t waiting = node_freeing(node);
+    size_t none = 0;
+    if (waiting >= BLOCK_HUGE && !memory_is_short(node) &&
+        atomic_compare_exchange_strong(&node->helper_freeing, &none, waiting) &&
+        !post(worker, NULL)) {
+        atomic_store(&node->helper_freeing, 0);
+    }
+    return atomic_load(&node->helper_freeing) > 0 && !deferred_free_is_behind(node);
+}
+
+void deferred_free_buffer(struct worker *worker, struct buf *buffer)
+{
+    if (buffer->capacity >= BLOCK_HUGE && post(worker, buffer->data)) {
+        buf_init(buffer);
+    } else {
+        buf_deinit(buffer);
+    }
+}
+
+/* ---- on the workers ---- */
+
+static void free_for(struct worker *worker, uint64_t started_us, uint64_t budget_us)
+{
     uint64_t now_us = started_us;
-    while (now_us - started_us < budget_us &&
-           store_free_some(node->store, STEP_BLOCKS) +
-                   store_free_some(node->incoming_store, STEP_BLOCKS) >
-               0) {
+    while (now_us - started_us < budget_us && free_step(worker->node) > 0) {
         now_us = clock_monotonic_us();
     }
     worker->freed_at_us = now_us;
@@ -26,12 +96,13 @@ static void free_for(struct worker *worker, uint64_t started_us, uint64_t budget
 bool deferred_free_is_behind(const struct node *node)
 {
     size_t waiting = node_freeing(node);
-    return waiting > BEHIND_BYTES || (waiting > 0 && memory_is_short(node));
+    return waiting > 0 &&
+           (waiting > atomic_load(&node->helper_freeing) + BEHIND_BYTES || memory_is_short(node));
 }
 
 void deferred_free_tick(struct worker *worker)
 {
-    if (node_freeing(worker->node) > 0) {
+    if (node_freeing(worker->node) > 0 && !leave_to_helper(worker)) {
         free_for(worker, clock_monotonic_us(), TICK_US);
     }
 }
@@ -45,6 +116,9 @@ void deferred_free_make_room(struct worker *worker)
 
 void deferred_free_keep_up(struct worker *worker, uint64_t busy_us)
 {
+    if (leave_to_helper(worker)) {
+        return;
+    }
     const uint64_t most_us = memory_is_short(worker->node) ? KEEP_UP_US : WRITE_US;
     free_for(worker, clock_monotonic_us(), busy_us < most_us ? busy_us : most_us);
 }

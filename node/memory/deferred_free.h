@@ -1,7 +1,8 @@
 /*
  * Frees big values little by little. Once a value is taken out of its slot, it delays nobody (see
  * store_free_some). All workers share the rest of the work: each spends half a millisecond of every
- * tick on it, and more while memory is short or much is waiting to be freed.
+ * tick on it, and more while memory is short or much is waiting to be freed. Huge amounts go to a
+ * helper, if one is idle.
  */
 #ifndef TORC_NODE_MEMORY_DEFERRED_FREE_H
 #define TORC_NODE_MEMORY_DEFERRED_FREE_H
@@ -22,7 +23,8 @@ static inline uint64_t node_objects_freeing(const struct node *node)
 {
     return store_objects_left(node->store) + store_objects_left(node->incoming_store);
 }
-/* True while freeing is urgent: much is waiting, or memory is short. Any thread. */
+/* True while freeing is urgent: much is waiting that no helper frees, or memory is short. Any
+ * thread. */
 bool deferred_free_is_behind(const struct node *node);
 /* Called at each tick of a worker. No slot lock may be held; the same holds for the functions
  * below. */
@@ -34,5 +36,7 @@ void deferred_free_make_room(struct worker *worker);
  * long as that, so that no worker creates this work faster than it does it; but for at most a
  * millisecond, or, while memory is short, a quarter of a second. */
 void deferred_free_keep_up(struct worker *worker, uint64_t busy_us);
+/* Like buf_deinit, for a buffer that may be huge. */
+void deferred_free_buffer(struct worker *worker, struct buf *buffer);
 
 #endif

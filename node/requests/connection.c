@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "node/core/filter.h"
 #include "node/core/worker.h"
+#include "node/memory/deferred_free.h"
 #include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
@@ -110,8 +111,8 @@ void connection_close(struct connection *connection)
     forget_operations(connection);
     LIST_REMOVE(worker->connections, connection, next, previous);
     request_parser_deinit(&connection->parser);
-    buf_deinit(&connection->in);
-    buf_deinit(&connection->out);
+    deferred_free_buffer(worker, &connection->in);
+    deferred_free_buffer(worker, &connection->out);
     free(connection);
 }
 
@@ -203,7 +204,7 @@ static bool on_sent(void *context, ssize_t size)
     }
     if (size > 0) {
         connection_count_sent(connection, (size_t)size);
-        buf_consume(out, (size_t)size);
+        buf_consume_spent(out, (size_t)size);
     }
     if (size < 0 || no_memory || is_finished(connection) ||
         (TORC_UNLIKELY(buf_size(out) != stat_read(&connection->session.output_bytes)) &&

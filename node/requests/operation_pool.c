@@ -1,5 +1,7 @@
 #include "node/requests/operation_pool.h"
 
+#include "base/spend.h"
+#include "node/memory/deferred_free.h"
 #include "node/requests/operation.h"
 
 #include <stdlib.h>
@@ -49,6 +51,10 @@ struct operation *operation_pool_take(struct worker *worker)
 
 void operation_pool_give(struct worker *worker, struct operation *operation)
 {
+    if (TORC_UNLIKELY(memory_of(operation) >= BLOCK_HUGE)) {
+        deferred_free_buffer(worker, &operation->request);
+        deferred_free_buffer(worker, &operation->answer.bytes);
+    }
     answer_reset(&operation->answer, OPERATION_BUFFER_KEPT);
     buf_reset(&operation->request, OPERATION_BUFFER_KEPT);
     buf_reset(&operation->following, OPERATION_BUFFER_KEPT);

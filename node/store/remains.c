@@ -1,5 +1,6 @@
 #include "node/store/remains.h"
 
+#include "base/spend.h"
 #include "node/store/freeing.h"
 #include "node/store/keyspace.h"
 
@@ -43,6 +44,7 @@ static struct remains *remains_create(struct object *object, size_t objects, siz
     if (remains != NULL) {
         remains->bytes = bytes + store_allocated_size(remains);
         remains->object = object;
+        remains->spent = 0;
         remains->objects = objects;
         table_init(&remains->table);
     }
@@ -99,6 +101,28 @@ uint64_t store_objects_left(const struct store *store)
     return left > freed ? left - freed : 0;
 }
 
+/* One step; true while something is left. A huge text is one block, so it goes page by page. */
+static bool free_some(struct remains *remains, struct freeing *freeing)
+{
+    struct object *object = remains->object;
+    if (object == NULL) {
+        return table_free_some(&remains->table, freeing);
+    }
+    if (object_is_outside(object)) {
+        return object_free_some(object, freeing);
+    }
+    const size_t size = object_value(object).size;
+    if (size >= BLOCK_HUGE && (size - remains->spent) / FREEING_PAGE_SIZE > freeing->budget) {
+        freeing->bytes = freeing->budget * FREEING_PAGE_SIZE;
+        block_spend(object_value_data(object), remains->spent, freeing->bytes);
+        remains->spent += freeing->bytes;
+        return true;
+    }
+    freeing_release(freeing, object);
+    freeing->bytes -= remains->spent;
+    return false;
+}
+
 size_t store_free_some(struct store *store, size_t budget)
 {
     struct remains *remains = pop(store);
@@ -106,9 +130,7 @@ size_t store_free_some(struct store *store, size_t budget)
         return 0;
     }
     struct freeing freeing = {.budget = budget};
-    bool more = remains->object != NULL ? object_free_some(remains->object, &freeing)
-                                        : table_free_some(&remains->table, &freeing);
-    if (more) {
+    if (free_some(remains, &freeing)) {
         remains->bytes -= freeing.bytes;
         push(store, remains);
     } else {
