@@ -541,6 +541,10 @@ static enum copy_verdict receive_effect(struct copy *copy, const struct copy_hos
     if (named && !take_outcome(&effects, &outcome)) {
         return COPY_BROKEN;
     }
+    if (step.kind == OP_STEP_PREPARE && host->may_copy != NULL &&
+        !host->may_copy(host->context, op->payload.size)) {
+        return COPY_BROKEN;
+    }
     const bool changes = effects.size > 0 || step.kind == 0;
     if (changes && !host->data_apply(host->context, copy->index, effects)) {
         return COPY_BROKEN; /* nothing has changed, so that the host may try again */

@@ -167,6 +167,9 @@ struct copy_host {
     void (*data_clear)(void *context, uint16_t slot);
     /* Applies the commands of an effect. False: they are malformed. */
     bool (*data_apply)(void *context, uint16_t slot, struct bytes effects);
+    /* False: the host will hand this operation in again, on a thread that has time to copy so many
+     * bytes. The function may be NULL. */
+    bool (*may_copy)(void *context, size_t size);
     /* From now on changes can be undone, until data_journal_end. False: there is no memory. */
     bool (*data_journal_begin)(void *context, uint16_t slot);
     void (*data_journal_end)(void *context, uint16_t slot, bool undo);

@@ -135,7 +135,10 @@ void call_effect_delete(struct call *call, struct bytes key)
 void call_wait(struct call *call, size_t first, size_t count, enum object_type type)
 {
     assert(count > 0);
-    assert(call->wait != NULL);
+    if (call->wait == NULL) { /* on a helper, and the value is gone: see operation_returned */
+        reply_null_array(call->reply);
+        return;
+    }
     *call->wait = (struct call_wait){.count = count, .first = first, .type = type};
 }
 

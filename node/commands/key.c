@@ -8,9 +8,7 @@
 
 #include <assert.h>
 
-/* DEL and UNLINK. Values are freed at once either way: a string is one allocation, of a list of 100
- * MiB there are some 13 000, but of hashes, sets and sorted sets one for each member: 0.2 s for a
- * million. */
+/* DEL and UNLINK. Either way, big values are freed later: see store/remains.h. */
 void del_command(struct call *call)
 {
     int64_t deleted = 0;
@@ -60,9 +58,15 @@ void type_command(struct call *call)
     reply_simple(call->reply, object == NULL ? "none" : object_type_name(object));
 }
 
-/* Moves the first key to the second. False after it has replied that there is no memory. */
+/* Moves the first key to the second. False: it is deferred, or has replied that there is no memory.
+ */
 static bool move_key(struct call *call, uint64_t target_hash)
 {
+    /* A string is stored with its key, so it is copied. */
+    const struct object *source = keyspace_find(call->keys, call->argv[1], call->hash);
+    if (object_type(source) == OBJECT_STRING && call_defer_copy(call, object_memory(source))) {
+        return false;
+    }
     if (keyspace_rename(call->keys, call->argv[1], call->hash, call->argv[2], target_hash) !=
         TORC_OK) {
         call_reply_no_memory(call);

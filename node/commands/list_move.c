@@ -75,6 +75,9 @@ static void move(struct call *call, enum list_end from, enum list_end to)
     /* Finding the target may have deleted it, which ends what the first find returned. And the
      * value has to outlive the change of its list, when that is the target too. */
     struct bytes value = list_value_at_end(keyspace_find(call->keys, source, call->hash), from);
+    if (call_defer_copy(call, value.size)) {
+        return;
+    }
     struct buf copy = {0};
     buf_append(&copy, value.data, value.size);
     if (copy.failed) {
@@ -138,7 +141,8 @@ static bool pop_first(struct call *call, const struct pop_options *options)
         if (list != NULL) {
             size_t count = list_count(list);
             count = (uint64_t)options->limit < count ? (size_t)options->limit : count;
-            if (call_defer(call, count)) {
+            if (call_defer(call, count) ||
+                call_defer_copy(call, list_value_at_end(list, end).size)) {
                 return true;
             }
             reply_array(call->reply, 2);
@@ -183,6 +187,9 @@ static void pop_or_wait(struct call *call, enum list_end end)
             return;
         }
         if (list != NULL) {
+            if (call_defer_copy(call, list_value_at_end(list, end).size)) {
+                return;
+            }
             const struct bytes effect[] = {
                 end == LIST_HEAD ? BYTES_LITERAL("LPOP") : BYTES_LITERAL("RPOP"), key};
             reply_array(call->reply, 2);

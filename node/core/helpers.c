@@ -21,6 +21,11 @@ struct helpers {
     bool stopping;              /* lock */
 };
 
+void task_free(struct task *task)
+{
+    free(task);
+}
+
 struct helpers *helpers_create(struct worker **workers)
 {
     struct helpers *helpers = calloc(1, sizeof(*helpers));

@@ -37,6 +37,9 @@ struct task {
     struct mail mail;
 };
 
+/* `done` for a task at the start of an allocated block that owns nothing else. */
+void task_free(struct task *task);
+
 struct helpers;
 
 /* `workers` are the helpers' own, HELPERS of them; borrowed. NULL if there is no memory. */

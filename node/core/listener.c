@@ -1,5 +1,6 @@
 #include "node/core/listener.h"
 
+#include "node/core/long_hold.h"
 #include "node/core/worker.h"
 
 /* Calls a function of every listener that has it. */
@@ -59,6 +60,7 @@ bool listeners_note_for_peer(struct node *node, struct session *peer)
 
 void slot_stopped(struct node *node, struct slot *slot)
 {
+    long_hold_clear(slot);
     if (slot->copy.role != COPY_PRIMARY) {
         slot->left_epoch = slot->copy.epoch;
     }

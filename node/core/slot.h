@@ -44,6 +44,7 @@ struct slot {
     struct tracked *tracked;   /* keys that clients cache; NULL = none, as always while the slot is
                                   not served here: see tracking.h */
 
+    _Atomic uint32_t long_until_s; /* any thread; see long_hold.h */
     struct spinlock effects_lock;
     struct long_effect *long_effect; /* effects_lock; a helper applies it: see long_effect.h */
 

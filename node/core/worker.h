@@ -39,6 +39,7 @@ struct remote_changes;
 struct remote_reads;
 struct replica_stream;
 struct script_worker;
+struct late_copy;
 struct links;
 struct operation;
 struct refills;
@@ -127,9 +128,10 @@ struct worker {
     bool pops_first;         /* the last pop from several slots found a value at its first key */
     bool crosses;            /* a script wants a key of another slot, and was undone */
     struct instead *instead; /* to be carried out in its place, see execute.h; usually NULL */
-    uint64_t wait_ms;        /* how long the WAIT that was just executed has to wait */
-    bool has_lease;          /* when the present batch began */
-    bool may_execute;        /* it has the lease, and the request is not a large one */
+    struct late_copy *late_copy;  /* of the request under way; usually NULL */
+    uint64_t wait_ms;             /* how long the WAIT that was just executed has to wait */
+    bool has_lease;               /* when the present batch began */
+    bool may_execute;             /* it has the lease, and the request is not a large one */
     uint32_t missed_user_changes; /* of the node, when the present batch began */
     uint64_t term;                /* when the present batch began */
     struct copy_adapter *adapter;

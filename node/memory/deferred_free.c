@@ -42,18 +42,13 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     }
 }
 
-static void done(struct task *task)
-{
-    free(task);
-}
-
 /* False if the worker has to do it. */
 static bool post(struct worker *worker, void *block)
 {
     struct freeing_task *task =
         helpers_are_free(worker->node->helpers) ? malloc(sizeof(*task)) : NULL;
     if (task != NULL) {
-        *task = (struct freeing_task){{.slot = SLOT_COUNT, .run = run, .done = done}, block};
+        *task = (struct freeing_task){{.slot = SLOT_COUNT, .run = run, .done = task_free}, block};
         helpers_post(worker, &task->task);
     }
     return task != NULL;

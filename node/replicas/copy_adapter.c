@@ -359,6 +359,14 @@ static bool data_apply(void *context, uint16_t slot, struct bytes effects)
     return apply(adapter, slot, slot_keys(slot_of(context, slot)), effects, adapter->may_defer);
 }
 
+static bool may_copy(void *context, size_t size)
+{
+    struct copy_adapter *adapter = context;
+    adapter->applied = 0;
+    adapter->deferred = adapter->may_defer && size >= REQUEST_LARGE;
+    return !adapter->deferred;
+}
+
 struct visit {
     struct keyspace *keys;
     copy_key_visitor *visit;
@@ -639,6 +647,7 @@ void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct w
                                          .stream_acks = stream_acks,
                                          .data_clear = data_clear,
                                          .data_apply = data_apply,
+                                         .may_copy = may_copy,
                                          .data_journal_begin = data_journal_begin,
                                          .data_journal_end = data_journal_end,
                                          .data_key = data_key,

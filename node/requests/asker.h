@@ -5,6 +5,8 @@
 #ifndef TORC_NODE_REQUESTS_ASKER_H
 #define TORC_NODE_REQUESTS_ASKER_H
 
+#include <stdbool.h>
+
 struct operation;
 struct session;
 
@@ -14,6 +16,9 @@ struct asker {
     /* The session under which the operation is executed. NULL: none, so nobody is told of changes
      * to what it reads. */
     struct session *(*session)(const struct operation *operation);
+    /* Its requests change something without being named writes: if one may have arrived, it is not
+     * sent again. */
+    bool at_most_once;
 
     /* Only for operations of other nodes, which find the slot's leader and name their writes
      * themselves; NULL otherwise. All three take the operation over. */

@@ -5,6 +5,7 @@
 #include "node/bus/parts.h"
 #include "node/core/filter.h"
 #include "node/core/listener.h"
+#include "node/core/long_hold.h"
 #include "node/core/peers.h"
 #include "node/core/prefetch.h"
 #include "node/core/rest.h"
@@ -460,7 +461,8 @@ static bool execute_at_once(struct worker *worker, const struct frame *frame,
                !worker_is_behind(worker, frame->slot) && !request_is_large(frame->payload.size) &&
                execute_in_slot(worker, execution) == EXECUTED;
     }
-    if (command_is_node_wide(command) && node_slots_may_wait(worker->node)) {
+    if ((command->flags & COMMAND_LONG) != 0 ||
+        (command_is_node_wide(command) && node_slots_may_wait(worker->node))) {
         return false;
     }
     execute_local(worker, execution);
@@ -698,8 +700,10 @@ static bool takes_long(const struct operation *operation)
 {
     const struct node *node = operation->worker->node;
     return operation->answer.acks.count > 0 ||
-           (operation->slot == FRAME_NO_SLOT ? node_slots_may_wait(node)
-                                             : slot_is_busy(&node->slots[operation->slot]));
+           (operation->slot == FRAME_NO_SLOT
+                ? node_slots_may_wait(node)
+                : slot_is_busy(&node->slots[operation->slot]) ||
+                      long_hold_is_marked(&node->slots[operation->slot]));
 }
 
 /* Tells the peer which of its requests take long, so that it goes on waiting. */

@@ -7,6 +7,7 @@
 #include "node/requests/anonymous_input.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
+#include "node/requests/late_copy.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
 #include "node/requests/pause.h"
@@ -186,6 +187,7 @@ static bool execute_large(struct connection *connection, char *data, size_t end,
     connection->large_request = (struct bytes){data + end - size, size};
     worker->may_execute = false; /* a helper does it: see long_command.h */
     (void)execute_requests(connection, prepared, 1);
+    late_copy_finish(connection, NULL);
     worker->may_execute = worker->has_lease;
     /* Large requests leave in parts: what follows would overtake it. */
     connection->awaited =

@@ -12,7 +12,9 @@
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
 #include "node/requests/gather.h"
+#include "node/requests/late_copy.h"
 #include "node/requests/late_reply.h"
+#include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
 #include "node/requests/operation.h"
 #include "node/requests/operation_name.h"
@@ -98,6 +100,8 @@ static struct operation *make_operation(struct connection *connection,
         if (TORC_UNLIKELY(connection->large_request.size > 0 && execution->write_name == NULL &&
                           !execution->instead)) {
             connection_take_request(connection, &operation->request);
+        } else if (TORC_UNLIKELY(execution->instead || connection->large_request.size > 0)) {
+            late_copy_write(operation, execution->argc, execution->argv);
         } else {
             request_append(&operation->request, execution->argc, execution->argv);
         }
@@ -147,6 +151,9 @@ static void begin_operation(struct connection *connection, const struct executio
         connection->large.intake = (struct intake_share){0};
     }
     replies_push(connection, operation);
+    if (TORC_UNLIKELY(request_is_large(buf_size(&operation->request)))) {
+        connection->awaited = operation; /* it leaves in parts: what follows would overtake it */
+    }
     operation_start(operation);
 }
 
@@ -413,7 +420,7 @@ static void carry_out_instead(struct connection *connection, const struct execut
     } else {
         carry_out(connection, &next);
     }
-    instead->release(instead);
+    late_copy_finish(connection, instead);
 }
 
 void dispatch(struct connection *connection, const struct prepared *prepared)

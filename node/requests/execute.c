@@ -443,9 +443,7 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
     struct large_value large = {0};
     call.wait = waiter != NULL ? &wait : NULL;
     call.large = by_helper ? &large : NULL;
-    /* Of the commands that wait only those which read streams may find more than a moment's work.
-     */
-    call.may_defer = !by_helper && (waiter == NULL || (command->flags & COMMAND_KEY_STREAMS) != 0);
+    call.may_defer = !by_helper;
     size_t before = buf_size(&execution->answer->bytes);
     if (by_helper && execution->intake != NULL) {
         intake_end(worker->node, execution->intake); /* now its values count as the slot's */
@@ -555,26 +553,26 @@ static void note_effects(struct worker *worker, struct slot *slot,
     buf_reset(&worker->effects, WORKER_READ_BUFFER_SIZE);
 }
 
-void execute_held(struct worker *worker, struct slot *slot, const struct execution *execution)
+bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution)
 {
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
     struct call call = call_in_slot(worker, slot, execution, &writer);
     call.effects = &worker->effects; /* also without members: the slot may have some later */
     call.events = NULL;              /* they follow when the transaction is decided */
+    call.may_defer = !worker->is_helper;
     size_t before = buf_size(writer.out);
     if (execution->database != 0 && !enter_database(&call, execution->database)) {
-        return;
+        return true;
     }
-    if ((call.command->flags & COMMAND_FAST) != 0) {
-        call_handler(worker, &call);
-    } else {
-        call_and_time(worker, &call); /* it cannot defer, so it may be slow */
-    }
+    call_handler(worker, &call);
     if (call.changes > 0) {
         note_effects(worker, slot, execution, &call);
     }
-    count_call(worker, &call, before);
+    if (!call.deferred) {
+        count_call(worker, &call, before);
+    }
+    return !call.deferred;
 }
 
 void execute_note_changed(struct worker *worker, struct slot *slot, struct session *session,

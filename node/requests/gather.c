@@ -2,11 +2,13 @@
 
 #include "base/error.h"
 #include "node/commands/command_errors.h"
+#include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
 #include "node/requests/keys_by_slot.h"
+#include "node/requests/late_copy.h"
 #include "node/requests/name_merge.h"
 #include "node/requests/operation.h"
 #include "node/requests/pause.h"
@@ -21,6 +23,8 @@
 #include <string.h>
 
 struct gather {
+    struct task task;        /* joins large replies */
+    size_t size;             /* of all parts */
     struct operation *place; /* its place in the client's queue; owns this struct */
     enum command_route route;
     size_t part_count;
@@ -306,9 +310,35 @@ static void join(struct gather *gather)
     }
 }
 
+static void join_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    (void)helper;
+    (void)stopping;
+    struct gather *gather = (struct gather *)task;
+    (void)!buf_reserve(&gather->place->answer.bytes, gather->size); /* a failure stays noted */
+    join(gather);
+    for (size_t i = 0; i < gather->part_count; i++) {
+        buf_deinit(&gather->parts[i]);
+    }
+}
+
+static void joined(struct task *task)
+{
+    operation_finish(((struct gather *)task)->place);
+}
+
 static void part_arrived(struct gather *gather)
 {
-    if (--gather->missing == 0) {
+    struct worker *worker = gather->place->worker;
+    if (--gather->missing > 0) {
+        return;
+    }
+    if (gather->size >= LATE_COPY_SIZE_MIN &&
+        (gather->route == ROUTE_SPLIT_ARRAY || gather->route == ROUTE_ALL_CONCAT) &&
+        helpers_are_free(worker->node->helpers)) {
+        gather->task = (struct task){.slot = SLOT_COUNT, .run = join_on_helper, .done = joined};
+        helpers_post(worker, &gather->task);
+    } else {
         join(gather);
         operation_finish(gather->place);
     }
@@ -319,6 +349,7 @@ static void deliver_part(struct operation *part)
 {
     struct gather *gather = part->parent;
     gather->parts[part->part] = part->answer.bytes;
+    gather->size += buf_size(&part->answer.bytes);
     buf_init(&part->answer.bytes);
     operation_destroy(part);
     part_arrived(gather);
@@ -389,7 +420,7 @@ static void start_part(struct gather *gather, const struct execution *execution,
     part->tracked = execution->tracked;
     part->writer = session_writer(execution->session);
     part->deadline_ms = gather->place->deadline_ms;
-    request_append(&part->request, execution->argc, execution->argv);
+    late_copy_write(part, execution->argc, execution->argv);
     operation_start(part);
 }
 
@@ -398,6 +429,7 @@ static void take_part(struct gather *gather, size_t index, struct answer *answer
 {
     answer_join(&gather->place->answer, answer);
     gather->parts[index] = answer->bytes;
+    gather->size += buf_size(&answer->bytes);
     part_arrived(gather);
 }
 

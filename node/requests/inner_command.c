@@ -14,7 +14,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.reply = reply;
     one.large = NULL;
     one.wait = (command->flags & COMMAND_BLOCKING) != 0 ? &wait : NULL;
-    one.may_defer = may_defer && one.wait == NULL;
+    one.may_defer = may_defer;
     one.inner = true;
     command->handler(&one);
     if (wait.count > 0) {

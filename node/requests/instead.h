@@ -23,7 +23,7 @@ struct instead {
     bool any_slot;                            /* it contains a command with COMMAND_ANY_SLOT */
     bool is_read;                             /* the client knows of what it reads, though there is
                                                  an asker: see execution.tracked */
-    void (*release)(struct instead *instead); /* the arguments are needed no more */
+    void (*release)(struct instead *instead); /* any thread; the arguments are done with */
 };
 
 /* Has the worker carry out a command of so many arguments. Returns them, to be filled in behind the

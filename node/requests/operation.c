@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "node/bus/links.h"
 #include "node/core/listener.h"
+#include "node/core/long_hold.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
@@ -242,7 +243,8 @@ static void prefetch_next_answered(const struct operation *operation)
 static void on_response(struct link_request *request, int result, const struct frame *frame)
 {
     struct operation *operation = operation_of(request);
-    const bool readonly = (operation->command->flags & COMMAND_WRITE) == 0;
+    const bool readonly =
+        (operation->command->flags & COMMAND_WRITE) == 0 && !operation->asker->at_most_once;
     if (operation->blocked == NULL) {
         operation->deadline_ms = request->deadline_ms; /* later if the request was large */
     }
@@ -517,7 +519,8 @@ static void attempt(struct operation *operation)
         send_to_peer(operation, peers_at(worker->node->peers, operation->target));
         return;
     }
-    if (operation->slot == FRAME_NO_SLOT && atomic_load(&worker->node->unserved_slots) > 0) {
+    if (operation->slot == FRAME_NO_SLOT && (operation->command->flags & COMMAND_LONG) == 0 &&
+        atomic_load(&worker->node->unserved_slots) > 0) {
         hold(operation);
         return;
     }
@@ -557,7 +560,7 @@ static void attempt(struct operation *operation)
 void operation_start(struct operation *operation)
 {
     struct worker *worker = operation->worker;
-    if (operation->blocked != NULL && blocking_ends(operation)) {
+    if (operation->gaps > 0 || (operation->blocked != NULL && blocking_ends(operation))) {
         return;
     }
     if (operation->slot != FRAME_NO_SLOT &&
@@ -657,7 +660,8 @@ void operations_tick(struct worker *worker, uint64_t now_ms)
         struct operation *operation = held;
         held = operation->held_next;
         if (operation->slot != FRAME_NO_SLOT && operation->blocked == NULL &&
-            slot_is_busy(&worker->node->slots[operation->slot])) {
+            (slot_is_busy(&worker->node->slots[operation->slot]) ||
+             long_hold_is_marked(&worker->node->slots[operation->slot]))) {
             /* Its time counts from when the long command ends. */
             operation->deadline_ms = now_ms + operation_timeout_ms(worker);
         }

@@ -61,6 +61,7 @@ struct operation {
     uint64_t writer;      /* id of the client, if it is not to be told of its own changes; or 0 */
 
     uint32_t missed_user_changes; /* of the node, when the client was permitted to ask */
+    uint32_t gaps; /* in `request`, which a helper has yet to fill: see late_copy.h */
 
     struct operation *wait_next, *wait_previous;
     uint64_t deadline_ms; /* monotonic */

@@ -139,18 +139,22 @@ const struct command cluster_rows[] = {
     TOGETHER_ROW("torc.all.read", READ),
     TOGETHER_ROW("torc.all.write", WRITE),
 #undef TOGETHER_ROW
-#define TRANSACTION_ROW(name, arity, handler, summary)                                             \
+#define TRANSACTION_ROW(name, arity, flags, handler, summary)                                      \
     {                                                                                              \
-        "torc.txn." name, arity, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_TRANSACTIONS,        \
-            handler, summary, "7.0.0", "O(1)", NULL                                                \
+        "torc.txn." name, arity, COMMAND_INTERNAL | (flags), ROUTE_LOCAL, NO_KEY,                  \
+            GROUP_TRANSACTIONS, handler, summary, "7.0.0", "O(1)", NULL                            \
     }
-    TRANSACTION_ROW("find", 2, torc_transaction_find_command,
+    TRANSACTION_ROW("find", 2, 0, torc_transaction_find_command,
                     "Says what has become of a transaction."),
-    TRANSACTION_ROW("prepare", -2, torc_transaction_prepare_command,
+    TRANSACTION_ROW("prepare", -2, 0, torc_transaction_prepare_command,
                     "Asks slots whether a transaction may count."),
-    TRANSACTION_ROW("run", -4, torc_transaction_run_command,
+    TRANSACTION_ROW("prepare.long", -2, COMMAND_LONG, torc_transaction_prepare_command,
+                    "Asks slots whether a long transaction may count."),
+    TRANSACTION_ROW("run", -4, 0, torc_transaction_run_command,
                     "Executes a command in a slot, as part of a transaction."),
-    TRANSACTION_ROW("settle", 3, torc_transaction_settle_command,
+    TRANSACTION_ROW("run.long", -4, COMMAND_LONG, torc_transaction_run_command,
+                    "Executes a command in a slot, as part of a long transaction."),
+    TRANSACTION_ROW("settle", 3, 0, torc_transaction_settle_command,
                     "Tells a slot whether a transaction counts."),
 #undef TRANSACTION_ROW
     {"torc.check", -2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, NULL,

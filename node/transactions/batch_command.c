@@ -144,10 +144,12 @@ void torc_batch_command(struct call *call)
     }
     struct keyspace *keys = call->keys;
     reply_array(call->reply, count);
-    if (call->keys != NULL &&
-        ((scripts && !call->inner) ||
-         (call->may_defer &&
-          may_take_long(call, command_keys_end(call->command, call->argv, call->argc))))) {
+    if (call->keys != NULL && call->copy->hold != NULL) {
+        (void)run_all(call, &reader, call->may_defer); /* the hold has the way back */
+    } else if (call->keys != NULL &&
+               ((scripts && !call->inner) ||
+                (call->may_defer &&
+                 may_take_long(call, command_keys_end(call->command, call->argv, call->argc))))) {
         run_with_way_back(call, &reader);
     } else {
         (void)run_all(call, &reader, false);

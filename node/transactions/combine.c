@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/commands/key_access.h"
 #include "node/core/worker.h"
 #include "node/requests/copy_options.h"
 #include "node/requests/inner_command.h"
@@ -26,6 +27,7 @@ struct brought {
     struct bytes key; /* borrowed from the command */
     struct buf dump;  /* its value after it was restored here; size 0 = there is none */
     int64_t expire_at_ms;
+    bool may_change;
 };
 
 enum kind {
@@ -470,7 +472,7 @@ static void look(const struct combine *combine, struct bytes key, struct buf *du
     run_here(combine, find(combine, "dump"), argv, 2, &reply);
     const struct bytes text = text_of(buf_bytes(&reply));
     buf_reset(dump, SIZE_MAX);
-    buf_append(dump, text.data, text.size);
+    buf_append_spent(dump, text.data, text.size);
     buf_reset(&reply, SIZE_MAX);
     run_here(combine, find(combine, "pexpiretime"), argv, 2, &reply);
     *expire_at_ms = element_number(buf_bytes(&reply), &body);
@@ -479,6 +481,7 @@ static void look(const struct combine *combine, struct bytes key, struct buf *du
 
 static int ask_values(struct combine *combine, struct plan *plan)
 {
+    const unsigned rest = key_access_rest(combine->command);
     size_t count = 0;
     int result = TORC_OK;
     for (size_t i = next_key(combine, NO_KEY); i != NO_KEY; i = next_key(combine, i)) {
@@ -490,7 +493,11 @@ static int ask_values(struct combine *combine, struct plan *plan)
     }
     for (size_t i = next_key(combine, NO_KEY); i != NO_KEY && result == TORC_OK;
          i = next_key(combine, i)) {
-        combine->keys[combine->key_count++].key = combine->argv[i];
+        const unsigned access = combine->key_count == 0 ? key_access_first(combine->command) : rest;
+        combine->keys[combine->key_count++] =
+            (struct brought){.key = combine->argv[i],
+                             .may_change = (combine->command->flags & COMMAND_WRITE) != 0 &&
+                                           (access & KEY_READ_ONLY) == 0};
         result = add_two(combine, plan, "dump", combine->argv[i]);
         result =
             result != TORC_OK ? result : add_two(combine, plan, "pexpiretime", combine->argv[i]);
@@ -518,7 +525,7 @@ static bool execute_here(struct combine *combine, struct plan *plan)
             write_restore(argv, brought->key, value, element_number(expiry, &body), text);
             run_here(combine, find(combine, "restore"), argv, 6, &ignored);
         }
-        if (came && (combine->command->flags & COMMAND_WRITE) != 0) {
+        if (came && brought->may_change) {
             look(combine, brought->key, &brought->dump, &brought->expire_at_ms);
         }
     }
@@ -536,6 +543,9 @@ static int write_back(const struct combine *combine, struct plan *plan)
     struct buf dump = {0};
     for (size_t i = 0; i < combine->key_count && result == TORC_OK; i++) {
         const struct brought *before = &combine->keys[i];
+        if (!before->may_change) {
+            continue;
+        }
         int64_t expire_at_ms;
         look(combine, before->key, &dump, &expire_at_ms);
         if (dump.failed) {
@@ -564,11 +574,11 @@ static enum plan_state next_of_bring(struct combine *combine, struct plan *plan,
         int result = combine->scratch == NULL ? TORC_ENOMEM : TORC_OK;
         const bool came = result == TORC_OK && execute_here(combine, plan);
         plan_clear_steps(plan);
-        if (came && (combine->command->flags & COMMAND_WRITE) != 0) {
+        if (came) {
             result = write_back(combine, plan);
         }
         if (combine->scratch != NULL) {
-            keyspace_clear(combine->scratch);
+            scratch_clear(combine->worker, combine->scratch);
         }
         if (result != TORC_OK || combine->answer.failed) {
             return steps_or_failure(TORC_ENOMEM, reply);
@@ -585,10 +595,12 @@ static enum plan_state next_of_bring(struct combine *combine, struct plan *plan,
     return finish(reply, buf_bytes(&combine->answer));
 }
 
-enum plan_state combine_next(struct combine *combine, struct plan *plan, struct buf *reply)
+enum plan_state combine_next(struct combine *combine, struct worker *thread, struct plan *plan,
+                             struct buf *reply)
 {
     const struct streams_request streams = {combine->command, combine->argv, combine->argc,
                                             combine->protocol};
+    combine->worker = thread;
     combine->round++;
     switch (combine->kind) {
     case KIND_MOVE: return next_of_move(combine, plan, reply);

@@ -24,7 +24,7 @@ void combine_destroy(struct combine *combine); /* NULL is allowed */
 /* Takes the replies of the last round, and adds the steps of the next one to the plan. PLAN_DONE:
  * the command's reply was appended. PLAN_FAILED: the whole transaction has to end, with this
  * reply. */
-enum plan_state combine_next(struct combine *combine, struct plan *plan,
+enum plan_state combine_next(struct combine *combine, struct worker *thread, struct plan *plan,
                              struct buf *reply) TORC_MUST_USE;
 
 #endif

@@ -6,12 +6,15 @@
 #include "node/commands/handlers.h"
 #include "node/commands/messages.h"
 #include "node/core/guesses.h"
+#include "node/core/helpers.h"
+#include "node/core/long_hold.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
+#include "node/requests/long_command.h"
 #include "node/requests/operation.h"
 #include "node/resp/element.h"
 #include "node/transactions/errand.h"
@@ -25,8 +28,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define AGAIN_MS 1      /* until a slot that was taken is asked for again */
-#define SILENCE_MS 1000 /* without an answer the transaction begins again */
+#define AGAIN_MS 1          /* until a slot that was taken is asked for again */
+#define SILENCE_MS 1000     /* without an answer the transaction begins again */
+#define LONG_ATTEMPTS_MAX 3 /* then the time of long steps counts against the client's patience */
+#define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
 
 enum stage {
     STAGE_HOME,    /* takes the home slot */
@@ -36,7 +41,14 @@ enum stage {
     STAGE_OVER,    /* and has replied, or hands the operation back */
 };
 
+enum help {
+    HELP_NONE,
+    HELP_RUNS, /* the coordinator belongs to a helper; no errand is under way */
+    HELP_DONE, /* `state` or `decided` has its result */
+};
+
 struct coordinator {
+    struct task task;
     struct coordinator *next, *previous;
     struct worker *worker;
     struct operation *operation; /* the request; ours until operation_returned */
@@ -51,6 +63,15 @@ struct coordinator {
     uint64_t next_ms;   /* nothing is done before; monotonic clock */
     uint64_t answer_ms; /* when the last answer came */
     uint64_t give_up_ms;
+    size_t reply_bytes;   /* of the steps of this attempt */
+    bool plans_on_helper; /* a script or its values are too large for the worker */
+    bool is_long;         /* helpers do the work in the slots too */
+    unsigned long_attempts;
+    enum help help;
+    enum plan_state state;
+    bool decided;
+    struct buf prepared;    /* the slots that wait for the decision */
+    struct answer decision; /* without bytes: what must hold before anybody hears of it */
 };
 
 struct coordinators {
@@ -111,6 +132,8 @@ static void destroy(struct coordinator *self)
     LIST_REMOVE(self->worker->coordinators->first, self, next, previous);
     plan_destroy(self->plan);
     ballot_deinit(&self->ballot);
+    buf_deinit(&self->prepared);
+    answer_deinit(&self->decision);
     free(self->argv);
     free(self);
 }
@@ -159,9 +182,45 @@ bool transaction_coordinate(struct operation *operation)
         free(copied);
         return false;
     }
+    self->is_long = request_is_large(buf_size(&operation->request));
     self->lost = true; /* begins */
     LIST_PREPEND(all->first, self, next, previous);
     return true;
+}
+
+/* ---- long work ---- */
+
+static struct slot *home_of(const struct coordinator *self)
+{
+    return &self->worker->node->slots[self->head.slot];
+}
+
+/* The time so far was spent on long work, its own or that of others. */
+static void renew_patience(struct coordinator *self)
+{
+    if (self->long_attempts <= LONG_ATTEMPTS_MAX) {
+        self->give_up_ms = clock_monotonic_ms() + patience_ms(self->worker);
+    }
+}
+
+static void help_done(struct task *task)
+{
+    struct coordinator *self = (struct coordinator *)task;
+    node_count_task(self->worker->node, home_of(self), -1);
+    self->help = HELP_DONE;
+}
+
+static void ask_helper(struct coordinator *self,
+                       void (*run)(struct task *task, struct worker *helper, bool stopping))
+{
+    if (self->is_long) {
+        long_hold_mark(home_of(self));
+    }
+    self->task = (struct task){
+        .slot = SLOT_COUNT, .endless = self->stage == STAGE_STEPS, .run = run, .done = help_done};
+    self->help = HELP_RUNS;
+    node_count_task(self->worker->node, home_of(self), 1);
+    helpers_post(self->worker, &self->task);
 }
 
 /* ---- the home slot ---- */
@@ -169,7 +228,7 @@ bool transaction_coordinate(struct operation *operation)
 /* Undoes the home slot's part. False: not now. */
 static bool release_home(struct coordinator *self)
 {
-    struct slot *slot = &self->worker->node->slots[self->head.slot];
+    struct slot *slot = home_of(self);
     if (self->head.hold == 0) {
         return true;
     }
@@ -219,6 +278,9 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
         stat_add(&self->worker->stats.transactions_restarted, 1);
     }
     self->head.name.number = ++self->worker->last_transaction * WORKERS_MAX + self->worker->index;
+    self->long_attempts += self->is_long || self->plans_on_helper;
+    self->plans_on_helper = false;
+    self->reply_bytes = 0;
     self->lost = false;
     self->stage = STAGE_HOME;
 }
@@ -245,8 +307,11 @@ static struct execution execution_of(const struct coordinator *self)
 static void take_home(struct coordinator *self, uint64_t now_ms)
 {
     struct worker *worker = self->worker;
-    struct slot *slot = &worker->node->slots[self->head.slot];
+    struct slot *slot = home_of(self);
     self->next_ms = now_ms + AGAIN_MS;
+    if (slot_is_worth_waiting(worker->node, slot)) {
+        renew_patience(self);
+    }
     if (!slot_try_lock(slot)) {
         return;
     }
@@ -279,38 +344,62 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
 
 /* ---- steps ---- */
 
+static void take_refusal(struct coordinator *self, struct step *step, int64_t why)
+{
+    if (why == STEP_LOST || why == STEP_IS_LONG) {
+        self->is_long = self->is_long || why == STEP_IS_LONG;
+        self->lost = true;
+        return;
+    }
+    if (why == STEP_WAITS_LONG) {
+        renew_patience(self);
+        long_hold_mark(home_of(self));
+    }
+    step->asked = false; /* another transaction has the slot, or it changes hands */
+    self->next_ms = self->answer_ms + AGAIN_MS;
+}
+
 static void take_step_answer(struct errand *errand, struct bytes reply)
 {
     struct coordinator *self = errand->owner;
     struct step *step = errand->context;
     struct bytes body;
     self->answer_ms = clock_monotonic_ms();
-    if (reply.size > 0 && *reply.data == '*') {
-        (void)element_number(reply, &reply); /* its hold, and the reply */
-        const int64_t hold = element_number(reply, &body);
-        buf_append(&step->reply, body.data, body.size);
-        step->replied = true;
-        if (step->slot != self->head.slot && ballot_find(&self->ballot, step->slot) == NULL &&
-            ballot_add(&self->ballot, step->slot, (uint64_t)hold) != TORC_OK) {
-            self->lost = true;
-        }
+    if (reply.size == 0 || *reply.data != '*') {
+        const bool is_number = reply.size > 0 && *reply.data == ':';
+        take_refusal(self, step, is_number ? element_number(reply, &body) : STEP_LOST);
         return;
     }
-    const bool later = reply.size > 0 && *reply.data == ':' && element_number(reply, &body) != 0;
-    if (later) {
-        step->asked = false; /* another transaction has the slot, or it changes hands */
-        self->next_ms = self->answer_ms + AGAIN_MS;
-    } else {
+    (void)element_number(reply, &reply); /* its hold, and the reply */
+    const int64_t hold = element_number(reply, &body);
+    step->reply = *errand->reply;
+    buf_init(errand->reply);
+    buf_consume(&step->reply, buf_size(&step->reply) - body.size);
+    step->replied = true;
+    self->reply_bytes += body.size;
+    self->plans_on_helper = self->plans_on_helper || self->reply_bytes > WORKER_BYTES_MAX;
+    self->is_long = self->is_long || request_is_large(self->reply_bytes);
+    if (self->is_long) {
+        renew_patience(self);
+    }
+    if (step->slot != self->head.slot && ballot_find(&self->ballot, step->slot) == NULL &&
+        ballot_add(&self->ballot, step->slot, (uint64_t)hold) != TORC_OK) {
         self->lost = true;
     }
 }
 
-static void ask_step(struct coordinator *self, struct step *step)
+static struct transaction_head head_of(const struct coordinator *self, const struct step *step)
 {
     const struct ballot_part *part = ballot_find(&self->ballot, step->slot);
     struct transaction_head head = self->head;
     head.slot = step->slot;
     head.hold = step->slot == self->head.slot ? self->head.hold : part != NULL ? part->hold : 0;
+    return head;
+}
+
+static void ask_step(struct coordinator *self, struct step *step)
+{
+    const struct transaction_head head = head_of(self, step);
     step->asked = true;
     struct errand *errand = errand_create(self->worker, &self->errands, take_step_answer);
     if (errand == NULL) {
@@ -320,7 +409,10 @@ static void ask_step(struct coordinator *self, struct step *step)
     errand->owner = self;
     errand->context = step;
     errand->database = plan_database(self->plan);
-    errand_send(errand, "torc.txn.run", &head, step->argv, step->argc, step->protocol);
+    errand->request = step->request;
+    buf_init(&step->request);
+    errand_send(errand, self->is_long ? "torc.txn.run.long" : "torc.txn.run", &head, step->argv,
+                step->argc, step->protocol);
 }
 
 /* True if all steps of the round have replied. */
@@ -337,6 +429,27 @@ static bool do_steps(struct coordinator *self)
     return all && !self->lost;
 }
 
+/* Plans the next round if the last one is complete, and writes the requests that are due. */
+static void plan_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    struct coordinator *self = (struct coordinator *)task;
+    bool complete = !stopping;
+    for (const struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
+        complete = complete && step->replied;
+    }
+    self->state = PLAN_STEPS;
+    if (complete) {
+        self->state = plan_next(self->plan, helper);
+        renew_patience(self);
+    }
+    for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
+        if (self->state == PLAN_STEPS && self->is_long && !step->asked) {
+            const struct transaction_head head = head_of(self, step);
+            errand_encode(&step->request, "torc.txn.run.long", &head, step->argv, step->argc);
+        }
+    }
+}
+
 /* ---- votes, and the decision ---- */
 
 /* Of one slot, or of several: then each vote stands behind the number of its slot. */
@@ -344,6 +457,9 @@ static void take_votes(struct errand *errand, struct bytes reply)
 {
     struct coordinator *self = errand->owner;
     self->answer_ms = clock_monotonic_ms();
+    if (self->is_long) {
+        renew_patience(self);
+    }
     if (reply.size > 0 && *reply.data == ':') {
         ballot_vote(&self->ballot, errand->slot,
                     (enum transaction_vote)element_number(reply, &reply));
@@ -389,7 +505,8 @@ static bool ask_node(struct coordinator *self, size_t first, bool *asked)
         head.slot = ballot->parts[first].slot;
         head.hold = ballot->parts[first].hold;
         errand->owner = self;
-        errand_send(errand, "torc.txn.prepare", &head, more, count, 2);
+        errand_send(errand, self->is_long ? "torc.txn.prepare.long" : "torc.txn.prepare", &head,
+                    more, count, 2);
     }
     free(more);
     buf_deinit(&heads);
@@ -398,7 +515,7 @@ static bool ask_node(struct coordinator *self, size_t first, bool *asked)
 
 static void ask_votes(struct coordinator *self)
 {
-    struct slot *slot = &self->worker->node->slots[self->head.slot];
+    struct slot *slot = home_of(self);
     bool held = slot_try_lock(slot);
     if (!held) {
         return; /* again in a moment */
@@ -422,44 +539,35 @@ static struct session *session_for(const struct coordinator *self)
     return session != NULL ? session : &self->worker->peer_session;
 }
 
-/* All slots have voted yes. */
-static void decide(struct coordinator *self)
+/* All slots have voted yes. Sets `decided` or `lost`; neither if the home slot is busy. */
+static void decide(struct coordinator *self, struct worker *thread, struct session *session)
 {
-    struct worker *worker = self->worker;
-    struct slot *slot = &worker->node->slots[self->head.slot];
-    struct operation *operation = self->operation;
-    const struct execution execution = execution_of(self);
-    struct buf prepared = {0};
-    if (!slot_try_lock(slot)) {
+    struct slot *slot = home_of(self);
+    struct buf *prepared = &self->prepared;
+    if (!slot_enter(thread, slot)) {
         return;
     }
-    ballot_prepared(&self->ballot, &prepared);
-    const struct decision decision = {.prepared = buf_bytes(&prepared),
-                                      .write_name = execution.write_name,
+    buf_reset(prepared, SIZE_MAX);
+    ballot_prepared(&self->ballot, prepared);
+    const struct decision decision = {.prepared = buf_bytes(prepared),
+                                      .write_name = execution_of(self).write_name,
                                       .reply = buf_bytes(plan_reply(self->plan)),
-                                      .session = session_for(self)};
-    const bool decided = !prepared.failed && slot_decide(worker, slot, &self->head, &decision);
-    if (decided) {
-        slot_collect_all_acks(slot, &operation->answer.acks);
-        answer_guard(&operation->answer, worker->term);
-        slot_release_waiters(worker->node, slot);
+                                      .session = session};
+    self->decided = !prepared->failed && slot_decide(thread, slot, &self->head, &decision);
+    self->lost = !self->decided;
+    if (self->decided) {
+        slot_collect_all_acks(slot, &self->decision.acks);
+        answer_guard(&self->decision, thread->term);
+        slot_release_waiters(thread->node, slot);
     }
-    slot_unlock(slot);
-    if (decided) {
-        stat_add(&worker->stats.transactions_committed, 1);
-        messages_move(plan_messages(self->plan), 0, &worker->messages);
-        if (buf_size(&prepared) > 0) {
-            settling_tell(worker->coordinators->settling, &self->head.name, buf_bytes(&prepared),
-                          &operation->answer);
-        }
-        buf_deinit(&operation->answer.bytes);
-        operation->answer.bytes = *plan_reply(self->plan);
-        *plan_reply(self->plan) = (struct buf){0};
-        end(self, true);
-    } else {
-        self->lost = true;
+    slot_leave(thread, slot);
+}
+
+static void decide_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    if (!stopping) { /* the client may go meanwhile, and its session with it */
+        decide((struct coordinator *)task, helper, &helper->peer_session);
     }
-    buf_deinit(&prepared);
 }
 
 /* ---- going on ---- */
@@ -486,9 +594,87 @@ static void fail(struct coordinator *self, struct buf *reply)
     end_with(self, &taken);
 }
 
+/* Tells the slots, the subscribers and the client of the decision. */
+static void announce(struct coordinator *self)
+{
+    struct worker *worker = self->worker;
+    stat_add(&worker->stats.transactions_committed, 1);
+    messages_move(plan_messages(self->plan), 0, &worker->messages);
+    if (buf_size(&self->prepared) > 0) {
+        settling_tell(worker->coordinators->settling, &self->head.name, buf_bytes(&self->prepared),
+                      &self->decision);
+    }
+    answer_join(&self->operation->answer, &self->decision);
+    end_with(self, plan_reply(self->plan));
+}
+
+static void follow_plan(struct coordinator *self, enum plan_state state, uint64_t now_ms)
+{
+    switch (state) {
+    case PLAN_STEPS: (void)do_steps(self); break;
+    case PLAN_LONG: self->plans_on_helper = true; break;
+    case PLAN_AGAIN: self->lost = true; break;
+    case PLAN_FAILED: fail(self, plan_reply(self->plan)); break;
+    case PLAN_DONE:
+        ask_votes(self);
+        self->next_ms = self->stage == STAGE_VOTES ? 0 : now_ms + AGAIN_MS;
+        break;
+    }
+}
+
+static void go_on_with_steps(struct coordinator *self, uint64_t now_ms)
+{
+    while (self->stage == STAGE_STEPS && !self->lost && now_ms >= self->next_ms) {
+        if (self->is_long ? self->errands != NULL : !do_steps(self)) {
+            return;
+        }
+        if (self->is_long || self->plans_on_helper) {
+            ask_helper(self, plan_on_helper);
+            return;
+        }
+        follow_plan(self, plan_next(self->plan, self->worker), now_ms);
+    }
+}
+
+static void go_on_with_votes(struct coordinator *self, uint64_t now_ms)
+{
+    const enum ballot_result result = ballot_result(&self->ballot);
+    self->lost = result == BALLOT_NO;
+    if (result != BALLOT_YES) {
+        return;
+    }
+    self->next_ms = now_ms + AGAIN_MS; /* if the slot is busy */
+    if (self->is_long) {
+        ask_helper(self, decide_on_helper);
+        return;
+    }
+    decide(self, self->worker, session_for(self));
+    if (self->decided) {
+        announce(self);
+    }
+}
+
+static void take_help(struct coordinator *self, uint64_t now_ms)
+{
+    self->help = HELP_NONE;
+    self->answer_ms = now_ms;
+    if (self->stage == STAGE_STEPS) {
+        follow_plan(self, self->state, now_ms);
+    } else if (self->decided) {
+        announce(self);
+    } else {
+        self->next_ms = now_ms + AGAIN_MS;
+    }
+}
+
 static void go_on(struct coordinator *self, uint64_t now_ms)
 {
-    if (now_ms < self->next_ms) {
+    if (self->help == HELP_DONE) {
+        take_help(self, now_ms);
+    }
+    /* Long errands need no watch: they time out when their node stops working on them. */
+    if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
+        (self->is_long && self->errands != NULL && !self->lost)) {
         return;
     }
     if (self->stage == STAGE_RELEASE) {
@@ -511,41 +697,17 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     if (self->stage == STAGE_HOME && !self->lost) {
         take_home(self, now_ms);
     }
-    while (self->stage == STAGE_STEPS && do_steps(self)) {
-        const enum plan_state state = plan_next(self->plan);
-        if (state == PLAN_DONE) {
-            ask_votes(self);
-            self->next_ms = self->stage == STAGE_VOTES ? 0 : now_ms + AGAIN_MS;
-            break;
-        }
-        if (state == PLAN_AGAIN) {
-            self->lost = true;
-            break;
-        }
-        if (state == PLAN_FAILED) {
-            fail(self, plan_reply(self->plan));
-            return;
-        }
-        if (state == PLAN_WAITS) {
-            self->give_up_ms = now_ms + patience_ms(self->worker);
-            return;
-        }
-    }
+    go_on_with_steps(self, now_ms);
     if (self->stage == STAGE_VOTES && !self->lost) {
-        const enum ballot_result result = ballot_result(&self->ballot);
-        if (result == BALLOT_YES) {
-            self->next_ms = now_ms + AGAIN_MS; /* if the slot is busy */
-            decide(self);
-        } else if (result == BALLOT_NO) {
-            self->lost = true;
-        }
+        go_on_with_votes(self, now_ms);
     }
 }
 
 /* When there is something to do for it; UINT64_MAX: when an answer comes. */
 static uint64_t due_ms(const struct coordinator *self, uint64_t now_ms)
 {
-    if (self->lost || self->next_ms > now_ms || self->stage == STAGE_RELEASE) {
+    if (self->help != HELP_RUNS &&
+        (self->lost || self->next_ms > now_ms || self->stage == STAGE_RELEASE)) {
         return self->next_ms > now_ms ? self->next_ms : now_ms + AGAIN_MS;
     }
     return now_ms + SILENCE_MS;

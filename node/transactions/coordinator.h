@@ -2,8 +2,14 @@
  * Transactions over several slots, at the node that leads the home slot: that of the first key.
  * They belong to the worker that has the request, and never block it.
  *
- *      hold the home slot ─► steps, slot by slot (plan.h) ─► votes ─► decide ─► reply, tell the
- * others ▲                │                         │ └── begin again ─┴── a slot was lost ──────┘
+ *      hold the home slot ─► steps (plan.h) ─► votes ─► decide
+ *
+ * If a slot is lost before the decision, the transaction begins again. After the decision the
+ * client gets its reply, and the other slots are told.
+ *
+ * A transaction is *long* if its request or its replies are large, or if a step would keep a worker
+ * for more than about a millisecond; in the last case it begins again. Helpers then plan, execute,
+ * prepare, decide and settle it, and the workers only pass messages.
  *
  * Each slot's part is in slot_commands.c; what must hold, in replication/copy_transaction.h.
  */

@@ -6,7 +6,7 @@
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
 #include "node/requests/operation.h"
-#include "node/resp/request_text.h"
+#include "node/resp/reply.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +25,7 @@ static void finish(struct errand *errand, struct bytes reply)
     if (errand->done != NULL) {
         errand->done(errand, reply);
     }
+    buf_deinit(&errand->request);
     free(errand);
 }
 
@@ -32,11 +33,13 @@ static void deliver(struct operation *operation)
 {
     struct errand *errand = operation->context;
     const struct bytes none = {NULL, 0};
+    errand->reply = &operation->answer.bytes;
     finish(errand, operation->uncertain ? none : buf_bytes(&operation->answer.bytes));
     operation_destroy(operation);
 }
 
-static const struct asker errand_asker = {.deliver = deliver, .session = asker_no_session};
+static const struct asker errand_asker = {
+    .deliver = deliver, .session = asker_no_session, .at_most_once = true};
 
 struct errand *errand_create(struct worker *worker, struct errand **list,
                              void (*done)(struct errand *errand, struct bytes reply))
@@ -76,58 +79,83 @@ uint16_t errand_leader(const struct worker *worker, uint16_t slot, bool *here)
     return *here || peer == NULL ? PEER_NONE : peer->index;
 }
 
-static void execute_here(struct operation *operation, const struct bytes *argv, size_t argc)
+static void execute_here(struct operation *operation, const struct transaction_head *head,
+                         const struct bytes *more, size_t more_count)
 {
+    struct bytes *argv = malloc((more_count + 2) * sizeof(*argv));
+    transaction_head_encode(&operation->request, head);
+    if (argv == NULL || operation->request.failed) {
+        free(argv);
+        operation_fail(operation, "ERR out of memory");
+        return;
+    }
+    argv[0] = bytes_of(operation->command->name);
+    argv[1] = buf_bytes(&operation->request);
+    if (more_count > 0) {
+        memcpy(argv + 2, more, more_count * sizeof(*argv));
+    }
     const struct execution execution = {.command = operation->command,
                                         .argv = argv,
-                                        .argc = argc,
+                                        .argc = more_count + 2,
                                         .database = operation->database,
                                         .session = &operation->worker->peer_session,
                                         .protocol = operation->protocol,
                                         .answer = &operation->answer};
     execute_local(operation->worker, &execution);
+    free(argv);
     operation_finish(operation);
+}
+
+void errand_encode(struct buf *out, const char *name, const struct transaction_head *head,
+                   const struct bytes *more, size_t more_count)
+{
+    struct reply_writer writer = {.out = out, .protocol = 2};
+    struct buf encoded = {0};
+    transaction_head_encode(&encoded, head);
+    out->failed = out->failed || encoded.failed;
+    reply_array(&writer, more_count + 2);
+    reply_bulk_text(&writer, name);
+    reply_bulk(&writer, buf_bytes(&encoded));
+    for (size_t i = 0; i < more_count; i++) {
+        reply_bulk(&writer, more[i]);
+    }
+    buf_deinit(&encoded);
 }
 
 void errand_send(struct errand *errand, const char *name, const struct transaction_head *head,
                  const struct bytes *more, size_t more_count, int protocol)
 {
     struct worker *worker = errand->worker;
-    struct operation *operation = operation_create(worker, &errand_asker);
-    struct bytes *argv = malloc((more_count + 2) * sizeof(*argv));
-    struct buf encoded = {0};
     bool here = false;
     const uint16_t peer = errand_leader(worker, head->slot, &here);
+    const bool possible = (here || peer != PEER_NONE) && !atomic_load(&worker->node->stopping);
+    struct operation *operation = possible ? operation_create(worker, &errand_asker) : NULL;
     errand->slot = head->slot;
-    transaction_head_encode(&encoded, head);
-    if (operation == NULL || argv == NULL || encoded.failed || (!here && peer == PEER_NONE) ||
-        atomic_load(&worker->node->stopping)) {
-        free(argv);
-        buf_deinit(&encoded);
-        if (operation != NULL) {
-            operation_destroy(operation);
-        }
+    if (operation == NULL) {
         finish(errand, (struct bytes){NULL, 0});
         return;
     }
-    argv[0] = bytes_of(name);
-    argv[1] = buf_bytes(&encoded);
-    if (more_count > 0) {
-        memcpy(argv + 2, more, more_count * sizeof(*argv));
-    }
     operation->context = errand;
-    operation->command = command_find(worker->node->commands, argv[0]);
+    operation->command = command_find(worker->node->commands, bytes_of(name));
     operation->protocol = protocol;
     operation->database = errand->database;
     operation->target = peer;
-    if (here) {
-        execute_here(operation, argv, more_count + 2);
+    if (here && (operation->command->flags & COMMAND_LONG) == 0) {
+        execute_here(operation, head, more, more_count);
+        return;
+    }
+    if (buf_size(&errand->request) > 0) {
+        buf_deinit(&operation->request);
+        operation->request = errand->request;
+        buf_init(&errand->request);
     } else {
-        request_append(&operation->request, more_count + 2, argv);
+        errand_encode(&operation->request, name, head, more, more_count);
+    }
+    if (operation->request.failed) {
+        operation_fail(operation, "ERR out of memory");
+    } else {
         operation_start(operation);
     }
-    buf_deinit(&encoded);
-    free(argv);
 }
 
 void errand_await(struct errand *errand, const struct answer *answer)

@@ -5,7 +5,7 @@
 #ifndef TORC_NODE_TRANSACTIONS_ERRAND_H
 #define TORC_NODE_TRANSACTIONS_ERRAND_H
 
-#include "base/bytes.h"
+#include "base/buf.h"
 #include "node/transactions/messages.h"
 
 #include <stdbool.h>
@@ -22,6 +22,8 @@ struct errand {
     void *owner, *context; /* for `done` */
     uint16_t slot;         /* that was asked */
     uint16_t database;     /* of the commands that are sent */
+    struct buf request;    /* optional: from errand_encode, for errand_send; owned */
+    struct buf *reply;     /* in `done`: has the reply, and may be taken */
     /* for errand.c alone */
     struct worker *worker;
     struct errand **list; /* in which it is; NULL = none */
@@ -36,6 +38,9 @@ uint16_t errand_leader(const struct worker *worker, uint16_t slot, bool *here);
 /* Sends `name`, the head and more arguments. `done` may be called before it returns. */
 void errand_send(struct errand *errand, const char *name, const struct transaction_head *head,
                  const struct bytes *more, size_t more_count, int protocol);
+/* Any thread. Writes the request in advance, which takes long if it is large. */
+void errand_encode(struct buf *out, const char *name, const struct transaction_head *head,
+                   const struct bytes *more, size_t more_count);
 /* Asks nobody: it is done when what the answer waits for has come; size 0: it never will. */
 void errand_await(struct errand *errand, const struct answer *answer);
 /* Nobody wants the replies to the errands in the list any more. */

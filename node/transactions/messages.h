@@ -21,6 +21,15 @@ struct transaction_head {
 };
 #define TRANSACTION_HEAD_SIZE (TRANSACTION_NAME_SIZE + 26)
 
+/* Why torc.txn.run has executed nothing. */
+enum step_refusal {
+    STEP_LOST = 0, /* the hold */
+    STEP_WAITS = HOLD_WAITS,
+    STEP_ELSEWHERE = HOLD_ELSEWHERE,
+    STEP_WAITS_LONG, /* for a long command or transaction */
+    STEP_IS_LONG,    /* the hold is given up: begin again as a long transaction */
+};
+
 void transaction_head_encode(struct buf *out, const struct transaction_head *head);
 /* 0 or TORC_ECORRUPT. */
 int transaction_head_decode(struct bytes encoded, struct transaction_head *out) TORC_MUST_USE;

@@ -65,6 +65,7 @@ static void drop_steps(struct plan *plan)
         plan->steps = step->next;
         transaction_destroy(step->batch);
         free(step->argv);
+        buf_deinit(&step->request);
         buf_deinit(&step->reply);
         free(step);
     }
@@ -399,7 +400,8 @@ static int begin(struct plan *plan)
 static enum plan_state go_on_combining(struct plan *plan, bool *done)
 {
     if (plan->script != NULL) {
-        const enum plan_state script = script_steps_next(plan->script, &plan->reply);
+        const enum plan_state script =
+            script_steps_next(plan->script, plan->origin.worker, &plan->reply);
         *done = script == PLAN_DONE;
         plan->origin.misled += script == PLAN_AGAIN;
         if (*done) {
@@ -408,7 +410,8 @@ static enum plan_state go_on_combining(struct plan *plan, bool *done)
         }
         return script;
     }
-    const enum plan_state state = combine_next(plan->combine, plan, &plan->reply);
+    const enum plan_state state =
+        combine_next(plan->combine, plan->origin.worker, plan, &plan->reply);
     *done = state == PLAN_DONE;
     if (*done) {
         combine_destroy(plan->combine);
@@ -484,11 +487,12 @@ static bool begin_combining(struct plan *plan, const struct item *item)
     return plan->combine != NULL || plan->script != NULL;
 }
 
-enum plan_state plan_next(struct plan *plan)
+enum plan_state plan_next(struct plan *plan, struct worker *thread)
 {
     struct item item;
     int result = TORC_OK;
     bool done = true;
+    plan->origin.worker = thread;
     if (plan->steps != NULL && !open_replies(plan)) {
         return PLAN_FAILED;
     }

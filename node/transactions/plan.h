@@ -28,6 +28,7 @@ struct step {
     struct bytes *argv;        /* the batch as one command; owned */
     size_t argc;
     struct buf reply;    /* to be filled in */
+    struct buf request;  /* for the coordinator */
     bool asked, replied; /* for the coordinator */
     struct bytes left;   /* of the reply: what the plan has not used yet */
 };
@@ -52,13 +53,14 @@ void plan_restart(struct plan *plan);
 
 enum plan_state {
     PLAN_STEPS, /* there are steps to do: plan_steps */
-    PLAN_WAITS, /* a helper executes a script: ask again */
+    PLAN_LONG,  /* the next part takes too long for a worker: call again on a helper */
     PLAN_AGAIN, /* a script has guessed wrong: undo everything, and call plan_restart */
     PLAN_DONE,  /* the reply is complete */
     PLAN_FAILED /* nothing is to be kept of what was done; the reply says why */
 };
-/* Call it first, and when all steps of the last round have their replies. */
-enum plan_state plan_next(struct plan *plan) TORC_MUST_USE;
+/* Call it first, and when all steps of the last round have their replies. `thread` is the calling
+ * worker or helper; after a helper, only helpers may call until plan_restart. */
+enum plan_state plan_next(struct plan *plan, struct worker *thread) TORC_MUST_USE;
 struct step *plan_steps(const struct plan *plan);
 /* The database of all steps of the round: SELECT ends a round. */
 uint16_t plan_database(const struct plan *plan);

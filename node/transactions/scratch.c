@@ -18,6 +18,13 @@ struct keyspace *scratch_keys(struct worker *worker, unsigned database)
     return keyspace_in(store_keyspace(worker->scratch, 0), database);
 }
 
+void scratch_clear(struct worker *worker, struct keyspace *keys)
+{
+    keyspace_clear(keys);
+    while (store_free_some(worker->scratch, SIZE_MAX) > 0) {
+    }
+}
+
 void scratch_destroy(struct worker *worker)
 {
     store_destroy(worker->scratch);

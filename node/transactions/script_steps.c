@@ -5,7 +5,6 @@
 #include "node/commands/command.h"
 #include "node/commands/messages.h"
 #include "node/core/guesses.h"
-#include "node/core/helpers.h"
 #include "node/core/replay.h"
 #include "node/core/worker.h"
 #include "node/resp/element.h"
@@ -15,17 +14,6 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* One execution by a helper. It may outlast the transaction. */
-struct pass {
-    struct task task;
-    struct script_steps *script; /* NULL = nobody wants the result */
-    struct node *node;
-    struct request_copy command;
-    struct replay replay;
-    struct buf reply;
-    int protocol;
-};
-
 struct script_steps {
     struct plan_origin origin;
     const struct bytes *argv; /* borrowed */
@@ -33,9 +21,7 @@ struct script_steps {
     struct replay replay;
     struct request_copy wanted; /* the commands under way, as a batch, */
     struct plan *inner;         /* and how it is executed; NULL = none */
-    struct pass *pass;          /* a helper executes the script; NULL = none does */
     struct buf reply;
-    bool executed; /* by that helper: there is a result to look at */
 };
 
 /* NULL: there is no memory, and nothing is guessed. */
@@ -59,7 +45,8 @@ struct script_steps *script_steps_create(const struct plan_origin *origin, const
         script->replay.argv = argv;
         script->replay.argc = argc;
         script->replay.splits = origin->misled == 0;
-        script->replay.guesses = origin->misled > 1 ? NULL : guesses_of(origin->worker);
+        script->replay.guesses =
+            origin->misled > 1 || origin->worker->is_helper ? NULL : guesses_of(origin->worker);
         script->argv = argv;
         script->argc = argc;
     }
@@ -70,9 +57,6 @@ void script_steps_destroy(struct script_steps *script)
 {
     if (script == NULL) {
         return;
-    }
-    if (script->pass != NULL) {
-        script->pass->script = NULL;
     }
     plan_destroy(script->inner);
     request_copy_deinit(&script->wanted);
@@ -114,64 +98,6 @@ static void execute(struct worker *worker, const struct bytes *argv, size_t argc
     command->handler(&call);
     worker->replay = NULL;
     messages_move(&worker->messages, messages_before, &replay->messages);
-}
-
-static void run(struct task *task, struct worker *helper, bool stopping)
-{
-    struct pass *pass = (struct pass *)task;
-    if (stopping) {
-        buf_append_text(&pass->reply, "-CLUSTERDOWN the node is stopping\r\n");
-    } else {
-        execute(helper, pass->command.argv, pass->command.argc, &pass->replay, &pass->reply,
-                pass->protocol);
-    }
-}
-
-/* The slot whose clients hear that a script is busy. */
-static struct slot *home_of(const struct pass *pass)
-{
-    return &pass->node->slots[pass->replay.home];
-}
-
-static void done(struct task *task)
-{
-    struct pass *pass = (struct pass *)task;
-    struct script_steps *script = pass->script;
-    node_count_task(pass->node, home_of(pass), -1);
-    if (script != NULL) {
-        script->pass = NULL;
-        script->replay = pass->replay;
-        script->reply = pass->reply;
-        script->executed = true;
-    } else {
-        replay_deinit(&pass->replay);
-        buf_deinit(&pass->reply);
-    }
-    request_copy_deinit(&pass->command);
-    free(pass);
-}
-
-/* Has a helper execute the script. False: there is no memory. */
-static bool begin_pass(struct script_steps *script)
-{
-    struct pass *pass = calloc(1, sizeof(*pass));
-    if (pass == NULL || request_copy_set(&pass->command, script->argv, script->argc) != TORC_OK) {
-        free(pass);
-        return false;
-    }
-    pass->task = (struct task){.slot = SLOT_COUNT, .endless = true, .run = run, .done = done};
-    pass->script = script;
-    pass->node = script->origin.worker->node;
-    pass->replay = script->replay;
-    pass->replay.guesses = NULL; /* it belongs to the worker */
-    pass->protocol = script->origin.protocol;
-    script->replay = (struct replay){.at = 0};
-    script->pass = pass;
-    node_count_task(script->origin.worker->node, home_of(pass), 1);
-    buf_deinit(&script->reply);
-    script->reply = (struct buf){0};
-    helpers_post(script->origin.worker, &pass->task);
-    return true;
 }
 
 /* ---- the steps ---- */
@@ -237,14 +163,16 @@ static enum plan_state end(struct script_steps *script, struct buf *reply)
     return PLAN_DONE;
 }
 
-enum plan_state script_steps_next(struct script_steps *script, struct buf *reply)
+enum plan_state script_steps_next(struct script_steps *script, struct worker *thread,
+                                  struct buf *reply)
 {
-    if (script->pass != NULL) {
-        return PLAN_WAITS;
+    script->origin.worker = thread;
+    if (thread->is_helper) {
+        script->replay.guesses = NULL; /* they belong to the worker */
     }
     for (;;) {
         if (script->inner != NULL) {
-            const enum plan_state state = plan_next(script->inner);
+            const enum plan_state state = plan_next(script->inner, thread);
             if (state != PLAN_DONE && state != PLAN_FAILED) {
                 return state;
             }
@@ -260,11 +188,8 @@ enum plan_state script_steps_next(struct script_steps *script, struct buf *reply
             plan_destroy(script->inner);
             script->inner = NULL;
         }
-        if (!script->executed) {
-            execute(script->origin.worker, script->argv, script->argc, &script->replay,
-                    &script->reply, script->origin.protocol);
-        }
-        script->executed = false;
+        execute(thread, script->argv, script->argc, &script->replay, &script->reply,
+                script->origin.protocol);
         if (script->replay.diverged) {
             return fail(reply,
                         "ERR the script uses keys of several slots, and does not do the same "
@@ -279,7 +204,7 @@ enum plan_state script_steps_next(struct script_steps *script, struct buf *reply
             return PLAN_FAILED;
         }
         if (script->replay.too_long) {
-            return begin_pass(script) ? PLAN_WAITS : fail(reply, "ERR out of memory");
+            return PLAN_LONG;
         }
         if (buf_size(&script->replay.wanted) == 0) {
             return end(script, reply);

@@ -14,7 +14,8 @@ struct script_steps *script_steps_create(const struct plan_origin *origin, const
                                          size_t argc) TORC_MUST_USE;
 void script_steps_destroy(struct script_steps *script); /* NULL is allowed */
 /* As plan_next. PLAN_DONE: the script's reply was appended. */
-enum plan_state script_steps_next(struct script_steps *script, struct buf *reply) TORC_MUST_USE;
+enum plan_state script_steps_next(struct script_steps *script, struct worker *thread,
+                                  struct buf *reply) TORC_MUST_USE;
 struct step *script_steps_steps(const struct script_steps *script);
 uint16_t script_steps_database(const struct script_steps *script);
 

@@ -5,7 +5,9 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/commands/messages.h"
+#include "node/core/helpers.h"
 #include "node/core/listener.h"
+#include "node/core/long_hold.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/replicas/copy_adapter.h"
@@ -17,6 +19,34 @@
 #include "ring/slot.h"
 
 #include <stdlib.h>
+
+bool slot_enter(struct worker *thread, struct slot *slot)
+{
+    const bool locked = slot_try_lock(slot);
+    if (locked && thread->is_helper) {
+        slot_is_long(slot);
+        node_count_task(thread->node, slot, 1);
+    }
+    return locked;
+}
+
+void slot_leave(struct worker *thread, struct slot *slot)
+{
+    if (thread->is_helper) {
+        slot_unlock_long(slot);
+        node_count_task(thread->node, slot, -1);
+        workers_look_again(thread->node);
+    } else {
+        slot_unlock(slot);
+    }
+}
+
+bool slot_is_worth_waiting(const struct node *node, const struct slot *slot)
+{
+    return (slot_is_busy(slot) || long_hold_is_marked(slot)) &&
+           script_runs_long(node->script_runs, HELPERS, (uint16_t)(slot - node->slots),
+                            clock_monotonic_ms(), 1) == NULL;
+}
 
 /* False: it has replied. */
 static bool read_head(struct call *call, struct transaction_head *head)
@@ -36,7 +66,7 @@ static struct slot *begin(struct call *call, struct transaction_head *head, int6
         return NULL;
     }
     struct slot *slot = &worker_node(call->worker)->slots[head->slot];
-    if (!slot_try_lock(slot)) {
+    if (!slot_enter(call->worker, slot)) {
         reply_integer(call->reply, not_now);
         return NULL;
     }
@@ -50,7 +80,7 @@ static void end_guarded(struct call *call, struct slot *slot)
     slot_collect_all_acks(slot, &answer->acks);
     answer_guard(answer, call->worker->term);
     slot_release_waiters(call->worker->node, slot);
-    slot_unlock(slot);
+    slot_leave(call->worker, slot);
 }
 
 /* The command that follows the head. NULL: it is none for this slot. */
@@ -66,7 +96,8 @@ static const struct command *find_command(const struct call *call, uint16_t slot
     return lawful ? command : NULL;
 }
 
-static void run(struct call *call, struct slot *slot, const struct command *command, bool has_room)
+static void run(struct call *call, struct slot *slot, const struct transaction_head *head,
+                const struct command *command, bool has_room)
 {
     struct worker *worker = call->worker;
     const struct execution execution = {.command = command,
@@ -78,10 +109,21 @@ static void run(struct call *call, struct slot *slot, const struct command *comm
                                         .session = call->session,
                                         .protocol = call->reply->protocol,
                                         .answer = worker->local_answer};
-    if (has_room) {
-        execute_held(worker, slot, &execution);
-    } else {
+    struct buf *out = call->reply->out;
+    const size_t before = buf_size(out);
+    transactions_note(worker->node, slot);
+    if (worker->is_helper) {
+        long_hold_mark(slot);
+    }
+    reply_array(call->reply, 2);
+    reply_integer(call->reply, (int64_t)head->hold);
+    if (!has_room) {
         call_reply_no_memory(call);
+    } else if (!execute_held(worker, slot, &execution)) {
+        copy_release(&slot->copy, &worker->adapter->copies, &head->name);
+        slot_release_waiters(worker->node, slot);
+        out->end = out->start + before;
+        reply_integer(call->reply, STEP_IS_LONG);
     }
 }
 
@@ -100,8 +142,10 @@ void torc_transaction_run_command(struct call *call)
         return;
     }
     const bool has_room = (command->flags & COMMAND_DENYOOM) == 0 || memory_make_room(call->worker);
-    if (!slot_try_lock(slot)) {
-        reply_integer(call->reply, HOLD_WAITS);
+    const int64_t waits =
+        slot_is_worth_waiting(call->worker->node, slot) ? STEP_WAITS_LONG : STEP_WAITS;
+    if (!slot_enter(call->worker, slot)) {
+        reply_integer(call->reply, waits);
         return;
     }
     if (call->worker->has_lease) {
@@ -113,14 +157,11 @@ void torc_transaction_run_command(struct call *call)
         }
     }
     if (result == HOLD_GRANTED && head.hold != 0) {
-        reply_array(call->reply, 2);
-        reply_integer(call->reply, (int64_t)head.hold);
-        run(call, slot, command, has_room);
-        transactions_note(call->worker->node, slot);
+        run(call, slot, &head, command, has_room);
     } else {
-        reply_integer(call->reply, result);
+        reply_integer(call->reply, result == HOLD_WAITS ? waits : result);
     }
-    slot_unlock(slot);
+    slot_leave(call->worker, slot);
 }
 
 /* Several slots vote in one reply, so that it leaves once. */
@@ -135,7 +176,7 @@ void torc_transaction_prepare_command(struct call *call)
         enum transaction_vote vote = VOTE_NO;
         if (transaction_head_decode(call->argv[i], &head) != TORC_OK) {
             head.slot = 0;
-        } else if (slot_try_lock(slot = &worker_node(call->worker)->slots[head.slot])) {
+        } else if (slot_enter(call->worker, slot = &worker_node(call->worker)->slots[head.slot])) {
             transactions_hear(worker_node(call->worker), head.age.count);
             vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold);
             end_guarded(call, slot);
@@ -170,9 +211,50 @@ static struct bytes *copy_keys(const struct slot *slot, struct buf *text, size_t
     return keys;
 }
 
+struct long_settling {
+    struct task task;
+    struct transaction_name name;
+    bool counts;
+};
+
+/* If it fails, the slot asks the home slot again: see settling.h. */
+static void settle_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    const struct long_settling *settling = (struct long_settling *)task;
+    struct slot *slot = &helper->node->slots[task->slot];
+    if (!stopping && slot_enter(helper, slot)) {
+        (void)slot_settle(helper, slot, &settling->name, settling->counts);
+        slot_release_waiters(helper->node, slot);
+        slot_leave(helper, slot);
+    }
+}
+
+/* True if a helper will settle the transaction. The size counts too, because a node that has taken
+ * the slot over has no mark. */
+static bool settle_later(struct worker *worker, const struct slot *slot,
+                         const struct transaction_name *name, bool counts)
+{
+    struct prepared_effects pending;
+    if (worker->is_helper || !copy_pending_effects(&slot->copy, &pending) ||
+        !transaction_name_equal(&pending.name, name) || pending.effects.size == 0 ||
+        (!long_hold_is_marked(slot) && pending.effects.size < REQUEST_LARGE)) {
+        return false;
+    }
+    struct long_settling *settling = malloc(sizeof(*settling));
+    if (settling != NULL) {
+        *settling = (struct long_settling){
+            {.slot = slot->copy.index, .run = settle_on_helper, .done = task_free}, *name, counts};
+        helpers_post(worker, &settling->task);
+    }
+    return settling != NULL;
+}
+
 bool slot_settle(struct worker *worker, struct slot *slot, const struct transaction_name *name,
                  bool counts)
 {
+    if (settle_later(worker, slot, name, counts)) {
+        return false;
+    }
     struct buf text = {0};
     size_t count = 0;
     const bool listened = counts && slot_is_listened(worker->node, slot);
@@ -234,7 +316,11 @@ void torc_transaction_find_command(struct call *call)
 
 void slot_release_waiters(struct node *node, struct slot *slot)
 {
-    if (slot->wanted && slot_serves(slot)) {
+    if (slot_leads(slot) && !slot_serves(slot)) {
+        return;
+    }
+    long_hold_clear(slot);
+    if (slot->wanted) {
         slot->wanted = false;
         workers_look_again(node);
     }

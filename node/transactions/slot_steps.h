@@ -12,7 +12,13 @@ struct node;
 struct session;
 struct worker;
 
-/* See copy_settle. */
+/* slot_try_lock and slot_unlock, for code that runs on a worker or on a helper. */
+bool slot_enter(struct worker *thread, struct slot *slot) TORC_MUST_USE;
+void slot_leave(struct worker *thread, struct slot *slot);
+/* True if the slot is occupied for long, by something that will end. Without the lock too. */
+bool slot_is_worth_waiting(const struct node *node, const struct slot *slot);
+
+/* See copy_settle. A worker leaves a long transaction to a helper, and returns false. */
 bool slot_settle(struct worker *worker, struct slot *slot, const struct transaction_name *name,
                  bool counts);
 /* See copy_decide. */

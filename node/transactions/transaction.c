@@ -7,9 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A part of `bytes`, which may move. */
+/* A part of `bytes`, which may move; or of a request that is kept. */
 struct span {
     size_t offset, size;
+    const char *kept; /* NULL: see `offset` */
 };
 
 struct transaction *transaction_create(void)
@@ -17,9 +18,36 @@ struct transaction *transaction_create(void)
     return calloc(1, sizeof(struct transaction));
 }
 
+/* NULL = none. */
+static struct buf *last_kept(const struct transaction *transaction)
+{
+    const struct buf *kept = &transaction->kept;
+    return buf_size(kept) == 0 ? NULL : (struct buf *)(void *)buf_tail(kept) - 1;
+}
+
+struct buf *transaction_keep(struct transaction *transaction, size_t size)
+{
+    if (buf_size(&transaction->bytes) + transaction->kept_size + size > CONNECTION_INPUT_MAX) {
+        return NULL;
+    }
+    buf_append(&transaction->kept, &(struct buf){0}, sizeof(struct buf));
+    transaction->kept_size += size;
+    return transaction->kept.failed ? NULL : last_kept(transaction);
+}
+
+static bool lies_in(const struct buf *request, struct bytes argument)
+{
+    return request != NULL &&
+           (uintptr_t)argument.data - (uintptr_t)buf_head(request) < buf_size(request);
+}
+
 void transaction_destroy(struct transaction *transaction)
 {
     if (transaction != NULL) {
+        for (; last_kept(transaction) != NULL; transaction->kept.end -= sizeof(struct buf)) {
+            buf_deinit(last_kept(transaction));
+        }
+        buf_deinit(&transaction->kept);
         buf_deinit(&transaction->bytes);
         buf_deinit(&transaction->keys);
         buf_deinit(&transaction->watched);
@@ -31,7 +59,7 @@ void transaction_destroy(struct transaction *transaction)
 
 static void add(struct transaction *transaction, struct buf *list, struct bytes argument)
 {
-    const struct span span = {buf_size(&transaction->bytes), argument.size};
+    const struct span span = {buf_size(&transaction->bytes), argument.size, NULL};
     buf_append(&transaction->bytes, argument.data, argument.size);
     buf_append(list, &span, sizeof(span));
 }
@@ -49,20 +77,23 @@ static const struct span *add_command(struct transaction *transaction, const str
 {
     struct buf *bytes = &transaction->bytes;
     struct buf *list = &transaction->commands;
+    const struct buf *kept = last_kept(transaction);
     size_t size = NUMBER_INT64_SIZE;
     for (size_t i = 0; i < argc; i++) {
-        size += argv[i].size;
+        size += lies_in(kept, argv[i]) ? 0 : argv[i].size;
     }
     if (buf_reserve(bytes, size) != TORC_OK ||
         buf_reserve(list, (argc + 1) * sizeof(struct span)) != TORC_OK) {
         return NULL;
     }
     struct span *spans = (struct span *)(void *)buf_tail(list);
-    spans[0] = (struct span){buf_size(bytes), format_uint64(buf_tail(bytes), argc)};
+    spans[0] = (struct span){buf_size(bytes), format_uint64(buf_tail(bytes), argc), NULL};
     buf_commit(bytes, spans[0].size);
     for (size_t i = 0; i < argc; i++) {
-        spans[i + 1] = (struct span){buf_size(bytes), argv[i].size};
-        if (argv[i].size > 0) {
+        spans[i + 1] = (struct span){buf_size(bytes), argv[i].size, NULL};
+        if (lies_in(kept, argv[i])) {
+            spans[i + 1].kept = argv[i].data;
+        } else if (argv[i].size > 0) {
             memcpy(buf_tail(bytes), argv[i].data, argv[i].size);
             buf_commit(bytes, argv[i].size);
         }
@@ -82,7 +113,7 @@ static int result_of(const struct transaction *transaction)
 int transaction_queue(struct transaction *transaction, const struct command *command,
                       const struct bytes *argv, size_t argc)
 {
-    if (buf_size(&transaction->bytes) > CONNECTION_INPUT_MAX) {
+    if (buf_size(&transaction->bytes) + transaction->kept_size > CONNECTION_INPUT_MAX) {
         return TORC_ETOOBIG;
     }
     const struct span *spans = add_command(transaction, argv, argc);
@@ -120,7 +151,8 @@ static size_t take(const struct transaction *transaction, const struct buf *list
     const struct span *spans = (const struct span *)(const void *)buf_head(list);
     const size_t count = buf_size(list) / sizeof(*spans);
     for (size_t i = 0; i < count; i++) {
-        out[i] = (struct bytes){buf_head(&transaction->bytes) + spans[i].offset, spans[i].size};
+        const char *copied = buf_head(&transaction->bytes) + spans[i].offset;
+        out[i] = (struct bytes){spans[i].kept != NULL ? spans[i].kept : copied, spans[i].size};
     }
     return count;
 }

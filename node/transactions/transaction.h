@@ -13,8 +13,10 @@
 #include <stddef.h>
 
 struct transaction {
-    struct buf bytes;                    /* of all arguments below, one after the other */
-    struct buf keys, watched, commands;  /* of struct span: arguments of a batch, see batch.h */
+    struct buf bytes;                   /* of all arguments below, one after the other */
+    struct buf keys, watched, commands; /* of struct span: arguments of a batch, see batch.h */
+    struct buf kept;                    /* of struct buf: see transaction_keep */
+    size_t kept_size;
     struct buf scripts;                  /* of uint16_t: command->number of each, as it was sent */
     size_t watched_count, command_count; /* of keys, and of commands */
     unsigned flags;                      /* of all commands together */
@@ -25,6 +27,9 @@ struct transaction {
 
 struct transaction *transaction_create(void); /* NULL without memory */
 void transaction_destroy(struct transaction *transaction);
+/* Takes over the buffer with the request that is queued next, whose arguments are then not copied.
+ * Returns the place to move it to; NULL if there is no room. */
+struct buf *transaction_keep(struct transaction *transaction, size_t size);
 /* Adds a command, whose arguments are copied. 0, TORC_ETOOBIG, TORC_ENOMEM. */
 int transaction_queue(struct transaction *transaction, const struct command *command,
                       const struct bytes *argv, size_t argc) TORC_MUST_USE;

@@ -209,6 +209,11 @@ static enum filtered before(struct connection *connection, const struct prepared
         return FILTER_INSTEAD;
     }
     if (fault == NULL) {
+        const size_t large = connection->large_request.size;
+        struct buf *place = large > 0 ? transaction_keep(session->transaction, large) : NULL;
+        if (place != NULL) {
+            connection_take_request(connection, place);
+        }
         fault = queue(node, session, command, prepared->argv, prepared->request.count);
         note_selection(node, session, prepared);
     }

@@ -56,7 +56,7 @@ class Forwarder:
                 datagrams.close()
 
         port = listener.getsockname()[1]
-        await serve(listener, lambda: target, self.tap)
+        await serve(listener, lambda: target, lambda *seen: self.tap(*seen))
         await self.loop.create_datagram_endpoint(lambda: Inside(self.loop, target, self.tap), sock=datagrams)
         return port
 

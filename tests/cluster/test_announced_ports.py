@@ -69,6 +69,26 @@ def test_view_and_torc_ring_name_them(published):
     assert all(f"127.0.0.1:{node.outer}" in out for node in published.nodes)
 
 
+def test_a_step_whose_reply_is_lost_counts_once(published):
+    """The connection between two nodes breaks after the second step of a transaction was executed."""
+    keys = [f"step:{number}" for number in range(100)]
+    home, far = (next(key for key in keys if node.ask("GET", key, direct=True) is None)
+                 for node in published.nodes[:2])
+    cuts = []
+
+    def cut_once(_, data):
+        if b":1000777\r\n" in data and not cuts:
+            cuts.append(data)
+            raise ConnectionResetError
+
+    published.forwarder.tap = cut_once
+    client = redis.Redis(published[0].host, published[0].port)
+    client.set(far, 1000000)
+    script = "redis.call('SET', KEYS[1], redis.call('GET', KEYS[2])) return redis.call('INCRBY', KEYS[2], 777)"
+    assert client.eval(script, 2, home, far) == 1000777
+    assert (client.get(far), len(cuts)) == (b"1000777", 1)
+
+
 def test_a_node_returns_behind_them(published):
     """It finds the others, and they it, by what was published."""
     published[2].kill()

@@ -52,3 +52,25 @@ def test_all_that_is_lost_is_freed(cluster, way):
     # Nothing is asked of the nodes but this.
     wait_until(lambda: all(used < 4096 and waiting == 0 for used, waiting in map(memory, cluster.nodes)), 20,
                "all that was lost is free")
+
+
+def test_what_a_command_over_slots_replaces_is_freed(cluster):
+    """The old result is replaced outside any slot, so only the process's size shows a leak."""
+    def resident():
+        return sum(node.client().info("memory")["used_memory_rss"] for node in cluster.nodes)
+
+    client = cluster[0].client()
+    client.set("source", "x")
+    before = resident()
+    for _ in range(25):
+        client.setrange("result", 4 << 20, "x")
+        assert client.bitop("NOT", "result", "source") == 1
+    wait_until(lambda: resident() < before + (60 << 20), 20, "the old results are free")
+
+
+def test_a_huge_value_is_freed(cluster):
+    client = cluster[0].client()
+    client.flushall()
+    client.setrange("huge", 40 << 20, "x")
+    client.delete("huge")
+    wait_until(lambda: all(used < 4096 and waiting == 0 for used, waiting in map(memory, cluster.nodes)), 20)

@@ -2,6 +2,7 @@
 
 import os
 import select
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -38,7 +39,7 @@ def test_large_values_through_another_node(new_cluster):
     cluster = new_cluster(2, ["--threads", "1", "--copies", "1"])
     table = cluster.primaries()
     keys = [key_for(lambda slot: table[slot] is cluster[1], prefix) for prefix in ("a", "b")]
-    values = [os.urandom(MEGABYTE) * 5 + b"end", os.urandom(MEGABYTE) * 3]
+    values = [os.urandom(MEGABYTE) * 17 + b"end", os.urandom(MEGABYTE) * 3]
     with cluster[0].raw(limit=60) as raw:
         for key, value in zip(keys, values):
             raw.send(encode("SET", key, value) + encode("APPEND", key, "!") + encode("STRLEN", key)
@@ -119,3 +120,79 @@ def test_a_replica_has_what_followed_a_long_command(new_cluster):
     left = cluster.running()[0].client(socket_timeout=60)
     wait_until(lambda: left.zcard(tag + "b") == MEMBERS + 100, 30)
     assert left.zscore(tag + "b", "new:99") == 99
+
+
+def keys_of(cluster, *nodes):
+    """A key of each of these nodes, all in different slots."""
+    table = cluster.primaries()
+    keys = []
+    for node in nodes:
+        keys.append(key_for(lambda slot: table[slot] is node and slot not in map(slot_of, keys)))
+    return keys
+
+
+ACROSS = {
+    "ZUNIONSTORE": lambda source, target: (("ZUNIONSTORE", target, 1, source), MEMBERS),
+    "COPY": lambda source, target: (("COPY", source, target), 1),
+    "RENAME": lambda source, target: (("RENAME", source, target), b"OK"),
+    "script": lambda source, target: (
+        ("EVAL", "return redis.call('ZRANGESTORE', KEYS[2], KEYS[1], 0, -1)", 2, source, target), MEMBERS),
+}
+
+
+@pytest.mark.parametrize("name", ACROSS)
+def test_a_long_command_over_slots_outlasts_timeouts_and_its_primary(new_cluster, name):
+    cluster = new_cluster(3, ["--threads", "1"])
+    source, target, *others = keys_of(cluster, cluster[0], cluster[1], cluster[0], cluster[1])
+    words, expected = ACROSS[name](source, target)
+    with cluster[2].raw(limit=100) as busy, cluster[2].raw() as prober:
+        fill(busy, source)
+        assert prober.command("CONFIG", "SET", "proxy-timeout-ms", 1000) == b"OK"
+        busy.send(encode(*words))
+        served = 0
+        while not select.select([busy.socket], [], [], 0)[0]:
+            assert prober.command("SET", others[served % 2], "y") == b"OK"
+            served += 1
+        assert busy.reply() == expected and served > 20
+    cluster[1].kill()  # perhaps before it has applied the result
+    left = cluster[0].client(socket_timeout=60)
+    wait_until(lambda: left.zcard(target) == MEMBERS, 60)
+    wait_until(lambda: left.zcard(source) == (0 if name == "RENAME" else MEMBERS), 60)
+
+
+def test_long_transactions_on_the_same_slots_are_serial(new_cluster):
+    cluster = new_cluster(2, ["--threads", "2"])
+    keys = keys_of(cluster, *cluster.nodes)
+
+    def append(number):
+        with cluster[number % 2].client(socket_timeout=100).pipeline() as both:
+            for key in keys if number % 4 < 2 else reversed(keys):
+                both.append(key, bytes([number]) * (MEGABYTE if number % 3 else 1))
+            first, second = both.execute()
+        return first == second
+
+    with ThreadPoolExecutor(4) as pool:
+        assert all(pool.map(append, range(24)))
+    first, second = cluster[0].client().mget(keys)
+    assert (len(first), first == second) == (16 * MEGABYTE + 8, True)
+
+
+@pytest.mark.parametrize("size", [MEGABYTE, 3 * MEGABYTE])
+@pytest.mark.parametrize("forwarded", [False, True], ids=["own key", "key of another node"])
+def test_large_values_arrive_whole_and_in_order_in_any_command(cluster, forwarded, size):
+    key, other = keys_of(cluster, cluster[int(forwarded)], cluster[2])
+    near = "{%s}near" % key
+    a, b = os.urandom(size), os.urandom(size + 1)
+    dialogue = [
+        (("MULTI",), b"OK"), (("SET", key, a), b"QUEUED"), (("APPEND", key, b), b"QUEUED"),
+        (("EXEC",), [b"OK", 2 * size + 1]), (("GET", key), a + b),
+        (("MSET", key, b, other, a), b"OK"), (("MGET", other, near, key), [a, None, b]),
+        (("EVAL", "return redis.call('SET', KEYS[1], ARGV[1])", 1, key, a), b"OK"),
+        (("RENAME", key, near), b"OK"), (("GETDEL", near), a),
+        (("RPUSH", key, b), 1), (("BLMOVE", key, near, "LEFT", "LEFT", 0), b),
+        (("BLPOP", key, near, 0), [near.encode(), b]),
+        (("RPUSH", key, a), 1), (("BLPOP", "absent", key, 0), [key.encode(), a]),
+    ]
+    with cluster[0].raw(limit=100) as raw, ThreadPoolExecutor(1) as pool:
+        pool.submit(raw.send, b"".join(encode(*words) for words, _ in dialogue))
+        assert [words[0] for words, expected in dialogue if raw.reply() != expected] == []

@@ -77,11 +77,29 @@ START_TEST(a_small_one_is_only_copied)
 }
 END_TEST
 
+START_TEST(a_huge_buffer_shrinks_as_it_is_consumed)
+{
+    char *pattern = make_pattern(SIZE);
+    struct buf buf = {0};
+    buf_append(&buf, pattern, SIZE);
+    const size_t before = resident_bytes();
+    const size_t step = 70001;
+    for (size_t at = 0; buf_size(&buf) > step; at += step) {
+        ck_assert_int_eq(memcmp(buf_head(&buf), pattern + at, step), 0);
+        buf_consume_spent(&buf, step);
+    }
+    ck_assert_uint_lt(resident_bytes(), before - SIZE / 2);
+    buf_deinit(&buf);
+    free(pattern);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("spend");
     TCase *tests = tcase_create("all");
     tcase_add_test(tests, every_byte_arrives_wherever_it_lay);
+    tcase_add_test(tests, a_huge_buffer_shrinks_as_it_is_consumed);
     tcase_add_test(tests, it_does_not_take_memory_twice);
     tcase_add_test(tests, a_small_one_is_only_copied);
     suite_add_tcase(suite, tests);

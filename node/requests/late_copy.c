@@ -1,0 +1,137 @@
+#include "node/requests/late_copy.h"
+
+#include "base/error.h"
+#include "node/core/helpers.h"
+#include "node/memory/deferred_free.h"
+#include "node/os/clock.h"
+#include "node/requests/connection.h"
+#include "node/requests/instead.h"
+#include "node/requests/operation.h"
+#include "node/requests/operation_finish.h"
+#include "node/resp/request_text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define FRAMING_SIZE_MAX 64 /* of an argument, with the room that the reply writer asks for */
+
+struct gap {
+    struct operation *operation;
+    char *to;
+    struct bytes from;
+};
+
+struct late_copy {
+    struct task task;
+    struct buf gaps; /* of struct gap */
+    /* The owners of the arguments: */
+    struct buf request;
+    struct instead *instead;
+};
+
+/* False: there is nothing to leave to a helper, or no memory for that. */
+static bool reserve(struct operation *operation, size_t argc, const struct bytes *argv)
+{
+    struct worker *worker = operation->worker;
+    size_t size = FRAMING_SIZE_MAX;
+    size_t gaps = 0;
+    for (size_t i = 0; i < argc; i++) {
+        size += FRAMING_SIZE_MAX + argv[i].size;
+        gaps += argv[i].size >= LATE_COPY_SIZE_MIN;
+    }
+    if (gaps == 0 || (operation->command->flags & COMMAND_BLOCKING) != 0 ||
+        !helpers_are_free(worker->node->helpers)) {
+        return false;
+    }
+    if (worker->late_copy == NULL) {
+        worker->late_copy = calloc(1, sizeof(*worker->late_copy));
+    }
+    return worker->late_copy != NULL && buf_reserve(&operation->request, size) == TORC_OK &&
+           buf_reserve(&worker->late_copy->gaps, gaps * sizeof(struct gap)) == TORC_OK;
+}
+
+void late_copy_write(struct operation *operation, size_t argc, const struct bytes *argv)
+{
+    struct buf *out = &operation->request;
+    struct reply_writer writer = {.out = out, .protocol = 2};
+    if (!reserve(operation, argc, argv)) {
+        request_append(out, argc, argv);
+        return;
+    }
+    reply_array(&writer, argc);
+    for (size_t i = 0; i < argc; i++) {
+        if (argv[i].size < LATE_COPY_SIZE_MIN) {
+            reply_bulk(&writer, argv[i]);
+            continue;
+        }
+        buf_append_format(out, "$%zu\r\n", argv[i].size);
+        const struct gap gap = {operation, buf_tail(out), argv[i]};
+        buf_append(&operation->worker->late_copy->gaps, &gap, sizeof(gap));
+        buf_commit(out, argv[i].size);
+        buf_append_text(out, "\r\n");
+        operation->gaps++;
+    }
+}
+
+static const struct gap *gaps_of(const struct late_copy *copy, size_t *count)
+{
+    *count = buf_size(&copy->gaps) / sizeof(struct gap);
+    return (const void *)buf_head(&copy->gaps);
+}
+
+static void run(struct task *task, struct worker *helper, bool stopping)
+{
+    (void)helper;
+    struct late_copy *copy = (struct late_copy *)task;
+    size_t count;
+    const struct gap *gaps = gaps_of(copy, &count);
+    for (size_t i = 0; i < count && !stopping; i++) {
+        memcpy(gaps[i].to, gaps[i].from.data, gaps[i].from.size);
+    }
+    if (copy->instead != NULL) {
+        copy->instead->release(copy->instead);
+    }
+}
+
+static void done(struct task *task)
+{
+    struct late_copy *copy = (struct late_copy *)task;
+    struct worker *worker = task->worker;
+    size_t count;
+    const struct gap *gaps = gaps_of(copy, &count);
+    deferred_free_buffer(worker, &copy->request);
+    for (size_t i = 0; i < count; i++) {
+        struct operation *operation = gaps[i].operation;
+        if (--operation->gaps > 0) {
+            continue;
+        }
+        if (atomic_load(&worker->node->stopping)) {
+            operation_fail(operation, "CLUSTERDOWN the node is stopping");
+        } else {
+            operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
+            operation_start(operation);
+        }
+    }
+    buf_deinit(&copy->gaps);
+    free(copy);
+}
+
+void late_copy_finish(struct connection *connection, struct instead *instead)
+{
+    struct worker *worker = connection->worker;
+    struct late_copy *copy = worker->late_copy;
+    if (TORC_LIKELY(copy == NULL)) {
+        if (instead != NULL) {
+            instead->release(instead);
+        }
+        return;
+    }
+    worker->late_copy = NULL;
+    if (connection->large_request.size > 0) {
+        connection_take_request(connection, &copy->request);
+    }
+    connection->awaited = connection->last;
+    copy->instead = instead;
+    copy->task = (struct task){.slot = SLOT_COUNT, .run = run, .done = done};
+    helpers_post(worker, &copy->task);
+}
