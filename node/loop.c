@@ -145,6 +145,16 @@ static void close_killed(struct worker *worker)
     }
 }
 
+static void retry_held(struct worker *worker)
+{
+    if (atomic_load(&worker->view_came) && atomic_exchange(&worker->view_came, false)) {
+        worker_begin(worker);
+        worker_follow_view(worker);
+        operations_tick(worker, clock_monotonic_ms());
+        bus_connections_tick(worker, clock_monotonic_ms());
+    }
+}
+
 static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
 {
     (void)events;
@@ -155,12 +165,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
         return;
     }
     worker->acks_arrived = true;
-    if (atomic_exchange(&worker->view_came, false)) {
-        worker_begin(worker);
-        worker_follow_view(worker);
-        operations_tick(worker, clock_monotonic_ms());
-        bus_connections_tick(worker, clock_monotonic_ms());
-    }
+    retry_held(worker);
     if (!mailbox_is_empty(&worker->arrivals)) {
         admission_collect(worker);
     }
@@ -283,6 +288,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         operations_check_acks(worker);
     }
     if (worker->coordinators != NULL) {
+        retry_held(worker); /* the next transaction then shares packets with the end of the last */
         coordinators_go_on(worker);
     }
     if (TORC_UNLIKELY(worker->tracks_too_much)) {

@@ -157,6 +157,11 @@ bool maintenance_sweep(struct worker *worker)
         }
         worker->sweep_slot = (uint16_t)slot_index;
         worker->sweep_idle += worker->sweep_idle < SLOT_COUNT;
+        if (!store_slot_has_expiries(node->store, worker->sweep_slot) &&
+            !store_slot_has_expiries(node->incoming_store, worker->sweep_slot)) {
+            worker->swept_at_rest += node_rests(node);
+            continue;
+        }
         struct slot *slot = &node->slots[slot_index];
         struct sweep sweep = {worker, slot};
         if (!slot_try_lock(slot)) {

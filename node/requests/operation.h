@@ -130,6 +130,13 @@ void operations_follow_view(struct worker *worker);
 void operations_check_acks(struct worker *worker);
 /* Tries the worker's held operations again, and fails those whose deadline has passed. */
 void operations_tick(struct worker *worker, uint64_t now_ms);
+/* The same soon, not at the next tick, if any are held for this slot. */
+static inline void operations_retry_slot(struct worker *worker, uint16_t slot)
+{
+    if (worker->held_count[slot] > 0) {
+        atomic_store(&worker->view_came, true);
+    }
+}
 /* When the worker ends: fails the operations that are still held or waiting. */
 void operations_abandon(struct worker *worker);
 /* True if the command must be held and not executed now: this worker already holds an earlier one

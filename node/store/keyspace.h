@@ -47,6 +47,7 @@ struct store {
     _Atomic(struct remains *) remains; /* any thread; see remains.h */
     _Atomic uint32_t expiring; /* any thread; number of keyspaces with an expiry: seldom changes */
     _Atomic uint32_t timed;    /* any thread; the same for keyspaces with a timed hash */
+    _Atomic uint16_t expiring_in[SLOT_COUNT]; /* any thread; the sum of both, by slot */
     _Atomic unsigned database_count; /* any thread; those from this number on were never used */
     _Atomic size_t allocation_max;   /* any thread; see store_set_allocation_max */
     /* any thread; NULL until the database is used, then constant */

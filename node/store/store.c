@@ -42,6 +42,9 @@ struct store *store_create(void)
     atomic_init(&store->memory, 0);
     atomic_init(&store->expiring, 0);
     atomic_init(&store->timed, 0);
+    for (size_t i = 0; i < SLOT_COUNT; i++) {
+        atomic_init(&store->expiring_in[i], 0);
+    }
     eviction_init(&store->own_eviction);
     store->eviction = &store->own_eviction;
     atomic_init(&store->freeing, 0);
@@ -197,6 +200,11 @@ bool store_has_expiries(const struct store *store)
            atomic_load_explicit(&store->timed, memory_order_relaxed) != 0;
 }
 
+bool store_slot_has_expiries(const struct store *store, uint16_t slot)
+{
+    return atomic_load_explicit(&store->expiring_in[slot], memory_order_relaxed) != 0;
+}
+
 bool store_has_volatile_keys(const struct store *store)
 {
     return atomic_load_explicit(&store->expiring, memory_order_relaxed) != 0;
@@ -242,10 +250,13 @@ void keyspace_account(struct keyspace *keys, int64_t delta)
 }
 
 /* Updates the number of keyspaces in which some count is not zero. */
-static void count_keyspace(_Atomic uint32_t *keyspaces, size_t before, size_t after)
+static void count_keyspace(const struct keyspace *keys, _Atomic uint32_t *keyspaces, size_t before,
+                           size_t after)
 {
     if ((before == 0) != (after == 0)) {
         atomic_fetch_add_explicit(keyspaces, after == 0 ? (uint32_t)-1 : 1u, memory_order_relaxed);
+        atomic_fetch_add_explicit(&keyspace_database(keys)->store->expiring_in[keys->slot],
+                                  after == 0 ? UINT16_MAX : 1, memory_order_relaxed);
     }
 }
 
@@ -253,7 +264,7 @@ void keyspace_count_expiries(struct keyspace *keys, int64_t delta)
 {
     const size_t before = table_expiry_count(&keys->table);
     table_count_expiries(&keys->table, delta);
-    count_keyspace(&keyspace_store(keys)->expiring, before, before + (size_t)delta);
+    count_keyspace(keys, &keyspace_store(keys)->expiring, before, before + (size_t)delta);
 }
 
 static void count_timed_hashes(struct keyspace *keys, int64_t delta)
@@ -261,7 +272,7 @@ static void count_timed_hashes(struct keyspace *keys, int64_t delta)
     const int64_t after = (int64_t)keys->timed_hashes + delta;
     assert(after >= 0);
     assert(after <= INT32_MAX);
-    count_keyspace(&keyspace_store(keys)->timed, keys->timed_hashes, (size_t)after);
+    count_keyspace(keys, &keyspace_store(keys)->timed, keys->timed_hashes, (size_t)after);
     keys->timed_hashes = (uint32_t)after & INT32_MAX;
 }
 

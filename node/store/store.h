@@ -88,6 +88,8 @@ size_t store_expiry_count(const struct store *store);
 bool store_has_volatile_keys(const struct store *store);
 /* The same if any key or any field of a hash has one. */
 bool store_has_expiries(const struct store *store);
+/* The same for one slot, in any database. It needs no lock, and touches no keyspace. */
+bool store_slot_has_expiries(const struct store *store, uint16_t slot);
 
 /* The hash that all keyspace functions take. Compute it once for each key and command. */
 uint64_t key_hash(struct bytes key);

@@ -292,6 +292,9 @@ static void end(struct coordinator *self, bool executed)
     self->operation = NULL;
     self->stage = STAGE_OVER;
     operation_returned(operation, executed);
+    if (executed && (!self->decided || buf_size(&self->prepared) == 0)) {
+        operations_retry_slot(self->worker, self->head.slot); /* else settling.c does */
+    }
 }
 
 static struct execution execution_of(const struct coordinator *self)

@@ -6,6 +6,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
+#include "node/requests/operation.h"
 #include "node/resp/element.h"
 #include "node/transactions/errand.h"
 #include "node/transactions/slot_steps.h"
@@ -120,6 +121,8 @@ static void tell(struct telling *telling)
 static void take_safe(struct errand *errand, struct bytes reply)
 {
     struct telling *telling = errand->owner;
+    /* Not earlier: the next transaction would find the other slots still taken. */
+    operations_retry_slot(errand->worker, telling->name.home);
     if (reply.size > 0) {
         tell(telling);
     } else {
