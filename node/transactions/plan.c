@@ -344,9 +344,8 @@ static int add_item(struct plan *plan, const struct item *item)
 {
     int result = TORC_OK;
     buf_append(&plan->items, item, sizeof(*item));
-    if (item->command->first_key == 0) { /* PING and the like: any slot */
-        result = plan_add_at(plan, plan->steps != NULL ? plan->steps->slot : 0, item->command,
-                             item->argv, item->argc);
+    if (item->command->first_key == 0) { /* PING and the like join a step that exists */
+        result = plan_add_at(plan, plan->steps->slot, item->command, item->argv, item->argc);
     } else if (is_in_one_slot(item->command, item->argv, item->argc)) {
         result = plan_add(plan, item->command, item->argv, item->argc);
     } else {
@@ -441,8 +440,8 @@ static void select_database(struct plan *plan, const struct item *item)
     }
 }
 
-/* Its message leaves when the transaction is decided. */
-static void send_message(struct plan *plan, const struct item *item)
+/* For a command without keys. A message of it leaves when the transaction is decided. */
+static void execute_keyless(struct plan *plan, const struct item *item)
 {
     struct worker *worker = plan->origin.worker;
     struct reply_writer writer = {.out = &plan->reply, .protocol = plan->origin.protocol};
@@ -450,6 +449,8 @@ static void send_message(struct plan *plan, const struct item *item)
                         .argv = item->argv,
                         .argc = item->argc,
                         .reply = &writer,
+                        .now_ms = worker->now_wall_ms,
+                        .session = &worker->peer_session,
                         .worker = worker,
                         .inner = true};
     const size_t before = buf_size(&worker->messages);
@@ -465,8 +466,8 @@ static bool is_done_here(const struct command *command)
 
 static void do_here(struct plan *plan, const struct item *item)
 {
-    if (item->command->group == GROUP_PUBSUB) {
-        send_message(plan, item);
+    if (strcmp(item->command->name, "select") != 0) {
+        execute_keyless(plan, item);
     } else {
         select_database(plan, item);
     }
@@ -518,13 +519,14 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
             return fail(plan, "ERR the node does not know a command of this transaction");
         }
         const bool is_script = (item.command->flags & COMMAND_SCRIPT) != 0;
-        if (is_done_here(item.command) && plan->steps == NULL) {
+        const bool keyless = !is_script && item.command->first_key == 0;
+        if ((keyless || is_done_here(item.command)) && plan->steps == NULL) {
             do_here(plan, &item);
             continue;
         }
         /* A script is never a step: it may use keys of other slots, declared or not. */
         if (!is_script && !is_done_here(item.command) &&
-            (item.command->first_key == 0 || is_divided(item.command) ||
+            (keyless || is_divided(item.command) ||
              is_in_one_slot(item.command, item.argv, item.argc))) {
             result = add_item(plan, &item);
             continue;

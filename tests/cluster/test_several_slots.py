@@ -1,6 +1,7 @@
 """Commands and transactions whose keys are in several slots, on the client port of any node: beside
 redis-server, among many clients, and through failures."""
 
+import itertools
 import json
 import random
 import re
@@ -68,6 +69,25 @@ def test_random_transactions_beside_redis(cluster, redis_server):
             Spread(redis_server) as second:
         clear(torc, server)
         compare_transactions(commands, TRANSACTIONS, seed, (server, second), (torc, other))
+
+
+# One command for each way in which a transaction is planned.
+KINDS = ["PING", "ECHO x", "UNWATCH", "SELECT 1", "PUBLISH channel x", "INCR n", "MGET n m", "RENAME n m",
+         "LMOVE list other LEFT LEFT", "SMOVE set more a", "BLPOP other list 0", "COPY list other REPLACE",
+         "SORT list GET * ALPHA", "SUNIONSTORE more set more", "EVAL return(redis.call('INCR','m')) 0"]
+
+
+@pytest.mark.parametrize("size", [1, 600_000], ids=["short", "long"])
+def test_every_pair_of_kinds_beside_redis(cluster, redis_server, size):
+    with Wire(cluster[0].port) as torc, Wire(redis_server) as server:
+        for pair in itertools.product(KINDS, repeat=2):
+            lines = ["SELECT 0", "DEL list other", "RPUSH list n m", "SADD set a b", "MULTI", *pair,
+                     "INCR n", "SET last " + "x" * size, "EXEC"]
+            replies = []
+            for connection in (torc, server):
+                connection.send(b"".join(encode(*line.split()) for line in lines))
+                replies.append([connection.reply() for _ in lines])
+            assert replies[0] == replies[1], pair
 
 
 class Bank:

@@ -3,6 +3,7 @@
  * functions at the top take the place of the library's allocator and count what is released: the
  * steps' own word is not taken for it.
  */
+#include "base/spend.h"
 #include "node/store/hash.h"
 #include "node/store/list.h"
 #include "node/store/object.h"
@@ -350,6 +351,25 @@ START_TEST(threads_free_what_others_leave)
 }
 END_TEST
 
+START_TEST(a_huge_text_is_freed_in_steps)
+{
+    const struct bytes key = BYTES_LITERAL("huge");
+    char *text = calloc(1, BLOCK_HUGE);
+    ck_assert_ptr_nonnull(text);
+    ck_assert_int_eq(
+        keyspace_set_string(keys, key, key_hash(key), (struct bytes){text, BLOCK_HUGE}, 0, NULL),
+        0);
+    free(text);
+    ck_assert(keyspace_delete(keys, key, key_hash(key)));
+    for (size_t left = store_freeing(store); left > 0;) {
+        const size_t freed = store_free_some(store, STEP);
+        ck_assert(freed > 0 && freed < SPEND_SIZE_MIN);
+        left -= freed;
+        ck_assert_uint_eq(store_freeing(store), left);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("remains");
@@ -357,6 +377,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, a_big_value_is_freed_in_steps, OBJECT_STRING, OBJECT_STREAM + 1);
+    tcase_add_test(tests, a_huge_text_is_freed_in_steps);
     tcase_add_test(tests, a_small_value_is_freed_at_once);
     tcase_add_test(tests, a_giant_of_big_values_is_freed_in_steps);
     tcase_add_test(tests, without_memory_it_is_freed_at_once);
