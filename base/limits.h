@@ -137,7 +137,7 @@
 /* Between nodes */
 /* Sent to one connection before others have their turn: a reader may be as fast as the sender, and
  * a large reply would keep a worker for as long as it is. */
-#define SEND_TURN_BYTES (1024u * 1024)
+#define SEND_TURN_BYTES (512u * 1024)
 /* The same for reading, where the kernel also has to find memory for what was sent. */
 #define READ_TURN_BYTES (256u * 1024)
 

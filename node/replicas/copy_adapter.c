@@ -19,7 +19,7 @@
 #include <string.h>
 #include <time.h>
 
-#define PARTS_BACKLOG_MAX (1024u * 1024)
+#define PARTS_BACKLOG_MAX (384u * 1024) /* writes to other slots queue behind so much */
 #define ROOM_LOOK_NS 100000
 #define PIECE_SIZE_MAX (1024u * 1024) /* of a piece, even if all are sent at once */
 
