@@ -25,7 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define WORKER_READ_BUFFER_SIZE (64u * 1024)
+#define WORKER_BUFFER_KEPT (64u * 1024)
 
 struct bus_connection;
 struct copy_audit_walk;

@@ -54,8 +54,8 @@ static bool post(struct worker *worker, void *block)
     return task != NULL;
 }
 
-/* Starts a helper if that pays. True if the workers need not take part. */
-static bool leave_to_helper(struct worker *worker)
+/* If that pays, and none is at it. */
+static void start_helper(struct worker *worker)
 {
     struct node *node = worker->node;
     const size_t waiting = node_freeing(node);
@@ -65,7 +65,12 @@ static bool leave_to_helper(struct worker *worker)
         !post(worker, NULL)) {
         atomic_store(&node->helper_freeing, 0);
     }
-    return atomic_load(&node->helper_freeing) > 0 && !deferred_free_is_behind(node);
+}
+
+bool deferred_free_needs_ticks(const struct node *node)
+{
+    return node_freeing(node) > 0 &&
+           (atomic_load(&node->helper_freeing) == 0 || memory_is_short(node));
 }
 
 void deferred_free_buffer(struct worker *worker, struct buf *buffer)
@@ -97,7 +102,8 @@ bool deferred_free_is_behind(const struct node *node)
 
 void deferred_free_tick(struct worker *worker)
 {
-    if (node_freeing(worker->node) > 0 && !leave_to_helper(worker)) {
+    start_helper(worker);
+    if (deferred_free_needs_ticks(worker->node)) {
         free_for(worker, clock_monotonic_us(), TICK_US);
     }
 }
@@ -111,9 +117,6 @@ void deferred_free_make_room(struct worker *worker)
 
 void deferred_free_keep_up(struct worker *worker, uint64_t busy_us)
 {
-    if (leave_to_helper(worker)) {
-        return;
-    }
     const uint64_t most_us = memory_is_short(worker->node) ? KEEP_UP_US : WRITE_US;
     free_for(worker, clock_monotonic_us(), busy_us < most_us ? busy_us : most_us);
 }

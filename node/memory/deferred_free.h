@@ -26,6 +26,8 @@ static inline uint64_t node_objects_freeing(const struct node *node)
 /* True while freeing is urgent: much is waiting that no helper frees, or memory is short. Any
  * thread. */
 bool deferred_free_is_behind(const struct node *node);
+/* True if something waits, and it is not left to a helper. Any thread. */
+bool deferred_free_needs_ticks(const struct node *node);
 /* Called at each tick of a worker. No slot lock may be held; the same holds for the functions
  * below. */
 void deferred_free_tick(struct worker *worker);

@@ -271,7 +271,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
         log_error(&worker->node->log, "an effect on slot %u failed at this replica: %.*s",
                   application->slot, (int)argv[0].size, argv[0].data);
     }
-    buf_reset(&worker->effects, WORKER_READ_BUFFER_SIZE);
+    buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
     adapter->deferred = call.deferred;
     adapter->applied += !call.deferred;
     return !call.deferred;

@@ -447,7 +447,7 @@ static void answer_request(struct bus_connection *bus, const struct frame *frame
     } else {
         hold_request(bus, frame, execution, executed ? answer : NULL);
     }
-    answer_reset(answer, WORKER_READ_BUFFER_SIZE);
+    answer_reset(answer, WORKER_BUFFER_KEPT);
 }
 
 /* False: it has to wait, or another thread is to execute it. */

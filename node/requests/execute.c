@@ -217,7 +217,7 @@ static void tell_members(struct worker *worker, struct slot *slot,
     }
     slot_publish_named(worker, slot, &effects, keys, count, write_name, reply);
     free(all);
-    buf_reset(&worker->effects, WORKER_READ_BUFFER_SIZE);
+    buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
 /* The execution of a command that has these keys and nothing else. */
@@ -550,7 +550,7 @@ static void note_effects(struct worker *worker, struct slot *slot,
         copy_note_effects(&slot->copy, &nothing, call->more_keys->items + 1,
                           call->more_keys->count - 1);
     }
-    buf_reset(&worker->effects, WORKER_READ_BUFFER_SIZE);
+    buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
 bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution)

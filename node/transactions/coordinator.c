@@ -754,6 +754,7 @@ void coordinators_tick(struct worker *worker, uint64_t now_ms)
 void coordinators_destroy(struct worker *worker)
 {
     struct coordinators *all = worker->coordinators;
+    scratch_destroy(worker); /* a helper has one too, and no coordinators */
     if (all == NULL) {
         return;
     }
@@ -770,7 +771,6 @@ void coordinators_destroy(struct worker *worker)
     settling_destroy(all->settling);
     free(all);
     worker->coordinators = NULL;
-    scratch_destroy(worker);
     guesses_destroy(worker->guesses);
     worker->guesses = NULL;
 }
