@@ -84,7 +84,8 @@ def test_a_step_whose_reply_is_lost_counts_once(published):
     published.forwarder.tap = cut_once
     client = redis.Redis(published[0].host, published[0].port)
     client.set(far, 1000000)
-    script = "redis.call('SET', KEYS[1], redis.call('GET', KEYS[2])) return redis.call('INCRBY', KEYS[2], 777)"
+    script = ("redis.call('SET', KEYS[1], redis.call('GET', KEYS[2])) "
+              "return redis.call('INCRBY', KEYS[2], 777)")
     assert client.eval(script, 2, home, far) == 1000777
     assert (client.get(far), len(cuts)) == (b"1000777", 1)
 
