@@ -683,8 +683,8 @@ static const struct config_option options[] = {
      .changeable = true,
      .shared = true,
      .initial = "node",
-     .help = "node or cluster: whose memory, clients and requests plain INFO and redis-cli --stat "
-             "show on the client port (default node)"},
+     .help = "node or cluster: whose memory, clients and requests plain INFO shows on the client "
+             "port (default node)"},
     {.name = "latency-tracking",
      .argument = "YES",
      .group = CONFIG_GROUP_OPERATION,
