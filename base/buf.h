@@ -64,6 +64,11 @@ static inline size_t buf_room(const struct buf *buf)
 {
     return buf->capacity - buf->end;
 }
+/* True if it is one of the readable bytes. */
+static inline bool buf_contains(const struct buf *buf, const char *byte)
+{
+    return (uintptr_t)byte - (uintptr_t)buf_head(buf) < buf_size(buf);
+}
 /* Borrowed until the next change of the buffer. */
 static inline struct bytes buf_bytes(const struct buf *buf)
 {

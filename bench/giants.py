@@ -94,8 +94,8 @@ def measure(cluster, node, name, words):
     table = cluster.primaries()
     others = [torc_cluster.key_for(lambda slot: table[slot] is node and slot != own, prefix)
               for prefix in ("get", "set")]
-    probers = [Prober(node, ("GET", others[0])), Prober(node, ("SET", others[1], "x"))]
     request = torc_cluster.encode(*words)
+    probers = [Prober(node, ("GET", others[0])), Prober(node, ("SET", others[1], "x"))]
     with node.raw(limit=300) as raw:
         time.sleep(WINDOW_SECONDS / 2)
         begin = time.monotonic()
@@ -118,7 +118,7 @@ def measure(cluster, node, name, words):
     return row
 
 
-def long_commands(value, tag):
+def long_commands(value, members, tag):
     """[(name, words)]; results are stored under the hash tag `tag`."""
     return [
         ("ZUNIONSTORE", ("ZUNIONSTORE", tag + "union", 1, "{t}zset")),
@@ -131,6 +131,10 @@ def long_commands(value, tag):
         ("BITOP", ("BITOP", "NOT", tag + "bits", "{t}string")),
         ("APPEND", ("APPEND", "{t}string", "x")),
         ("DEL of two", ("DEL", "{t}string", tag + "bits")),
+        ("SADD of all", ("SADD", "{t}set", *(b"member:%d" % i for i in range(members)))),
+        ("HSET", ("HSET", "{t}hash", "large", value, "small", "x")),
+        ("HDEL", ("HDEL", "{t}hash", "large")),
+        ("ECHO", ("ECHO", value)),
     ]
 
 
@@ -157,7 +161,7 @@ def main():
             node = next(other for other in cluster.nodes if other is not node)
         print("| | s | GET of others, ms more (before) | SET of others, ms more (before) |")
         print("|---|---|---|---|")
-        for name, words in long_commands(value, "{" + tag + "}"):
+        for name, words in long_commands(value, options.members, "{" + tag + "}"):
             figures[name] = measure(cluster, node, name, words)
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(figures, indent=1))

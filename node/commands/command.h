@@ -40,11 +40,12 @@ enum command_flag {
     COMMAND_ANY_KEY = 1 << 19,     /* may change any key of its slot, not only those it names */
     COMMAND_LEVEL_ONE = 1 << 20,   /* nodes of feature level 0 do not know it */
     COMMAND_KEY_STREAMS = 1 << 21, /* the keys follow the word STREAMS, and are half of what does */
+    COMMAND_ECHOES = 1 << 22,      /* without a slot: a helper executes it if it is large */
 
     /* See key_options.h. */
-    COMMAND_KEY_STORE = 1 << 22,    /* a second key may follow the word STORE */
-    COMMAND_KEY_PATTERNS = 1 << 23, /* patterns may name keys; of a form: they do */
-    COMMAND_ANY_SLOT = 1 << 24,     /* of a form: those keys may be in any slot */
+    COMMAND_KEY_STORE = 1 << 23,    /* a second key may follow the word STORE */
+    COMMAND_KEY_PATTERNS = 1 << 24, /* patterns may name keys; of a form: they do */
+    COMMAND_ANY_SLOT = 1 << 25,     /* of a form: those keys may be in any slot */
     COMMAND_KEY_OPTIONS = COMMAND_KEY_STORE | COMMAND_KEY_PATTERNS,
     COMMAND_HAS_FORMS = COMMAND_KEY_STREAMS | COMMAND_KEY_OPTIONS,
 };

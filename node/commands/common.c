@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "base/spend.h"
 #include "node/commands/key_options.h"
 #include "node/resp/number.h"
 #include "replication/copy.h"
@@ -90,6 +91,13 @@ bool defer_members(struct call *call, const struct object *container, size_t cou
     return count > 0 && call->may_defer &&
            (call_defer_copy(call, object_memory(container) / total * count) ||
             call_defer(call, count));
+}
+
+bool defer_removal(struct call *call, const struct object *container, size_t count, size_t total)
+{
+    const size_t memory = count > 0 && total > 0 ? object_memory(container) : 0;
+    return memory >= BLOCK_HUGE && memory / total * count >= BLOCK_HUGE / 4 &&
+           call_defer_bytes(call, memory);
 }
 
 void reply_header_before(struct call *call, size_t mark, size_t end)

@@ -47,6 +47,8 @@ bool command_spends_value(const struct command *command);
 /* As call_defer, for a handler that is about to copy `count` of the members of a container: these
  * may be few and large. */
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total);
+/* The same for members that it only frees. `container` may be NULL if `count` is 0. */
+bool defer_removal(struct call *call, const struct object *container, size_t count, size_t total);
 
 /* Marks a point of the reply. reply_undo removes what was written after it, if the rest of the
  * reply cannot be written. */

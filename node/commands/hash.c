@@ -16,10 +16,14 @@
 #include <math.h>
 
 /* The hash of the first key, to change `count` fields that are named from argument 2 on, `step`
- * apart. Sets *wrong after it has replied WRONGTYPE. */
+ * apart. Sets *wrong after it has replied WRONGTYPE, or after call_defer. */
 static struct object *find_hash(struct call *call, size_t count, size_t step, bool *wrong)
 {
     struct object *object = call_find_typed(call, call->argv[1], call->hash, OBJECT_HASH, wrong);
+    if (object != NULL && defer_removal(call, object, count, hash_count(object))) {
+        *wrong = true;
+        return NULL;
+    }
     return expired_fields_remove_named(call, object, (struct field_arguments){2, count, step});
 }
 

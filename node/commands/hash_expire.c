@@ -95,7 +95,7 @@ static bool find_hash(struct call *call, bool reads, struct object **out)
     }
     *out = reads ? find_typed_read(call, call->argv[1], call->hash, OBJECT_HASH, &wrong)
                  : call_find_typed(call, call->argv[1], call->hash, OBJECT_HASH, &wrong);
-    return !wrong;
+    return !wrong && (*out == NULL || !defer_removal(call, *out, 1, hash_count(*out)));
 }
 
 static enum action action_of(const struct call *call, const struct field_options *options)

@@ -399,6 +399,9 @@ void lset_command(struct call *call)
         reply_error(call->reply, "ERR index out of range");
         return;
     }
+    if (defer_removal(call, list, 1, list_count(list))) {
+        return;
+    }
     keyspace_touch(call->keys, list, call->now_ms);
     if (list_change_ok(call, keyspace_list_replace(call->keys, call->argv[1], call->hash, index,
                                                    call->argv[3]))) {
@@ -420,7 +423,8 @@ void ltrim_command(struct call *call)
     }
     size_t count = list == NULL ? 0 : list_count(list);
     struct range kept = range_in(first, last, count);
-    if (call_defer(call, count - kept.count)) {
+    if (call_defer(call, count - kept.count) ||
+        defer_removal(call, list, count - kept.count, count)) {
         return;
     }
     if (kept.count < count) {

@@ -211,7 +211,7 @@ void spop_command(struct call *call)
     }
     size_t count = object == NULL ? 0 : set_count(object);
     count = (uint64_t)limit < count ? (size_t)limit : count;
-    if (call_defer(call, count)) {
+    if (object != NULL && defer_members(call, object, count, set_count(object))) {
         return;
     }
     if (count > 0) {

@@ -105,7 +105,8 @@ void xdel_command(struct call *call)
             return;
         }
     }
-    if (call_defer(call, call->argc)) {
+    if (call_defer(call, call->argc) ||
+        defer_removal(call, object, call->argc - 2, object_stream(object)->count)) {
         return;
     }
     for (size_t i = 2; i < call->argc; i++) {

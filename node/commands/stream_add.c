@@ -2,6 +2,7 @@
  * XADD. The replicas are told the id that was chosen, and up to which entry the stream was trimmed.
  */
 #include "base/error.h"
+#include "base/spend.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream_trim.h"
@@ -148,8 +149,10 @@ void xadd_command(struct call *call)
         reply_null(call->reply);
         return;
     }
-    if (object != NULL && TRIM_STEPS(object_stream(object)->count) > CALL_STEPS_MAX &&
-        call_defer(call, TRIM_STEPS(trim_count(object_stream(object), &addition.trim)))) {
+    if (object != NULL &&
+        (TRIM_STEPS(object_stream(object)->count) > CALL_STEPS_MAX ||
+         object_stream(object)->size >= BLOCK_HUGE) &&
+        trim_defer(call, object, trim_count(object_stream(object), &addition.trim))) {
         return;
     }
     if ((object == NULL && !stream_known_everywhere(call)) || !choose_id(call, object, &addition) ||

@@ -1,5 +1,6 @@
 #include "node/commands/stream_trim.h"
 
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
 
 /* As many entries as a node of Redis's tree has. Redis removes whole nodes; a stream of small
@@ -87,6 +88,12 @@ uint64_t trim_count(const struct stream *stream, const struct trim *trim)
     return count;
 }
 
+bool trim_defer(struct call *call, const struct object *object, uint64_t count)
+{
+    return call_defer(call, TRIM_STEPS(count)) ||
+           defer_removal(call, object, count, object_stream(object)->count);
+}
+
 size_t trim_effect(const struct stream *stream, struct bytes argv[TRIM_EFFECT_WORDS],
                    char text[STREAM_ID_TEXT_SIZE])
 {
@@ -123,7 +130,7 @@ void xtrim_command(struct call *call)
         return;
     }
     const uint64_t count = object == NULL ? 0 : trim_count(object_stream(object), &trim);
-    if (call_defer(call, TRIM_STEPS(count))) {
+    if (object != NULL && trim_defer(call, object, count)) {
         return;
     }
     if (count > 0) {

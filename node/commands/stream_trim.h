@@ -27,6 +27,8 @@ bool trim_options_ok(struct call *call, const struct trim *trim) TORC_MUST_USE;
 uint64_t trim_count(const struct stream *stream, const struct trim *trim);
 /* For call_defer: entries are freed in blocks. */
 #define TRIM_STEPS(count) ((count) / 16)
+/* As call_defer, before so many entries of the stream are removed. */
+bool trim_defer(struct call *call, const struct object *object, uint64_t count);
 
 /* The options that have the same effect everywhere, whatever else a copy holds yet: up to which
  * entry the stream was trimmed. Call it afterwards. Appends to argv; returns the number of words.

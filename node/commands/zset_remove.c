@@ -53,7 +53,8 @@ static void remove_range(struct call *call, enum zset_range_kind kind)
     if (zset != NULL) {
         span = zset_range_in(&range, zset);
     }
-    if (call_defer(call, span.count)) {
+    if (call_defer(call, span.count) ||
+        (zset != NULL && defer_removal(call, zset, span.count, zset_count(zset)))) {
         return;
     }
     if (span.count > 0) {
@@ -139,7 +140,7 @@ static void pop(struct call *call, bool greatest)
         return;
     }
     size_t count = at_most((uint64_t)limit, zset_count(zset));
-    if (call_defer(call, count)) {
+    if (defer_members(call, zset, count, zset_count(zset))) {
         return;
     }
     pop_entries(call, call->argv[1], call->hash, zset, greatest, count,
@@ -169,7 +170,7 @@ static bool pop_first(struct call *call, const struct pop_options *options)
         }
         if (zset != NULL) {
             size_t count = at_most((uint64_t)options->limit, zset_count(zset));
-            if (call_defer(call, count)) {
+            if (defer_members(call, zset, count, zset_count(zset))) {
                 return true;
             }
             reply_array(call->reply, 2);
@@ -204,6 +205,9 @@ void bzmpop_command(struct call *call)
 static void pop_with_key(struct call *call, struct bytes key, uint64_t hash, struct object *zset,
                          bool greatest)
 {
+    if (defer_members(call, zset, 1, zset_count(zset))) {
+        return;
+    }
     struct zset_span span = {greatest ? zset_count(zset) - 1 : 0, 1};
     struct zset_cursor cursor;
     struct zset_entry entry = {{NULL, 0}, 0};

@@ -5,9 +5,9 @@
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
                           struct bytes command)
 {
-    struct bytes key;
-    if (slot < SLOT_COUNT && request_peek_argument(command, &key)) {
-        prefetch_add(batch, node, slot, key_hash(key));
+    struct bytes argv[2];
+    if (slot < SLOT_COUNT && request_peek(command, argv, 2) >= 2) {
+        prefetch_add(batch, node, slot, key_hash(argv[1]));
     }
 }
 

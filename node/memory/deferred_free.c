@@ -35,10 +35,17 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         free(block);
         return;
     }
+    uint64_t rested_us = clock_monotonic_us();
     for (size_t left = atomic_load(&node->helper_freeing); left > 0;) {
         const size_t freed = stopping || atomic_load(&node->stopping) ? 0 : free_step(node);
         left = freed == 0 || freed > left ? 0 : left - freed;
         atomic_store(&node->helper_freeing, left);
+        /* Gives up the core between steps. The scheduler would take it within one, perhaps under
+         * a lock of the allocator that a worker needs. */
+        if (clock_monotonic_us() - rested_us >= TICK_US) {
+            nanosleep(&(struct timespec){.tv_nsec = TICK_US * 1000L}, NULL);
+            rested_us = clock_monotonic_us();
+        }
     }
 }
 
@@ -79,6 +86,15 @@ void deferred_free_buffer(struct worker *worker, struct buf *buffer)
         buf_init(buffer);
     } else {
         buf_deinit(buffer);
+    }
+}
+
+void deferred_free_arguments(struct worker *worker, struct argument_list *list)
+{
+    if (list->capacity * sizeof(*list->items) >= BLOCK_HUGE && post(worker, list->items)) {
+        argument_list_init(list);
+    } else {
+        argument_list_trim(list);
     }
 }
 

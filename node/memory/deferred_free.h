@@ -11,6 +11,7 @@
 
 #include <stdbool.h>
 
+struct argument_list;
 struct worker;
 
 /* Bytes that wait to be freed; they are part of node_memory. Any thread. */
@@ -40,5 +41,7 @@ void deferred_free_make_room(struct worker *worker);
 void deferred_free_keep_up(struct worker *worker, uint64_t busy_us);
 /* Like buf_deinit, for a buffer that may be huge. */
 void deferred_free_buffer(struct worker *worker, struct buf *buffer);
+/* Like argument_list_trim, for a list that may be huge. */
+void deferred_free_arguments(struct worker *worker, struct argument_list *list);
 
 #endif

@@ -157,6 +157,15 @@ void intake_note(struct node *node, struct intake_share *share, size_t size)
     }
 }
 
+void intake_adopt(struct node *node, struct intake_share *share, uint64_t size)
+{
+    if (share->bytes == 0 && limit_of(node) != 0) {
+        *share = (struct intake_share){.source = INTAKE_FROM_CLIENT, .bytes = size, .got = size};
+        atomic_fetch_add(&node->intake_bytes[share->source], size);
+        atomic_fetch_add(&node->intake_got, size);
+    }
+}
+
 struct intake_share intake_part(struct intake_share *share, uint64_t size)
 {
     struct intake_share part = *share;

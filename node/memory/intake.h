@@ -43,6 +43,8 @@ bool intake_ask_for_effect(struct worker *worker, struct intake_share *share,
                            uint64_t size) TORC_MUST_USE;
 /* Notes that `size` more bytes of it were read. */
 void intake_note(struct node *node, struct intake_share *share, size_t size);
+/* Makes a share for a request that is in memory already, unless it has one. */
+void intake_adopt(struct node *node, struct intake_share *share, uint64_t size);
 /* Takes the part of one request out of a share for several. */
 struct intake_share intake_part(struct intake_share *share, uint64_t size);
 /* The request's bytes are freed. */

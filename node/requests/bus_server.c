@@ -427,6 +427,21 @@ static const struct command *parse_command(struct bus_connection *bus, const str
                                                                                            : NULL;
 }
 
+/* The same for a large request that only a helper has to parse: `head` gets its name and its key.
+ * NULL if it is not such a request. */
+static const struct command *peek_command(const struct node *node, const struct frame *frame,
+                                          struct bytes head[2])
+{
+    const unsigned parsed_by_worker = COMMAND_BLOCKING | COMMAND_TOGETHER | COMMAND_HAS_FORMS;
+    const size_t argc = request_peek(frame->payload, head, 2);
+    const struct command *command = argc < 2 ? NULL : command_find(node->commands, head[0]);
+    return command != NULL && command->handler != NULL && command->first_key == 1 &&
+                   (command->flags & parsed_by_worker) == 0 && command_arity_ok(command, argc) &&
+                   (frame->flags & FRAME_FLAG_TRACKED) == 0
+               ? command
+               : NULL;
+}
+
 /* True if the peer wants the keys that the command reads to be noted, and that is possible. */
 static bool is_tracked(struct bus_connection *bus, const struct frame *frame,
                        const struct command *command)
@@ -482,8 +497,9 @@ static void count_request(struct worker *worker, const struct command *command)
 static bool serve_request(struct bus_connection *bus, const struct frame *received)
 {
     struct worker *worker = bus->worker;
-    const struct bytes *argv = NULL;
-    size_t argc = 0;
+    struct bytes head[2];
+    const struct bytes *argv = head;
+    size_t argc = 2;
     struct frame bare = *received; /* without the name and the terms */
     const struct frame *frame = &bare;
     struct write_name write_name;
@@ -500,7 +516,9 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
          database_decode(&bare.payload, &database) != TORC_OK)) {
         return false;
     }
-    const struct command *command = parse_command(bus, frame, &argv, &argc);
+    const struct command *command =
+        request_is_large(bare.payload.size) ? peek_command(worker->node, frame, head) : NULL;
+    command = command != NULL ? command : parse_command(bus, frame, &argv, &argc);
     if (command == NULL) {
         return false;
     }

@@ -4,6 +4,7 @@
 #include "node/core/prefetch.h"
 #include "node/core/rest.h"
 #include "node/core/worker.h"
+#include "node/memory/deferred_free.h"
 #include "node/requests/anonymous_input.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
@@ -272,6 +273,12 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     }
 }
 
+/* A large request has a batch of its own, so that its arguments need not be copied. */
+static bool may_join(const struct client_input *last, const struct client_input *next)
+{
+    return last->ended && !request_is_large(last->size) && !request_is_large(next->size);
+}
+
 /* Fills one batch from the first inputs, and executes it. Returns how many inputs have ended. */
 static size_t run_batch(struct worker *worker, struct client_input *inputs, size_t input_count)
 {
@@ -283,7 +290,8 @@ static size_t run_batch(struct worker *worker, struct client_input *inputs, size
         struct client_input *input = &inputs[members++];
         input->count = parse_requests(input, batch + count, CONNECTION_BATCH_MAX - count);
         count += input->count;
-    } while (inputs[members - 1].ended && members < input_count && count < CONNECTION_BATCH_MAX);
+    } while (members < input_count && count < CONNECTION_BATCH_MAX &&
+             may_join(&inputs[members - 1], &inputs[members]));
     prepare_batch(worker, batch, count);
     worker_begin(worker);
     struct prepared *next = batch;
@@ -292,7 +300,7 @@ static size_t run_batch(struct worker *worker, struct client_input *inputs, size
         next += inputs[i].count;
         serve_input(&inputs[i], own);
     }
-    argument_list_trim(&worker->arguments);
+    deferred_free_arguments(worker, &worker->arguments);
     return inputs[members - 1].ended ? members : members - 1;
 }
 

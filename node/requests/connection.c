@@ -267,7 +267,7 @@ void connection_take_request(struct connection *connection, struct buf *out)
     connection->large_request = (struct bytes){NULL, 0};
 }
 
-/* The room for the next read: enough for the rest of a large bulk, so that it is read directly
+/* The room for the next read: enough for the rest of a large request, so that it is read directly
  * into place, and never copied as it grows. But the size is the client's claim, so only a little is
  * reserved until a part of it has come. */
 static size_t room_wanted(const struct connection *connection)
@@ -282,8 +282,10 @@ static size_t room_wanted(const struct connection *connection)
         return least;
     }
     const size_t little = CONNECTION_READ_TRUST / 4;
-    size_t trusted = size < little ? little : claimed;
-    size_t wanted = claimed < trusted ? claimed : trusted;
+    const uint64_t guess = request_parser_guess_rest(parser);
+    const size_t rest =
+        claimed + (guess < REQUEST_BULK_SIZE_MAX ? (size_t)guess : REQUEST_BULK_SIZE_MAX);
+    const size_t wanted = size >= little ? rest : claimed < little ? claimed : little;
     return wanted > least ? wanted : least;
 }
 

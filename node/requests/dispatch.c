@@ -298,6 +298,19 @@ static bool means_this_node(const struct session *session, const struct executio
            (session->counts_nodes && execution->command->route == ROUTE_ALL_SUM);
 }
 
+/* True if it is a command without keys for this node, and would stall the worker. */
+static bool is_long_here(const struct connection *connection, const struct execution *execution)
+{
+    const struct session *session = &connection->session;
+    if ((execution->command->flags & COMMAND_ECHOES) != 0) {
+        /* A subscriber's PING has another reply, and a helper knows no subscriptions. */
+        return connection->large_request.size > 0 && !session_is_subscribed(session) &&
+               connection->worker->has_lease;
+    }
+    return is_node_wide(execution->command->route) && means_this_node(session, execution) &&
+           node_slots_may_wait(connection->worker->node);
+}
+
 static void carry_out_instead(struct connection *connection, const struct execution *execution);
 static void carry_out_together(struct connection *connection, const struct execution *execution);
 
@@ -313,8 +326,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
                                         : carry_out_blocking(connection, execution);
         return;
     }
-    if (TORC_UNLIKELY(is_node_wide(route)) && means_this_node(&connection->session, execution) &&
-        node_slots_may_wait(worker->node)) {
+    if (TORC_UNLIKELY(route != ROUTE_SLOT) && is_long_here(connection, execution)) {
         execution->slot = FRAME_NO_SLOT;
         begin_operation(connection, execution, EXECUTE_BY_HELPER);
         return;

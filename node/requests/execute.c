@@ -366,18 +366,37 @@ static enum executed defer(struct worker *worker, struct slot *slot,
     return EXECUTE_BY_HELPER;
 }
 
+/* Slot lock held. */
+static enum executed place_of_large(const struct worker *worker, struct slot *slot,
+                                    const struct execution *execution)
+{
+    if ((slot_serves(slot) && worker->has_lease) || may_read_replica(slot, execution)) {
+        return EXECUTE_BY_HELPER;
+    }
+    slot->wanted = slot->wanted || slot_leads(slot);
+    return EXECUTE_ELSEWHERE;
+}
+
 /* Instead of executing a command. Slot lock held. */
 static enum executed refuse_to_run(struct worker *worker, struct slot *slot,
                                    const struct execution *execution, struct reply_writer *writer,
                                    bool may_defer)
 {
-    if (slot_serves(slot) && worker->has_lease) {
-        return EXECUTE_BY_HELPER; /* the request is large */
-    }
-    slot->wanted = slot->wanted || slot_leads(slot);
-    return may_read_replica(slot, execution)
+    const bool large = worker->has_lease && !worker->may_execute;
+    return !large && may_read_replica(slot, execution)
                ? read_replica(worker, slot, execution, writer, may_defer)
-               : EXECUTE_ELSEWHERE;
+               : place_of_large(worker, slot, execution);
+}
+
+enum executed execute_place_large(struct worker *worker, const struct execution *execution)
+{
+    struct slot *slot = &worker->node->slots[execution->slot];
+    if (!slot_try_lock(slot)) {
+        return EXECUTE_LATER;
+    }
+    const enum executed where = place_of_large(worker, slot, execution);
+    slot_unlock(slot);
+    return where;
 }
 
 /* True if there is room for a large request, which was kept while it arrived. */

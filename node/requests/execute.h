@@ -49,6 +49,8 @@ enum executed {
 /* If the result is not EXECUTED, nothing was done. */
 enum executed execute_in_slot(struct worker *worker,
                               const struct execution *execution) TORC_MUST_USE;
+/* Where a large request can be executed; never EXECUTED. Does not look at its arguments. */
+enum executed execute_place_large(struct worker *worker, const struct execution *execution);
 /* The same for a helper, which may take as long as it needs. */
 enum executed execute_long(struct worker *helper, const struct execution *execution) TORC_MUST_USE;
 

@@ -135,7 +135,7 @@ static void join_strings(struct gather *gather, struct reply_writer *writer)
     for (size_t i = 0; i < gather->key_count; i++) {
         struct buf *part = &gather->parts[gather->part_of[i]];
         size_t size = string_size(buf_bytes(part));
-        buf_append(writer->out, buf_head(part), size);
+        buf_append_spent(writer->out, buf_head(part), size);
         buf_consume(part, size);
     }
 }

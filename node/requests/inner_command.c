@@ -26,6 +26,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->expired = one.expired;
     call->expired_fields = one.expired_fields;
     call->deferred = one.deferred;
+    call->copied_bytes = one.copied_bytes;
     call->more_keys = one.more_keys;
     call->keys = one.keys; /* SELECT */
     call->changes_databases = one.changes_databases;

@@ -18,11 +18,12 @@ struct instead {
     const struct command *command;
     const struct bytes *argv;
     size_t argc;
-    const struct asker *asker;                /* who gets the reply first; NULL = the client */
-    bool has_scripts;                         /* see node_waits_for_scripts */
-    bool any_slot;                            /* it contains a command with COMMAND_ANY_SLOT */
-    bool is_read;                             /* the client knows of what it reads, though there is
-                                                 an asker: see execution.tracked */
+    const struct asker *asker; /* who gets the reply first; NULL = the client */
+    bool has_scripts;          /* see node_waits_for_scripts */
+    bool any_slot;             /* it contains a command with COMMAND_ANY_SLOT */
+    bool owns_arguments;       /* nobody else has their bytes, so copying may spend them */
+    bool is_read;              /* the client knows of what it reads, though there is
+                                  an asker: see execution.tracked */
     void (*release)(struct instead *instead); /* any thread; the arguments are done with */
 };
 

@@ -22,7 +22,7 @@ static_assert(REQUEST_ARGUMENTS_LEVEL_0 == REQUEST_ARGUMENTS_MAX ||
 static uint64_t size_so_far(const struct connection *connection)
 {
     const struct request_parser *parser = &connection->parser;
-    uint64_t parsed = parser->span_count * (uint64_t)REQUEST_ARGUMENT_COST;
+    uint64_t parsed = parser->parsed.count * (uint64_t)REQUEST_ARGUMENT_COST;
     uint64_t got = buf_size(&connection->in);
     uint64_t end = parser->bulk_size > 0 ? parser->offset + (uint64_t)parser->bulk_size + 2 : got;
     return (end > got ? end : got) + parsed;

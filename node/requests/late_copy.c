@@ -1,8 +1,10 @@
 #include "node/requests/late_copy.h"
 
 #include "base/error.h"
+#include "base/spend.h"
 #include "node/core/helpers.h"
 #include "node/memory/deferred_free.h"
+#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/requests/connection.h"
 #include "node/requests/instead.h"
@@ -79,6 +81,19 @@ static const struct gap *gaps_of(const struct late_copy *copy, size_t *count)
     return (const void *)buf_head(&copy->gaps);
 }
 
+/* True if the source of the first gap is not needed afterwards. A key may fill two gaps, and the
+ * text of a script may belong to the cache. */
+static bool may_spend(const struct late_copy *copy, const struct gap *gaps, size_t count)
+{
+    for (size_t i = 1; i < count; i++) {
+        if (gaps[i].from.data == gaps->from.data) {
+            return false;
+        }
+    }
+    return buf_contains(&copy->request, gaps->from.data) ||
+           (copy->instead != NULL && copy->instead->owns_arguments);
+}
+
 static void run(struct task *task, struct worker *helper, bool stopping)
 {
     (void)helper;
@@ -86,7 +101,11 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     size_t count;
     const struct gap *gaps = gaps_of(copy, &count);
     for (size_t i = 0; i < count && !stopping; i++) {
-        memcpy(gaps[i].to, gaps[i].from.data, gaps[i].from.size);
+        if (may_spend(copy, gaps + i, count - i)) {
+            bytes_spend(gaps[i].to, gaps[i].from.data, gaps[i].from.size);
+        } else {
+            memcpy(gaps[i].to, gaps[i].from.data, gaps[i].from.size);
+        }
     }
     if (copy->instead != NULL) {
         copy->instead->release(copy->instead);
@@ -109,6 +128,7 @@ static void done(struct task *task)
             operation_fail(operation, "CLUSTERDOWN the node is stopping");
         } else {
             operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
+            intake_adopt(worker->node, &operation->intake, buf_size(&operation->request));
             operation_start(operation);
         }
     }

@@ -40,6 +40,17 @@ static bool outlast_scripts(struct node *node)
     return true;
 }
 
+/* The memory that the command needs beside its request. */
+static uint64_t copies_size(const struct long_command *command, const struct bytes *argv,
+                            size_t argc)
+{
+    const struct command *row = command->operation->command;
+    const uint64_t written = headroom_for_arguments(row, argv, argc);
+    /* Lua has a copy of each string, and gets what it reads as a reply of its own. */
+    return (row->flags & COMMAND_SCRIPT) != 0 ? 2 * written + 3 * command->copied_bytes
+                                              : written + command->copied_bytes;
+}
+
 static void run(struct task *task, struct worker *helper, bool stopping)
 {
     struct long_command *command = (struct long_command *)task;
@@ -50,6 +61,12 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     }
     size_t argc = 0;
     const struct bytes *argv = operation_parse(operation, helper, &argc);
+    if (argv == NULL) {
+        buf_append_text(&operation->answer.bytes,
+                        "-ERR the request is invalid, or there is no memory for its arguments\r\n");
+        command->executed = EXECUTED;
+        return;
+    }
     struct execution execution = {
         .command = operation->command,
         .argv = argv,
@@ -74,8 +91,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     }
     execution.hash = key_hash(argv[operation->command->first_key]);
     struct headroom claim = {0};
-    headroom_await(helper->node, &claim,
-                   command->copied_bytes + headroom_for_arguments(operation->command, argv, argc));
+    headroom_await(helper->node, &claim, copies_size(command, argv, argc));
     worker_begin(helper); /* time may have passed */
     command->executed = execute_long(helper, &execution);
     headroom_end(helper->node, &claim);
@@ -137,7 +153,7 @@ bool long_command_begin(struct operation *operation)
                                   .done = done};
     if (operation->slot == FRAME_NO_SLOT) {
         command->task.slot = SLOT_COUNT;
-        command->task.waits = (operation->command->flags & COMMAND_LONG) == 0;
+        command->task.waits = (operation->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) == 0;
         command->task.endless = true;
     } else {
         struct node *node = operation->worker->node;

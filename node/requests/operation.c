@@ -201,8 +201,11 @@ const struct bytes *operation_parse(struct operation *operation, struct worker *
     enum request_status status =
         request_parse(&parser, buf_head(&operation->request), buf_size(&operation->request),
                       &worker->replayed, &request);
-    assert(status == REQUEST_COMPLETE); /* this node has written it */
     request_parser_deinit(&parser);
+    if (status != REQUEST_COMPLETE || request.consumed != buf_size(&operation->request)) {
+        assert(worker->is_helper);
+        return NULL;
+    }
     *argc = request.count;
     return worker->replayed.items + request.first;
 }
@@ -416,11 +419,8 @@ void operations_follow_view(struct worker *worker)
 static enum executed execute_request(struct operation *operation)
 {
     struct worker *worker = operation->worker;
-    size_t argc = 0;
-    const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
+    const bool large = request_is_large(buf_size(&operation->request));
     struct execution execution = {.command = operation->command,
-                                  .argv = argv,
-                                  .argc = argc,
                                   .slot = operation->slot,
                                   .database = operation->database,
                                   .session = session_for(operation),
@@ -430,23 +430,23 @@ static enum executed execute_request(struct operation *operation)
                                   .answer = &operation->answer,
                                   .writer = operation->writer,
                                   .tracked = operation->tracked};
+    if (large && operation->slot != FRAME_NO_SLOT && operation->blocked == NULL) {
+        return execute_place_large(worker, &execution); /* even parsing it may take long */
+    }
+    execution.argv = operation_parse(operation, worker, &execution.argc);
     if (operation->slot == FRAME_NO_SLOT) {
         if ((command_is_node_wide(operation->command) && node_slots_may_wait(worker->node)) ||
-            (operation->command->flags & COMMAND_LONG) != 0) {
+            (operation->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) != 0) {
             return EXECUTE_BY_HELPER;
         }
         execute_local(worker, &execution);
         return EXECUTED;
     }
-    execution.hash = key_hash(argv[operation->command->first_key]);
+    execution.hash = key_hash(execution.argv[operation->command->first_key]);
     if (operation->blocked != NULL) {
         return execute_blocking(worker, &execution, &operation->blocked->execution);
     }
-    bool may_execute = worker->may_execute;
-    worker->may_execute = may_execute && !request_is_large(buf_size(&operation->request));
-    enum executed executed = execute_in_slot(worker, &execution);
-    worker->may_execute = may_execute;
-    return executed;
+    return execute_in_slot(worker, &execution);
 }
 
 /* A script that has held the slot for so long that others are no longer to wait; NULL = none.

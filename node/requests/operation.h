@@ -115,7 +115,8 @@ void operation_fail(struct operation *operation, const char *error);
 void operation_returned(struct operation *operation, bool executed);
 /* A script has occupied the helpers for so long that others are no longer to wait. */
 void operation_refused(struct operation *operation);
-/* The arguments of its request, in the list `replayed` of a worker or helper. */
+/* The arguments of its request, in the list `replayed` of a worker or helper. A helper may get
+ * NULL: it is the first to read all of a peer's large request, which may be invalid. */
 const struct bytes *operation_parse(struct operation *operation, struct worker *worker,
                                     size_t *argc);
 

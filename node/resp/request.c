@@ -14,24 +14,20 @@
 #define ARGUMENT_SIZE_MIN 6   /* "$0\r\n\r\n" */
 #define ARRAY_LINE_SIZE_MIN 4 /* "*1\r\n" */
 #define LENGTH_DIGITS_FAST 9  /* lengths of more digits are over every limit, or not canonical */
-#define SPANS_KEPT_MAX 64     /* a parser at rest keeps no more than this, */
+#define PARSED_KEPT_MAX 64    /* a parser at rest keeps no more than this, */
 #define LIST_KEPT_MAX 65536   /* and a list at rest no more than this */
 #define LIST_CAPACITY_MIN 64
 #define TLS_HANDSHAKE 0x16 /* the first byte of a TLS connection */
-#define SPAN_CAPACITY_MIN 8
+#define PARSED_CAPACITY_MIN 8
+/* Once so many arguments have come, room is reserved for up to LEAP_FACTOR times as many: copying
+ * a list of millions would stall the thread. Pages that are never written cost nothing. */
+#define LEAP_COUNT_MIN 16384
+#define LEAP_FACTOR 1024
 
 static_assert(REQUEST_BULK_SIZE_MAX <= 999999999, "the fast path sees every allowed length");
 static_assert(REQUEST_ARGUMENTS_MAX <= SIZE_MAX / ARGUMENT_SIZE_MIN, "sizes cannot overflow");
-static_assert(BUS_FRAME_SIZE_MAX <= UINT32_MAX / 2, "a span can hold every offset");
 
 const char request_error_http[] = "Protocol error: this port speaks RESP, not HTTP";
-
-/* One argument of an incomplete request, relative to the first unread byte. Short, because there
- * may be one for each six bytes of a request. */
-struct request_span {
-    uint32_t offset;
-    uint32_t size;
-};
 
 void argument_list_init(struct argument_list *list)
 {
@@ -51,8 +47,16 @@ void argument_list_trim(struct argument_list *list)
     }
 }
 
-static_assert(REQUEST_ARGUMENT_COST == sizeof(struct request_span) + sizeof(struct bytes),
-              "a span while it is read, then an item");
+static bool argument_list_resize(struct argument_list *list, size_t capacity)
+{
+    struct bytes *items = realloc(list->items, capacity * sizeof(*items));
+    if (items == NULL) {
+        return false;
+    }
+    list->items = items;
+    list->capacity = capacity;
+    return true;
+}
 
 static bool argument_list_grow(struct argument_list *list, size_t count)
 {
@@ -63,13 +67,7 @@ static bool argument_list_grow(struct argument_list *list, size_t count)
     if (count > LIST_KEPT_MAX) {
         capacity = list->count + count; /* it will be freed soon */
     }
-    struct bytes *items = realloc(list->items, capacity * sizeof(*items));
-    if (items == NULL) {
-        return false;
-    }
-    list->items = items;
-    list->capacity = capacity;
-    return true;
+    return argument_list_resize(list, capacity);
 }
 
 /* Makes room for `count` more items. */
@@ -85,40 +83,56 @@ void request_parser_init(struct request_parser *parser)
 
 void request_parser_deinit(struct request_parser *parser)
 {
-    free(parser->spans);
+    argument_list_deinit(&parser->parsed);
     *parser = (struct request_parser){0};
 }
 
-/* Back to the start of a request, with the spans of the last one at hand unless they are many. */
+/* Back to the start of a request, with the list of the last one at hand unless it is long. */
 static void request_parser_restart(struct request_parser *parser)
 {
-    if (parser->span_capacity > SPANS_KEPT_MAX) {
-        free(parser->spans);
-        parser->spans = NULL;
-        parser->span_capacity = 0;
+    if (parser->parsed.capacity > PARSED_KEPT_MAX) {
+        argument_list_deinit(&parser->parsed);
     }
-    parser->span_count = 0;
+    parser->parsed.count = 0;
     parser->offset = 0;
     parser->scanned = 0;
     parser->arguments_left = 0;
     parser->bulk_size = -1;
 }
 
-static bool push_span(struct request_parser *parser, size_t offset, size_t size)
+static bool push_argument(struct request_parser *parser, struct bytes argument)
 {
-    if (parser->span_count == parser->span_capacity) {
-        size_t capacity =
-            parser->span_capacity == 0 ? SPAN_CAPACITY_MIN : 2 * parser->span_capacity;
-        struct request_span *spans = realloc(parser->spans, capacity * sizeof(*spans));
-        if (spans == NULL) {
+    struct argument_list *parsed = &parser->parsed;
+    const size_t count = parsed->count;
+    if (count == parsed->capacity) {
+        const size_t claimed = count + (size_t)parser->arguments_left;
+        const size_t leap = claimed < count * LEAP_FACTOR ? claimed : count * LEAP_FACTOR;
+        if (!(count >= LEAP_COUNT_MIN && argument_list_resize(parsed, leap)) &&
+            !argument_list_resize(parsed, count == 0 ? PARSED_CAPACITY_MIN : 2 * count)) {
             return false;
         }
-        parser->spans = spans;
-        parser->span_capacity = capacity;
     }
-    assert(offset <= UINT32_MAX && size <= UINT32_MAX);
-    parser->spans[parser->span_count++] = (struct request_span){(uint32_t)offset, (uint32_t)size};
+    parsed->items[parsed->count++] = argument;
     return true;
+}
+
+/* If the input has moved since the last call, the arguments move with it. */
+static void follow_input(struct request_parser *parser, const char *input)
+{
+    struct bytes *items = parser->parsed.items;
+    for (size_t i = 0; parser->base != (uintptr_t)input && i < parser->parsed.count; i++) {
+        items[i].data = input + ((uintptr_t)items[i].data - parser->base);
+    }
+    parser->base = (uintptr_t)input;
+}
+
+uint64_t request_parser_guess_rest(const struct request_parser *parser)
+{
+    if (parser->parsed.count == 0 || parser->arguments_left == 0) {
+        return 0;
+    }
+    /* Command and key are short, and later arguments often longer than the first. */
+    return 4 * (parser->offset / parser->parsed.count) * (uint64_t)(parser->arguments_left - 1);
 }
 
 static enum request_status fail(struct request *out, const char *error)
@@ -299,21 +313,23 @@ static enum request_status parse_bulk_line(struct request_parser *parser, const 
     return REQUEST_COMPLETE;
 }
 
-/* Hands out the spans of the request that has just been completed. */
-static enum request_status finish_array(struct request_parser *parser, const char *input,
-                                        struct argument_list *list, struct request *out)
+/* Hands out the arguments of the request that has just been completed. */
+static enum request_status finish_array(struct request_parser *parser, struct argument_list *list,
+                                        struct request *out)
 {
-    if (!argument_list_reserve(list, parser->span_count)) {
+    const struct argument_list parsed = parser->parsed;
+    out->first = list->count;
+    if (list->count == 0 && parsed.count > LIST_KEPT_MAX) { /* too many to copy */
+        parser->parsed = *list;
+        *list = parsed;
+    } else if (argument_list_reserve(list, parsed.count)) {
+        memcpy(list->items + list->count, parsed.items, parsed.count * sizeof(*parsed.items));
+        list->count += parsed.count;
+    } else {
         return REQUEST_NO_MEMORY;
     }
-    for (size_t i = 0; i < parser->span_count; i++) {
-        list->items[list->count + i] =
-            (struct bytes){input + parser->spans[i].offset, parser->spans[i].size};
-    }
-    out->first = list->count;
-    out->count = parser->span_count;
+    out->count = parsed.count;
     out->consumed = parser->offset;
-    list->count += parser->span_count;
     request_parser_restart(parser);
     return REQUEST_COMPLETE;
 }
@@ -329,6 +345,7 @@ static enum request_status parse_array(struct request_parser *parser, const char
             return status;
         }
     }
+    follow_input(parser, input);
     while (parser->arguments_left > 0) {
         if (parser->bulk_size < 0) {
             enum request_status status = parse_bulk_line(parser, input, size, out);
@@ -340,14 +357,14 @@ static enum request_status parse_array(struct request_parser *parser, const char
         if (size - parser->offset < bulk_size + 2) {
             return more(out, parser->offset + bulk_size + 2);
         }
-        if (!push_span(parser, parser->offset, bulk_size)) {
+        if (!push_argument(parser, (struct bytes){input + parser->offset, bulk_size})) {
             return REQUEST_NO_MEMORY;
         }
         parser->offset += bulk_size + 2;
         parser->bulk_size = -1;
         parser->arguments_left--;
     }
-    return finish_array(parser, input, list, out);
+    return finish_array(parser, list, out);
 }
 
 /*
@@ -400,16 +417,18 @@ static inline const char *read_bulk_fast(const char *at, const char *end, struct
     return at + bulk->size + 2;
 }
 
-bool request_peek_argument(struct bytes input, struct bytes *out)
+size_t request_peek(struct bytes input, struct bytes *argv, size_t limit)
 {
-    if (input.size < ARRAY_LINE_SIZE_MIN + 2 * ARGUMENT_SIZE_MIN || *input.data != '*') {
-        return false;
+    if (input.size < ARRAY_LINE_SIZE_MIN + ARGUMENT_SIZE_MIN || *input.data != '*') {
+        return 0;
     }
     const char *end = input.data + input.size;
     size_t count = 0;
     const char *at = read_length_fast(input.data + 1, end, &count);
-    at = at == NULL || count < 2 ? NULL : read_bulk_fast(at, end, out);
-    return at != NULL && read_bulk_fast(at, end, out) != NULL;
+    for (size_t i = 0; at != NULL && i < count && i < limit; i++) {
+        at = read_bulk_fast(at, end, &argv[i]);
+    }
+    return at == NULL ? 0 : count;
 }
 
 /* A complete array request at the start of the input, at full speed. False, with nothing changed,

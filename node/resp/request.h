@@ -55,19 +55,18 @@ struct request {
 };
 
 /* Bytes of memory that each argument of a long request takes, besides its own. */
-#define REQUEST_ARGUMENT_COST 24
+#define REQUEST_ARGUMENT_COST sizeof(struct bytes)
 
 /* How far the parser has got with an incomplete request. One for each connection; zeroed = new.
- * Offsets count from the first unread byte, so the buffer may move between calls. After
+ * Offsets count from the first unread byte. The buffer may move between calls. After
  * REQUEST_ERROR, `offset` is where the wrong line begins. */
 struct request_parser {
-    size_t offset;              /* bytes parsed so far */
-    size_t scanned;             /* bytes after `offset` that are known not to end the line */
-    int64_t arguments_left;     /* of the array; 0 = at the start of a request */
-    int64_t bulk_size;          /* of the bulk that is being read; -1 = its header comes next */
-    struct request_span *spans; /* arguments parsed so far, as offsets; allocated, rarely needed */
-    size_t span_count;
-    size_t span_capacity;
+    size_t offset;               /* bytes parsed so far */
+    size_t scanned;              /* bytes after `offset` that are known not to end the line */
+    int64_t arguments_left;      /* of the array; 0 = at the start of a request */
+    int64_t bulk_size;           /* of the bulk that is being read; -1 = its header comes next */
+    struct argument_list parsed; /* its arguments so far, */
+    uintptr_t base;              /* which point into the input when that begins here */
     char error[128];
 };
 void request_parser_init(struct request_parser *parser);
@@ -81,8 +80,12 @@ void request_parser_deinit(struct request_parser *parser);
 enum request_status request_parse(struct request_parser *parser, char *input, size_t size,
                                   struct argument_list *list, struct request *out) TORC_MUST_USE;
 
-/* The argument behind the command's name, if the input begins with an array in the usual form that
- * has one. The rest of the request is not checked. */
-bool request_peek_argument(struct bytes input, struct bytes *out);
+/* For an incomplete array: a generous guess of the bytes that follow the bulk being read. */
+uint64_t request_parser_guess_rest(const struct request_parser *parser);
+
+/* Reads the first `limit` arguments, or all if there are fewer, and returns how many the request
+ * claims to have. 0: the input does not begin with an array in the usual form. The rest of the
+ * request is not checked. */
+size_t request_peek(struct bytes input, struct bytes *argv, size_t limit);
 
 #endif

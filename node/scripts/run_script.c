@@ -203,6 +203,7 @@ static void go_back(struct execution_of_script *execution)
     struct call *call = execution->call;
     if (execution->journaled) {
         keyspace_journal_undo(call->keys);
+        execution->before.copied_bytes = call->copied_bytes;
         *call = execution->before;
         if (call->effects != NULL) {
             call->effects->end = call->effects->start + execution->effects_before;

@@ -105,7 +105,9 @@ static void run_with_way_back(struct call *call, struct batch_reader *reader)
         if (call->effects != NULL) {
             call->effects->end = call->effects->start + effects;
         }
+        const uint32_t copied_bytes = call->copied_bytes;
         *call = before;
+        call->copied_bytes = copied_bytes;
         call->deferred = true;
     }
 }

@@ -37,8 +37,7 @@ struct buf *transaction_keep(struct transaction *transaction, size_t size)
 
 static bool lies_in(const struct buf *request, struct bytes argument)
 {
-    return request != NULL &&
-           (uintptr_t)argument.data - (uintptr_t)buf_head(request) < buf_size(request);
+    return request != NULL && buf_contains(request, argument.data);
 }
 
 void transaction_destroy(struct transaction *transaction)

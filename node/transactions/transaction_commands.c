@@ -342,6 +342,7 @@ void exec_command(struct call *call)
                                       .argc = argc,
                                       .has_scripts = (transaction->flags & COMMAND_SCRIPT) != 0,
                                       .any_slot = (transaction->flags & COMMAND_ANY_SLOT) != 0,
+                                      .owns_arguments = true,
                                       .release = release},
                           .transaction = transaction};
     if (access_changed_in_multi(call->session) && !is_still_permitted(call, exec)) {

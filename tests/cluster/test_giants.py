@@ -183,7 +183,11 @@ def test_large_values_arrive_whole_and_in_order_in_any_command(cluster, forwarde
     key, other = keys_of(cluster, cluster[int(forwarded)], cluster[2])
     near = "{%s}near" % key
     a, b = os.urandom(size), os.urandom(size + 1)
+    members = [b"%d" % i for i in range(size // 16)]
     dialogue = [
+        (("MULTI",), b"OK"), (("SET", a, b), b"QUEUED"), (("EXEC",), [b"OK"]), (("GETDEL", a), b),
+        (("ECHO", a), a), (("PING", b), b),
+        (("RPUSH", key, *members), len(members)), (("LPOP", key, len(members)), members),
         (("MULTI",), b"OK"), (("SET", key, a), b"QUEUED"), (("APPEND", key, b), b"QUEUED"),
         (("EXEC",), [b"OK", 2 * size + 1]), (("GET", key), a + b),
         (("MSET", key, b, other, a), b"OK"), (("MGET", other, near, key), [a, None, b]),

@@ -91,6 +91,31 @@ def test_commands_that_copy_a_large_value_wait_for_room(full_node, writes, read)
     assert client.dbsize() > 10_000, "no more is evicted than the copy needs"
 
 
+def last_reply(node, commands):
+    with node.raw(limit=60) as raw:
+        return [raw.command(*words) for words in commands][-1]
+
+
+FOR_LUA = LARGE[:8 * MEGABYTE]  # a script holds a value four times
+
+
+@pytest.mark.parametrize("value, writes, reads", [
+    (LARGE, [("MULTI",), ("SET", "large", LARGE), ("EXEC",)], [("MULTI",), ("GET", "large"), ("EXEC",)]),
+    (LARGE, [("MSET", "large", LARGE, "other", "x")], [("MGET", "large", "other")]),
+    (FOR_LUA, [("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "large", FOR_LUA)],
+     [("EVAL", "return {redis.call('GET', KEYS[1])}", 1, "large")]),
+], ids=["transaction", "several keys", "script"])
+def test_compound_commands_wait_for_room(full_node, value, writes, reads):
+    with watched([full_node]) as peaks:
+        last_reply(full_node, writes)
+    assert peaks[0] <= 1.10
+    fill(full_node, 45_000)
+    wait_until(lambda: full_node.resident_bytes() < 1.05 * MEMORY)
+    with watched([full_node]) as peaks:
+        is_whole = last_reply(full_node, reads)[0] == value
+    assert is_whole and peaks[0] <= 1.10
+
+
 @pytest.fixture
 def full_pair(new_cluster):
     """Two nodes that lead and copy half of the keys each, and are full."""

@@ -336,9 +336,9 @@ static void check_all_against_hiredis(const char *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const char *input = (const char *)data;
-    struct bytes key;
-    if (request_peek_argument((struct bytes){input, size}, &key)) {
-        CHECK(key.data > input && key.data + key.size < input + size);
+    struct bytes head[2];
+    if (request_peek((struct bytes){input, size}, head, 2) >= 2) {
+        CHECK(head[1].data > input && head[1].data + head[1].size < input + size);
     }
     struct session whole;
     session_init(&whole);

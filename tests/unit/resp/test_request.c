@@ -144,12 +144,13 @@ END_TEST
 START_TEST(peeking_finds_a_whole_first_argument_or_none)
 {
     const struct bytes whole = BYTES_LITERAL("*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n");
-    struct bytes key;
-    ck_assert(request_peek_argument(whole, &key) && bytes_equal(key, BYTES_LITERAL("key")));
+    struct bytes head[2];
+    ck_assert_uint_eq(request_peek(whole, head, 2), 3);
+    ck_assert(bytes_equal(head[1], BYTES_LITERAL("key")));
     for (size_t size = 0; size < whole.size; size++) {
-        ck_assert(!request_peek_argument((struct bytes){whole.data, size}, &key));
+        ck_assert_uint_eq(request_peek((struct bytes){whole.data, size}, head, 2), 0);
     }
-    ck_assert(!request_peek_argument(BYTES_LITERAL("*1\r\n$4\r\nPING\r\n$3\r\nkey\r\n"), &key));
+    ck_assert_uint_eq(request_peek(BYTES_LITERAL("*1\r\n$4\r\nPING\r\n$3\r\nkey\r\n"), head, 2), 1);
 }
 END_TEST
 
@@ -408,23 +409,27 @@ START_TEST(long_array_in_pieces)
     struct request_parser parser = {0};
     struct argument_list list = {0};
     struct request request;
+    const struct bytes *early = NULL;
     for (size_t size = piece; size < buf_size(&input); size += piece) {
         ck_assert_int_eq(request_parse(&parser, buf_head(&input), size, &list, &request),
                          REQUEST_MORE);
         ck_assert_uint_lt(size - parser.offset, 16);
         ck_assert_uint_eq(list.count, 0);
+        ck_assert_uint_ge(size + 16 + request_parser_guess_rest(&parser), buf_size(&input));
+        early = early == NULL && parser.parsed.count > 20000 ? parser.parsed.items : early;
     }
     ck_assert_int_eq(request_parse(&parser, buf_head(&input), buf_size(&input), &list, &request),
                      REQUEST_COMPLETE);
     ck_assert_uint_eq(request.consumed, buf_size(&input));
     ck_assert_uint_eq(request.count, MANY);
+    ck_assert_msg(early == NULL || list.items == early, "a long list was copied");
     for (size_t i = 0; i < request.count; i++) {
         char expected[8];
         snprintf(expected, sizeof(expected), "%03zu", i % 1000);
         ck_assert(bytes_equal(list.items[i], bytes_of(expected)));
     }
     /* What a parser at rest keeps does not depend on what it once saw. */
-    ck_assert_uint_le(parser.span_capacity, 64);
+    ck_assert_uint_le(parser.parsed.capacity, 64);
     argument_list_trim(&list);
     ck_assert_uint_le(list.capacity, 65536);
     argument_list_deinit(&list);
@@ -519,7 +524,7 @@ START_TEST(memory_follows_what_has_come)
     struct request request;
     ck_assert_int_eq(request_parse(&parser, input, size, &list, &request), REQUEST_MORE);
     ck_assert_uint_eq(list.capacity, 0);
-    ck_assert_uint_le(parser.span_capacity, 16);
+    ck_assert_uint_le(parser.parsed.capacity, 16);
     request_parser_deinit(&parser);
     argument_list_deinit(&list);
 }

@@ -137,6 +137,7 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
                                   .prng = harness->applying ? NULL : &harness->prng,
                                   .effects = harness->applying ? NULL : &harness->effects,
                                   .applying = harness->applying,
+                                  .may_defer = harness->may_defer,
                                   .from_replica = harness->from_replica,
                                   .large = &harness->large,
                                   .no_touch = harness->session->no_touch,
