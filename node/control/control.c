@@ -28,6 +28,7 @@
 #define TICK_SECONDS 0.01
 #define CHANGING_TICK_SECONDS 0.002 /* while slots move, because clients wait for that */
 #define REST_MS_MAX 250             /* between two ticks of a node that rests: see rest.h */
+#define CALM_MS_MAX 90              /* the same while it serves clients in a calm cluster */
 #define CATCH_UP_PERIOD_MS 100
 #define SERVE_FIRST_MS 100 /* after a view */
 #define HOUSEKEEPING_PERIOD_MS 1000
@@ -124,6 +125,13 @@ void control_wish_ring(struct control *control, struct ring_wish *ring)
     node_wake_control(control->node);
 }
 
+/* There is work for this thread, or trouble. Requests of clients alone are neither. */
+static void alert(struct control *control)
+{
+    control->alert_until_ms = clock_monotonic_ms() + REST_AFTER_SECONDS * 1000;
+    rest_interrupt(control->node);
+}
+
 static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
 {
     (void)events;
@@ -135,7 +143,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     if (control->quorum == NULL) {
         return; /* it is still joining */
     }
-    rest_interrupt(control->node);
+    alert(control);
     if (atomic_exchange(&control->name_answered, false)) {
         control->introduce_at_ms = 0;
     }
@@ -286,9 +294,9 @@ static uint64_t rest_ms(struct control *control)
     /* Clients that cache keys rely on workers to notice a silent peer in time. */
     if (calm_until_ms == 0 || node_has_busy_slots(node) ||
         atomic_load(&node->tracking->clients) > 0) {
-        rest_interrupt(node);
+        alert(control);
     }
-    if (!node_rests(node)) {
+    if (!node_rests(node) && clock_monotonic_ms() < control->alert_until_ms) {
         return 0;
     }
     pthread_mutex_lock(&node->gossip_lock);
@@ -296,7 +304,8 @@ static uint64_t rest_ms(struct control *control)
     pthread_mutex_unlock(&node->gossip_lock);
     const int64_t quorum_ms = (int64_t)(calm_until_ms - clock_lease_ms());
     const int64_t due_ms = gossip_ms < quorum_ms ? gossip_ms : quorum_ms;
-    return due_ms < 0 ? 0 : due_ms < REST_MS_MAX ? (uint64_t)due_ms : REST_MS_MAX;
+    const int64_t most_ms = node_rests(node) ? REST_MS_MAX : CALM_MS_MAX;
+    return due_ms < 0 ? 0 : (uint64_t)(due_ms < most_ms ? due_ms : most_ms);
 }
 
 /* After a tick it sets the next one. After other events it may only bring that forward. */

@@ -83,6 +83,7 @@ struct control {
     uint64_t consider_at_ms;
     uint64_t report_at_ms;
     uint64_t catch_up_at_ms;
+    uint64_t alert_until_ms; /* it ticks at its usual rate until then */
     struct old_members old_members;
     int refused_last;        /* the last error for which a quorum message was refused */
     uint64_t leave_until_ms; /* leaving: stop then at the latest; 0 = not leaving */

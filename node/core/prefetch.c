@@ -2,6 +2,8 @@
 
 #include "node/resp/request.h"
 
+#define LINE_BYTES 64
+
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
                           struct bytes command)
 {
@@ -19,15 +21,24 @@ void prefetch_finish(const struct prefetch *batch, const struct node *node)
     for (size_t i = 0; i < batch->count; i++) {
         keyspace_prefetch(slot_keys(&node->slots[batch->slots[i]]), batch->hashes[i]);
     }
+    /* Taking a lock waits for the page walks of earlier prefetches. So the addresses are collected
+     * first, and their walks overlap. */
+    uintptr_t blocks[2 * CONNECTION_BATCH_MAX];
+    size_t count = 0;
     for (size_t i = 0; i < batch->count; i++) {
         struct slot *slot = &node->slots[batch->slots[i]];
         if (slot_try_lock(slot)) {
-            keyspace_prefetch_object(slot_keys(slot), batch->hashes[i]);
-            if (slot->copy.member_count > 0) {
-                __builtin_prefetch(&slot->copy.members->position);
-                __builtin_prefetch(&slot->copy.members->stage);
-            }
+            blocks[count] = (uintptr_t)keyspace_likely_object(slot_keys(slot), batch->hashes[i]);
+            count += blocks[count] != 0;
+            blocks[count] = (uintptr_t)slot->copy.members;
+            count += slot->copy.member_count > 0;
             slot_unlock(slot);
         }
+    }
+    for (size_t i = 0; i < count; i++) {
+        __builtin_prefetch((const void *)blocks[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        __builtin_prefetch((const void *)(blocks[i] + LINE_BYTES));
     }
 }

@@ -83,7 +83,9 @@ bool worker_take_view(struct worker *worker)
     worker->view = view;
     if (worker->knows_leaders) {
         worker->knows_leaders = false;
-        memset(worker->leaders, 0, sizeof(worker->leaders));
+        for (size_t i = 0; i < SLOT_COUNT; i++) {
+            worker->routes[i].leader = 0;
+        }
     }
     worker->view_epoch = view == NULL ? 0 : view->epoch;
     return true;

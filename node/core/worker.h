@@ -70,6 +70,16 @@ struct names {
     struct operation *first; /* operations with such a name, oldest first */
 };
 
+/* What a worker knows of forwarding to one slot. It is together, so that it costs one cache miss.
+ */
+struct slot_route {
+    uint32_t sent;   /* requests in flight to the slot's leader */
+    uint16_t leader; /* 1 + the peer to which one was forwarded under this view; 0 = none */
+    /* A request came back unexecuted while others, which may have been executed, were still in
+     * flight. Hold the slot's operations until those are answered too, then send them in order. */
+    bool recalled;
+};
+
 struct worker {
     /* constant */
     struct node *node;
@@ -165,22 +175,16 @@ struct worker {
     struct operation *spare_operations; /* see operation_pool.h */
     size_t spare_bytes;
     struct buf frame_head; /* what precedes the command in the request that is being forwarded */
-    /* 1 + the peer to which it has forwarded a request for the slot under this view; 0 = none. */
-    uint16_t leaders[SLOT_COUNT];
-    bool knows_leaders; /* otherwise the table is all 0, and is not read */
+    struct slot_route routes[SLOT_COUNT];
+    bool knows_leaders; /* otherwise no route has one */
     uint16_t held_count[SLOT_COUNT];
     bool held_unsorted;        /* the held list is not in the order in which operations began */
     uint64_t last_sequence;    /* of the last operation that began */
     uint64_t last_transaction; /* the number of the last attempt that it began */
-    uint32_t sent_count[SLOT_COUNT]; /* requests in flight to the slot's leader */
-    /* A request for the slot came back unexecuted while others, which may have been executed, were
-     * still in flight. Hold the slot's operations until those are answered too, then send them in
-     * order. */
-    bool recalled[SLOT_COUNT];
     struct remote_reads *remote_reads;     /* keys that its clients cache from other nodes */
     struct remote_changes *remote_changes; /* changes at other nodes; NULL until a client asks */
     unsigned told_everywhere;              /* number of those clients */
-    uint32_t sent_total;    /* sum of sent_count: usually 0, and then the table is not read */
+    uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;    /* where the expiry sweep goes on */
     unsigned sweep_idle;    /* slots looked at since one had expired keys; at most SLOT_COUNT */
     unsigned swept_at_rest; /* slots looked at since the node began to rest, */
@@ -235,15 +239,15 @@ static inline const struct view *worker_view(struct worker *worker)
  * it may be outdated, and then the peer refuses. */
 static inline uint16_t worker_known_leader(const struct worker *worker, uint16_t slot)
 {
-    return worker->knows_leaders && slot < SLOT_COUNT && worker->leaders[slot] != 0
-               ? (uint16_t)(worker->leaders[slot] - 1)
+    return worker->knows_leaders && slot < SLOT_COUNT && worker->routes[slot].leader != 0
+               ? (uint16_t)(worker->routes[slot].leader - 1)
                : PEER_NONE;
 }
 /* True if requests for the slot are in flight to its leader. Until they are answered, no later
  * request for the slot may be executed here. */
 static inline bool worker_is_behind(const struct worker *worker, uint16_t slot)
 {
-    return worker->sent_total > 0 && slot < SLOT_COUNT && worker->sent_count[slot] > 0;
+    return worker->sent_total > 0 && slot < SLOT_COUNT && worker->routes[slot].sent > 0;
 }
 
 #endif

@@ -32,6 +32,13 @@ static inline uint64_t clock_monotonic_ms(void)
     return clock_ms(CLOCK_MONOTONIC);
 }
 
+/* For time-outs that are set often and seldom reached: the monotonic clock, up to 10 ms ahead. It
+ * does not read the CPU's counter, which waits for all loads before it. */
+static inline uint64_t clock_coarse_ms(void)
+{
+    return clock_ms(CLOCK_MONOTONIC_COARSE) + 10; /* the kernel's longest tick */
+}
+
 static inline uint64_t clock_wall_ms(void)
 {
     return clock_ms(CLOCK_REALTIME);

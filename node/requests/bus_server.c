@@ -406,21 +406,14 @@ static const struct command *parse_command(struct bus_connection *bus, const str
                                            const struct bytes **argv, size_t *argc)
 {
     struct worker *worker = bus->worker;
-    struct request_parser parser;
-    struct request request;
-    request_parser_init(&parser);
-    worker->replayed.count = 0;
     /* The payload is in a buffer of this connection, so the parser may write to it. */
     const struct buf *in = frame->whole != NULL ? frame->whole : &bus->in;
     char *text = buf_head(in) + (frame->payload.data - buf_head(in));
-    enum request_status status =
-        request_parse(&parser, text, frame->payload.size, &worker->replayed, &request);
-    request_parser_deinit(&parser);
-    if (status != REQUEST_COMPLETE || request.consumed != frame->payload.size) {
+    if (!request_parse_whole(text, frame->payload.size, &worker->replayed)) {
         return NULL;
     }
-    *argv = worker->replayed.items + request.first;
-    *argc = request.count;
+    *argv = worker->replayed.items;
+    *argc = worker->replayed.count;
     const struct command *command = command_find(worker->node->commands, **argv);
     command = command == NULL ? NULL : command_resolve(command, *argv, *argc);
     return command != NULL && command->handler != NULL && command_arity_ok(command, *argc) ? command
@@ -588,8 +581,9 @@ static bool take_frame(struct bus_connection *bus, const struct frame *frame)
 /* ---- reading ---- */
 
 /* Prefetches the keys of the batch of frames that begins at `at`. Returns where that ends. */
-static size_t look_ahead(const struct node *node, struct bytes input, size_t at)
+static size_t look_ahead(const struct worker *worker, struct bytes input, size_t at)
 {
+    const struct node *node = worker->node;
     struct prefetch keys;
     keys.count = 0;
     for (size_t i = 0; i < CONNECTION_BATCH_MAX; i++) {
@@ -601,6 +595,7 @@ static size_t look_ahead(const struct node *node, struct bytes input, size_t at)
             break;
         }
         at += size;
+        __builtin_prefetch(&worker->routes[frame.slot % SLOT_COUNT]);
         if ((frame.flags & FRAME_FLAG_NAMED) == 0 ||
             write_name_decode(&frame.payload, &name) == TORC_OK) {
             prefetch_add_command(&keys, node, frame.slot, frame.payload);
@@ -629,7 +624,7 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
             break;
         }
         if (used >= prefetched && used + consumed < all.size) {
-            prefetched = look_ahead(bus->worker->node, all, used);
+            prefetched = look_ahead(bus->worker, all, used);
         }
         if (result != TORC_OK && bus->state == BUS_GREETING) {
             refuse(bus, "this is not the bus protocol of Torc");

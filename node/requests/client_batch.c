@@ -114,13 +114,12 @@ static void prepare_batch(struct worker *worker, struct prepared *batch, size_t 
         if (at->request.count > 0) {
             dispatch_prepare(worker, at);
         }
-        if (at->slot == FRAME_NO_SLOT) {
-            continue;
+        if (at->slot != FRAME_NO_SLOT && worker->knows_leaders) {
+            __builtin_prefetch(&worker->routes[at->slot].sent);
         }
-        if (worker->sent_total > 0) {
-            __builtin_prefetch(&worker->sent_count[at->slot]);
-        }
-        if (worker_known_leader(worker, at->slot) == PEER_NONE) {
+    }
+    for (const struct prepared *at = batch; at < batch + count; at++) {
+        if (at->slot != FRAME_NO_SLOT && worker_known_leader(worker, at->slot) == PEER_NONE) {
             prefetch_add(&keys, worker->node, at->slot, at->hash);
         }
     }

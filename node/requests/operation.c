@@ -35,7 +35,7 @@ struct operation *operation_create(struct worker *worker, const struct asker *as
         operation->slot = FRAME_NO_SLOT;
         operation->target = PEER_NONE;
         operation->answer.count = 1;
-        operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
+        operation->deadline_ms = clock_coarse_ms() + operation_timeout_ms(worker);
     }
     return operation;
 }
@@ -162,7 +162,7 @@ static void count_sent(const struct operation *operation)
         operation->blocked->sent = true;
         operation->blocked->again = true;
     } else if (operation->slot != FRAME_NO_SLOT) {
-        worker->sent_count[operation->slot]++;
+        worker->routes[operation->slot].sent++;
         worker->sent_total++;
     }
 }
@@ -174,8 +174,8 @@ static void count_returned(const struct operation *operation)
         operation->blocked->sent = false;
     } else if (operation->slot != FRAME_NO_SLOT) {
         worker->sent_total--;
-        if (--worker->sent_count[operation->slot] == 0) {
-            worker->recalled[operation->slot] = false;
+        if (--worker->routes[operation->slot].sent == 0) {
+            worker->routes[operation->slot].recalled = false;
         }
     }
 }
@@ -186,7 +186,7 @@ static void recall(struct operation *operation)
 {
     struct worker *worker = operation->worker;
     if (operation->blocked == NULL && operation->slot != FRAME_NO_SLOT) {
-        worker->recalled[operation->slot] = worker->sent_count[operation->slot] > 0;
+        worker->routes[operation->slot].recalled = worker->routes[operation->slot].sent > 0;
     }
     hold(operation);
 }
@@ -194,20 +194,13 @@ static void recall(struct operation *operation)
 const struct bytes *operation_parse(struct operation *operation, struct worker *worker,
                                     size_t *argc)
 {
-    struct request_parser parser;
-    struct request request;
-    request_parser_init(&parser);
-    worker->replayed.count = 0;
-    enum request_status status =
-        request_parse(&parser, buf_head(&operation->request), buf_size(&operation->request),
-                      &worker->replayed, &request);
-    request_parser_deinit(&parser);
-    if (status != REQUEST_COMPLETE || request.consumed != buf_size(&operation->request)) {
+    const struct buf *request = &operation->request;
+    if (!request_parse_whole(buf_head(request), buf_size(request), &worker->replayed)) {
         assert(worker->is_helper);
         return NULL;
     }
-    *argc = request.count;
-    return worker->replayed.items + request.first;
+    *argc = worker->replayed.count;
+    return worker->replayed.items;
 }
 
 /* The session under which it is executed, for which tracked reads are noted. If the asker is gone,
@@ -239,6 +232,8 @@ static void prefetch_next_answered(const struct operation *operation)
         operation->worker->links->by_peer[operation->target_sent]->first;
     if (next != NULL && next->done == operation->link_request.done) {
         __builtin_prefetch(operation_of(next)->answer.bytes.data, 1);
+        __builtin_prefetch(&operation->worker->routes[operation_of(next)->slot % SLOT_COUNT].sent,
+                           1);
         operation_prefetch(next->next == NULL ? NULL : operation_of(next->next));
     }
 }
@@ -363,7 +358,7 @@ static void send_to_peer(struct operation *operation, struct peer *peer)
             blocking_terms(operation, clock_monotonic_ms(), &operation->link_request.deadline_ms);
         wait_terms_encode(before, &terms);
         flags |= FRAME_FLAG_WAIT;
-    } else if (operation->slot != FRAME_NO_SLOT && worker->sent_count[operation->slot] == 0) {
+    } else if (operation->slot != FRAME_NO_SLOT && worker->routes[operation->slot].sent == 0) {
         flags |= FRAME_FLAG_FIRST;
     }
     if (TORC_UNLIKELY(operation->writer != 0) && node_feature_level(worker->node) >= 1) {
@@ -552,7 +547,7 @@ static void attempt(struct operation *operation)
         return;
     }
     struct peer *leader = peers_get(worker->node->peers, owner);
-    worker->leaders[operation->slot] = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
+    worker->routes[operation->slot].leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
     worker->knows_leaders = true;
     send_to_peer(operation, leader);
 }
@@ -564,7 +559,7 @@ void operation_start(struct operation *operation)
         return;
     }
     if (operation->slot != FRAME_NO_SLOT &&
-        (worker->recalled[operation->slot] ||
+        (worker->routes[operation->slot].recalled ||
          (operations_must_hold(worker, operation->command, operation->slot) &&
           !(is_first(operation) && pause_spares(worker->node, operation->command))))) {
         /* The pause does not count, nor for a read that has to wait behind a write. */

@@ -433,8 +433,8 @@ size_t request_peek(struct bytes input, struct bytes *argv, size_t limit)
 
 /* A complete array request at the start of the input, at full speed. False, with nothing changed,
  * when it is anything else: incomplete, malformed, empty, over a limit, or no memory. */
-static bool parse_array_fast(const char *input, size_t size, struct argument_list *list,
-                             struct request *out)
+static inline __attribute__((always_inline)) bool
+parse_array_fast(const char *input, size_t size, struct argument_list *list, struct request *out)
 {
     if (size < ARRAY_LINE_SIZE_MIN + ARGUMENT_SIZE_MIN) {
         return false;
@@ -477,4 +477,17 @@ enum request_status request_parse(struct request_parser *parser, char *input, si
     }
     assert(size >= parser->scanned);
     return parse_inline(parser, input, size, list, out);
+}
+
+bool request_parse_whole(char *input, size_t size, struct argument_list *list)
+{
+    struct request request;
+    list->count = 0;
+    if (TORC_LIKELY(size > 0 && *input == '*' && parse_array_fast(input, size, list, &request))) {
+        return request.consumed == size;
+    }
+    struct request_parser parser = {0};
+    const enum request_status status = request_parse(&parser, input, size, list, &request);
+    request_parser_deinit(&parser);
+    return status == REQUEST_COMPLETE && request.consumed == size;
 }

@@ -80,6 +80,10 @@ void request_parser_deinit(struct request_parser *parser);
 enum request_status request_parse(struct request_parser *parser, char *input, size_t size,
                                   struct argument_list *list, struct request *out) TORC_MUST_USE;
 
+/* Replaces the list by the arguments of `input`. False if that is not exactly one request, or if
+ * there is no memory. */
+bool request_parse_whole(char *input, size_t size, struct argument_list *list) TORC_MUST_USE;
+
 /* For an incomplete array: a generous guess of the bytes that follow the bulk being read. */
 uint64_t request_parser_guess_rest(const struct request_parser *parser);
 

@@ -222,18 +222,17 @@ void keyspace_prefetch(const struct keyspace *keys, uint64_t hash)
     }
 }
 
-void keyspace_prefetch_object(struct keyspace *keys, uint64_t hash)
+const void *keyspace_likely_object(struct keyspace *keys, uint64_t hash)
 {
     const struct segment *segment = table_segment(&keys->table, hash);
     size_t at = segment_likely(segment, hash);
-    if (at != SEGMENT_NOT_FOUND) {
-        const char *object = (const char *)segment_object(segment, at);
-        __builtin_prefetch(object);
-        __builtin_prefetch(object + CACHE_LINE);
-        if (segment->expiry_size != 0) {
-            __builtin_prefetch(segment_expiries(segment).bytes + at * segment->expiry_size);
-        }
+    if (at == SEGMENT_NOT_FOUND) {
+        return NULL;
     }
+    if (segment->expiry_size != 0) {
+        __builtin_prefetch(segment_expiries(segment).bytes + at * segment->expiry_size);
+    }
+    return segment_object(segment, at);
 }
 
 int keyspace_set_string(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes value,

@@ -97,9 +97,9 @@ uint64_t key_hash(struct bytes key);
  * that any thread may call without the slot's lock, so that a batch can be prefetched before it is
  * executed. */
 void keyspace_prefetch(const struct keyspace *keys, uint64_t hash);
-/* Prefetches the object that a search for that hash will look at. It reads the table: hold the
- * slot's lock, and call it some requests after keyspace_prefetch. */
-void keyspace_prefetch_object(struct keyspace *keys, uint64_t hash);
+/* The address of the object that a search for that hash will look at, to prefetch it; NULL = none.
+ * It reads the table: hold the slot's lock, and call it some requests after keyspace_prefetch. */
+const void *keyspace_likely_object(struct keyspace *keys, uint64_t hash);
 
 /* NULL if the key is absent. Also returns expired objects: see object_expired_at. */
 struct object *keyspace_find(struct keyspace *keys, struct bytes key, uint64_t hash);

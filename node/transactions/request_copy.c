@@ -5,21 +5,14 @@
 
 static int parse(struct request_copy *copy)
 {
-    struct request_parser parser;
-    struct request request;
     if (copy->text.failed) {
         return TORC_ENOMEM;
     }
-    copy->list.count = 0;
-    request_parser_init(&parser);
-    const enum request_status status =
-        request_parse(&parser, buf_head(&copy->text), buf_size(&copy->text), &copy->list, &request);
-    request_parser_deinit(&parser);
-    if (status != REQUEST_COMPLETE) {
+    if (!request_parse_whole(buf_head(&copy->text), buf_size(&copy->text), &copy->list)) {
         return TORC_ECORRUPT;
     }
-    copy->argv = copy->list.items + request.first;
-    copy->argc = request.count;
+    copy->argv = copy->list.items;
+    copy->argc = copy->list.count;
     return TORC_OK;
 }
 

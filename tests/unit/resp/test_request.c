@@ -154,6 +154,20 @@ START_TEST(peeking_finds_a_whole_first_argument_or_none)
 }
 END_TEST
 
+START_TEST(a_whole_request_is_neither_more_nor_less)
+{
+    char input[] = "*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n*";
+    const size_t whole = strlen(input) - 1;
+    struct argument_list list = {0};
+    for (size_t size = 0; size <= whole + 1; size++) {
+        ck_assert_int_eq(request_parse_whole(input, size, &list), size == whole);
+    }
+    ck_assert(request_parse_whole(input, whole, &list));
+    ck_assert(list.count == 2 && bytes_equal(list.items[1], BYTES_LITERAL("key")));
+    argument_list_deinit(&list);
+}
+END_TEST
+
 START_TEST(bulks_of_every_size)
 {
     char value[1100];
@@ -536,6 +550,7 @@ int main(void)
     TCase *arrays_case = tcase_create("arrays");
     tcase_add_test(arrays_case, arrays);
     tcase_add_test(arrays_case, peeking_finds_a_whole_first_argument_or_none);
+    tcase_add_test(arrays_case, a_whole_request_is_neither_more_nor_less);
     tcase_add_test(arrays_case, bulks_of_every_size);
     tcase_add_test(arrays_case, arguments_borrow_from_the_input);
     tcase_add_test(arrays_case, pipelines);

@@ -126,7 +126,7 @@ static void *work(void *context)
         struct keyspace *keys = store_keyspace(shared->store, slot);
         keyspace_prefetch(keys, name.hash);
         pthread_mutex_lock(&shared->locks[slot]);
-        keyspace_prefetch_object(keys, name.hash);
+        (void)keyspace_likely_object(keys, name.hash);
         if (prng_below(&prng, 3) == 0) {
             keyspace_delete(keys, name.key, name.hash);
         } else {

@@ -425,10 +425,10 @@ START_TEST(prefetching_changes_nothing)
     for (uint64_t i = 0; i < 5000; i++) {
         numbered_key(&name, i);
         keyspace_prefetch(keys, name.hash);
-        keyspace_prefetch_object(keys, name.hash);
+        (void)keyspace_likely_object(keys, name.hash);
         set_number(keys, i, "x", 0);
         keyspace_prefetch(keys, name.hash);
-        keyspace_prefetch_object(keys, name.hash);
+        ck_assert_ptr_nonnull(keyspace_likely_object(keys, name.hash));
     }
     ck_assert_uint_eq(keyspace_count(keys), 5000);
 }
