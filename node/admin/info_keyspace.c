@@ -75,13 +75,16 @@ static uint64_t scaled(uint64_t figure, size_t all, size_t own)
 void info_write_keyspace(struct buf *out, struct node *node, const struct call *call)
 {
     const bool whole = call->session != NULL && call->session->access == ACCESS_ANY;
-    const size_t own = node_led_keys(node);
-    const size_t all = own + (whole ? count_keys_elsewhere(node) : 0);
     struct figures *figures = count_led(node);
     if (figures == NULL) {
         out->failed = true;
         return;
     }
+    size_t own = 0;
+    for (unsigned i = 0; i < DATABASES_MAX; i++) {
+        own += figures->keys[i];
+    }
+    const size_t all = own + (whole ? count_keys_elsewhere(node) : 0);
     for (unsigned i = 0; i < DATABASES_MAX && all > own; i++) {
         figures->keys[i] = scaled(figures->keys[i], all, own);
         figures->expires[i] = scaled(figures->expires[i], all, own);

@@ -195,7 +195,6 @@ void control_fetch_view(struct control *control, const struct node_id *from)
 static void count_copied(struct node *node)
 {
     size_t keys = 0;
-    size_t expiries = 0;
     for (uint32_t i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         if (!slot_try_lock(slot)) {
@@ -203,12 +202,10 @@ static void count_copied(struct node *node)
         }
         if (slot->copy.role != COPY_PRIMARY) {
             keys += databases_count(slot_keys(slot));
-            expiries += databases_expiry_count(slot_keys(slot));
         }
         slot_unlock(slot);
     }
     atomic_store(&node->copied_keys, keys);
-    atomic_store(&node->copied_expiries, expiries);
 }
 
 static void measure_rates(struct control *control)

@@ -184,9 +184,8 @@ struct node {
     _Atomic int64_t memory_overhead;        /* resident bytes beyond keys and values, averaged */
     _Atomic uint32_t operations_per_second; /* commands in the last second */
     _Atomic uint64_t bytes_in_per_second, bytes_out_per_second; /* of clients */
-    _Atomic size_t copied_keys;     /* held as a replica, when last counted */
-    _Atomic size_t copied_expiries; /* of these, keys that expire */
-    _Atomic size_t unserved_slots;  /* slots that this node leads but does not serve yet */
+    _Atomic size_t copied_keys;    /* held as a replica, when last counted */
+    _Atomic size_t unserved_slots; /* slots that this node leads but does not serve yet */
     /* The control thread writes these two. A reply may leave only before the lease ends, and only
      * in the term in which its command was executed. The term grows whenever a view may have
      * deposed this node. */
@@ -208,22 +207,12 @@ static inline size_t node_key_count(const struct node *node)
 {
     return store_key_count(node->store) + store_key_count(node->incoming_store);
 }
-static inline size_t node_expiry_count(const struct node *node)
-{
-    return store_expiry_count(node->store) + store_expiry_count(node->incoming_store);
-}
 /* The same for the slots that the node leads. Keys that were copied since the last count, less than
  * a second ago, are counted too. */
 static inline size_t node_led_keys(const struct node *node)
 {
     size_t all = node_key_count(node);
     size_t copied = atomic_load_explicit(&node->copied_keys, memory_order_relaxed);
-    return all > copied ? all - copied : 0;
-}
-static inline size_t node_led_expiries(const struct node *node)
-{
-    size_t all = node_expiry_count(node);
-    size_t copied = atomic_load_explicit(&node->copied_expiries, memory_order_relaxed);
     return all > copied ? all - copied : 0;
 }
 static inline bool node_has_expiries(const struct node *node)

@@ -452,6 +452,7 @@ static void begin_part(struct gather *gather, const struct execution *execution,
         !worker_is_behind(worker, part.slot) && execute_in_slot(worker, &part) == EXECUTED) {
         take_part(gather, index, &answer);
     } else {
+        answer_deinit(&answer); /* a handler that defers may have begun its reply */
         start_part(gather, &part, index, part.slot, PEER_NONE);
     }
 }

@@ -7,7 +7,7 @@ import struct
 import pytest
 import redis
 
-from torc_cluster import Raw, encode, wait_until
+from torc_cluster import Raw, encode, slot_of, wait_until
 
 MALFORMED = {
     "a word where a bulk belongs": b"*1\r\n+PING\r\n",
@@ -110,12 +110,26 @@ def test_http_is_logged_once_a_minute(cluster):
     assert f"127.0.0.1:{ports[0]} sent an HTTP request" in cluster[1].log()
 
 
-def stream_hello(sender, incarnation, shard, generation):
+REQUESTS, STREAM = 1, 2  # purposes of a connection to the bus
+
+
+def bus_hello(sender, purpose, incarnation, shard, generation):
     """What a node says first on a connection for a replication stream."""
     cluster_id = sender.ask("TORC.VIEW")[10:30]
-    payload = struct.pack("<4sHBHQ20s20sQ", b"TORC", 2, 2, shard, generation, cluster_id,
+    payload = struct.pack("<4sHBHQ20s20sQ", b"TORC", 2, purpose, shard, generation, cluster_id,
                           bytes.fromhex(sender.ask("CLUSTER", "MYID").decode()), incarnation)
     return struct.pack("<IBBHQ", len(payload), 1, 0, 65535, 0) + payload
+
+
+def test_a_large_request_of_a_peer_that_ends_wrongly_is_not_executed(cluster):
+    node = cluster.primary("k")
+    sender = next(other for other in cluster.nodes if other is not node)
+    request = encode("RPUSH", "k", *range(100_000))[:-5]
+    with socket.create_connection(("127.0.0.1", node.bus_port), timeout=30) as peer:
+        peer.sendall(bus_hello(sender, REQUESTS, 1, 0, 0))
+        peer.sendall(struct.pack("<IBBHQ", len(request), 4, 0, slot_of("k"), 1) + request)
+        assert any(b"-ERR the request is invalid" in line for line in peer.makefile("rb"))
+    assert node.ask("EXISTS", "k") == 0
 
 
 def test_a_late_greeting_leaves_a_stream_alone(cluster):
@@ -128,7 +142,7 @@ def test_a_late_greeting_leaves_a_stream_alone(cluster):
     epoch = cluster[0].ask("TORC.VIEW")[2:10]
     for sender in cluster.nodes:
         incarnation = sender.ask("TORC.CHECK", "START") >> 24
-        hellos = [stream_hello(sender, incarnation, shard, 0) for shard in range(2)]
+        hellos = [bus_hello(sender, STREAM, incarnation, shard, 0) for shard in range(2)]
         for replica in cluster.nodes:
             for hello in hellos if replica is not sender else []:
                 with Raw(replica.bus_port) as raw:

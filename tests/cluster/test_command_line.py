@@ -132,11 +132,11 @@ def joins_in_vain(address, tmp_path):
                 return peer.recv(200).startswith((b"-CLUSTERDOWN", b"-LOADING", b"-TRYAGAIN"))
 
         wait_until(ended_or_refuses, 10)
-        if node.poll() is None:
-            node.terminate()
-            assert node.wait(timeout=10 * PATIENCE) == 0
-        else:
-            assert node.returncode > 0
+        was_running = node.poll() is None
+        node.terminate()  # it may be giving up at this very moment
+        status = node.wait(timeout=10 * PATIENCE)
+        gave_up = status > 0 and " error " in log_path.read_text(errors="replace")
+        assert gave_up or (was_running and status == 0)
     finally:
         if node.poll() is None:
             node.kill()

@@ -115,6 +115,16 @@ def test_the_histogram_is_in_microseconds(cluster):
         assert usec <= bound * 1.07 if bucket.value == 1 else usec >= bound  # times are known within 6 %
 
 
+def test_keys_are_counted_right_after_a_flush(cluster):
+    node = cluster.primary("k")
+    node.client().mset({f"key:{number}": 1 for number in range(300)})
+    # By then the nodes have counted their copies, which they do once a second.
+    wait_until(lambda: all(one.client().info()["db0"]["keys"] == 300 for one in cluster.nodes))
+    node.ask("FLUSHALL")
+    node.ask("SET", "k", "v")
+    assert scrape(node).value("redis_db_keys", db="db0") == 1
+
+
 def test_the_nodes_add_up_to_the_cluster(cluster):
     cluster[0].client().mset({f"key:{number}": 1 for number in range(300)})
     pages = [scrape(node) for node in cluster.nodes]
