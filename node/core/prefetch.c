@@ -2,8 +2,6 @@
 
 #include "node/resp/request.h"
 
-#define LINE_BYTES 64
-
 void prefetch_add_command(struct prefetch *batch, const struct node *node, uint16_t slot,
                           struct bytes command)
 {
@@ -39,6 +37,6 @@ void prefetch_finish(const struct prefetch *batch, const struct node *node)
         __builtin_prefetch((const void *)blocks[i]);
     }
     for (size_t i = 0; i < count; i++) {
-        __builtin_prefetch((const void *)(blocks[i] + LINE_BYTES));
+        __builtin_prefetch((const void *)(blocks[i] + CACHE_LINE));
     }
 }

@@ -428,12 +428,13 @@ static enum executed execute_request(struct operation *operation)
     if (large && operation->slot != FRAME_NO_SLOT && operation->blocked == NULL) {
         return execute_place_large(worker, &execution); /* even parsing it may take long */
     }
+    if (operation->slot == FRAME_NO_SLOT &&
+        ((command_is_node_wide(operation->command) && node_slots_may_wait(worker->node)) ||
+         (operation->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) != 0)) {
+        return EXECUTE_BY_HELPER;
+    }
     execution.argv = operation_parse(operation, worker, &execution.argc);
     if (operation->slot == FRAME_NO_SLOT) {
-        if ((command_is_node_wide(operation->command) && node_slots_may_wait(worker->node)) ||
-            (operation->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) != 0) {
-            return EXECUTE_BY_HELPER;
-        }
         execute_local(worker, &execution);
         return EXECUTED;
     }

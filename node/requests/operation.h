@@ -92,7 +92,7 @@ struct operation {
 /* Deep pipelines have more operations under way than the CPU's cache holds. NULL is allowed. */
 static inline void operation_prefetch(const struct operation *operation)
 {
-    for (size_t at = 0; operation != NULL && at < sizeof(*operation); at += 64) {
+    for (size_t at = 0; operation != NULL && at < sizeof(*operation); at += CACHE_LINE) {
         __builtin_prefetch((const char *)operation + at, 1);
     }
 }

@@ -12,7 +12,6 @@
 
 #include <stdalign.h>
 
-#define CACHE_LINE 64
 #define FILLED_WORDS ((SLOT_COUNT + 63) / 64)
 
 /* One cache line, so that no two slots share one, and a lookup reads only one. */

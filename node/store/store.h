@@ -93,6 +93,7 @@ bool store_slot_has_expiries(const struct store *store, uint16_t slot);
 
 /* The hash that all keyspace functions take. Compute it once for each key and command. */
 uint64_t key_hash(struct bytes key);
+#define CACHE_LINE 64
 /* Prefetches the cache line of the table where a search for that hash begins. The only function
  * that any thread may call without the slot's lock, so that a batch can be prefetched before it is
  * executed. */

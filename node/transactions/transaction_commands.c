@@ -364,30 +364,20 @@ void exec_command(struct call *call)
 /* Notes the states that the primary has returned. False: it has returned an error. */
 static bool take_states(struct session *session, struct operation *operation)
 {
-    struct request_parser parser;
-    struct request request;
-    struct request reply;
-    struct argument_list *list = &operation->worker->replayed;
+    const struct buf *request = &operation->request;
+    const struct buf *reply = &operation->answer.bytes;
+    struct argument_list *words = &operation->worker->replayed;
+    struct argument_list states = {0};
     struct transaction *transaction = transaction_of(session);
-    bool valid = transaction != NULL && buf_size(&operation->answer.bytes) > 0 &&
-                 *buf_head(&operation->answer.bytes) == '*';
-    list->count = 0;
-    request_parser_init(&parser);
     /* An array of bulks looks like a request. */
-    valid =
-        valid && request_parse(&parser, buf_head(&operation->request),
-                               buf_size(&operation->request), list, &request) == REQUEST_COMPLETE;
-    request_parser_deinit(&parser);
-    request_parser_init(&parser);
-    valid = valid &&
-            request_parse(&parser, buf_head(&operation->answer.bytes),
-                          buf_size(&operation->answer.bytes), list, &reply) == REQUEST_COMPLETE &&
-            reply.count + 1 == request.count;
-    request_parser_deinit(&parser);
-    for (size_t i = 0; valid && i < reply.count; i++) {
-        valid = transaction_watch(transaction, list->items[request.first + 1 + i],
-                                  list->items[reply.first + i]) == TORC_OK;
+    bool valid = transaction != NULL && buf_size(reply) > 0 && *buf_head(reply) == '*' &&
+                 request_parse_whole(buf_head(request), buf_size(request), words) &&
+                 request_parse_whole(buf_head(reply), buf_size(reply), &states) &&
+                 states.count + 1 == words->count;
+    for (size_t i = 0; valid && i < states.count; i++) {
+        valid = transaction_watch(transaction, words->items[1 + i], states.items[i]) == TORC_OK;
     }
+    argument_list_deinit(&states);
     return valid;
 }
 

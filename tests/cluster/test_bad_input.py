@@ -114,7 +114,7 @@ REQUESTS, STREAM = 1, 2  # purposes of a connection to the bus
 
 
 def bus_hello(sender, purpose, incarnation, shard, generation):
-    """What a node says first on a connection for a replication stream."""
+    """What a node says first on a connection to the bus."""
     cluster_id = sender.ask("TORC.VIEW")[10:30]
     payload = struct.pack("<4sHBHQ20s20sQ", b"TORC", 2, purpose, shard, generation, cluster_id,
                           bytes.fromhex(sender.ask("CLUSTER", "MYID").decode()), incarnation)
