@@ -311,6 +311,15 @@ static bool is_long_here(const struct connection *connection, const struct execu
            node_slots_may_wait(connection->worker->node);
 }
 
+/* If an operation was begun behind `last`, the client's next requests wait for it. */
+static void await_begun(struct connection *connection, const struct operation *last)
+{
+    struct operation *begun = connection->last != last ? connection->last : NULL;
+    if (begun != NULL && !begun->done) {
+        connection->awaited = begun;
+    }
+}
+
 static void carry_out_instead(struct connection *connection, const struct execution *execution);
 static void carry_out_together(struct connection *connection, const struct execution *execution);
 
@@ -327,8 +336,10 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     if (TORC_UNLIKELY(route != ROUTE_SLOT) && is_long_here(connection, execution)) {
+        const struct operation *last = connection->last;
         execution->slot = FRAME_NO_SLOT;
         begin_operation(connection, execution, EXECUTE_BY_HELPER);
+        await_begun(connection, last);
         return;
     }
     if (route == ROUTE_LOCAL ||
@@ -342,7 +353,9 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     if (is_node_wide(route)) {
+        const struct operation *last = connection->last;
         gather_nodes(connection, execution);
+        await_begun(connection, last); /* any node may leave its part to a helper */
         return;
     }
     bool single_key = execution->command->last_key == execution->command->first_key;
@@ -373,10 +386,7 @@ static void carry_out_first(struct connection *connection, struct execution *exe
 {
     const struct operation *last = connection->last;
     carry_out(connection, execution);
-    struct operation *begun = connection->last != last ? connection->last : NULL;
-    if (begun != NULL && !begun->done) {
-        connection->awaited = begun;
-    }
+    await_begun(connection, last);
 }
 
 /* Carries out a command whose keys are in several slots. The node that leads the slot of the first

@@ -179,6 +179,17 @@ def test_pipeline_mixes_local_remote_errors_and_many_keys(cluster):
     assert replies[5:] == [12, 12, b"end"]
 
 
+@pytest.mark.parametrize("direct", [False, True], ids=["any", "direct"])
+def test_nothing_overtakes_a_command_on_all_keys(cluster, direct):
+    """After a transaction over several slots, helpers execute such commands."""
+    node = cluster.primary("k")
+    cluster[0].client().msetnx({f"spread:{i}": i for i in range(60)})
+    pipe = node.client(direct=direct).pipeline(transaction=False)
+    for _ in range(10):
+        pipe.flushall().set("k", "v").dbsize().keys().delete("k")
+    assert pipe.execute() == [True, True, 1, [b"k"], 1] * 10
+
+
 def test_counting_through_every_node_loses_nothing(cluster):
     clients = [node.client() for node in cluster.nodes]
     for i in range(300):
