@@ -100,8 +100,8 @@ void copy_note_effects(struct copy *copy, const struct effects *effects, const s
     struct hold *hold = copy->hold;
     buf_append(&hold->effects, effects->text.data, effects->value_at);
     buf_append(&hold->effects, effects->value.data, effects->value.size);
-    buf_append(&hold->effects, effects->text.data + effects->value_at,
-               effects->text.size - effects->value_at);
+    buf_append_spent(&hold->effects, effects->text.data + effects->value_at,
+                     effects->text.size - effects->value_at);
     for (size_t i = 0; i < key_count; i++) {
         write_bytes32(&hold->keys, keys[i]);
     }
@@ -131,13 +131,14 @@ void copy_release(struct copy *copy, const struct copy_host *host,
 
 /* ---- telling the members ---- */
 
-/* Numbers a step and sends it. `payload` begins with the step. `applied`: what it changes here;
- * NULL = nothing. */
+/* Numbers a step and sends it. `payload` begins with the step; op.more follows it. `applied`: what
+ * it changes here; NULL = nothing. */
 static void tell_step(struct copy *copy, const struct copy_host *host, const struct buf *payload,
-                      uint8_t flags, const struct prepared_effects *applied)
+                      struct op op, const struct prepared_effects *applied)
 {
     static const struct effects nothing;
-    struct op op = {.flags = flags | OP_FLAG_TRANSACTION, .payload = buf_bytes(payload)};
+    op.flags |= OP_FLAG_TRANSACTION;
+    op.payload = buf_bytes(payload);
     if (payload->failed) {
         abort(); /* the copies would differ */
     }
@@ -166,7 +167,7 @@ static void tell_name(struct copy *copy, const struct copy_host *host, enum op_s
     struct buf payload = {0};
     write_u8(&payload, (uint8_t)step);
     transaction_name_encode(&payload, name);
-    tell_step(copy, host, &payload, 0, applied);
+    tell_step(copy, host, &payload, (struct op){.flags = 0}, applied);
     buf_deinit(&payload);
 }
 
@@ -178,8 +179,8 @@ static void keep_unapplied(struct copy *copy, const struct copy_host *host)
     struct buf payload = {0};
     (void)copy_pending_effects(copy, &prepared);
     write_u8(&payload, OP_STEP_PREPARE);
-    prepared_encode(&payload, &prepared);
-    tell_step(copy, host, &payload, 0, NULL);
+    prepared_encode_head(&payload, &prepared);
+    tell_step(copy, host, &payload, (struct op){.more = {prepared.effects}}, NULL);
     buf_deinit(&payload);
     transactions_prepare(&copy->transactions, &prepared);
 }
@@ -254,13 +255,12 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
     (void)copy_pending_effects(copy, &effects);
     if (prepared.size > 0 || effects.effects.size > 0) {
         const struct decided decided = {*name, prepared};
-        struct op op = {.flags = 0};
+        struct op op = {.more = {effects.effects}};
         struct buf payload = {0};
         write_u8(&payload, OP_STEP_DECIDE);
         decided_encode(&payload, &decided);
         copy_tell_outcome(copy, &op, &payload, write_name, reply);
-        buf_append(&payload, effects.effects.data, effects.effects.size);
-        tell_step(copy, host, &payload, op.flags, &effects);
+        tell_step(copy, host, &payload, op, &effects);
         buf_deinit(&payload);
         if (prepared.size > 0) {
             transactions_decide(&copy->transactions, &decided);

@@ -37,7 +37,8 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
                            uint64_t *hold) TORC_MUST_USE;
 /* True if the transaction still has the slot, and may execute commands there. */
 bool copy_is_held(const struct copy *copy, const struct transaction_name *name, uint64_t hold);
-/* Notes what a command of the transaction has changed, after it was executed. */
+/* Notes what a command of the transaction has changed, after it was executed. The text is spent
+ * (base/spend.h). */
 void copy_note_effects(struct copy *copy, const struct effects *effects, const struct bytes *keys,
                        size_t key_count);
 

@@ -39,11 +39,16 @@ int transaction_name_decode(struct bytes *input, struct transaction_name *out)
     return TORC_OK;
 }
 
-void prepared_encode(struct buf *out, const struct prepared_effects *prepared)
+void prepared_encode_head(struct buf *out, const struct prepared_effects *prepared)
 {
     transaction_name_encode(out, &prepared->name);
     write_u32(out, (uint32_t)prepared->key_count);
     buf_append(out, prepared->keys.data, prepared->keys.size);
+}
+
+void prepared_encode(struct buf *out, const struct prepared_effects *prepared)
+{
+    prepared_encode_head(out, prepared);
     buf_append(out, prepared->effects.data, prepared->effects.size);
 }
 
@@ -164,7 +169,8 @@ void transactions_prepare(struct transactions **transactions,
 {
     struct buf *list = &get(transactions)->prepared;
     buf_reset(list, 0);
-    prepared_encode(list, prepared);
+    prepared_encode_head(list, prepared);
+    buf_append_spent(list, prepared->effects.data, prepared->effects.size);
     check_memory(list);
 }
 

@@ -51,6 +51,8 @@ struct decided {
 
 /* Both are encoded the same way for the stream, for refills, and in memory. */
 void prepared_encode(struct buf *out, const struct prepared_effects *prepared);
+/* All of that but the effects, which come last. */
+void prepared_encode_head(struct buf *out, const struct prepared_effects *prepared);
 int prepared_decode(struct bytes input, struct prepared_effects *out) TORC_MUST_USE;
 void decided_encode(struct buf *out, const struct decided *decided);
 /* Reads one from the front of `input`, and moves `input` past it. */
@@ -72,7 +74,7 @@ void transactions_each_decided(const struct transactions *transactions, transact
                                void *context);
 
 /* These create *transactions if it is NULL. Without memory they stop the process: the copies would
- * differ. */
+ * differ. The prepared effects are spent (base/spend.h). */
 void transactions_prepare(struct transactions **transactions,
                           const struct prepared_effects *prepared);
 void transactions_decide(struct transactions **transactions, const struct decided *decided);

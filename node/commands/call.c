@@ -70,13 +70,32 @@ static void select_database(struct buf *effects, unsigned database)
     buf_append_format(effects, "*2\r\n$6\r\nSELECT\r\n$%zu\r\n%.*s\r\n", size, (int)size, text);
 }
 
+bool call_may_refer_to(const struct call *call, struct bytes argument)
+{
+    const struct large_value *large = call->large;
+    return large != NULL && large->effect.size == 0 && argument.size >= SPEND_SIZE_MIN &&
+           large->request.size > 0 &&
+           (argument.data == large->stays.data ||
+            (uintptr_t)argument.data - (uintptr_t)large->request.data < large->request.size);
+}
+
+/* The largest argument that an effect need not copy; size 0 = none. */
+static struct bytes find_referred(const struct call *call, size_t argc, const struct bytes *argv)
+{
+    struct bytes found = {NULL, 0};
+    for (size_t i = 0; TORC_UNLIKELY(call->large != NULL) && i < argc; i++) {
+        found = argv[i].size > found.size && call_may_refer_to(call, argv[i]) ? argv[i] : found;
+    }
+    return found;
+}
+
 void call_write_effect(struct call *call, size_t argc, const struct bytes *argv)
 {
     assert(argc > 0);
     if (TORC_UNLIKELY(call->keys != NULL && keyspace_number(call->keys) != 0)) {
         select_database(call->effects, keyspace_number(call->keys));
     }
-    const struct bytes stays = call->large != NULL ? call->large->stays : (struct bytes){NULL, 0};
+    struct bytes stays = find_referred(call, argc, argv);
     size_t room = EFFECT_HEADER_SIZE;
     for (size_t i = 0; i < argc; i++) {
         room += EFFECT_HEADER_SIZE + argv[i].size + 2;
@@ -93,6 +112,7 @@ void call_write_effect(struct call *call, size_t argc, const struct bytes *argv)
             if (TORC_UNLIKELY(argv[i].data == stays.data)) {
                 call->large->effect = argv[i];
                 call->large->effect_at = buf_size(call->effects) + size;
+                stays.data = NULL; /* an effect may name an argument twice */
             } else {
                 memcpy(out + size, argv[i].data, argv[i].size);
                 size += argv[i].size;
@@ -107,14 +127,8 @@ void call_write_effect(struct call *call, size_t argc, const struct bytes *argv)
     }
 }
 
-/* The request outlives the call, so a large last argument is sent from there. */
 void call_effect_verbatim(struct call *call)
 {
-    const struct bytes last = call->argv[call->argc - 1];
-    if (TORC_UNLIKELY(call->large != NULL) && last.size >= SPEND_SIZE_MIN &&
-        call->large->effect.size == 0) {
-        call->large->stays = last;
-    }
     call_effect(call, call->argc, call->argv);
 }
 

@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct call;
 struct command;
 struct copy;
 struct session;
@@ -40,11 +41,15 @@ struct key_list {
     size_t count;
 };
 
-/* A large value that the replicas are sent from where it is stored, not from a copy. */
+/* What a call on a helper thread knows about large values. The replicas are sent one of them from
+ * where it lies, not from a copy. */
 struct large_value {
-    struct bytes stays;  /* argument of the next call_effect; it stays there until they are told */
-    struct bytes effect; /* set by call_effect: bytes that call->effects lacks, ... */
-    size_t effect_at;    /* ... and where they belong in it: see struct effects */
+    struct bytes request; /* stays as it is until the replicas are told; size 0 = nothing does */
+    struct bytes stays;   /* a stored value that does too; an argument of the next call_effect */
+    struct bytes effect;  /* set by call_effect: bytes that call->effects lacks, ... */
+    size_t effect_at;     /* ... and where they belong in it: see struct effects */
+    /* Waits for room for a copy; false: there is none. NULL: there always is. See headroom.h. */
+    bool (*make_room)(struct call *call, uint64_t size);
 };
 
 /* Fields that are usually zero stand together, so that few instructions clear them. */
@@ -76,12 +81,10 @@ struct call {
     bool may_cross;             /* that command is undone if worker->crosses is set */
     bool changes_databases;     /* keys of other databases may have changed too */
     bool no_memory;             /* for COMMAND_SCRIPT: the node is over --memory */
-    uint32_t copied_bytes;      /* see call_defer_copy */
+    bool may_spend;             /* nobody needs its arguments again: see base/spend.h */
     struct call_wait *wait;     /* for blocking commands; otherwise NULL */
     struct key_list *more_keys; /* that were read or changed and are no arguments; or NULL */
-    /* Not NULL if this is all of the request. Nobody needs its arguments again, and nothing happens
-     * before the replicas are told: a large value need not be copied for them. */
-    struct large_value *large;
+    struct large_value *large;  /* NULL on a worker */
 };
 
 /*
@@ -165,15 +168,18 @@ static inline bool call_defer_bytes(struct call *call, uint64_t bytes)
 {
     return call_defer(call, bytes / CALL_STEP_BYTES);
 }
-/* The same for bytes that it is about to copy, into the reply or another key: see headroom.h. */
+/* The same for bytes that it is about to copy, into the reply or another key. On a helper, true
+ * means that --memory has no room for them. */
 static inline bool call_defer_copy(struct call *call, uint64_t bytes)
 {
-    if (!call_defer_bytes(call, bytes)) {
-        return false;
+    if (TORC_LIKELY(call->large == NULL || call->large->make_room == NULL)) {
+        return call_defer_bytes(call, bytes);
     }
-    call->copied_bytes = bytes < UINT32_MAX ? (uint32_t)bytes : UINT32_MAX;
-    return true;
+    call->deferred = !call->large->make_room(call, bytes);
+    return call->deferred;
 }
+/* True if the next effect need not copy this argument. */
+bool call_may_refer_to(const struct call *call, struct bytes argument);
 
 /* Replies shared by many commands. */
 void call_reply_syntax_error(struct call *call); /* ERR syntax error */

@@ -71,6 +71,11 @@ enum command_route {
     ROUTE_ALL_COUNTS, /* PUBSUB NUMSUB: all nodes; names with integers, which are added up */
 };
 
+static inline bool route_is_split(enum command_route route)
+{
+    return route == ROUTE_SPLIT_ARRAY || route == ROUTE_SPLIT_SUM || route == ROUTE_SPLIT_OK;
+}
+
 /* COMMAND DOCS groups; also the ACL category of the same name. */
 enum command_group {
     GROUP_STRING,

@@ -88,15 +88,16 @@ bool reply_string_or_defer(struct call *call, const struct object *object)
 
 bool defer_members(struct call *call, const struct object *container, size_t count, size_t total)
 {
-    return count > 0 && call->may_defer &&
-           (call_defer_copy(call, object_memory(container) / total * count) ||
+    return count > 0 && (call->may_defer || call->large != NULL) &&
+           (call_defer_copy(call, object_members_memory(container, count, total)) ||
             call_defer(call, count));
 }
 
 bool defer_removal(struct call *call, const struct object *container, size_t count, size_t total)
 {
     const size_t memory = count > 0 && total > 0 ? object_memory(container) : 0;
-    return memory >= BLOCK_HUGE && memory / total * count >= BLOCK_HUGE / 4 &&
+    return memory >= BLOCK_HUGE &&
+           object_members_memory(container, count, total) >= BLOCK_HUGE / 4 &&
            call_defer_bytes(call, memory);
 }
 

@@ -22,7 +22,9 @@ void dump_command(struct call *call)
         reply_null(call->reply);
         return;
     }
-    if (call_defer_copy(call, object_memory(object))) {
+    /* Of other types, both forms exist for a moment. */
+    if (call_defer_copy(call,
+                        object_memory(object) * (object_type(object) == OBJECT_STRING ? 1 : 2))) {
         return;
     }
     struct buf dump = {0};
@@ -32,11 +34,12 @@ void dump_command(struct call *call)
     bool portable = call->copy != NULL && call->copy->level < LEVEL_RDB;
     if (!portable && !dump.failed) {
         rdb_from_object(buf_bytes(&dump), &rdb);
+        buf_deinit(&dump);
     }
     if (dump.failed || rdb.failed) {
         call_reply_no_memory(call);
     } else {
-        reply_bulk(call->reply, buf_bytes(portable ? &dump : &rdb));
+        reply_bulk_spent(call->reply, buf_bytes(portable ? &dump : &rdb));
     }
     buf_deinit(&rdb);
     buf_deinit(&dump);
@@ -187,7 +190,10 @@ void restore_command(struct call *call)
     int result = call->applying ? TORC_ENOTFOUND : rdb_to_object(call->argv[3], &converted);
     if (result == TORC_OK || result == TORC_ENOTFOUND) {
         struct bytes value = result == TORC_OK ? buf_bytes(&converted) : call->argv[3];
-        restore_value(call, value, expire_at_ms, &options);
+        /* Once for the store, and once for the effect. */
+        if (!call_defer_copy(call, buf_size(&converted) * (call->effects != NULL ? 2 : 1))) {
+            restore_value(call, value, expire_at_ms, &options);
+        }
     } else {
         refuse_dump(call, result == TORC_ECORRUPT ? TORC_EINVAL : result);
     }

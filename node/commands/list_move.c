@@ -141,8 +141,7 @@ static bool pop_first(struct call *call, const struct pop_options *options)
         if (list != NULL) {
             size_t count = list_count(list);
             count = (uint64_t)options->limit < count ? (size_t)options->limit : count;
-            if (call_defer(call, count) ||
-                call_defer_copy(call, list_value_at_end(list, end).size)) {
+            if (defer_members(call, list, count, list_count(list))) {
                 return true;
             }
             reply_array(call->reply, 2);

@@ -85,6 +85,10 @@ void members_scan_command(struct call *call, enum object_type type,
         call_reply_syntax_error(call); /* that is SCAN's alone */
         return;
     }
+    const size_t total = source_count(object, source);
+    if (defer_members(call, object, options.count < total ? options.count : total, total)) {
+        return;
+    }
     scan.values = values && !options.names_only;
     uint64_t next = source_scan(object, source, cursor, options.count, scan_member, &scan);
     if (scan.out.failed) {
@@ -163,7 +167,7 @@ static void reply_several(struct call *call, const struct object *object,
     struct draw_writer writer = {call->reply, draw};
     size_t total = source_count(object, source);
     size_t count = draw->repeated || draw->count < total ? draw->count : total;
-    if (call_defer(call, count)) {
+    if (total > 0 && defer_members(call, object, count, total)) {
         return;
     }
     size_t mark = reply_mark(call);
@@ -183,7 +187,10 @@ void draw_reply(struct call *call, const struct object *object, const struct mem
         reply_several(call, object, source, draw);
     } else if (object != NULL) {
         struct draw_writer writer = {call->reply, draw};
-        draw_repeated(object, source, 1, call->prng, reply_drawn, &writer);
+        const size_t total = source_count(object, source);
+        if (total == 0 || !defer_members(call, object, 1, total)) {
+            draw_repeated(object, source, 1, call->prng, reply_drawn, &writer);
+        }
     } else if (draw->one) {
         reply_null(call->reply);
     } else {

@@ -21,6 +21,7 @@ static const struct object **find_sets(struct call *call, size_t first, size_t e
         return NULL;
     }
     uint64_t members = 0;
+    uint64_t bytes = 0;
     for (size_t i = first; i < end; i++) {
         bool wrong;
         uint64_t hash = key_argument_hash(call, i, (size_t)call->command->first_key);
@@ -31,8 +32,9 @@ static const struct object **find_sets(struct call *call, size_t first, size_t e
             return NULL;
         }
         members += sets[i - first] == NULL ? 0 : set_count(sets[i - first]);
+        bytes += sets[i - first] == NULL ? 0 : object_memory(sets[i - first]);
     }
-    if (call_defer(call, members)) {
+    if (call_defer(call, members) || call_defer_bytes(call, bytes)) {
         free(sets);
         return NULL;
     }

@@ -95,7 +95,8 @@ bool stream_range_last(struct call *call, size_t index, struct stream_id *out)
 uint64_t stream_entry_steps(const struct stream *stream, uint64_t count)
 {
     const uint64_t found = count < stream->count ? count : stream->count;
-    return found == 0 ? 0 : found + stream->size / stream->count * found / CALL_STEP_BYTES;
+    const uint64_t bytes = found == 0 ? 0 : stream->size / stream->count * found + stream->largest;
+    return found + (bytes < stream->size ? bytes : stream->size) / CALL_STEP_BYTES;
 }
 
 void reply_stream_id(struct reply_writer *writer, struct stream_id id)

@@ -41,7 +41,7 @@ bool command_spends_value(const struct command *command)
 static bool store_string(struct call *call, struct bytes value, uint64_t expire_at_ms)
 {
     struct object *object;
-    if (TORC_UNLIKELY(value.size >= SPEND_SIZE_MIN) && call->large != NULL) {
+    if (TORC_UNLIKELY(value.size >= SPEND_SIZE_MIN) && call->may_spend) {
         return store_large(call, value, expire_at_ms);
     }
     if (keyspace_set_string(call->keys, call->argv[1], call->hash, value, expire_at_ms, &object) !=

@@ -35,13 +35,15 @@ bool zset_inputs_open(struct call *call, size_t first, size_t count, struct zset
         call_find(call, key, key_hash(key));
     }
     uint64_t members = 0;
+    uint64_t bytes = 0;
     for (size_t i = 0; i < count; i++) {
         if (!open_one(call, first + i, &inputs[i])) {
             return false;
         }
         members += inputs[i].count;
+        bytes += inputs[i].object == NULL ? 0 : object_memory(inputs[i].object);
     }
-    return !call_defer(call, members);
+    return !call_defer(call, members) && !call_defer_bytes(call, bytes);
 }
 
 bool zset_input_score(const struct zset_input *input, struct bytes member, double *score)

@@ -2,6 +2,7 @@
  * Ranges of sorted sets, by rank, score or member: returned, counted, and stored under another key.
  */
 #include "base/error.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/zset.h"
 
@@ -112,7 +113,7 @@ static void reply_range(struct call *call, enum zset_range_kind kind, bool down,
         reply_array(call->reply, 0);
         return;
     }
-    if (call_defer(call, span.count)) {
+    if (defer_members(call, zset, span.count, zset_count(zset))) {
         return;
     }
     bool from_top = options.range.down;
@@ -187,7 +188,7 @@ void zrangestore_command(struct call *call)
     if (zset != NULL) {
         span = limited(&options, zset_range_in(&options.range, zset));
     }
-    if (call_defer(call, span.count)) {
+    if (defer_members(call, zset, span.count, zset == NULL ? 0 : zset_count(zset))) {
         return;
     }
     struct zset_large *result = zset_large_create();

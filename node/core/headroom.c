@@ -1,73 +1,233 @@
 #include "node/core/headroom.h"
 
+#include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/common.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
+#include "node/store/databases.h"
 
-#define RESIDENT_PERCENT 107 /* of --memory, with the copy */
-#define SMALL_PERCENT 2      /* of --memory: smaller copies fit into that margin */
+#define RESIDENT_PERCENT 105 /* of --memory, with the copy */
+#define EVICT_TO_PERCENT 101 /* lower, because compaction leaves some pages partly used */
+#define SMALL_PERCENT 2      /* of --memory: smaller copies fit into the margin */
 #define PATIENCE_MS 3000
+#define JUDGE_FIRST_MS 25 /* by then the workers have returned freed pages to the system */
+#define JUDGE_MS 250
+#define AFTERMATH_MS 1000 /* for so long the copies may stay */
 #define LOOK_NS 2000000
 
-static bool has_room(struct node *node, struct headroom *claim, uint64_t size)
+enum room { ROOM_YES, ROOM_SOON, ROOM_NEVER };
+
+struct need {
+    uint64_t size;
+    uint64_t kept; /* of the led slots, which cannot be evicted meanwhile */
+    bool certain;  /* the copy is made in any case, so a part of the room is better than none */
+};
+
+static uint64_t one_percent(const struct node *node)
 {
-    const uint64_t percent =
-        atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed) / 100;
-    if (percent == 0 || size <= percent * SMALL_PERCENT || !node_may_evict(node)) {
-        return true;
-    }
-    const uint64_t resident = allocator_resident_bytes();
-    if (resident + HELPERS * size <= percent * RESIDENT_PERCENT) {
-        return true; /* even if others do the same at this moment */
-    }
+    return atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed) / 100;
+}
+
+/* The resident size that compaction could reach. */
+static int64_t compacted_size(void)
+{
+    struct allocator_stats stats = {0};
+    (void)allocator_stats(&stats);
+    const uint64_t unused = stats.active > stats.allocated ? stats.active - stats.allocated : 0;
+    return (int64_t)allocator_resident_bytes() - (int64_t)unused;
+}
+
+static int64_t evictable(const struct node *node, const struct need *need)
+{
+    const int64_t bytes = node_led_memory(node) - (int64_t)need->kept;
+    return bytes > 0 && node_may_evict(node) ? bytes : 0;
+}
+
+/* By how much the node would exceed that share of --memory, without evicting. */
+static int64_t excess(const struct node *node, const struct need *need, uint64_t percent)
+{
+    return compacted_size() - (int64_t)node_freeing(node) + (int64_t)need->size -
+           (int64_t)(one_percent(node) * percent);
+}
+
+/* Tells the workers how much to evict. False if waiting is useless: then they evict nothing. */
+static bool set_ceiling(struct node *node, struct headroom *claim, const struct need *need)
+{
+    const int64_t percent = (int64_t)one_percent(node);
+    const int64_t led = node_led_memory(node);
+    const int64_t ceiling = atomic_load(&node->headroom_ceiling);
+    const bool stuck = claim->judged_ms != 0 && ceiling != 0 && led > ceiling && led >= claim->led;
+    const int64_t most = stuck ? 0 : evictable(node, need);
+    const bool useful =
+        excess(node, need, RESIDENT_PERCENT) <= most || (need->certain && most > percent);
+    /* If compaction has not made the room after the first evictions, more of them must. */
+    const int64_t wanted =
+        claim->judged_ms == 0
+            ? excess(node, need, EVICT_TO_PERCENT)
+            : (int64_t)(allocator_resident_bytes() + need->size) - percent * EVICT_TO_PERCENT;
+    const int64_t evicted = wanted < 0 ? 0 : wanted < most ? wanted : most;
+    claim->led = led;
+    atomic_store(&node->headroom_ceiling, useful && most > 0 ? led - evicted + 1 : 0);
+    return useful;
+}
+
+static bool take_turn(struct node *node, struct headroom *claim, uint64_t size)
+{
     uint64_t nobody = 0;
-    claim->has_turn =
-        claim->has_turn || atomic_compare_exchange_strong(&node->headroom_bytes, &nobody, size);
-    return claim->has_turn && resident + size <= percent * RESIDENT_PERCENT;
+    if (claim->has_turn) {
+        atomic_store(&node->headroom_bytes, size);
+    } else {
+        claim->has_turn = atomic_compare_exchange_strong(&node->headroom_bytes, &nobody, size);
+    }
+    return claim->has_turn;
+}
+
+static enum room look(struct node *node, struct headroom *claim, const struct need *need)
+{
+    const uint64_t size = need->size;
+    const uint64_t most = one_percent(node) * RESIDENT_PERCENT;
+    const uint64_t resident = allocator_resident_bytes();
+    const uint64_t now_ms = clock_monotonic_ms();
+    atomic_store(&node->headroom_until_ms, now_ms + AFTERMATH_MS);
+    /* Without the turn, others may do the same at this moment. */
+    if (resident + HELPERS * size <= most ||
+        (take_turn(node, claim, size) && resident + size <= most)) {
+        return ROOM_YES;
+    }
+    atomic_store(&node->intake_waits_until_ms, now_ms + INTAKE_WAITING_MS);
+    if (claim->since_ms == 0) {
+        claim->since_ms = now_ms;
+        claim->judged_ms = 0;
+        workers_look_again(node); /* they make the room */
+    }
+    const uint64_t judge_ms =
+        claim->judged_ms == 0 ? claim->since_ms + JUDGE_FIRST_MS : claim->judged_ms + JUDGE_MS;
+    if (claim->has_turn && now_ms >= judge_ms) {
+        if (!set_ceiling(node, claim, need)) {
+            return ROOM_NEVER;
+        }
+        claim->judged_ms = now_ms;
+    }
+    return now_ms >= claim->since_ms + PATIENCE_MS || atomic_load(&node->stopping) ? ROOM_NEVER
+                                                                                   : ROOM_SOON;
+}
+
+static bool is_limited(const struct node *node)
+{
+    return one_percent(node) != 0 && allocator_is_known();
 }
 
 bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size)
 {
-    claim->granted = claim->granted || has_room(node, claim, size);
-    if (claim->granted) {
-        return true;
-    }
-    const uint64_t now_ms = clock_monotonic_ms();
-    atomic_store(&node->intake_waits_until_ms, now_ms + INTAKE_WAITING_MS);
-    if (claim->since_ms == 0) {
-        claim->since_ms = now_ms;
-        workers_look_again(node); /* they make the room */
-    }
-    claim->granted = now_ms >= claim->since_ms + PATIENCE_MS || atomic_load(&node->stopping);
+    claim->granted = claim->granted || !is_limited(node) ||
+                     size <= one_percent(node) * SMALL_PERCENT ||
+                     look(node, claim, &(struct need){.size = size, .certain = true}) != ROOM_SOON;
     return claim->granted;
-}
-
-void headroom_await(struct node *node, struct headroom *claim, uint64_t size)
-{
-    while (!headroom_ask(node, claim, size)) {
-        nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
-    }
 }
 
 void headroom_end(struct node *node, struct headroom *claim)
 {
     if (claim->has_turn) {
+        atomic_store(&node->headroom_ceiling, 0);
         atomic_store(&node->headroom_bytes, 0);
     }
     *claim = (struct headroom){0};
 }
 
-uint64_t headroom_for_arguments(const struct command *command, const struct bytes *argv,
-                                size_t argc)
+/* ---- helpers ---- */
+
+/* False: there will be no room. */
+static bool await_room(struct worker *helper, struct need need)
 {
-    if ((command->flags & COMMAND_DENYOOM) == 0 || command_spends_value(command)) {
-        return 0;
+    struct node *node = helper->node;
+    struct headroom *claim = &helper->headroom;
+    const uint64_t small = one_percent(node) * SMALL_PERCENT;
+    claim->unasked += need.size;
+    if (claim->unasked <= small || !is_limited(node)) {
+        return true;
     }
-    uint64_t size = 0;
-    for (size_t i = 1; i < argc; i++) {
-        size += argv[i].size;
+    need.size = need.size > small ? need.size : small;
+    enum room room;
+    while ((room = look(node, claim, &need)) == ROOM_SOON) {
+        nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
     }
-    return size;
+    claim->unasked = 0;
+    claim->since_ms = 0;
+    if (claim->has_turn && atomic_load(&node->headroom_ceiling) != 0) {
+        /* The copy may be a stored value, which needs no room twice. */
+        atomic_fetch_add(&node->headroom_ceiling, (int64_t)need.size);
+    }
+    return room == ROOM_YES;
+}
+
+bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept)
+{
+    if (thread->is_helper && !thread->headroom.refused) {
+        thread->headroom.refused = !await_room(thread, (struct need){.size = size, .kept = kept});
+    }
+    return !thread->headroom.refused;
+}
+
+bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept)
+{
+    const struct node *node = helper->node;
+    const struct need need = {.size = size, .kept = kept};
+    helper->headroom.refused = is_limited(node) && size > one_percent(node) * SMALL_PERCENT &&
+                               excess(node, &need, RESIDENT_PERCENT) > evictable(node, &need);
+    return !helper->headroom.refused;
+}
+
+static bool make_room(struct call *call, uint64_t size)
+{
+    struct worker *helper = call->worker;
+    const bool grows = (call->command->flags & COMMAND_DENYOOM) != 0;
+    /* Eviction spares the slot. A scratch keyspace is no slot. */
+    const bool is_led = call->copy != NULL && call->copy->role == COPY_PRIMARY;
+    const uint64_t kept = is_led ? databases_memory(call->keys) : 0;
+    if (helper->headroom.can_undo || (grows && !call->inner && !call->applying)) {
+        return headroom_await(helper, size, kept);
+    }
+    (void)await_room(helper, (struct need){size, kept, .certain = true});
+    return true;
+}
+
+/* What the command copies of its arguments: into the store, and into its effect. */
+static uint64_t argument_copies(const struct call *call)
+{
+    const unsigned flags = call->command->flags;
+    uint64_t all = 0;
+    struct bytes largest = {NULL, 0};
+    if ((flags & COMMAND_DENYOOM) == 0 || (flags & COMMAND_SCRIPT) != 0 ||
+        ((flags & COMMAND_BATCH) != 0 && call->worker->headroom.can_undo)) {
+        return 0; /* those that it executes ask one by one */
+    }
+    for (size_t i = 1; i < call->argc; i++) {
+        all += call->argv[i].size;
+        largest = call->argv[i].size > largest.size ? call->argv[i] : largest;
+    }
+    const uint64_t stored = call->may_spend && command_spends_value(call->command) ? 0 : all;
+    const uint64_t sent = call_may_refer_to(call, largest) ? all - largest.size : all;
+    return stored + (call->effects != NULL ? sent : 0);
+}
+
+void headroom_call(struct call *call)
+{
+    struct large_value *outer = call->large;
+    struct large_value own = {0};
+    struct buf *out = call->reply->out;
+    const size_t before = buf_size(out);
+    call->large = outer != NULL ? outer : &own;
+    call->large->make_room = make_room;
+    const bool has_room = make_room(call, argument_copies(call));
+    if (has_room) {
+        call->command->handler(call);
+    }
+    if (!has_room || (call->deferred && call->worker->headroom.refused)) {
+        out->end = out->start + before;
+        call->deferred = false;
+        reply_error(call->reply, HEADROOM_ERROR);
+    }
+    call->large = outer;
 }

@@ -1,37 +1,52 @@
 /*
- * Room under --memory for a second copy of a large value: a reply, or an argument while it is being
- * stored. Whoever is about to make one waits until eviction and compaction have made that room,
- * one at a time. Nobody is refused: after some seconds the copy is made anyway. Any thread.
+ * Room under --memory for copies of large values: replies, arguments while they are stored,
+ * effects, Lua's strings. Whoever is about to make one waits until eviction and compaction have
+ * made that room, one at a time. The measure is the resident size, so earlier copies count too.
+ *
+ * If there will be no room, a request that can fail as a whole is refused. Other copies are made
+ * anyway: plain reads, and effects at a replica.
  */
 #ifndef TORC_NODE_CORE_HEADROOM_H
 #define TORC_NODE_CORE_HEADROOM_H
 
 #include "base/attributes.h"
-#include "base/bytes.h"
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
-struct command;
+struct call;
 struct node;
+struct worker;
 
-/* One claim. Zeroed = none. */
+#define HEADROOM_ERROR                                                                             \
+    "OOM command not allowed when used memory > 'maxmemory': there is no room for the copies of "  \
+    "its values"
+
+/* The claim of one link or helper. Zeroed = none. */
 struct headroom {
-    uint64_t since_ms; /* when it began to wait; monotonic clock */
-    bool has_turn;     /* node->headroom_bytes is this one's */
-    bool granted;
+    uint64_t since_ms;  /* when it began to wait; monotonic clock; 0 = it does not wait */
+    uint64_t judged_ms; /* when it last set the ceiling for eviction */
+    int64_t led;        /* node_led_memory at that time */
+    bool has_turn;      /* node->headroom_bytes is this one's */
+    bool granted;       /* of a link */
+    /* of a helper, until its task ends */
+    uint64_t unasked; /* bytes of small copies since it last asked */
+    bool can_undo;    /* a script or a transaction runs, which fails as a whole if `refused` */
+    bool refused;
 };
 
-/* True if the copy may be made now. Otherwise ask again soon. */
+/* For a link: true if the copy may be made now. Otherwise ask again soon. */
 bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size) TORC_MUST_USE;
-/* For helpers: sleeps until it may. */
-void headroom_await(struct node *node, struct headroom *claim, uint64_t size);
-/* The copy has been made, or is not wanted. */
+/* The copies have been made, or are not wanted. */
 void headroom_end(struct node *node, struct headroom *claim);
 
-/* How much of its arguments a command holds twice while it stores them. */
-uint64_t headroom_for_arguments(const struct command *command, const struct bytes *argv,
-                                size_t argc);
+/* A helper sleeps until there is room; a worker makes only small copies, and never waits. `kept`:
+ * bytes that cannot be evicted meanwhile. False: there is no room, and thread->headroom.refused is
+ * set. */
+bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept) TORC_MUST_USE;
+/* The same, but only looks, and evicts nothing: before work that will ask in several steps. */
+bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) TORC_MUST_USE;
+/* Calls the handler on a helper, with room for what it copies. May reply HEADROOM_ERROR instead. */
+void headroom_call(struct call *call);
 
 #endif

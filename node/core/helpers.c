@@ -118,6 +118,7 @@ static void *help(void *context)
         pthread_mutex_unlock(&helpers->lock);
         worker_begin(self);
         task->run(task, self, stopping);
+        headroom_end(self->node, &self->headroom);
         worker_trim_arguments(self);
         struct worker *worker = task->worker;
         if (TORC_UNLIKELY(buf_size(&self->messages) > 0)) {
@@ -180,6 +181,12 @@ void helpers_post(struct worker *worker, struct task *task)
     helpers->last = &task->next;
     pthread_cond_signal(&helpers->posted);
     pthread_mutex_unlock(&helpers->lock);
+}
+
+void helpers_yield(struct worker *worker, struct task *task)
+{
+    task->worker = worker;
+    mailbox_post(&worker->tasks_done, &task->mail);
 }
 
 void helpers_collect(struct worker *worker)

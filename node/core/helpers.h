@@ -54,6 +54,8 @@ void helpers_stop(struct helpers *helpers);
 bool helpers_are_free(struct helpers *helpers);
 /* The task belongs to the helpers until it is done. */
 void helpers_post(struct worker *worker, struct task *task);
+/* The worker calls `done` in the next round of its loop, after it has served others. */
+void helpers_yield(struct worker *worker, struct task *task);
 /* Of the worker: ends the tasks that have run. */
 void helpers_collect(struct worker *worker);
 /* The same for refusable tasks that were posted before that time and still cannot begin, because

@@ -164,13 +164,15 @@ struct node {
     _Atomic uint64_t intake_got;                   /* what has come of them */
     _Atomic uint64_t intake_read;                  /* read since the resident size was measured */
     _Atomic uint64_t intake_waits_until_ms;        /* one waits for room; monotonic clock */
-    _Atomic uint64_t headroom_bytes;               /* to be kept free: see headroom.h */
-    _Atomic bool intake_first[INTAKE_SOURCES];     /* one of them may exceed the total */
-    _Atomic uint64_t resident_bytes;               /* of the process, when it was measured */
-    _Atomic uint64_t resident_at_us;               /* monotonic clock */
-    _Atomic uint32_t waiting_commands;             /* queued in this node's slots: see blocking.h */
-    _Atomic bool values_kept;                      /* in any of kept_slots */
-    _Atomic uint64_t kept_slots[SLOT_COUNT / 64];  /* values are kept for clients: see blocking.c */
+    _Atomic uint64_t headroom_bytes;              /* of the copy whose turn it is: see headroom.h */
+    _Atomic int64_t headroom_ceiling;             /* of node_led_memory, for that copy; 0 = none */
+    _Atomic uint64_t headroom_until_ms;           /* copies may exist until then; monotonic clock */
+    _Atomic bool intake_first[INTAKE_SOURCES];    /* one of them may exceed the total */
+    _Atomic uint64_t resident_bytes;              /* of the process, when it was measured */
+    _Atomic uint64_t resident_at_us;              /* monotonic clock */
+    _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */
+    _Atomic bool values_kept;                     /* in any of kept_slots */
+    _Atomic uint64_t kept_slots[SLOT_COUNT / 64]; /* values are kept for clients: see blocking.c */
     _Atomic uint64_t led_bytes;          /* size of the slots it leads, when last measured */
     _Atomic uint64_t led_seen_at_bytes;  /* size of all keys and values at that moment */
     _Atomic int64_t copied_since_bytes;  /* growth since then of the slots it only copies */
@@ -227,6 +229,26 @@ static inline bool node_may_evict(const struct node *node)
     return policy != EVICTION_NONE &&
            (!eviction_only_volatile(policy) || store_has_volatile_keys(node->store) ||
             store_has_volatile_keys(node->incoming_store));
+}
+/* Bytes that wait to be freed; they are part of node_memory. Any thread. */
+static inline size_t node_freeing(const struct node *node)
+{
+    return store_freeing(node->store) + store_freeing(node->incoming_store);
+}
+/* Memory of keys and values, without deleted ones that wait to be freed. */
+static inline int64_t node_kept_memory(const struct node *node)
+{
+    return (int64_t)node_memory(node) - (int64_t)node_freeing(node);
+}
+/* The size of the slots that this node leads: as it was last measured, and what all memory has
+ * grown since, except for the copies. */
+static inline int64_t node_led_memory(const struct node *node)
+{
+    int64_t memory = node_kept_memory(node);
+    int64_t then = (int64_t)atomic_load_explicit(&node->led_seen_at_bytes, memory_order_relaxed);
+    int64_t copied = atomic_load_explicit(&node->copied_since_bytes, memory_order_relaxed);
+    int64_t led = (int64_t)atomic_load_explicit(&node->led_bytes, memory_order_relaxed);
+    return led + memory - then - copied;
 }
 
 /* Counts what helpers are to do in a slot: see slot_is_busy. Any thread. */

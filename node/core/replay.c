@@ -2,7 +2,7 @@
 
 #include "node/core/guesses.h"
 #include "node/resp/element.h"
-#include "node/resp/reply.h"
+#include "node/resp/request_text.h"
 
 #include <string.h>
 #include <strings.h>
@@ -30,7 +30,7 @@ void replay_deinit(struct replay *replay)
 
 static void forget_wanted(struct replay *replay)
 {
-    buf_reset(&replay->wanted, SIZE_MAX);
+    buf_reset(&replay->wanted, ROUND_BYTES_MAX);
     buf_reset(&replay->asked, SIZE_MAX);
     replay->wanted_arguments = 0;
 }
@@ -106,6 +106,16 @@ static bool give_reply(struct replay *replay, uint64_t hash, struct buf *out)
     replay->certain = next > replay->certain ? next : replay->certain;
     buf_append(out, reply.data, reply.size);
     return true;
+}
+
+size_t replay_copies(const struct replay *replay, const struct replay_command *command)
+{
+    struct asked asked;
+    struct bytes reply = {NULL, 0};
+    if (replay->at < buf_size(&replay->replies)) {
+        (void)read_reply(replay, replay->at, &asked, &reply);
+    }
+    return reply.size + arguments_size(command->argv, command->argc);
 }
 
 static bool may_guess(const struct replay *replay)
@@ -193,7 +203,7 @@ enum replay_step replay_move(struct replay *replay, const struct replay_command 
     return step;
 }
 
-bool replay_add(struct replay *replay, struct bytes replies)
+bool replay_add(struct replay *replay, struct bytes replies, bool spend)
 {
     const size_t count = buf_size(&replay->asked) / sizeof(struct asked);
     for (size_t i = 0; i < count; i++) {
@@ -205,7 +215,7 @@ bool replay_add(struct replay *replay, struct bytes replies)
         memcpy(&asked, buf_head(&replay->asked) + i * sizeof(asked), sizeof(asked));
         asked.reply_size = (uint32_t)size;
         buf_append(&replay->replies, &asked, sizeof(asked));
-        buf_append(&replay->replies, replies.data, size);
+        (spend ? buf_append_spent : buf_append)(&replay->replies, replies.data, size);
         replies = (struct bytes){replies.data + size, replies.size - size};
         if (i == 0) { /* whatever came before it was true */
             replay->certain = buf_size(&replay->replies);

@@ -74,13 +74,16 @@ enum replay_step replay_next(struct replay *replay, const struct replay_command 
  * the push need not be awaited. Only if replay->splits. */
 enum replay_step replay_move(struct replay *replay, const struct replay_command *command,
                              struct buf *out) TORC_MUST_USE;
+/* The bytes that replay_next is about to copy: the command, and its reply if that is there. */
+size_t replay_copies(const struct replay *replay, const struct replay_command *command);
 /* True if the script has got a reply that may be wrong. */
 static inline bool replay_is_guessing(const struct replay *replay)
 {
     return buf_size(&replay->wanted) > 0 || replay->instead.size > 0;
 }
-/* The replies to all commands that are wanted, one after the other. False: some are missing. */
-bool replay_add(struct replay *replay, struct bytes replies) TORC_MUST_USE;
+/* The replies to all commands that are wanted, one after the other; spent (base/spend.h) if
+ * `spend`. False: some are missing. */
+bool replay_add(struct replay *replay, struct bytes replies, bool spend) TORC_MUST_USE;
 /* The script has replied. False: it was misled before. */
 bool replay_end(struct replay *replay) TORC_MUST_USE;
 

@@ -13,6 +13,7 @@
 #include "node/commands/key_events.h"
 #include "node/core/answer.h"
 #include "node/core/command_stats.h"
+#include "node/core/headroom.h"
 #include "node/core/node.h"
 #include "node/core/streams.h"
 #include "node/os/mailbox.h"
@@ -133,11 +134,12 @@ struct worker {
     struct store *scratch;             /* where it brings values together; NULL until needed */
     struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
     struct guesses *guesses;           /* what scripts over several slots get; NULL until needed */
-    struct replay *replay;   /* a script is executed that has keys in several slots; or NULL */
-    uint32_t deferred_bytes; /* that the command just deferred will copy */
-    bool pops_first;         /* the last pop from several slots found a value at its first key */
-    bool crosses;            /* a script wants a key of another slot, and was undone */
-    struct instead *instead; /* to be carried out in its place, see execute.h; usually NULL */
+    struct replay *replay;    /* a script is executed that has keys in several slots; or NULL */
+    struct headroom headroom; /* of a helper */
+    bool pops_first;          /* the last pop from several slots found a value at its first key */
+    bool crosses;             /* a script wants a key of another slot, and was undone */
+    struct instead *instead;  /* to be carried out in its place, see execute.h; usually NULL */
+    bool has_large_request;   /* it is under way, and has a batch of its own */
     struct late_copy *late_copy;  /* of the request under way; usually NULL */
     uint64_t wait_ms;             /* how long the WAIT that was just executed has to wait */
     bool has_lease;               /* when the present batch began */

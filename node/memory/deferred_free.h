@@ -14,12 +14,7 @@
 struct argument_list;
 struct worker;
 
-/* Bytes that wait to be freed; they are part of node_memory. Any thread. */
-static inline size_t node_freeing(const struct node *node)
-{
-    return store_freeing(node->store) + store_freeing(node->incoming_store);
-}
-/* The keys in them. Any thread. */
+/* The keys that wait to be freed. Any thread. */
 static inline uint64_t node_objects_freeing(const struct node *node)
 {
     return store_objects_left(node->store) + store_objects_left(node->incoming_store);

@@ -139,11 +139,12 @@ uint64_t memory_led_part(const struct node *node, uint64_t bytes)
 static int64_t led_limit(const struct node *node, uint64_t limit)
 {
     const int64_t part = (int64_t)memory_led_part(node, data_limit(node, limit));
-    const int64_t replies =
-        (int64_t)(unread(node) > headroom(node) ? unread(node) : headroom(node));
+    const int64_t replies = (int64_t)unread(node);
     /* What was read must stay: as much as the replies, and a little more. */
     const int64_t spare = part > replies + replies / 8 ? part - replies - replies / 8 : 0;
     int64_t left = part - (int64_t)passing(node) - (replies < spare ? replies : spare);
+    const int64_t ceiling = atomic_load_explicit(&node->headroom_ceiling, memory_order_relaxed);
+    left = ceiling != 0 && ceiling < left ? ceiling : left;
     return left > 0 ? left : 0;
 }
 
@@ -153,33 +154,16 @@ bool memory_is_short(const struct node *node)
     return limit != 0 && node_memory(node) + passing(node) + unread(node) > data_limit(node, limit);
 }
 
-/* Memory of keys and values, without deleted ones that wait to be freed. */
-static int64_t kept_memory(const struct node *node)
-{
-    return (int64_t)node_memory(node) - (int64_t)node_freeing(node);
-}
-
-/* The size of the slots that this node leads: as it was last measured, and what all memory has
- * grown since, except for the copies. */
-static int64_t led_memory(const struct node *node)
-{
-    int64_t memory = kept_memory(node);
-    int64_t then = (int64_t)atomic_load_explicit(&node->led_seen_at_bytes, memory_order_relaxed);
-    int64_t copied = atomic_load_explicit(&node->copied_since_bytes, memory_order_relaxed);
-    int64_t led = (int64_t)atomic_load_explicit(&node->led_bytes, memory_order_relaxed);
-    return led + memory - then - copied;
-}
-
 /* By how many bytes they exceed their share of --memory. */
 static int64_t above_share(const struct node *node, uint64_t limit)
 {
-    return led_memory(node) - led_limit(node, limit);
+    return node_led_memory(node) - led_limit(node, limit);
 }
 
 bool memory_would_hold(const struct node *node, uint64_t size)
 {
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    return led_memory(node) + (int64_t)size <=
+    return node_led_memory(node) + (int64_t)size <=
            (int64_t)memory_led_part(node, data_limit(node, limit));
 }
 
@@ -299,7 +283,7 @@ void memory_take_stock(struct node *node)
     uint64_t led = store_eviction_memory(node->store); /* marks exist only for keys that it leads */
     size_t led_slots = 0;
     size_t copied_slots = 0;
-    int64_t kept = kept_memory(node);
+    int64_t kept = node_kept_memory(node);
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         if (!slot_try_lock(slot)) {
@@ -341,6 +325,9 @@ static void watch_overhead(struct node *node, int64_t resident, int64_t limit,
         limit != 0 && resident > limit / 100 * OVER_PERCENT ? OVERHEAD_OVER_MS : OVERHEAD_MS;
     since_ms = since_ms < window_ms ? since_ms : window_ms;
     node->memory_watch.looked_ms = now_ms;
+    if (above > overhead && now_ms < atomic_load(&node->headroom_until_ms)) {
+        return; /* copies of a large value: they have their room, and go before an average would */
+    }
     overhead += overhead == 0 ? above : (above - overhead) * since_ms / window_ms;
     atomic_store_explicit(&node->memory_overhead, overhead, memory_order_relaxed);
 }

@@ -41,7 +41,9 @@ void rdb_from_object(struct bytes object, struct buf *out)
     write_u8(out, type == DUMP_TIMED_HASH ? RDB_HASH_TIMED : types[type]);
     if (type == OBJECT_STRING) {
         char scratch[INTEGER_TEXT_SIZE_MAX];
-        rdb_write_string(out, dump_read_string(&in, scratch));
+        const struct bytes string = dump_read_string(&in, scratch);
+        rdb_write_length(out, string.size);
+        buf_append_spent(out, string.data, string.size);
     } else if (type == OBJECT_STREAM) {
         rdb_write_stream(&in, out);
         version = RDB_VERSION_OF_STREAMS;

@@ -241,7 +241,6 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
         return false;
     }
     struct reply_writer writer = {.out = &worker->effects, .protocol = 2};
-    struct large_value large = {0}; /* nobody needs the effect again */
     struct call call = {.command = command,
                         .argv = argv,
                         .argc = argc,
@@ -251,7 +250,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                         .worker = worker,
                         .may_defer = application->may_defer,
                         .applying = true,
-                        .large = &large};
+                        .may_spend = worker->is_helper};
     if (worker->events != NULL &&
         worker->node->slots[application->slot].copy.role == COPY_PRIMARY) {
         call.events = worker->events; /* of a transaction that was decided */
@@ -259,14 +258,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
     if (command->first_key > 0) {
         call.hash = key_hash(argv[command->first_key]);
     }
-    if (TORC_UNLIKELY(worker->is_helper)) {
-        struct headroom claim = {0};
-        headroom_await(worker->node, &claim, headroom_for_arguments(command, argv, argc));
-        command->handler(&call);
-        headroom_end(worker->node, &claim);
-    } else {
-        command->handler(&call);
-    }
+    worker->is_helper ? headroom_call(&call) : command->handler(&call);
     if (writer.errors > 0) {
         log_error(&worker->node->log, "an effect on slot %u failed at this replica: %.*s",
                   application->slot, (int)argv[0].size, argv[0].data);

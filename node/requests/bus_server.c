@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #define KEEP_BYTES (64u * 1024)
+#define HEAD_ARGUMENTS 5 /* the key of a script is the last of them */
 #define READ_SIZE (64u * 1024)
 #define WORKING_PERIOD_MS 25   /* less than a quarter of the shortest --proxy-timeout-ms */
 #define GREETING_LIMIT_MS 5000 /* peers send their hello at once, port scanners do not */
@@ -420,17 +421,20 @@ static const struct command *parse_command(struct bus_connection *bus, const str
                                                                                            : NULL;
 }
 
-/* The same for a large request that only a helper has to parse: `head` gets its name and its key.
- * NULL if it is not such a request. */
+/* The same for a large request that only a helper has to parse: `head` gets its arguments up to
+ * the first key. NULL if it is not such a request. */
 static const struct command *peek_command(const struct node *node, const struct frame *frame,
-                                          struct bytes head[2])
+                                          struct bytes head[HEAD_ARGUMENTS])
 {
-    const unsigned parsed_by_worker = COMMAND_BLOCKING | COMMAND_TOGETHER | COMMAND_HAS_FORMS;
-    const size_t argc = request_peek(frame->payload, head, 2);
+    const unsigned parsed_by_worker = COMMAND_BLOCKING | COMMAND_HAS_FORMS;
+    const size_t argc = request_peek(frame->payload, head, HEAD_ARGUMENTS);
     const struct command *command = argc < 2 ? NULL : command_find(node->commands, head[0]);
-    return command != NULL && command->handler != NULL && command->first_key == 1 &&
-                   (command->flags & parsed_by_worker) == 0 && command_arity_ok(command, argc) &&
-                   (frame->flags & FRAME_FLAG_TRACKED) == 0
+    if (command == NULL || command->handler == NULL || (command->flags & parsed_by_worker) != 0 ||
+        !command_arity_ok(command, argc) || (frame->flags & FRAME_FLAG_TRACKED) != 0) {
+        return NULL;
+    }
+    const size_t key = (size_t)command->first_key;
+    return (key > 0 ? key < HEAD_ARGUMENTS && key < argc : (command->flags & COMMAND_LONG) != 0)
                ? command
                : NULL;
 }
@@ -490,7 +494,7 @@ static void count_request(struct worker *worker, const struct command *command)
 static bool serve_request(struct bus_connection *bus, const struct frame *received)
 {
     struct worker *worker = bus->worker;
-    struct bytes head[2];
+    struct bytes head[HEAD_ARGUMENTS];
     const struct bytes *argv = head;
     size_t argc = 2;
     struct frame bare = *received; /* without the name and the terms */

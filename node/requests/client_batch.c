@@ -186,7 +186,9 @@ static bool execute_large(struct connection *connection, char *data, size_t end,
     }
     connection->large_request = (struct bytes){data + end - size, size};
     worker->may_execute = false; /* a helper does it: see long_command.h */
+    worker->has_large_request = true;
     (void)execute_requests(connection, prepared, 1);
+    worker->has_large_request = false;
     late_copy_finish(connection, NULL);
     worker->may_execute = worker->has_lease;
     /* Large requests leave in parts: what follows would overtake it. */
@@ -216,7 +218,7 @@ static void keep_input(const struct client_input *input, struct buf *rest)
         buf_consume(in, used);
     }
     if (buf_size(in) == 0 && !in->failed) {
-        buf_reset(in, 0);
+        deferred_free_buffer(connection->worker, in);
     }
     if (connection->large.intake.bytes > 0 && buf_size(in) < CONNECTION_READ_TRUST) {
         large_request_end(connection);

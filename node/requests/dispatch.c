@@ -12,8 +12,10 @@
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
 #include "node/requests/gather.h"
+#include "node/requests/keys_by_slot.h"
 #include "node/requests/late_copy.h"
 #include "node/requests/late_reply.h"
+#include "node/requests/late_route.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
 #include "node/requests/operation.h"
@@ -56,33 +58,14 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared)
     }
 }
 
-/* True if all keys are in the slot of the first one. */
-static bool keys_in_one_slot(const struct command *command, const struct bytes *argv, size_t argc,
-                             uint16_t slot)
-{
-    size_t end = command_keys_end(command, argv, argc);
-    for (size_t i = command_key_next(command, (size_t)command->first_key); i < end;
-         i = command_key_next(command, i)) {
-        if (slot_of_key(argv[i]) != slot) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool is_split(enum command_route route)
-{
-    return route == ROUTE_SPLIT_ARRAY || route == ROUTE_SPLIT_SUM || route == ROUTE_SPLIT_OK;
-}
-
 static bool is_node_wide(enum command_route route)
 {
-    return route != ROUTE_LOCAL && route != ROUTE_SLOT && !is_split(route);
+    return route != ROUTE_LOCAL && route != ROUTE_SLOT && !route_is_split(route);
 }
 
-/* Creates an operation for a request that cannot be answered now. NULL if there is no memory. */
-static struct operation *make_operation(struct connection *connection,
-                                        const struct execution *execution)
+/* Creates an operation, still without its request. NULL if there is no memory. */
+static struct operation *make_empty_operation(struct connection *connection,
+                                              const struct execution *execution)
 {
     struct operation *operation = operation_create(
         connection->worker, execution->asker != NULL ? execution->asker : &client_asker);
@@ -97,14 +80,25 @@ static struct operation *make_operation(struct connection *connection,
         if (execution->write_name != NULL) {
             operation_set_name(operation, execution->write_name, execution->write_name_age_ms);
         }
-        if (TORC_UNLIKELY(connection->large_request.size > 0 && execution->write_name == NULL &&
-                          !execution->instead)) {
-            connection_take_request(connection, &operation->request);
-        } else if (TORC_UNLIKELY(execution->instead || connection->large_request.size > 0)) {
-            late_copy_write(operation, execution->argc, execution->argv);
-        } else {
-            request_append(&operation->request, execution->argc, execution->argv);
-        }
+    }
+    return operation;
+}
+
+/* Creates an operation for a request that cannot be answered now. NULL if there is no memory. */
+static struct operation *make_operation(struct connection *connection,
+                                        const struct execution *execution)
+{
+    struct operation *operation = make_empty_operation(connection, execution);
+    if (operation == NULL) {
+        return NULL;
+    }
+    if (TORC_UNLIKELY(connection->large_request.size > 0 && execution->write_name == NULL &&
+                      !execution->instead)) {
+        connection_take_request(connection, &operation->request);
+    } else if (TORC_UNLIKELY(execution->instead || connection->large_request.size > 0)) {
+        late_copy_write(operation, execution->argc, execution->argv);
+    } else {
+        request_append(&operation->request, execution->argc, execution->argv);
     }
     return operation;
 }
@@ -222,7 +216,7 @@ static void reply_crossslot(struct worker *worker, const struct execution *execu
 {
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = execution->protocol};
     size_t before = buf_size(writer.out);
-    reply_error(&writer, "CROSSSLOT Keys in request don't hash to the same slot");
+    reply_error(&writer, CROSSSLOT_ERROR);
     count_refusal(worker, execution->command, before);
 }
 
@@ -320,6 +314,32 @@ static void await_begun(struct connection *connection, const struct operation *l
     }
 }
 
+/* Leaves a request with very many arguments to a helper. Takes `instead` over; it may be NULL. */
+static void carry_out_late(struct connection *connection, const struct execution *execution,
+                           struct instead *instead)
+{
+    struct operation *operation = make_empty_operation(connection, execution);
+    if (operation == NULL || !late_route_begin(connection, operation, instead)) {
+        if (operation != NULL) {
+            operation_destroy(operation);
+        }
+        if (instead != NULL) {
+            instead->release(instead);
+        }
+        refuse_without_memory(connection->worker, execution);
+    }
+}
+
+/* True if a look at each key would stall the worker. */
+static bool has_many_keys(const struct connection *connection, const struct execution *execution)
+{
+    return TORC_UNLIKELY(connection->large_request.size > 0) && !execution->instead &&
+           execution->write_name == NULL &&
+           late_route_is_due(
+               connection->worker,
+               command_keys_end(execution->command, execution->argv, execution->argc));
+}
+
 static void carry_out_instead(struct connection *connection, const struct execution *execution);
 static void carry_out_together(struct connection *connection, const struct execution *execution);
 
@@ -359,9 +379,13 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     bool single_key = execution->command->last_key == execution->command->first_key;
-    if (!single_key && (is_split(route) || route == ROUTE_SLOT) &&
+    if (!single_key && has_many_keys(connection, execution)) {
+        carry_out_late(connection, execution, NULL);
+        return;
+    }
+    if (!single_key && (route_is_split(route) || route == ROUTE_SLOT) &&
         !keys_in_one_slot(execution->command, execution->argv, execution->argc, execution->slot)) {
-        if (is_split(route) && connection->session.access == ACCESS_ANY &&
+        if (route_is_split(route) && connection->session.access == ACCESS_ANY &&
             execution->write_name == NULL) {
             gather_keys(connection, execution);
         } else {
@@ -401,10 +425,7 @@ static void carry_out_together(struct connection *connection, const struct execu
         reply_crossslot(worker, execution);
         return;
     }
-    const bool grows = (command->flags & (COMMAND_DENYOOM | COMMAND_SCRIPT)) == COMMAND_DENYOOM;
-    argv[0] = bytes_of(grows                                   ? "torc.all.grow"
-                       : (command->flags & COMMAND_WRITE) != 0 ? "torc.all.write"
-                                                               : "torc.all.read");
+    argv[0] = together_name(command);
     argv[1] = execution->argv[command->first_key];
     memcpy(argv + 2, execution->argv, execution->argc * sizeof(*argv));
     struct execution next = *execution;
@@ -429,6 +450,10 @@ static void carry_out_instead(struct connection *connection, const struct execut
     next.asker = instead->asker;
     next.instead = true;
     next.tracked = execution->tracked && (instead->asker == NULL || instead->is_read);
+    if (TORC_UNLIKELY(instead->complete != NULL)) {
+        carry_out_late(connection, &next, instead);
+        return;
+    }
     if (next.command->first_key > 0) {
         next.slot = slot_of_key(next.argv[next.command->first_key]);
         next.hash = key_hash(next.argv[next.command->first_key]);

@@ -73,7 +73,7 @@ static void call_and_time(struct worker *worker, struct call *call)
     struct command_stats *stats = &worker->command_stats;
     const size_t before = buf_size(call->reply->out);
     uint64_t started_ns = clock_monotonic_ns();
-    call->command->handler(call);
+    worker->is_helper ? headroom_call(call) : call->command->handler(call);
     if (call->deferred) {
         return;
     }
@@ -98,7 +98,8 @@ static void call_and_time(struct worker *worker, struct call *call)
 
 static inline void call_handler(struct worker *worker, struct call *call)
 {
-    if (TORC_UNLIKELY(command_stats_due(&worker->command_stats, call->command))) {
+    if (TORC_UNLIKELY(command_stats_due(&worker->command_stats, call->command) ||
+                      worker->is_helper)) {
         call_and_time(worker, call);
     } else {
         call->command->handler(call);
@@ -357,7 +358,6 @@ static enum executed defer(struct worker *worker, struct slot *slot,
 {
     drop_reply(execution, before);
     slot->commands--;
-    worker->deferred_bytes = call->copied_bytes;
     if (call->changes > 0) {
         publish(worker, slot, execution, call, NULL, before);
         stat_add(&worker->stats.expired, call->expired);
@@ -461,7 +461,13 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
     struct call_wait wait = {0};
     struct large_value large = {0};
     call.wait = waiter != NULL ? &wait : NULL;
-    call.large = by_helper ? &large : NULL;
+    if (by_helper) {
+        const struct bytes last = execution->argv[execution->argc - 1];
+        large.request = (struct bytes){execution->argv->data,
+                                       (size_t)(last.data - execution->argv->data) + last.size};
+        call.large = &large;
+        call.may_spend = (command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
+    }
     call.may_defer = !by_helper;
     size_t before = buf_size(&execution->answer->bytes);
     if (by_helper && execution->intake != NULL) {
@@ -580,6 +586,7 @@ bool execute_held(struct worker *worker, struct slot *slot, const struct executi
     call.effects = &worker->effects; /* also without members: the slot may have some later */
     call.events = NULL;              /* they follow when the transaction is decided */
     call.may_defer = !worker->is_helper;
+    call.may_spend = worker->is_helper; /* a step is never repeated */
     size_t before = buf_size(writer.out);
     if (execution->database != 0 && !enter_database(&call, execution->database)) {
         return true;
@@ -616,7 +623,9 @@ void execute_local(struct worker *worker, const struct execution *execution)
                         .now_ms = worker->now_wall_ms,
                         .reply = &writer,
                         .session = execution->session,
-                        .worker = worker};
+                        .worker = worker,
+                        .may_spend =
+                            worker->is_helper && (execution->command->flags & COMMAND_ECHOES) != 0};
     worker->local_answer = execution->answer;
     worker->local_database = execution->database;
     if (command_is_node_wide(execution->command)) {

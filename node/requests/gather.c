@@ -5,12 +5,14 @@
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/os/clock.h"
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/late_copy.h"
 #include "node/requests/name_merge.h"
 #include "node/requests/operation.h"
+#include "node/requests/operation_finish.h"
 #include "node/requests/pause.h"
 #include "node/requests/replies.h"
 #include "node/requests/scan_cursor.h"
@@ -18,12 +20,13 @@
 #include "node/resp/request_text.h"
 #include "ring/slot.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define TURN_BYTES (64u * 1024) /* of requests: about a millisecond of work */
+
 struct gather {
-    struct task task;        /* joins large replies */
+    struct task task;        /* joins large replies, or waits for the next turn */
     size_t size;             /* of all parts */
     struct operation *place; /* its place in the client's queue; owns this struct */
     enum command_route route;
@@ -32,6 +35,8 @@ struct gather {
     struct buf *parts; /* replies, by part */
     uint32_t *part_of; /* ROUTE_SPLIT_ARRAY: by key, the part that has its reply */
     size_t key_count;
+    uint16_t *slots; /* in turns: by part, its slot. Until it is started, `parts` has its request */
+    size_t started;  /* in turns: parts */
     uint64_t *weights; /* RANDOMKEY: number of keys of each part's node, from gossip */
 };
 
@@ -45,6 +50,7 @@ void gather_destroy(struct gather *gather)
     }
     free(gather->parts);
     free(gather->part_of);
+    free(gather->slots);
     free(gather->weights);
     free(gather);
 }
@@ -327,10 +333,20 @@ static void joined(struct task *task)
     operation_finish(((struct gather *)task)->place);
 }
 
+static void take_turn(struct task *task)
+{
+    gather_in_turns((struct gather *)task);
+}
+
 static void part_arrived(struct gather *gather)
 {
     struct worker *worker = gather->place->worker;
     if (--gather->missing > 0) {
+        return;
+    }
+    if (gather->slots != NULL && gather->started < gather->part_count) {
+        gather->task = (struct task){.done = take_turn};
+        helpers_yield(worker, &gather->task);
         return;
     }
     if (gather->size >= LATE_COPY_SIZE_MIN &&
@@ -366,34 +382,48 @@ const struct asker gather_asker = {.deliver = deliver_part, .session = session_o
 
 /* ---- splitting ---- */
 
-static struct gather *gather_begin(struct connection *connection, const struct execution *execution,
-                                   size_t part_count)
+/* NULL if there is no memory. */
+static struct gather *gather_create(struct operation *place, size_t part_count)
 {
-    struct operation *place = operation_create(
-        connection->worker, execution->asker != NULL ? execution->asker : &client_asker);
     struct gather *gather = calloc(1, sizeof(*gather));
     struct buf *parts = calloc(part_count, sizeof(*parts));
-    if (place == NULL || gather == NULL || parts == NULL) {
-        free(place);
+    if (gather == NULL || parts == NULL) {
         free(gather);
         free(parts);
         return NULL;
     }
     gather->place = place;
-    gather->route = execution->command->route;
+    gather->route = place->command->route;
     gather->part_count = part_count;
     gather->missing = part_count + 1;
     gather->parts = parts;
     place->gather = gather;
+    return gather;
+}
+
+static struct gather *gather_begin(struct connection *connection, const struct execution *execution,
+                                   size_t part_count)
+{
+    struct operation *place = operation_create(
+        connection->worker, execution->asker != NULL ? execution->asker : &client_asker);
+    if (place == NULL) {
+        return NULL;
+    }
     place->command = execution->command;
+    if (gather_create(place, part_count) == NULL) {
+        operation_destroy(place);
+        return NULL;
+    }
     place->database = execution->database;
     place->protocol = execution->protocol;
     place->silent = connection->session.reply_mode != REPLY_ON;
+    place->tracked = execution->tracked;
+    place->writer = session_writer(execution->session);
     if (execution->asker != NULL) { /* it needs the reply, and may want to know what was asked */
         request_append(&place->request, execution->argc, execution->argv);
     }
     replies_push(connection, place);
-    return gather;
+    return place->gather;
 }
 
 static void gather_no_memory(struct connection *connection)
@@ -401,27 +431,39 @@ static void gather_no_memory(struct connection *connection)
     buf_append_text(&connection->worker->chunk.bytes, "-ERR out of memory\r\n");
 }
 
-static void start_part(struct gather *gather, const struct execution *execution, size_t index,
-                       uint16_t slot, uint16_t target)
+/* An operation without its request. NULL: there is no memory, and the part has that reply. */
+static struct operation *create_part(struct gather *gather, size_t index, uint16_t slot)
 {
-    struct operation *part = operation_create(gather->place->worker, &gather_asker);
+    const struct operation *place = gather->place;
+    struct operation *part = operation_create(place->worker, &gather_asker);
     if (part == NULL) {
+        buf_reset(&gather->parts[index], 0);
         buf_append_text(&gather->parts[index], "-ERR out of memory\r\n");
         part_arrived(gather);
-        return;
+        return NULL;
     }
     part->parent = gather;
     part->part = index;
     part->slot = slot;
-    part->database = execution->database;
-    part->target = target;
-    part->command = execution->command;
-    part->protocol = execution->protocol;
-    part->tracked = execution->tracked;
-    part->writer = session_writer(execution->session);
-    part->deadline_ms = gather->place->deadline_ms;
-    late_copy_write(part, execution->argc, execution->argv);
-    operation_start(part);
+    part->database = place->database;
+    part->command = place->command;
+    part->protocol = place->protocol;
+    part->tracked = place->tracked;
+    part->writer = place->writer;
+    part->deadline_ms = place->deadline_ms;
+    return part;
+}
+
+static void start_part(struct gather *gather, const struct execution *execution, size_t index,
+                       uint16_t slot, uint16_t target)
+{
+    struct operation *part = create_part(gather, index, slot);
+    if (part != NULL) {
+        part->target = target;
+        part->command = execution->command;
+        late_copy_write(part, execution->argc, execution->argv);
+        operation_start(part);
+    }
 }
 
 /* A part was executed at once. The whole reply must wait for what this part waits for. */
@@ -457,43 +499,80 @@ static void begin_part(struct gather *gather, const struct execution *execution,
     }
 }
 
+/* Takes what joining the replies needs, after the last part. */
+static void end_split(struct gather *gather, struct split *split)
+{
+    gather->part_of = split->part_of;
+    gather->key_count = split->key_count;
+    split->part_of = NULL;
+}
+
 void gather_keys(struct connection *connection, const struct execution *execution)
 {
-    const size_t step = (size_t)execution->command->key_step;
-    const size_t count = (execution->argc - 1) / step;
-    const struct bytes *first = execution->argv + 1;
-    assert(execution->command->first_key == 1 && count * step == execution->argc - 1);
-    size_t part_count = 0;
-    struct placed_key *keys = keys_by_slot(first, count, step, &part_count);
-    struct bytes *argv = malloc(execution->argc * sizeof(*argv)); /* of one part after the other */
-    uint32_t *part_of = malloc(count * sizeof(*part_of));
-    struct gather *gather = keys == NULL || argv == NULL || part_of == NULL
-                                ? NULL
-                                : gather_begin(connection, execution, part_count);
-    if (gather == NULL) {
-        free(part_of);
-        gather_no_memory(connection);
-        goto end;
-    }
-    gather->part_of = part_of;
-    gather->key_count = count;
-    argv[0] = execution->argv[0];
-    for (size_t i = 0, part = 0; i < count; part++) {
+    struct split split;
+    struct gather *gather = split_init(&split, execution->command, execution->argv, execution->argc)
+                                ? gather_begin(connection, execution, split.part_count)
+                                : NULL;
+    for (size_t i = 0; gather != NULL && i < split.part_count; i++) {
+        split_next(&split);
         struct execution one = *execution;
-        one.argv = argv;
-        one.argc = 1;
-        one.slot = keys[i].slot;
-        for (; i < count && keys[i].slot == one.slot; i++) {
-            memcpy(argv + one.argc, first + keys[i].index * step, step * sizeof(*argv));
-            one.argc += step;
-            part_of[keys[i].index] = (uint32_t)part;
+        one.argv = split.argv;
+        one.argc = split.argc;
+        one.slot = split.slot;
+        begin_part(gather, &one, i);
+    }
+    if (gather == NULL) {
+        gather_no_memory(connection);
+    } else {
+        end_split(gather, &split);
+        part_arrived(gather);
+    }
+    split_deinit(&split);
+}
+
+bool gather_split(struct operation *place, const struct bytes *argv, size_t argc)
+{
+    struct split split;
+    struct gather *gather = split_init(&split, place->command, argv, argc)
+                                ? gather_create(place, split.part_count)
+                                : NULL;
+    bool made = gather != NULL &&
+                (gather->slots = calloc(split.part_count, sizeof(*gather->slots))) != NULL;
+    for (size_t i = 0; made && i < split.part_count; i++) {
+        split_next(&split);
+        gather->slots[i] = split.slot;
+        request_append(&gather->parts[i], split.argc, split.argv);
+        made = !gather->parts[i].failed;
+    }
+    if (made) {
+        end_split(gather, &split);
+    }
+    split_deinit(&split);
+    return made;
+}
+
+void gather_in_turns(struct gather *gather)
+{
+    struct operation *place = gather->place;
+    if (atomic_load(&place->worker->node->stopping)) {
+        operation_fail(place, OPERATION_STOPPING);
+        return;
+    }
+    place->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(place->worker);
+    gather->missing = 1;
+    for (size_t bytes = 0; bytes < TURN_BYTES && gather->started < gather->part_count;) {
+        const size_t index = gather->started++;
+        gather->missing++;
+        struct operation *part = create_part(gather, index, gather->slots[index]);
+        if (part != NULL) {
+            bytes += buf_size(&gather->parts[index]);
+            buf_deinit(&part->request);
+            part->request = gather->parts[index];
+            buf_init(&gather->parts[index]);
+            operation_start(part);
         }
-        begin_part(gather, &one, part);
     }
     part_arrived(gather);
-end:
-    free(argv);
-    free(keys);
 }
 
 /* The number of keys that each node reports, one for each part. NULL if there is no memory. */

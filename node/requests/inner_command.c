@@ -1,5 +1,7 @@
 #include "node/requests/inner_command.h"
 
+#include "node/core/worker.h"
+
 #include <string.h>
 
 void inner_command_run(struct call *call, const struct command *command, const struct bytes *argv,
@@ -12,11 +14,10 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.argc = argc;
     one.hash = command->first_key > 0 ? key_hash(argv[command->first_key]) : 0;
     one.reply = reply;
-    one.large = NULL;
     one.wait = (command->flags & COMMAND_BLOCKING) != 0 ? &wait : NULL;
     one.may_defer = may_defer;
     one.inner = true;
-    command->handler(&one);
+    one.worker != NULL &&one.worker->is_helper ? headroom_call(&one) : command->handler(&one);
     if (wait.count > 0) {
         command_moves_value(command) ? reply_null(reply) : reply_null_array(reply);
     }
@@ -26,7 +27,6 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->expired = one.expired;
     call->expired_fields = one.expired_fields;
     call->deferred = one.deferred;
-    call->copied_bytes = one.copied_bytes;
     call->more_keys = one.more_keys;
     call->keys = one.keys; /* SELECT */
     call->changes_databases = one.changes_databases;

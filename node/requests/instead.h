@@ -24,6 +24,9 @@ struct instead {
     bool owns_arguments;       /* nobody else has their bytes, so copying may spend them */
     bool is_read;              /* the client knows of what it reads, though there is
                                   an asker: see execution.tracked */
+    /* Not NULL if it has so many arguments that a helper has to fill them in: see late_route.h.
+     * False: there is no memory. */
+    bool (*complete)(struct instead *instead);
     void (*release)(struct instead *instead); /* any thread; the arguments are done with */
 };
 

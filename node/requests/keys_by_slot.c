@@ -66,6 +66,57 @@ struct placed_key *keys_by_slot(const struct bytes *argv, size_t count, size_t s
     return keys;
 }
 
+bool keys_in_one_slot(const struct command *command, const struct bytes *argv, size_t argc,
+                      uint16_t slot)
+{
+    size_t end = command_keys_end(command, argv, argc);
+    for (size_t i = command_key_next(command, (size_t)command->first_key); i < end;
+         i = command_key_next(command, i)) {
+        if (slot_of_key(argv[i]) != slot) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool split_init(struct split *split, const struct command *command, const struct bytes *argv,
+                size_t argc)
+{
+    const size_t step = (size_t)command->key_step;
+    const size_t count = (argc - 1) / step;
+    assert(command->first_key == 1 && count * step == argc - 1);
+    *split = (struct split){.argv = malloc(argc * sizeof(*argv)),
+                            .key_count = count,
+                            .part_of = malloc(count * sizeof(*split->part_of)),
+                            .arguments = argv,
+                            .step = step};
+    split->keys = keys_by_slot(argv + 1, count, step, &split->part_count);
+    return split->argv != NULL && split->part_of != NULL && split->keys != NULL;
+}
+
+void split_next(struct split *split)
+{
+    split->argv[0] = split->arguments[0];
+    split->argc = 1;
+    split->slot = split->keys[split->at].slot;
+    for (; split->at < split->key_count && split->keys[split->at].slot == split->slot;
+         split->at++) {
+        const size_t index = split->keys[split->at].index;
+        memcpy(split->argv + split->argc, split->arguments + 1 + index * split->step,
+               split->step * sizeof(*split->argv));
+        split->argc += split->step;
+        split->part_of[index] = (uint32_t)split->part;
+    }
+    split->part++;
+}
+
+void split_deinit(struct split *split)
+{
+    free(split->argv);
+    free(split->part_of);
+    free(split->keys);
+}
+
 size_t keys_in_slot(const struct command *command, const struct bytes *argv, size_t argc,
                     uint16_t slot, struct bytes *out, char number[NUMBER_INT64_SIZE])
 {

@@ -15,8 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FRAMING_SIZE_MAX 64 /* of an argument, with the room that the reply writer asks for */
-
 struct gap {
     struct operation *operation;
     char *to;
@@ -35,10 +33,10 @@ struct late_copy {
 static bool reserve(struct operation *operation, size_t argc, const struct bytes *argv)
 {
     struct worker *worker = operation->worker;
-    size_t size = FRAMING_SIZE_MAX;
+    size_t size = REPLY_FRAMING_MAX;
     size_t gaps = 0;
     for (size_t i = 0; i < argc; i++) {
-        size += FRAMING_SIZE_MAX + argv[i].size;
+        size += REPLY_FRAMING_MAX + argv[i].size;
         gaps += argv[i].size >= LATE_COPY_SIZE_MIN;
     }
     if (gaps == 0 || (operation->command->flags & COMMAND_BLOCKING) != 0 ||
@@ -125,7 +123,7 @@ static void done(struct task *task)
             continue;
         }
         if (atomic_load(&worker->node->stopping)) {
-            operation_fail(operation, "CLUSTERDOWN the node is stopping");
+            operation_fail(operation, OPERATION_STOPPING);
         } else {
             operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
             intake_adopt(worker->node, &operation->intake, buf_size(&operation->request));

@@ -1,6 +1,5 @@
 #include "node/requests/long_command.h"
 
-#include "node/core/headroom.h"
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -15,7 +14,6 @@
 struct long_command {
     struct task task;
     struct operation *operation;
-    uint64_t copied_bytes;  /* see call_defer_copy */
     struct session session; /* what the handler may ask of it: the client may go meanwhile */
     enum executed executed;
 };
@@ -40,17 +38,6 @@ static bool outlast_scripts(struct node *node)
     return true;
 }
 
-/* The memory that the command needs beside its request. */
-static uint64_t copies_size(const struct long_command *command, const struct bytes *argv,
-                            size_t argc)
-{
-    const struct command *row = command->operation->command;
-    const uint64_t written = headroom_for_arguments(row, argv, argc);
-    /* Lua has a copy of each string, and gets what it reads as a reply of its own. */
-    return (row->flags & COMMAND_SCRIPT) != 0 ? 2 * written + 3 * command->copied_bytes
-                                              : written + command->copied_bytes;
-}
-
 static void run(struct task *task, struct worker *helper, bool stopping)
 {
     struct long_command *command = (struct long_command *)task;
@@ -62,8 +49,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     size_t argc = 0;
     const struct bytes *argv = operation_parse(operation, helper, &argc);
     if (argv == NULL) {
-        buf_append_text(&operation->answer.bytes,
-                        "-ERR the request is invalid, or there is no memory for its arguments\r\n");
+        buf_append_text(&operation->answer.bytes, "-" OPERATION_UNREADABLE "\r\n");
         command->executed = EXECUTED;
         return;
     }
@@ -90,11 +76,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         return;
     }
     execution.hash = key_hash(argv[operation->command->first_key]);
-    struct headroom claim = {0};
-    headroom_await(helper->node, &claim, copies_size(command, argv, argc));
-    worker_begin(helper); /* time may have passed */
     command->executed = execute_long(helper, &execution);
-    headroom_end(helper->node, &claim);
     if (helper->crosses) { /* it has been undone, and begins again there */
         helper->crosses = false;
         operation->crosses = true;
@@ -144,8 +126,6 @@ bool long_command_begin(struct operation *operation)
         memcpy(command->session.name, asker->name, sizeof(asker->name));
     }
     command->operation = operation;
-    command->copied_bytes = worker->deferred_bytes;
-    worker->deferred_bytes = 0;
     command->task = (struct task){.slot = operation->slot,
                                   .endless = (operation->command->flags & COMMAND_BATCH) != 0,
                                   .refusable = true,

@@ -682,7 +682,7 @@ void operations_abandon(struct worker *worker)
     while (worker->held_first != NULL) {
         struct operation *operation = worker->held_first;
         worker->held_first = operation->held_next;
-        operation_fail(operation, "CLUSTERDOWN the node is stopping");
+        operation_fail(operation, OPERATION_STOPPING);
     }
     worker->held_last = NULL;
     operations_abandon_waiting(worker);

@@ -120,6 +120,9 @@ void operation_refused(struct operation *operation);
 const struct bytes *operation_parse(struct operation *operation, struct worker *worker,
                                     size_t *argc);
 
+#define OPERATION_STOPPING "CLUSTERDOWN the node is stopping"
+#define OPERATION_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
+
 /* For how long a write is sent again under its name. After that, the node that executed it may have
  * forgotten the outcome. */
 #define OPERATION_REPEAT_LIMIT_MS 60000

@@ -11,6 +11,11 @@
 #include <assert.h>
 #include <string.h>
 
+static void reply_argument(struct call *call)
+{
+    (call->may_spend ? reply_bulk_spent : reply_bulk)(call->reply, call->argv[1]);
+}
+
 void ping_command(struct call *call)
 {
     if (call->argc > 2) {
@@ -21,7 +26,7 @@ void ping_command(struct call *call)
         reply_bulk_text(call->reply, "pong");
         reply_bulk(call->reply, call->argc == 2 ? call->argv[1] : (struct bytes){"", 0});
     } else if (call->argc == 2) {
-        reply_bulk(call->reply, call->argv[1]);
+        reply_argument(call);
     } else {
         reply_simple(call->reply, "PONG");
     }
@@ -29,7 +34,7 @@ void ping_command(struct call *call)
 
 void echo_command(struct call *call)
 {
-    reply_bulk(call->reply, call->argv[1]);
+    reply_argument(call);
 }
 
 void quit_command(struct call *call)

@@ -1,5 +1,6 @@
 #include "node/resp/reply.h"
 
+#include "base/spend.h"
 #include "node/resp/number.h"
 
 #include <assert.h>
@@ -141,6 +142,17 @@ void reply_bulk(struct reply_writer *writer, struct bytes bytes)
     char *at = put_number_line(start, '$', bytes.size);
     at = put_line_end(put_bytes(at, bytes.data, bytes.size));
     buf_commit(writer->out, (size_t)(at - start));
+}
+
+void reply_bulk_spent(struct reply_writer *writer, struct bytes bytes)
+{
+    char *start = make_room(writer->out, LINE_SIZE_MAX + bytes.size + 2);
+    if (start == NULL) {
+        return;
+    }
+    char *at = put_number_line(start, '$', bytes.size);
+    bytes_spend(at, bytes.data, bytes.size);
+    buf_commit(writer->out, (size_t)(put_line_end(at + bytes.size) - start));
 }
 
 void reply_bulk_text(struct reply_writer *writer, const char *text)

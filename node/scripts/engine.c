@@ -79,6 +79,12 @@ static void *resize_block(struct engine *engine, void *block, size_t old_size, s
     return moved;
 }
 
+bool engine_make_room(const struct engine *engine, size_t size)
+{
+    const struct engine_host *host = engine->host;
+    return host == NULL || host->make_room == NULL || host->make_room(host->context, size);
+}
+
 static void *allocate(void *context, void *block, size_t old_size, size_t size)
 {
     struct engine *engine = context;
@@ -91,7 +97,8 @@ static void *allocate(void *context, void *block, size_t old_size, size_t size)
     }
     if (size > old_size) {
         const size_t more = size - old_size;
-        if (more > engine->churn_left || engine->used + more > engine->used_max) {
+        if (more > engine->churn_left || engine->used + more > engine->used_max ||
+            !engine_make_room(engine, more)) {
             engine->over = true;
             return NULL;
         }
@@ -538,11 +545,24 @@ size_t engine_memory(const struct engine *engine)
     return engine->used_after_collection;
 }
 
+/* KEYS and ARGV of the last script may be large. */
+static int forget_arguments(lua_State *lua)
+{
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, GLOBALS);
+    lua_pushnil(lua);
+    lua_setfield(lua, -2, "KEYS");
+    lua_pushnil(lua);
+    lua_setfield(lua, -2, "ARGV");
+    return 0;
+}
+
 void engine_tidy(struct engine *engine)
 {
     lua_settop(engine->lua, 0);
     buf_reset(&engine->reply, REPLY_KEPT);
     if (engine->used > 2 * engine->used_after_collection + GARBAGE_MAX) {
+        engine->has_keys = engine->has_keys && lua_cpcall(engine->lua, forget_arguments, NULL) != 0;
+        lua_settop(engine->lua, 0);
         lua_gc(engine->lua, LUA_GCCOLLECT, 0);
         engine->used_after_collection = engine->used;
     }

@@ -61,6 +61,8 @@ struct engine_host {
     void (*call)(void *context, const struct bytes *argv, size_t argc, struct reply_writer *reply);
     /* Asked every few thousand steps, and after every command: has the script to end now? */
     bool (*must_stop)(void *context);
+    /* Before the script takes so much more memory. False: it must not. NULL: it always may. */
+    bool (*make_room)(void *context, size_t size);
     void (*log)(void *context, int level, struct bytes text); /* level: 0 debug ... 3 warning */
     /* True if there is such a command: redis.acl_check_cmd. */
     bool (*knows)(void *context, const struct bytes *argv, size_t argc);

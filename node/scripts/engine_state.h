@@ -65,6 +65,9 @@ struct engine {
     size_t script_count, script_bytes;
 };
 
+/* False: the host has no room for so many more bytes. */
+bool engine_make_room(const struct engine *engine, size_t size) TORC_MUST_USE;
+
 static inline struct engine *engine_of(lua_State *lua)
 {
     void *engine;

@@ -23,6 +23,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/gather.h"
 #include "node/requests/instead.h"
+#include "node/requests/late_route.h"
 #include "node/requests/operation.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
@@ -42,6 +43,9 @@
 struct eval {
     struct instead instead;
     struct known_script *script; /* whose text is in the arguments; or NULL */
+    const struct bytes *tail;    /* the client's arguments, which belong at `tail_at` */
+    size_t tail_at;
+    char caller[USER_NAME_SIZE_MAX]; /* the user may be deleted before a helper reads it */
     struct bytes argv[];
 };
 
@@ -64,7 +68,8 @@ static struct eval *create(struct call *call, const char *name, size_t count)
         return NULL;
     }
     eval->argv[0] = bytes_of(name);
-    eval->argv[count] = script_access_caller(call->session);
+    const struct bytes caller = script_access_caller(call->session);
+    eval->argv[count] = (struct bytes){memcpy(eval->caller, caller.data, caller.size), caller.size};
     eval->script = NULL;
     eval->instead =
         (struct instead){.command = command_find(call->worker->node->commands, eval->argv[0]),
@@ -73,6 +78,28 @@ static struct eval *create(struct call *call, const char *name, size_t count)
                          .has_scripts = true,
                          .release = release};
     return eval;
+}
+
+static bool complete(struct instead *instead)
+{
+    struct eval *eval = (struct eval *)instead;
+    memcpy(eval->argv + eval->tail_at, eval->tail,
+           (instead->argc - 1 - eval->tail_at) * sizeof(struct bytes));
+    return true;
+}
+
+/* The client's arguments fill the command from `at` on. Has the worker carry it out. */
+static void finish(struct call *call, struct eval *eval, size_t at, const struct bytes *tail)
+{
+    eval->tail = tail;
+    eval->tail_at = at;
+    /* The key that a script has asked for belongs to the worker, and does not last. */
+    if (at == KEYS_AT && late_route_is_due(call->worker, call->argc)) {
+        eval->instead.complete = complete;
+    } else {
+        (void)complete(&eval->instead);
+    }
+    call->worker->instead = &eval->instead;
 }
 
 static const char *name_of_row(const struct script_request *request)
@@ -103,9 +130,7 @@ static void begin_in_slot(struct call *call, const struct script_request *reques
         eval->argv[KEYS_AT] = *key;
     }
     /* The keys and the other arguments follow each other in the request. */
-    memcpy(eval->argv + KEYS_AT + (key != NULL), request->keys,
-           (request->key_count + request->value_count) * sizeof(struct bytes));
-    call->worker->instead = &eval->instead;
+    finish(call, eval, KEYS_AT + (key != NULL), request->keys);
 }
 
 static const struct asker local_asker;
@@ -176,9 +201,8 @@ static void begin_long(struct call *call, const struct script_request *request,
     eval->argv[1] = request->text;
     eval->argv[2] = bytes_of(request->readonly ? "1" : "0");
     eval->argv[3] = bytes_of("0");
-    memcpy(eval->argv + KEYS_AT, request->values, request->value_count * sizeof(struct bytes));
     eval->instead.asker = &local_asker;
-    call->worker->instead = &eval->instead;
+    finish(call, eval, KEYS_AT, request->values);
 }
 
 /* ---- as the client sends it ---- */

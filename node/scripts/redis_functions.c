@@ -45,6 +45,8 @@ static const char *read_arguments(lua_State *lua, struct engine *engine, size_t 
     return NULL;
 }
 
+#define REPLY_KEPT_RUNNING (64 * 1024) /* of engine->reply, between the commands of a script */
+
 static int call_command(lua_State *lua, bool raises)
 {
     struct engine *engine = engine_of(lua);
@@ -55,7 +57,7 @@ static int call_command(lua_State *lua, bool raises)
         return raises ? lua_error(lua) : 1;
     }
     struct reply_writer reply = {.out = &engine->reply, .protocol = engine->protocol};
-    buf_reset(&engine->reply, 64 * 1024);
+    buf_reset(&engine->reply, REPLY_KEPT_RUNNING);
     engine->host->call(engine->host->context, engine->argv, count, &reply);
     engine_check(lua);
     buf_append(&engine->reply, "", 1); /* so that no line goes on for ever */
@@ -64,6 +66,7 @@ static int call_command(lua_State *lua, bool raises)
     }
     const bool failed = *buf_head(&engine->reply) == '-';
     (void)push_reply(lua, buf_head(&engine->reply));
+    buf_reset(&engine->reply, REPLY_KEPT_RUNNING);
     return raises && failed ? lua_error(lua) : 1;
 }
 

@@ -11,6 +11,7 @@
 #include "node/requests/inner_command.h"
 #include "node/resp/number.h"
 #include "node/scripts/script_worker.h"
+#include "node/store/databases.h"
 #include "ring/slot.h"
 
 #include <stddef.h>
@@ -203,7 +204,6 @@ static void go_back(struct execution_of_script *execution)
     struct call *call = execution->call;
     if (execution->journaled) {
         keyspace_journal_undo(call->keys);
-        execution->before.copied_bytes = call->copied_bytes;
         *call = execution->before;
         if (call->effects != NULL) {
             call->effects->end = call->effects->start + execution->effects_before;
@@ -223,6 +223,13 @@ static void note_selection(struct replay *replay, const struct command *command,
     }
 }
 
+static bool make_room(void *context, size_t size)
+{
+    const struct call *call = ((struct execution_of_script *)context)->call;
+    return headroom_await(call->worker, size,
+                          call->keys == NULL ? 0 : databases_memory(call->keys));
+}
+
 /* A command of a script whose keys are in several slots. */
 static void call_elsewhere(struct execution_of_script *execution, const struct command *command,
                            const struct bytes *argv, size_t argc, struct reply_writer *reply)
@@ -234,6 +241,9 @@ static void call_elsewhere(struct execution_of_script *execution, const struct c
                                          .protocol = reply->protocol,
                                          .writes = (command->flags & COMMAND_WRITE) != 0,
                                          .here = command->first_key == 0};
+    if (!make_room(execution, replay_copies(replay, &asked))) {
+        return;
+    }
     const bool splits = replay->splits && command_moves_value(command) &&
                         slot_of_key(argv[1]) != slot_of_key(argv[2]);
     const enum replay_step step =
@@ -242,7 +252,7 @@ static void call_elsewhere(struct execution_of_script *execution, const struct c
         inner_command_run(execution->call, command, argv, argc, reply, false);
     }
     const struct bytes text = {buf_head(reply->out) + before, buf_size(reply->out) - before};
-    if (step == REPLAY_ENDS || (step == REPLAY_EXECUTE && !replay_add(replay, text))) {
+    if (step == REPLAY_ENDS || (step == REPLAY_EXECUTE && !replay_add(replay, text, false))) {
         execution->wants_reply = true;
         return;
     }
@@ -309,7 +319,7 @@ static bool must_stop(void *context)
     struct execution_of_script *execution = context;
     const struct node *node = execution->call->worker->node;
     if (execution->call->deferred || execution->wants_key || execution->wants_reply ||
-        execution->crosses) {
+        execution->crosses || execution->call->worker->headroom.refused) {
         return true;
     }
     if (execution->was_quick) { /* to read the clock would take as long again */
@@ -397,6 +407,11 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
 {
     struct call *call = execution->call;
     const char *name = execution->script->name;
+    if (call->worker->headroom.refused) {
+        go_back(execution);
+        reply_error(call->reply, HEADROOM_ERROR);
+        return SCRIPT_REPLIED;
+    }
     if (execution->wants_key) {
         return SCRIPT_NEEDS_KEY;
     }
@@ -510,6 +525,7 @@ static enum script_result run_as(const struct script_access *access, struct call
     const struct engine_host host = {.context = &execution,
                                      .call = call_command,
                                      .must_stop = must_stop,
+                                     .make_room = briefly ? NULL : make_room,
                                      .log = write_log,
                                      .knows = knows_command,
                                      .permits = permits_command};
@@ -556,7 +572,12 @@ enum script_result script_run(struct call *call, const struct script_request *re
     if (!script_access_init(&access, call->worker->node, request->caller, call->reply)) {
         return SCRIPT_REPLIED;
     }
+    struct headroom *room = &call->worker->headroom;
+    const bool could_undo = room->can_undo;
+    room->can_undo = true;
+    call->may_spend = false; /* its commands get Lua's strings */
     const enum script_result result = run_as(&access, call, request, key);
+    room->can_undo = could_undo;
     script_access_deinit(&access);
     return result;
 }

@@ -257,7 +257,9 @@ void write_value(lua_State *lua, struct reply_writer *reply)
 {
     struct bytes text;
     /* A table that contains another one many times is small, and its reply is not. */
-    if (buf_size(reply->out) > engine_of(lua)->reply_max) {
+    const size_t copied = lua_type(lua, -1) == LUA_TSTRING ? lua_objlen(lua, -1) : 0;
+    if (buf_size(reply->out) > engine_of(lua)->reply_max ||
+        !engine_make_room(engine_of(lua), copied)) {
         engine_of(lua)->over = true;
         engine_check(lua);
     }

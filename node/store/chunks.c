@@ -143,6 +143,7 @@ static int run_fit(struct chunks *chunks, struct packed *run, uint32_t capacity)
         return TORC_ENOMEM;
     }
     chunks->memory += store_allocated_size(data) - before;
+    chunks->largest = capacity > chunks->largest ? capacity : chunks->largest;
     run->data = data;
     run->capacity = capacity;
     return 0;
@@ -175,6 +176,7 @@ static struct packed *run_add(struct chunks *chunks, size_t chunk, size_t size)
 {
     uint32_t capacity = size > CHUNK_SIZE ? (uint32_t)size : CHUNK_SIZE;
     char *data = take(chunks, capacity);
+    chunks->largest = capacity > chunks->largest ? capacity : chunks->largest;
     if (data == NULL) {
         return NULL;
     }
@@ -335,6 +337,7 @@ struct chunks *chunks_clone(const struct chunks *chunks)
         goto err_clone;
     }
     clone->first = 1;
+    clone->largest = chunks->largest;
     for (; clone->length < chunks->length; clone->length++) {
         const struct packed *from = chunks_at(chunks, clone->length);
         uint32_t size = packed_used(from);

@@ -37,6 +37,19 @@ void *container_clone(enum object_type type, const void *outside)
     return NULL;
 }
 
+size_t container_largest(enum object_type type, const void *outside)
+{
+    switch (type) {
+    case OBJECT_STRING: break;
+    case OBJECT_LIST: return ((const struct chunks *)outside)->largest;
+    case OBJECT_HASH:
+    case OBJECT_SET: return ((const struct members *)outside)->largest;
+    case OBJECT_ZSET: return ((const struct zset_large *)outside)->largest;
+    case OBJECT_STREAM: return ((const struct stream *)outside)->largest;
+    }
+    return 0;
+}
+
 size_t container_memory(enum object_type type, const void *outside)
 {
     switch (type) {

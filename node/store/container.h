@@ -16,5 +16,7 @@ bool container_free_some(enum object_type type, void *outside, struct freeing *f
 void *container_clone(enum object_type type, const void *outside); /* NULL without memory */
 /* Bytes allocated. In constant time, because it is called at every change. */
 size_t container_memory(enum object_type type, const void *outside);
+/* No member takes more bytes. Removing the largest one does not lower it. */
+size_t container_largest(enum object_type type, const void *outside);
 
 #endif

@@ -45,6 +45,7 @@ struct members *members_clone(const struct members *members)
         return NULL;
     }
     clone->size = members->size;
+    clone->largest = members->largest;
     return clone;
 }
 
@@ -106,6 +107,9 @@ static int put_at(struct members *members, struct place place, uint64_t hash, st
         object = object_create(&draft);
         if (object == NULL) {
             return TORC_ENOMEM;
+        }
+        if (member.size + value.size > members->largest) {
+            members->largest = member.size + value.size;
         }
         if (old != NULL) {
             object_destroy(table_exchange(&members->table, place, object));

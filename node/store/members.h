@@ -19,7 +19,8 @@
 
 struct members {
     struct table table;
-    size_t size; /* bytes that all members and values would take in a packed run */
+    size_t size;    /* bytes that all members and values would take in a packed run */
+    size_t largest; /* see container_largest */
 };
 
 /* Creates an empty one. NULL if there is no memory. */

@@ -322,6 +322,16 @@ struct bytes object_key(const struct object *object)
     return (struct bytes){object_key_data(object), object_key_size(object)};
 }
 
+size_t object_members_memory(const struct object *object, size_t count, size_t total)
+{
+    const size_t all = object_memory(object);
+    const size_t largest = object_is_outside(object)
+                               ? container_largest(object_type(object), object_outside(object))
+                               : 0;
+    const size_t likely = all / total * count > largest ? all / total * count : largest;
+    return likely < all ? likely : all;
+}
+
 size_t object_memory(const struct object *object)
 {
     size_t memory = store_allocated_size(object);

@@ -140,6 +140,9 @@ const char *object_type_name(const struct object *object); /* as TYPE: "string",
 const char *object_encoding_name(const struct object *object);
 struct bytes object_key(const struct object *object);
 size_t object_memory(const struct object *object); /* all bytes that it uses, key included */
+/* The most bytes that `count` of its `total` members are likely to take: one may be far larger than
+ * the average. */
+size_t object_members_memory(const struct object *object, size_t count, size_t total);
 
 /* For strings. An integer is written into `scratch`; otherwise the result is borrowed from the
  * object. */

@@ -223,6 +223,7 @@ static int block_fit(struct stream *stream, struct stream_block *block, uint32_t
         return TORC_ENOMEM;
     }
     stream->memory += store_allocated_size(data) - before;
+    stream->largest = size > stream->largest ? size : stream->largest;
     run->data = data + block->fields_size;
     run->capacity = size - block->fields_size;
     return TORC_OK;
@@ -363,6 +364,7 @@ static int put_alone(struct stream *stream, size_t place, const struct entry_dra
     }
     size = size < BLOCK_SIZE_MIN ? BLOCK_SIZE_MIN : size;
     char *data = take(stream, size);
+    stream->largest = size > stream->largest ? size : stream->largest;
     struct stream_block *block = data == NULL ? NULL : index_open(stream, place);
     if (block == NULL) {
         give(stream, data);

@@ -104,6 +104,7 @@ static int put_in_table(struct zset_large *set, struct object *object)
     int result = table_insert(&set->table, key_hash(member), object, 0);
     if (result == 0) {
         set->size += size;
+        set->largest = size > set->largest ? size : set->largest;
     }
     return result;
 }

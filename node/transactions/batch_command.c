@@ -73,14 +73,14 @@ static bool is_script(const struct call *call, struct bytes name)
     return command != NULL && (command->flags & COMMAND_SCRIPT) != 0;
 }
 
-/* Executes all commands. False: one of them takes long, or needs another slot. */
+/* Executes all commands. False: one of them takes long, needs another slot, or has no room. */
 static bool run_all(struct call *call, struct batch_reader *reader, bool may_defer)
 {
     const struct bytes *argv;
     size_t argc;
     while (batch_next(reader, &argv, &argc)) {
         run_one(call, argv, argc, may_defer);
-        if (call->deferred) {
+        if (call->deferred || call->worker->headroom.refused) {
             return false;
         }
     }
@@ -105,9 +105,11 @@ static void run_with_way_back(struct call *call, struct batch_reader *reader)
         if (call->effects != NULL) {
             call->effects->end = call->effects->start + effects;
         }
-        const uint32_t copied_bytes = call->copied_bytes;
+        if (call->large != NULL) {
+            call->large->effect = (struct bytes){NULL, 0};
+            call->large->effect_at = 0;
+        }
         *call = before;
-        call->copied_bytes = copied_bytes;
         call->deferred = true;
     }
 }

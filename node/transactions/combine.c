@@ -19,13 +19,16 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #define NO_KEY SIZE_MAX
 
 /* What is known of a key whose value was brought here. */
 struct brought {
-    struct bytes key; /* borrowed from the command */
-    struct buf dump;  /* its value after it was restored here; size 0 = there is none */
+    struct bytes key;     /* borrowed from the command */
+    XXH128_hash_t digest; /* of its dump after it was restored here */
+    struct buf dump;      /* that is written back */
+    bool existed;
     int64_t expire_at_ms;
     bool may_change;
 };
@@ -58,6 +61,7 @@ struct combine {
     size_t key_count;
     struct buf answer; /* KIND_BRING: the reply, while it is written back; KIND_FIRST: if no key has
                           values */
+    bool takes_long;   /* KIND_BRING: too long for a worker, although its values are small */
     struct keyspace *scratch; /* and where the values are brought together */
 };
 
@@ -113,12 +117,12 @@ static const struct command *find(const struct combine *combine, const char *nam
     return command_find(combine->worker->node->commands, bytes_of(name));
 }
 
-/* Adds a command of the table to the round. */
+/* Adds a command of the table to the round. Large arguments must last as long as `combine`. */
 static int add(const struct combine *combine, struct plan *plan, const struct bytes *argv,
                size_t argc)
 {
     const struct command *command = command_find(combine->worker->node->commands, argv[0]);
-    return plan_add(plan, command, argv, argc);
+    return plan_add_borrowing(plan, command, argv, argc);
 }
 
 static int add_two(const struct combine *combine, struct plan *plan, const char *name,
@@ -143,9 +147,10 @@ static enum plan_state steps_or_failure(int result, struct buf *reply)
     return PLAN_FAILED;
 }
 
+/* The element is spent. */
 static enum plan_state finish(struct buf *reply, struct bytes element)
 {
-    buf_append(reply, element.data, element.size);
+    buf_append_spent(reply, element.data, element.size);
     return PLAN_DONE;
 }
 
@@ -233,7 +238,7 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
         if (is_wrong(type, "list")) {
             return finish_wrong_type(combine, reply);
         }
-        buf_append(&combine->value, value.data, value.size);
+        buf_append_spent(&combine->value, value.data, value.size);
         plan_clear_steps(plan);
         result = combine->value.failed ? TORC_ENOMEM : TORC_OK;
         result =
@@ -244,7 +249,7 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
         return steps_or_failure(result, reply);
     }
     struct reply_writer writer = writer_to(combine, reply);
-    reply_bulk(&writer, buf_bytes(&combine->value));
+    reply_bulk_spent(&writer, buf_bytes(&combine->value));
     return PLAN_DONE;
 }
 
@@ -307,7 +312,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
             return finish(reply, is_error(dump) ? dump : BYTES_LITERAL(":0\r\n"));
         }
         const int64_t expire_at_ms = element_number(expiry, &body);
-        buf_append(&combine->value, value.data, value.size);
+        buf_append_spent(&combine->value, value.data, value.size);
         plan_clear_steps(plan);
         return steps_or_failure(
             combine->value.failed ? TORC_ENOMEM : add_copy(combine, plan, expire_at_ms), reply);
@@ -375,7 +380,8 @@ static enum plan_state next_of_move_member(struct combine *combine, struct plan 
 static void run_here(const struct combine *combine, const struct command *command,
                      const struct bytes *argv, size_t argc, struct buf *reply)
 {
-    scratch_run(combine->worker, combine->scratch, command, argv, argc, combine->protocol, reply);
+    (void)scratch_run(combine->worker, combine->scratch, command, argv, argc, combine->protocol,
+                      reply, false);
 }
 
 /* ---- the first key that has values ---- */
@@ -473,6 +479,8 @@ static void look(const struct combine *combine, struct bytes key, struct buf *du
     const struct bytes text = text_of(buf_bytes(&reply));
     buf_reset(dump, SIZE_MAX);
     buf_append_spent(dump, text.data, text.size);
+    /* An error must not look like a key that was deleted. */
+    dump->failed = dump->failed || reply.failed || is_error(buf_bytes(&reply));
     buf_reset(&reply, SIZE_MAX);
     run_here(combine, find(combine, "pexpiretime"), argv, 2, &reply);
     *expire_at_ms = element_number(buf_bytes(&reply), &body);
@@ -505,10 +513,35 @@ static int ask_values(struct combine *combine, struct plan *plan)
     return result;
 }
 
-/* Executes the command on the values that have come. False: an error has come instead. */
+/* False: it has failed, and combine->answer has the error. */
+static bool restore_here(struct combine *combine, struct bytes key, struct bytes dump,
+                         int64_t expire_at_ms)
+{
+    struct bytes argv[6];
+    char text[NUMBER_INT64_SIZE];
+    write_restore(argv, key, dump, expire_at_ms, text);
+    run_here(combine, find(combine, "restore"), argv, 6, &combine->answer);
+    const bool failed = combine->answer.failed || is_error(buf_bytes(&combine->answer));
+    if (!failed) {
+        buf_reset(&combine->answer, SIZE_MAX);
+    }
+    return !failed;
+}
+
+/* Remembers enough of a key's value to see whether the command changes it. */
+static void remember(const struct combine *combine, struct brought *brought)
+{
+    struct buf dump = {0};
+    look(combine, brought->key, &dump, &brought->expire_at_ms);
+    brought->existed = buf_size(&dump) > 0 || dump.failed;
+    brought->digest = XXH3_128bits(buf_head(&dump), buf_size(&dump));
+    buf_deinit(&dump);
+}
+
+/* Executes the command on the values that have come. False: an error has come instead, or it takes
+ * long. */
 static bool execute_here(struct combine *combine, struct plan *plan)
 {
-    struct buf ignored = {0};
     bool came = true;
     for (size_t i = 0; i < combine->key_count && came; i++) {
         struct brought *brought = &combine->keys[i];
@@ -520,20 +553,19 @@ static bool execute_here(struct combine *combine, struct plan *plan)
             buf_append(&combine->answer, dump.data, dump.size);
             came = false;
         } else if (value.data != NULL) {
-            struct bytes argv[6];
-            char text[NUMBER_INT64_SIZE];
-            write_restore(argv, brought->key, value, element_number(expiry, &body), text);
-            run_here(combine, find(combine, "restore"), argv, 6, &ignored);
-        }
-        if (came && brought->may_change) {
-            look(combine, brought->key, &brought->dump, &brought->expire_at_ms);
+            came = restore_here(combine, brought->key, value, element_number(expiry, &body));
         }
     }
-    buf_deinit(&ignored);
-    if (came) {
-        run_here(combine, combine->command, combine->argv, combine->argc, &combine->answer);
+    plan_clear_steps(plan);
+    for (size_t i = 0; i < combine->key_count && came; i++) {
+        if (combine->keys[i].may_change) {
+            remember(combine, &combine->keys[i]);
+        }
     }
-    return came;
+    combine->takes_long = came && !scratch_run(combine->worker, combine->scratch, combine->command,
+                                               combine->argv, combine->argc, combine->protocol,
+                                               &combine->answer, !combine->worker->is_helper);
+    return came && !combine->takes_long;
 }
 
 /* Adds what writes back the keys that the command has changed. */
@@ -542,7 +574,7 @@ static int write_back(const struct combine *combine, struct plan *plan)
     int result = TORC_OK;
     struct buf dump = {0};
     for (size_t i = 0; i < combine->key_count && result == TORC_OK; i++) {
-        const struct brought *before = &combine->keys[i];
+        struct brought *before = &combine->keys[i];
         if (!before->may_change) {
             continue;
         }
@@ -550,13 +582,16 @@ static int write_back(const struct combine *combine, struct plan *plan)
         look(combine, before->key, &dump, &expire_at_ms);
         if (dump.failed) {
             result = TORC_ENOMEM;
-        } else if (buf_size(&dump) == 0 && buf_size(&before->dump) > 0) {
+        } else if (buf_size(&dump) == 0 && before->existed) {
             result = add_two(combine, plan, "del", before->key);
         } else if (expire_at_ms != before->expire_at_ms ||
-                   !bytes_equal(buf_bytes(&dump), buf_bytes(&before->dump))) {
+                   !XXH128_isEqual(XXH3_128bits(buf_head(&dump), buf_size(&dump)),
+                                   before->digest)) {
             struct bytes argv[6];
             char text[NUMBER_INT64_SIZE];
-            write_restore(argv, before->key, buf_bytes(&dump), expire_at_ms, text);
+            before->dump = dump; /* the step borrows it */
+            buf_init(&dump);
+            write_restore(argv, before->key, buf_bytes(&before->dump), expire_at_ms, text);
             result = add(combine, plan, argv, 6);
         }
     }
@@ -579,6 +614,9 @@ static enum plan_state next_of_bring(struct combine *combine, struct plan *plan,
         }
         if (combine->scratch != NULL) {
             scratch_clear(combine->worker, combine->scratch);
+        }
+        if (combine->takes_long) {
+            return PLAN_AGAIN_LONG;
         }
         if (result != TORC_OK || combine->answer.failed) {
             return steps_or_failure(TORC_ENOMEM, reply);

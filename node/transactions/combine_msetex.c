@@ -16,7 +16,7 @@ static int add_for_each(const struct call *call, size_t end, struct plan *plan, 
     for (size_t i = MSETEX_FIRST_KEY; i < end && result == TORC_OK; i += 2) {
         argv[1] = call->argv[i];
         argv[2] = call->argv[i + 1];
-        result = plan_add(plan, command, argv, argc);
+        result = plan_add_borrowing(plan, command, argv, argc);
     }
     return result;
 }

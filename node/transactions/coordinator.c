@@ -9,14 +9,16 @@
 #include "node/core/helpers.h"
 #include "node/core/long_hold.h"
 #include "node/core/worker.h"
+#include "node/memory/deferred_free.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
-#include "node/requests/asker.h"
 #include "node/requests/execute.h"
 #include "node/requests/long_command.h"
 #include "node/requests/operation.h"
 #include "node/resp/element.h"
+#include "node/resp/request_text.h"
+#include "node/transactions/coordinator_state.h"
 #include "node/transactions/errand.h"
 #include "node/transactions/plan.h"
 #include "node/transactions/scratch.h"
@@ -28,51 +30,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define AGAIN_MS 1          /* until a slot that was taken is asked for again */
-#define SILENCE_MS 1000     /* without an answer the transaction begins again */
-#define LONG_ATTEMPTS_MAX 3 /* then the time of long steps counts against the client's patience */
+#define AGAIN_MS 1                           /* until a slot that was taken is asked for again */
+#define SILENCE_MS 1000                      /* without an answer the transaction begins again */
 #define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
-
-enum stage {
-    STAGE_HOME,    /* takes the home slot */
-    STAGE_STEPS,   /* commands are executed */
-    STAGE_VOTES,   /* the other slots prepare */
-    STAGE_RELEASE, /* gives all slots back, */
-    STAGE_OVER,    /* and has replied, or hands the operation back */
-};
-
-enum help {
-    HELP_NONE,
-    HELP_RUNS, /* the coordinator belongs to a helper; no errand is under way */
-    HELP_DONE, /* `state` or `decided` has its result */
-};
-
-struct coordinator {
-    struct task task;
-    struct coordinator *next, *previous;
-    struct worker *worker;
-    struct operation *operation; /* the request; ours until operation_returned */
-    struct bytes *argv;          /* of the request; owned, borrows from it */
-    struct plan *plan;
-    struct transaction_head head; /* slot and hold: the home slot */
-    struct ballot ballot;
-    struct errand *errands; /* messages without an answer yet */
-    enum stage stage;
-    bool lost;          /* a slot was lost, or an answer: begin again */
-    bool ends;          /* after STAGE_RELEASE, with the reply of the plan */
-    uint64_t next_ms;   /* nothing is done before; monotonic clock */
-    uint64_t answer_ms; /* when the last answer came */
-    uint64_t give_up_ms;
-    size_t reply_bytes;   /* of the steps of this attempt */
-    bool plans_on_helper; /* a script or its values are too large for the worker */
-    bool is_long;         /* helpers do the work in the slots too */
-    unsigned long_attempts;
-    enum help help;
-    enum plan_state state;
-    bool decided;
-    struct buf prepared;    /* the slots that wait for the decision */
-    struct answer decision; /* without bytes: what must hold before anybody hears of it */
-};
 
 struct coordinators {
     struct worker *worker;
@@ -134,14 +94,26 @@ static void destroy(struct coordinator *self)
     ballot_deinit(&self->ballot);
     buf_deinit(&self->prepared);
     answer_deinit(&self->decision);
-    free(self->argv);
+    deferred_free_arguments(self->worker, &self->arguments);
+    argument_list_deinit(&self->arguments);
     free(self);
 }
 
-/* For so long a client waits for slots that others have. */
-static uint64_t patience_ms(const struct worker *worker)
+/* Leaves `plan` NULL if the request is invalid, or if there is no memory. */
+static void make_plan(struct coordinator *self)
 {
-    return atomic_load_explicit(&worker->node->config.proxy_timeout_ms, memory_order_relaxed);
+    const struct operation *operation = self->operation;
+    const struct buf *request = &operation->request;
+    /* The name and the key of the home slot come first, unless a script is to begin again. */
+    const size_t first = (operation->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
+    const struct plan_origin origin = {.worker = self->worker,
+                                       .home = operation->slot,
+                                       .database = operation->database,
+                                       .protocol = operation->protocol};
+    if (request_parse_whole(buf_head(request), buf_size(request), &self->arguments)) {
+        self->plan =
+            plan_create(&origin, self->arguments.items + first, self->arguments.count - first);
+    }
 }
 
 bool transaction_coordinate(struct operation *operation)
@@ -151,57 +123,23 @@ bool transaction_coordinate(struct operation *operation)
         return waits_begin(operation);
     }
     struct coordinators *all = coordinators_of(worker);
-    struct coordinator *self = calloc(1, sizeof(*self));
-    size_t argc = 0;
-    const struct bytes *argv = operation_parse(operation, worker, &argc);
-    struct bytes *copied = malloc(argc * sizeof(*copied));
-    if (all == NULL || self == NULL || copied == NULL) {
-        free(self);
-        free(copied);
+    struct coordinator *self = all == NULL ? NULL : calloc(1, sizeof(*self));
+    if (self == NULL) {
         return false;
     }
-    memcpy(copied, argv, argc * sizeof(*copied));
     self->worker = worker;
     self->operation = operation;
-    self->argv = copied;
-    /* The name and the key of the home slot come first, unless a script is to begin again. */
-    const size_t first = (operation->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
-    const struct plan_origin origin = {.worker = worker,
-                                       .home = operation->slot,
-                                       .database = operation->database,
-                                       .protocol = operation->protocol};
-    self->plan = plan_create(&origin, copied + first, argc - first);
     self->head = (struct transaction_head){
         .name = {.run = node_run(worker->node), .home = operation->slot}, .slot = operation->slot};
     self->head.age =
         (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
                                  .run = self->head.name.run};
-    self->give_up_ms = clock_monotonic_ms() + patience_ms(worker);
-    if (self->plan == NULL) {
-        free(self);
-        free(copied);
-        return false;
-    }
     self->is_long = request_is_large(buf_size(&operation->request));
-    self->lost = true; /* begins */
     LIST_PREPEND(all->first, self, next, previous);
     return true;
 }
 
 /* ---- long work ---- */
-
-static struct slot *home_of(const struct coordinator *self)
-{
-    return &self->worker->node->slots[self->head.slot];
-}
-
-/* The time so far was spent on long work, its own or that of others. */
-static void renew_patience(struct coordinator *self)
-{
-    if (self->long_attempts <= LONG_ATTEMPTS_MAX) {
-        self->give_up_ms = clock_monotonic_ms() + patience_ms(self->worker);
-    }
-}
 
 static void help_done(struct task *task)
 {
@@ -213,7 +151,7 @@ static void help_done(struct task *task)
 static void ask_helper(struct coordinator *self,
                        void (*run)(struct task *task, struct worker *helper, bool stopping))
 {
-    if (self->is_long) {
+    if (self->is_long && self->stage != STAGE_PARSE) {
         long_hold_mark(home_of(self));
     }
     self->task = (struct task){
@@ -281,6 +219,7 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     self->long_attempts += self->is_long || self->plans_on_helper;
     self->plans_on_helper = false;
     self->reply_bytes = 0;
+    self->checked_bytes = 0;
     self->lost = false;
     self->stage = STAGE_HOME;
 }
@@ -295,16 +234,6 @@ static void end(struct coordinator *self, bool executed)
     if (executed && (!self->decided || buf_size(&self->prepared) == 0)) {
         operations_retry_slot(self->worker, self->head.slot); /* else settling.c does */
     }
-}
-
-static struct execution execution_of(const struct coordinator *self)
-{
-    struct operation *operation = self->operation;
-    return (struct execution){.slot = self->head.slot,
-                              .protocol = operation->protocol,
-                              .write_name =
-                                  operation->write_name.id != 0 ? &operation->write_name : NULL,
-                              .answer = &operation->answer};
 }
 
 static void take_home(struct coordinator *self, uint64_t now_ms)
@@ -432,6 +361,23 @@ static bool do_steps(struct coordinator *self)
     return all && !self->lost;
 }
 
+/* False if the copies that the plan will make cannot fit into --memory. To find that out midway
+ * would evict keys for nothing. */
+static bool may_have_room(struct coordinator *self, struct worker *helper)
+{
+    size_t values = 0;
+    for (const struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
+        values += buf_size(&step->reply);
+    }
+    const size_t kept = values; /* they were read from slots that are held */
+    values += buf_size(&self->operation->request);
+    if (values <= self->checked_bytes + self->checked_bytes / 2) {
+        return true; /* a part of their copies exists by now */
+    }
+    self->checked_bytes = values;
+    return headroom_is_possible(helper, plan_copies(self->plan) * values, kept);
+}
+
 /* Plans the next round if the last one is complete, and writes the requests that are due. */
 static void plan_on_helper(struct task *task, struct worker *helper, bool stopping)
 {
@@ -441,135 +387,20 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
         complete = complete && step->replied;
     }
     self->state = PLAN_STEPS;
-    if (complete) {
+    helper->headroom.can_undo = true;
+    if (complete && may_have_room(self, helper)) {
         self->state = plan_next(self->plan, helper);
         renew_patience(self);
     }
     for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        if (self->state == PLAN_STEPS && self->is_long && !step->asked) {
+        if (self->state == PLAN_STEPS && self->is_long && !step->asked &&
+            headroom_await(helper, arguments_size(step->argv, step->argc), self->reply_bytes)) {
             const struct transaction_head head = head_of(self, step);
             errand_encode(&step->request, "torc.txn.run.long", &head, step->argv, step->argc);
         }
     }
-}
-
-/* ---- votes, and the decision ---- */
-
-/* Of one slot, or of several: then each vote stands behind the number of its slot. */
-static void take_votes(struct errand *errand, struct bytes reply)
-{
-    struct coordinator *self = errand->owner;
-    self->answer_ms = clock_monotonic_ms();
-    if (self->is_long) {
-        renew_patience(self);
-    }
-    if (reply.size > 0 && *reply.data == ':') {
-        ballot_vote(&self->ballot, errand->slot,
-                    (enum transaction_vote)element_number(reply, &reply));
-        return;
-    }
-    self->lost = self->lost || reply.size == 0 || *reply.data != '*';
-    (void)element_number(reply, &reply);
-    while (!self->lost && reply.size > 0) {
-        const uint16_t slot = (uint16_t)element_number(reply, &reply);
-        ballot_vote(&self->ballot, slot, (enum transaction_vote)element_number(reply, &reply));
-    }
-}
-
-/* Asks the node that leads the part's slot, together with all later parts that it leads. */
-static bool ask_node(struct coordinator *self, size_t first, bool *asked)
-{
-    const struct ballot *ballot = &self->ballot;
-    struct bytes *more = malloc(ballot->count * sizeof(*more));
-    struct transaction_head head = self->head;
-    struct buf heads = {0};
-    size_t count = 0;
-    bool here;
-    bool same_here;
-    const uint16_t leader = errand_leader(self->worker, ballot->parts[first].slot, &here);
-    for (size_t i = first + 1; i < ballot->count; i++) {
-        if (!asked[i] && errand_leader(self->worker, ballot->parts[i].slot, &same_here) == leader &&
-            same_here == here) {
-            asked[i] = true;
-            head.slot = ballot->parts[i].slot;
-            head.hold = ballot->parts[i].hold;
-            transaction_head_encode(&heads, &head);
-            count++;
-        }
-    }
-    struct errand *errand = more == NULL || heads.failed
-                                ? NULL
-                                : errand_create(self->worker, &self->errands, take_votes);
-    if (errand != NULL) {
-        for (size_t i = 0; i < count; i++) {
-            more[i] =
-                (struct bytes){buf_head(&heads) + i * TRANSACTION_HEAD_SIZE, TRANSACTION_HEAD_SIZE};
-        }
-        head.slot = ballot->parts[first].slot;
-        head.hold = ballot->parts[first].hold;
-        errand->owner = self;
-        errand_send(errand, self->is_long ? "torc.txn.prepare.long" : "torc.txn.prepare", &head,
-                    more, count, 2);
-    }
-    free(more);
-    buf_deinit(&heads);
-    return errand != NULL;
-}
-
-static void ask_votes(struct coordinator *self)
-{
-    struct slot *slot = home_of(self);
-    bool held = slot_try_lock(slot);
-    if (!held) {
-        return; /* again in a moment */
-    }
-    held = copy_fix_hold(&slot->copy, &self->head.name, self->head.hold);
-    slot_unlock(slot);
-    self->lost = !held;
-    self->stage = STAGE_VOTES;
-    bool *asked = calloc(self->ballot.count + 1, sizeof(*asked));
-    self->lost = self->lost || asked == NULL;
-    for (size_t i = 0; i < self->ballot.count && !self->lost; i++) {
-        self->lost = !asked[i] && !ask_node(self, i, asked);
-    }
-    free(asked);
-}
-
-/* Of the client, if it is one of this node. */
-static struct session *session_for(const struct coordinator *self)
-{
-    struct session *session = self->operation->asker->session(self->operation);
-    return session != NULL ? session : &self->worker->peer_session;
-}
-
-/* All slots have voted yes. Sets `decided` or `lost`; neither if the home slot is busy. */
-static void decide(struct coordinator *self, struct worker *thread, struct session *session)
-{
-    struct slot *slot = home_of(self);
-    struct buf *prepared = &self->prepared;
-    if (!slot_enter(thread, slot)) {
-        return;
-    }
-    buf_reset(prepared, SIZE_MAX);
-    ballot_prepared(&self->ballot, prepared);
-    const struct decision decision = {.prepared = buf_bytes(prepared),
-                                      .write_name = execution_of(self).write_name,
-                                      .reply = buf_bytes(plan_reply(self->plan)),
-                                      .session = session};
-    self->decided = !prepared->failed && slot_decide(thread, slot, &self->head, &decision);
-    self->lost = !self->decided;
-    if (self->decided) {
-        slot_collect_all_acks(slot, &self->decision.acks);
-        answer_guard(&self->decision, thread->term);
-        slot_release_waiters(thread->node, slot);
-    }
-    slot_leave(thread, slot);
-}
-
-static void decide_on_helper(struct task *task, struct worker *helper, bool stopping)
-{
-    if (!stopping) { /* the client may go meanwhile, and its session with it */
-        decide((struct coordinator *)task, helper, &helper->peer_session);
+    if (helper->headroom.refused) {
+        self->state = plan_fail(self->plan, HEADROOM_ERROR);
     }
 }
 
@@ -616,10 +447,11 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
     switch (state) {
     case PLAN_STEPS: (void)do_steps(self); break;
     case PLAN_LONG: self->plans_on_helper = true; break;
+    case PLAN_AGAIN_LONG: self->is_long = self->lost = true; break;
     case PLAN_AGAIN: self->lost = true; break;
     case PLAN_FAILED: fail(self, plan_reply(self->plan)); break;
     case PLAN_DONE:
-        ask_votes(self);
+        decision_ask_votes(self);
         self->next_ms = self->stage == STAGE_VOTES ? 0 : now_ms + AGAIN_MS;
         break;
     }
@@ -639,6 +471,13 @@ static void go_on_with_steps(struct coordinator *self, uint64_t now_ms)
     }
 }
 
+static void decide_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    if (!stopping) {
+        decision_make((struct coordinator *)task, helper);
+    }
+}
+
 static void go_on_with_votes(struct coordinator *self, uint64_t now_ms)
 {
     const enum ballot_result result = ballot_result(&self->ballot);
@@ -651,17 +490,39 @@ static void go_on_with_votes(struct coordinator *self, uint64_t now_ms)
         ask_helper(self, decide_on_helper);
         return;
     }
-    decide(self, self->worker, session_for(self));
+    decision_make(self, self->worker);
     if (self->decided) {
         announce(self);
     }
+}
+
+static void parse_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    (void)helper;
+    if (!stopping) {
+        make_plan((struct coordinator *)task);
+    }
+}
+
+static void begin(struct coordinator *self, uint64_t now_ms)
+{
+    if (self->plan == NULL) {
+        buf_append_text(&self->operation->answer.bytes, "-" OPERATION_UNREADABLE "\r\n");
+        end(self, true);
+        return;
+    }
+    self->give_up_ms = now_ms + patience_ms(self->worker);
+    self->stage = STAGE_HOME;
+    self->lost = true; /* the first attempt begins like any other */
 }
 
 static void take_help(struct coordinator *self, uint64_t now_ms)
 {
     self->help = HELP_NONE;
     self->answer_ms = now_ms;
-    if (self->stage == STAGE_STEPS) {
+    if (self->stage == STAGE_PARSE) {
+        begin(self, now_ms);
+    } else if (self->stage == STAGE_STEPS) {
         follow_plan(self, self->state, now_ms);
     } else if (self->decided) {
         announce(self);
@@ -674,6 +535,11 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
 {
     if (self->help == HELP_DONE) {
         take_help(self, now_ms);
+    } else if (self->stage == STAGE_PARSE && !self->is_long) {
+        make_plan(self);
+        begin(self, now_ms);
+    } else if (self->stage == STAGE_PARSE && self->help == HELP_NONE) {
+        ask_helper(self, parse_on_helper);
     }
     /* Long errands need no watch: they time out when their node stops working on them. */
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||

@@ -6,6 +6,7 @@
 #include "node/commands/messages.h"
 #include "node/core/worker.h"
 #include "node/requests/database.h"
+#include "node/requests/keys_by_slot.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/transactions/batch.h"
@@ -124,7 +125,14 @@ struct buf *plan_messages(struct plan *plan)
     return &plan->messages;
 }
 
-static enum plan_state fail(struct plan *plan, const char *error)
+unsigned plan_copies(const struct plan *plan)
+{
+    /* A step's request, the stored value, and the effect. A batch makes only the first here. */
+    const bool combines = plan->combine != NULL || plan->script != NULL || !plan->is_batch;
+    return plan->begun && plan->combine == NULL && plan->script == NULL ? 0 : combines ? 3 : 1;
+}
+
+enum plan_state plan_fail(struct plan *plan, const char *error)
 {
     buf_reset(&plan->reply, 0);
     buf_append_format(&plan->reply, "-%s\r\n", error);
@@ -188,6 +196,14 @@ int plan_add(struct plan *plan, const struct command *command, const struct byte
     return plan_add_at(plan, slot_of_key(argv[command->first_key]), command, argv, argc);
 }
 
+int plan_add_borrowing(struct plan *plan, const struct command *command, const struct bytes *argv,
+                       size_t argc)
+{
+    struct step *step = step_for(plan, slot_of_key(argv[command->first_key]));
+    return step == NULL ? TORC_ENOMEM
+                        : transaction_queue_borrowing(step->batch, command, argv, argc);
+}
+
 /* Writes each step as one command. False: there is no memory. */
 static bool finish_steps(struct plan *plan)
 {
@@ -203,21 +219,10 @@ static bool finish_steps(struct plan *plan)
 
 /* ---- commands on several slots that are simply divided ---- */
 
-static bool is_divided(const struct command *command)
-{
-    return command->route == ROUTE_SPLIT_ARRAY || command->route == ROUTE_SPLIT_SUM ||
-           command->route == ROUTE_SPLIT_OK;
-}
-
 static bool is_in_one_slot(const struct command *command, const struct bytes *argv, size_t argc)
 {
-    const size_t end = command_keys_end(command, argv, argc);
-    const size_t first = (size_t)command->first_key;
-    bool one = (command->flags & COMMAND_ANY_SLOT) == 0;
-    for (size_t i = first; i < end && one; i = command_key_next(command, i)) {
-        one = slot_of_key(argv[i]) == slot_of_key(argv[first]);
-    }
-    return one;
+    return (command->flags & COMMAND_ANY_SLOT) == 0 &&
+           keys_in_one_slot(command, argv, argc, slot_of_key(argv[command->first_key]));
 }
 
 /* Each key with what belongs to it is a command of its own. */
@@ -228,7 +233,7 @@ static int divide(struct plan *plan, const struct item *item)
     int result = TORC_OK;
     for (size_t i = 1; i + each <= item->argc && result == TORC_OK; i += each) {
         memcpy(argv + 1, item->argv + i, each * sizeof(*argv));
-        result = plan_add(plan, item->command, argv, 1 + each);
+        result = plan_add_borrowing(plan, item->command, argv, 1 + each);
     }
     return result;
 }
@@ -264,7 +269,7 @@ static void join(struct plan *plan, const struct item *item)
         sum += number;
         count++;
         if (route == ROUTE_SPLIT_ARRAY) {
-            buf_append(&joined, body.data, body.size);
+            buf_append_spent(&joined, body.data, body.size);
         }
     }
     struct reply_writer writer = {.out = &plan->reply, .protocol = plan->origin.protocol};
@@ -274,7 +279,7 @@ static void join(struct plan *plan, const struct item *item)
         reply_integer(&writer, sum);
     } else if (route == ROUTE_SPLIT_ARRAY) {
         reply_array(&writer, count);
-        buf_append(&plan->reply, buf_head(&joined), buf_size(&joined));
+        buf_append_spent(&plan->reply, buf_head(&joined), buf_size(&joined));
     } else {
         reply_ok(&writer);
     }
@@ -307,11 +312,11 @@ static void take_replies(struct plan *plan)
         const struct item *item = &items[i];
         if (item->command->first_key == 0) {
             const struct bytes reply = plan_take(plan, any);
-            buf_append(&plan->reply, reply.data, reply.size);
+            buf_append_spent(&plan->reply, reply.data, reply.size);
         } else if (is_in_one_slot(item->command, item->argv, item->argc)) {
             const struct bytes reply =
                 plan_take(plan, slot_of_key(item->argv[item->command->first_key]));
-            buf_append(&plan->reply, reply.data, reply.size);
+            buf_append_spent(&plan->reply, reply.data, reply.size);
         } else {
             join(plan, item);
         }
@@ -347,7 +352,7 @@ static int add_item(struct plan *plan, const struct item *item)
     if (item->command->first_key == 0) { /* PING and the like join a step that exists */
         result = plan_add_at(plan, plan->steps->slot, item->command, item->argv, item->argc);
     } else if (is_in_one_slot(item->command, item->argv, item->argc)) {
-        result = plan_add(plan, item->command, item->argv, item->argc);
+        result = plan_add_borrowing(plan, item->command, item->argv, item->argc);
     } else {
         result = divide(plan, item);
     }
@@ -417,7 +422,7 @@ static enum plan_state go_on_combining(struct plan *plan, bool *done)
         plan->combine = NULL;
     }
     if (state == PLAN_STEPS && !finish_steps(plan)) {
-        return fail(plan, "ERR out of memory");
+        return plan_fail(plan, "ERR out of memory");
     }
     return state;
 }
@@ -516,7 +521,7 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
         plan->begun = true;
         if (item.command == NULL || item.command->handler == NULL ||
             !command_arity_ok(item.command, item.argc)) {
-            return fail(plan, "ERR the node does not know a command of this transaction");
+            return plan_fail(plan, "ERR the node does not know a command of this transaction");
         }
         const bool is_script = (item.command->flags & COMMAND_SCRIPT) != 0;
         const bool keyless = !is_script && item.command->first_key == 0;
@@ -526,7 +531,7 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
         }
         /* A script is never a step: it may use keys of other slots, declared or not. */
         if (!is_script && !is_done_here(item.command) &&
-            (keyless || is_divided(item.command) ||
+            (keyless || route_is_split(item.command->route) ||
              is_in_one_slot(item.command, item.argv, item.argc))) {
             result = add_item(plan, &item);
             continue;
@@ -546,7 +551,7 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
     }
     plan->begun = true;
     if (result != TORC_OK || plan->reply.failed || !finish_steps(plan)) {
-        return fail(plan, "ERR out of memory");
+        return plan_fail(plan, "ERR out of memory");
     }
     return plan->steps != NULL ? PLAN_STEPS : PLAN_DONE;
 }

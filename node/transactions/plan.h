@@ -52,15 +52,20 @@ void plan_destroy(struct plan *plan);
 void plan_restart(struct plan *plan);
 
 enum plan_state {
-    PLAN_STEPS, /* there are steps to do: plan_steps */
-    PLAN_LONG,  /* the next part takes too long for a worker: call again on a helper */
-    PLAN_AGAIN, /* a script has guessed wrong: undo everything, and call plan_restart */
-    PLAN_DONE,  /* the reply is complete */
-    PLAN_FAILED /* nothing is to be kept of what was done; the reply says why */
+    PLAN_STEPS,      /* there are steps to do: plan_steps */
+    PLAN_LONG,       /* the next part takes too long for a worker: call again on a helper */
+    PLAN_AGAIN,      /* a script has guessed wrong: undo everything, and call plan_restart */
+    PLAN_AGAIN_LONG, /* the same, because a command takes too long: call only on helpers then */
+    PLAN_DONE,       /* the reply is complete */
+    PLAN_FAILED      /* nothing is to be kept of what was done; the reply says why */
 };
 /* Call it first, and when all steps of the last round have their replies. `thread` is the calling
  * worker or helper; after a helper, only helpers may call until plan_restart. */
 enum plan_state plan_next(struct plan *plan, struct worker *thread) TORC_MUST_USE;
+/* About how often the rest of the plan copies the values that it has been given. */
+unsigned plan_copies(const struct plan *plan);
+/* Makes this error the reply. Returns PLAN_FAILED. */
+enum plan_state plan_fail(struct plan *plan, const char *error);
 struct step *plan_steps(const struct plan *plan);
 /* The database of all steps of the round: SELECT ends a round. */
 uint16_t plan_database(const struct plan *plan);
@@ -75,6 +80,9 @@ int plan_add(struct plan *plan, const struct command *command, const struct byte
              size_t argc) TORC_MUST_USE;
 int plan_add_at(struct plan *plan, uint16_t slot, const struct command *command,
                 const struct bytes *argv, size_t argc) TORC_MUST_USE;
+/* Large arguments are not copied, but borrowed until the steps are forgotten. */
+int plan_add_borrowing(struct plan *plan, const struct command *command, const struct bytes *argv,
+                       size_t argc) TORC_MUST_USE;
 void plan_clear_steps(struct plan *plan);
 struct bytes plan_take(struct plan *plan, uint16_t slot);
 

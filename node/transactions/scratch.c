@@ -31,8 +31,9 @@ void scratch_destroy(struct worker *worker)
     worker->scratch = NULL;
 }
 
-void scratch_run(struct worker *worker, struct keyspace *keys, const struct command *command,
-                 const struct bytes *argv, size_t argc, int protocol, struct buf *reply)
+bool scratch_run(struct worker *worker, struct keyspace *keys, const struct command *command,
+                 const struct bytes *argv, size_t argc, int protocol, struct buf *reply,
+                 bool may_defer)
 {
     static const struct copy copy = {.level = UINT16_MAX};
     struct reply_writer writer = {.out = reply, .protocol = protocol};
@@ -42,5 +43,6 @@ void scratch_run(struct worker *worker, struct keyspace *keys, const struct comm
                         .worker = worker,
                         .prng = &worker->prng,
                         .copy = &copy};
-    inner_command_run(&call, command, argv, argc, &writer, false);
+    inner_command_run(&call, command, argv, argc, &writer, may_defer);
+    return !call.deferred;
 }

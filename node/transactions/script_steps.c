@@ -9,7 +9,6 @@
 #include "node/core/worker.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
-#include "node/transactions/request_copy.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -19,8 +18,9 @@ struct script_steps {
     const struct bytes *argv; /* borrowed */
     size_t argc;
     struct replay replay;
-    struct request_copy wanted; /* the commands under way, as a batch, */
-    struct plan *inner;         /* and how it is executed; NULL = none */
+    struct buf wanted;              /* the commands under way, as a batch, */
+    struct argument_list arguments; /* its arguments, */
+    struct plan *inner;             /* and how it is executed; NULL = none */
     struct buf reply;
 };
 
@@ -59,7 +59,8 @@ void script_steps_destroy(struct script_steps *script)
         return;
     }
     plan_destroy(script->inner);
-    request_copy_deinit(&script->wanted);
+    buf_deinit(&script->wanted);
+    argument_list_deinit(&script->arguments);
     replay_deinit(&script->replay);
     buf_deinit(&script->reply);
     free(script);
@@ -113,20 +114,19 @@ static enum plan_state fail(struct buf *reply, const char *error)
 static enum plan_state begin_wanted(struct script_steps *script, struct buf *reply)
 {
     /* See batch.h. Its name and the keys in front say nothing to a plan. */
-    struct buf batch = {0};
-    struct reply_writer writer = {.out = &batch, .protocol = 2};
+    struct buf *batch = &script->wanted;
+    struct reply_writer writer = {.out = batch, .protocol = 2};
     reply_array(&writer, 3 + script->replay.wanted_arguments);
     reply_bulk_text(&writer, "torc.batch.grow");
     reply_bulk_text(&writer, "0");
     reply_bulk_text(&writer, "0");
-    buf_append(&batch, buf_head(&script->replay.wanted), buf_size(&script->replay.wanted));
-    const int parsed = request_copy_parse(&script->wanted, &batch);
-    buf_deinit(&batch);
-    if (parsed == TORC_OK) {
+    buf_append_spent(batch, buf_head(&script->replay.wanted), buf_size(&script->replay.wanted));
+    if (!batch->failed &&
+        request_parse_whole(buf_head(batch), buf_size(batch), &script->arguments)) {
         struct plan_origin origin = script->origin;
         origin.protocol = script->replay.protocol;
         origin.database = script->replay.database;
-        script->inner = plan_create(&origin, script->wanted.argv, script->wanted.argc);
+        script->inner = plan_create(&origin, script->arguments.items, script->arguments.count);
     }
     return script->inner == NULL ? fail(reply, "ERR out of memory") : PLAN_STEPS;
 }
@@ -136,7 +136,7 @@ static bool take_replies(struct script_steps *script)
 {
     struct bytes replies;
     (void)element_number(buf_bytes(plan_reply(script->inner)), &replies);
-    return replay_add(&script->replay, replies);
+    return replay_add(&script->replay, replies, true);
 }
 
 /* Finds out what replies the script does not care for. */
@@ -159,7 +159,7 @@ static enum plan_state end(struct script_steps *script, struct buf *reply)
     }
     messages_move(&script->replay.messages, 0, script->origin.messages);
     learn(script);
-    buf_append(reply, buf_head(&script->reply), buf_size(&script->reply));
+    buf_append_spent(reply, buf_head(&script->reply), buf_size(&script->reply));
     return PLAN_DONE;
 }
 
@@ -187,9 +187,13 @@ enum plan_state script_steps_next(struct script_steps *script, struct worker *th
             }
             plan_destroy(script->inner);
             script->inner = NULL;
+            buf_reset(&script->wanted, WORKER_BUFFER_KEPT);
         }
         execute(thread, script->argv, script->argc, &script->replay, &script->reply,
                 script->origin.protocol);
+        if (thread->headroom.refused) {
+            return fail(reply, HEADROOM_ERROR);
+        }
         if (script->replay.diverged) {
             return fail(reply,
                         "ERR the script uses keys of several slots, and does not do the same "

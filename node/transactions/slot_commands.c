@@ -119,7 +119,16 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     reply_integer(call->reply, (int64_t)head->hold);
     if (!has_room) {
         call_reply_no_memory(call);
-    } else if (!execute_held(worker, slot, &execution)) {
+        return;
+    }
+    const size_t reply_at = buf_size(out);
+    worker->headroom.can_undo = true;
+    const bool executed = execute_held(worker, slot, &execution);
+    worker->headroom.can_undo = false;
+    if (worker->headroom.refused) {
+        out->end = out->start + reply_at; /* the error of a whole step ends the transaction */
+        reply_error(call->reply, HEADROOM_ERROR);
+    } else if (!executed) {
         copy_release(&slot->copy, &worker->adapter->copies, &head->name);
         slot_release_waiters(worker->node, slot);
         out->end = out->start + before;

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
+#include "base/spend.h"
 #include "node/resp/number.h"
 
 #include <stdlib.h>
@@ -12,6 +13,21 @@ struct span {
     size_t offset, size;
     const char *kept; /* NULL: see `offset` */
 };
+
+#define POSTPONED_HEAD 2 /* arguments that are copied at once: those of EVALSHA are replaced */
+
+/* A command with so many arguments that they got no spans when it was queued. */
+struct postponed {
+    const struct command *command;
+    struct argument_list arguments; /* they lie in a request that is kept */
+    size_t keys_at, commands_at;    /* where their spans belong: sizes of the two lists */
+};
+
+static struct postponed *postponed_of(const struct transaction *transaction, size_t *count)
+{
+    *count = buf_size(&transaction->postponed) / sizeof(struct postponed);
+    return (struct postponed *)(void *)buf_head(&transaction->postponed);
+}
 
 struct transaction *transaction_create(void)
 {
@@ -35,9 +51,9 @@ struct buf *transaction_keep(struct transaction *transaction, size_t size)
     return transaction->kept.failed ? NULL : last_kept(transaction);
 }
 
-static bool lies_in(const struct buf *request, struct bytes argument)
+static bool is_copied(const struct buf *kept, struct bytes argument, size_t borrowed_min)
 {
-    return request != NULL && buf_contains(request, argument.data);
+    return argument.size < borrowed_min && (kept == NULL || !buf_contains(kept, argument.data));
 }
 
 void transaction_destroy(struct transaction *transaction)
@@ -46,6 +62,12 @@ void transaction_destroy(struct transaction *transaction)
         for (; last_kept(transaction) != NULL; transaction->kept.end -= sizeof(struct buf)) {
             buf_deinit(last_kept(transaction));
         }
+        size_t count;
+        struct postponed *postponed = postponed_of(transaction, &count);
+        for (size_t i = 0; i < count; i++) {
+            argument_list_deinit(&postponed[i].arguments);
+        }
+        buf_deinit(&transaction->postponed);
         buf_deinit(&transaction->kept);
         buf_deinit(&transaction->bytes);
         buf_deinit(&transaction->keys);
@@ -72,14 +94,14 @@ static void add_number(struct transaction *transaction, struct buf *list, size_t
 /* Appends a command behind its number of arguments. Returns where the spans of the arguments are;
  * NULL without memory. */
 static const struct span *add_command(struct transaction *transaction, const struct bytes *argv,
-                                      size_t argc)
+                                      size_t argc, size_t borrowed_min)
 {
     struct buf *bytes = &transaction->bytes;
     struct buf *list = &transaction->commands;
     const struct buf *kept = last_kept(transaction);
     size_t size = NUMBER_INT64_SIZE;
     for (size_t i = 0; i < argc; i++) {
-        size += lies_in(kept, argv[i]) ? 0 : argv[i].size;
+        size += is_copied(kept, argv[i], borrowed_min) ? argv[i].size : 0;
     }
     if (buf_reserve(bytes, size) != TORC_OK ||
         buf_reserve(list, (argc + 1) * sizeof(struct span)) != TORC_OK) {
@@ -90,7 +112,7 @@ static const struct span *add_command(struct transaction *transaction, const str
     buf_commit(bytes, spans[0].size);
     for (size_t i = 0; i < argc; i++) {
         spans[i + 1] = (struct span){buf_size(bytes), argv[i].size, NULL};
-        if (lies_in(kept, argv[i])) {
+        if (!is_copied(kept, argv[i], borrowed_min)) {
             spans[i + 1].kept = argv[i].data;
         } else if (argv[i].size > 0) {
             memcpy(buf_tail(bytes), argv[i].data, argv[i].size);
@@ -109,13 +131,22 @@ static int result_of(const struct transaction *transaction)
                : TORC_OK;
 }
 
-int transaction_queue(struct transaction *transaction, const struct command *command,
-                      const struct bytes *argv, size_t argc)
+static void count_command(struct transaction *transaction, const struct command *command)
+{
+    transaction->command_count++;
+    transaction->flags |= command->flags;
+    if ((command->flags & (COMMAND_SCRIPT | COMMAND_READONLY)) == COMMAND_SCRIPT) {
+        transaction->flags |= COMMAND_WRITE | COMMAND_DENYOOM;
+    }
+}
+
+static int queue(struct transaction *transaction, const struct command *command,
+                 const struct bytes *argv, size_t argc, size_t borrowed_min)
 {
     if (buf_size(&transaction->bytes) + transaction->kept_size > CONNECTION_INPUT_MAX) {
         return TORC_ETOOBIG;
     }
-    const struct span *spans = add_command(transaction, argv, argc);
+    const struct span *spans = add_command(transaction, argv, argc, borrowed_min);
     if (spans == NULL) {
         return TORC_ENOMEM;
     }
@@ -123,12 +154,79 @@ int transaction_queue(struct transaction *transaction, const struct command *com
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
         buf_append(&transaction->keys, &spans[i], sizeof(spans[i]));
     }
-    transaction->command_count++;
-    transaction->flags |= command->flags;
-    if ((command->flags & (COMMAND_SCRIPT | COMMAND_READONLY)) == COMMAND_SCRIPT) {
-        transaction->flags |= COMMAND_WRITE | COMMAND_DENYOOM;
-    }
+    count_command(transaction, command);
     return result_of(transaction);
+}
+
+int transaction_queue(struct transaction *transaction, const struct command *command,
+                      const struct bytes *argv, size_t argc)
+{
+    return queue(transaction, command, argv, argc, SIZE_MAX);
+}
+
+int transaction_queue_borrowing(struct transaction *transaction, const struct command *command,
+                                const struct bytes *argv, size_t argc)
+{
+    return queue(transaction, command, argv, argc, SPEND_SIZE_MIN);
+}
+
+int transaction_postpone(struct transaction *transaction, const struct command *command,
+                         struct argument_list *arguments, const struct bytes *last)
+{
+    struct buf *list = &transaction->commands;
+    add_number(transaction, list, arguments->count + (last != NULL));
+    for (size_t i = 0; i < POSTPONED_HEAD; i++) {
+        add(transaction, list, arguments->items[i]);
+    }
+    const struct postponed postponed = {command, *arguments, buf_size(&transaction->keys),
+                                        buf_size(list)};
+    if (last != NULL) {
+        add(transaction, list, *last);
+    }
+    transaction->postpones_keys =
+        transaction->postpones_keys ||
+        command_keys_end(command, arguments->items, arguments->count) > (size_t)command->first_key;
+    buf_append(&transaction->postponed, &postponed, sizeof(postponed));
+    if (transaction->postponed.failed) {
+        return TORC_ENOMEM;
+    }
+    argument_list_init(arguments);
+    count_command(transaction, command);
+    return result_of(transaction);
+}
+
+/* Gives the keys, or all arguments, of the postponed commands their spans in that list. */
+static void insert_postponed(struct transaction *transaction, bool only_keys)
+{
+    struct buf *list = only_keys ? &transaction->keys : &transaction->commands;
+    struct buf all = {0};
+    size_t count;
+    const struct postponed *postponed = postponed_of(transaction, &count);
+    for (size_t moved = 0; count > 0; count--, postponed++) {
+        const struct command *command = postponed->command;
+        const struct bytes *argv = postponed->arguments.items;
+        const size_t argc = postponed->arguments.count;
+        const size_t before = (only_keys ? postponed->keys_at : postponed->commands_at) - moved;
+        buf_append(&all, buf_head(list), before);
+        buf_consume(list, before);
+        moved += before;
+        const size_t end = only_keys ? command_keys_end(command, argv, argc) : argc;
+        for (size_t i = only_keys ? (size_t)command->first_key : POSTPONED_HEAD; i < end;
+             i = only_keys ? command_key_next(command, i) : i + 1) {
+            buf_append(&all, &(struct span){.size = argv[i].size, .kept = argv[i].data},
+                       sizeof(struct span));
+        }
+    }
+    buf_append(&all, buf_head(list), buf_size(list));
+    all.failed = all.failed || list->failed;
+    buf_deinit(list);
+    *list = all;
+}
+
+static bool has_keys(const struct transaction *transaction)
+{
+    return transaction->keys.end > 0 || transaction->watched_count > 0 ||
+           transaction->postpones_keys;
 }
 
 int transaction_watch(struct transaction *transaction, struct bytes key, struct bytes state)
@@ -158,8 +256,7 @@ static size_t take(const struct transaction *transaction, const struct buf *list
 
 int transaction_place_scripts(struct transaction *transaction)
 {
-    if ((transaction->flags & COMMAND_SCRIPT) != 0 && transaction->keys.end == 0 &&
-        transaction->watched_count == 0) {
+    if ((transaction->flags & COMMAND_SCRIPT) != 0 && !has_keys(transaction)) {
         add(transaction, &transaction->keys, BYTES_LITERAL(""));
     }
     return result_of(transaction);
@@ -167,14 +264,18 @@ int transaction_place_scripts(struct transaction *transaction)
 
 const char *transaction_batch_name(const struct transaction *transaction)
 {
-    return transaction->keys.end == 0 && transaction->watched_count == 0 ? "torc.batch.local"
-           : (transaction->flags & COMMAND_DENYOOM) != 0                 ? "torc.batch.grow"
-           : (transaction->flags & COMMAND_WRITE) != 0                   ? "torc.batch.write"
-                                                                         : "torc.batch.read";
+    return !has_keys(transaction)                        ? "torc.batch.local"
+           : (transaction->flags & COMMAND_DENYOOM) != 0 ? "torc.batch.grow"
+           : (transaction->flags & COMMAND_WRITE) != 0   ? "torc.batch.write"
+                                                         : "torc.batch.read";
 }
 
 struct bytes *transaction_arguments(struct transaction *transaction, const char *name, size_t *argc)
 {
+    if (transaction_has_postponed(transaction)) {
+        insert_postponed(transaction, true);
+        insert_postponed(transaction, false);
+    }
     struct buf numbers = {0}; /* behind everything else, so that they last as long */
     const size_t keys = buf_size(&transaction->keys) / sizeof(struct span);
     add_number(transaction, &numbers, keys + transaction->watched_count);

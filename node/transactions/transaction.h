@@ -8,6 +8,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "node/commands/command.h"
+#include "node/resp/request.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,9 +18,11 @@ struct transaction {
     struct buf keys, watched, commands; /* of struct span: arguments of a batch, see batch.h */
     struct buf kept;                    /* of struct buf: see transaction_keep */
     size_t kept_size;
+    struct buf postponed;                /* see transaction_postpone */
     struct buf scripts;                  /* of uint16_t: command->number of each, as it was sent */
     size_t watched_count, command_count; /* of keys, and of commands */
     unsigned flags;                      /* of all commands together */
+    bool postpones_keys;                 /* a postponed command has some */
     bool aborted;                        /* a command was refused: EXEC executes nothing */
     bool selects;                        /* it has a SELECT that will succeed, */
     uint16_t database;                   /* the last one of this database */
@@ -33,6 +36,18 @@ struct buf *transaction_keep(struct transaction *transaction, size_t size);
 /* Adds a command, whose arguments are copied. 0, TORC_ETOOBIG, TORC_ENOMEM. */
 int transaction_queue(struct transaction *transaction, const struct command *command,
                       const struct bytes *argv, size_t argc) TORC_MUST_USE;
+/* The same, but large arguments are borrowed for as long as the transaction exists. */
+int transaction_queue_borrowing(struct transaction *transaction, const struct command *command,
+                                const struct bytes *argv, size_t argc) TORC_MUST_USE;
+/* The same in constant time, for a command whose request is kept. `last` is one more argument, or
+ * NULL. Takes the list over, unless there is no memory. A helper should call transaction_arguments
+ * then. */
+int transaction_postpone(struct transaction *transaction, const struct command *command,
+                         struct argument_list *arguments, const struct bytes *last) TORC_MUST_USE;
+static inline bool transaction_has_postponed(const struct transaction *transaction)
+{
+    return buf_size(&transaction->postponed) > 0;
+}
 /* EXEC succeeds only if the key still has that state: see key_state. 0 or TORC_ENOMEM. */
 int transaction_watch(struct transaction *transaction, struct bytes key,
                       struct bytes state) TORC_MUST_USE;
@@ -43,7 +58,7 @@ int transaction_place_scripts(struct transaction *transaction) TORC_MUST_USE;
 /* The name of the batch, by what its commands do. */
 const char *transaction_batch_name(const struct transaction *transaction);
 /* The arguments of the batch, whose name is `name`; free the array, not the arguments. NULL if
- * there is no memory. */
+ * there is no memory. Call it once. */
 struct bytes *transaction_arguments(struct transaction *transaction, const char *name,
                                     size_t *argc) TORC_MUST_USE;
 

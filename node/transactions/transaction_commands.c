@@ -12,6 +12,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/instead.h"
+#include "node/requests/late_route.h"
 #include "node/resp/number.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/transaction.h"
@@ -73,35 +74,47 @@ static bool is_by_name(const struct command *command)
 /* The caller's name follows the arguments of a script. EVALSHA becomes EVAL, because the node that
  * executes it may not know the script. */
 static int queue_script(const struct node *node, struct session *session,
-                        const struct command *command, const struct bytes *argv, size_t argc)
+                        const struct command *command, const struct bytes *argv, size_t argc,
+                        struct argument_list *postponed)
 {
-    struct bytes *words = malloc((argc + 1) * sizeof(*argv));
+    struct bytes *words = postponed != NULL ? postponed->items : malloc((argc + 1) * sizeof(*argv));
+    const struct bytes caller = bytes_of(session_user_name(session));
     if (words == NULL) {
         return TORC_ENOMEM;
     }
-    memcpy(words, argv, argc * sizeof(*argv));
-    words[argc] = bytes_of(session_user_name(session));
+    if (postponed == NULL) {
+        memcpy(words, argv, argc * sizeof(*argv));
+        words[argc] = caller;
+    }
     struct known_script *script =
         is_by_name(command) ? script_cache_find(node->scripts, argv[1]) : NULL;
     if (script != NULL) {
         words[0] = bytes_of((command->flags & COMMAND_READONLY) != 0 ? "eval_ro" : "eval");
         words[1] = script->text;
     }
-    const int result = transaction_queue(session->transaction, command, words, argc + 1);
+    const int result = postponed != NULL
+                           ? transaction_postpone(session->transaction, command, postponed, &caller)
+                           : transaction_queue(session->transaction, command, words, argc + 1);
     buf_append(&session->transaction->scripts, &command->number, sizeof(command->number));
     if (script != NULL) {
         script_cache_release(script);
     }
-    free(words);
+    if (postponed == NULL) {
+        free(words);
+    }
     return session->transaction->scripts.failed ? TORC_ENOMEM : result;
 }
 
-/* Queues a command. Returns why it cannot be queued, or NULL. */
+/* Queues a command. `postponed`: NULL, or the list of its arguments, for transaction_postpone.
+ * Returns why it cannot be queued, or NULL. */
 static const char *queue(const struct node *node, struct session *session,
-                         const struct command *command, const struct bytes *argv, size_t argc)
+                         const struct command *command, const struct bytes *argv, size_t argc,
+                         struct argument_list *postponed)
 {
     const int result = command->group == GROUP_SCRIPTING
-                           ? queue_script(node, session, command, argv, argc)
+                           ? queue_script(node, session, command, argv, argc, postponed)
+                       : postponed != NULL
+                           ? transaction_postpone(session->transaction, command, postponed, NULL)
                            : transaction_queue(session->transaction, command, argv, argc);
     return result == TORC_OK        ? NULL
            : result == TORC_ETOOBIG ? "ERR the transaction is too large"
@@ -136,7 +149,7 @@ static void deliver_script(struct operation *operation)
         const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
         struct transaction *transaction = operation->connection->session.transaction;
         const char *fault = queue(node, &operation->connection->session,
-                                  command_find(node->commands, argv[2]), argv + 2, argc - 2);
+                                  command_find(node->commands, argv[2]), argv + 2, argc - 2, NULL);
         buf_reset(&operation->answer.bytes, 0);
         struct reply_writer writer = {.out = &operation->answer.bytes,
                                       .protocol = operation->protocol};
@@ -186,6 +199,24 @@ static void note_selection(const struct node *node, struct session *session,
     }
 }
 
+/* Returns why it cannot be queued, or NULL. */
+static const char *queue_request(struct connection *connection, const struct prepared *prepared)
+{
+    struct worker *worker = connection->worker;
+    struct session *session = &connection->session;
+    const struct command *command = prepared->command;
+    const size_t large = connection->large_request.size;
+    struct buf *place = large > 0 ? transaction_keep(session->transaction, large) : NULL;
+    if (place != NULL) {
+        connection_take_request(connection, place);
+    }
+    const size_t argc = prepared->request.count;
+    const bool postpones =
+        place != NULL && command->first_key > 0 && late_route_is_due(worker, argc);
+    return queue(worker->node, session, command, prepared->argv, argc,
+                 postpones ? &worker->arguments : NULL);
+}
+
 static enum filtered before(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer)
 {
@@ -209,13 +240,8 @@ static enum filtered before(struct connection *connection, const struct prepared
         return FILTER_INSTEAD;
     }
     if (fault == NULL) {
-        const size_t large = connection->large_request.size;
-        struct buf *place = large > 0 ? transaction_keep(session->transaction, large) : NULL;
-        if (place != NULL) {
-            connection_take_request(connection, place);
-        }
-        fault = queue(node, session, command, prepared->argv, prepared->request.count);
         note_selection(node, session, prepared);
+        fault = queue_request(connection, prepared);
     }
     reply_queued(writer, session->transaction, fault);
     return FILTER_ANSWERED;
@@ -272,6 +298,15 @@ static void release(struct instead *instead)
     free(instead);
 }
 
+static bool complete(struct instead *instead)
+{
+    struct transaction *transaction = ((struct exec *)instead)->transaction;
+    if (instead->argv == NULL) {
+        instead->argv = transaction_arguments(transaction, instead->command->name, &instead->argc);
+    }
+    return instead->argv != NULL;
+}
+
 /* The client has selected a database if the commands were executed, so if this is an array. */
 static void deliver_selecting(struct operation *operation)
 {
@@ -325,27 +360,29 @@ void exec_command(struct call *call)
         return;
     }
     struct exec *exec = calloc(1, sizeof(*exec));
-    size_t argc = 0;
-    const bool placed =
-        call->session->access == ACCESS_DIRECT || transaction_place_scripts(transaction) == TORC_OK;
-    const char *name = transaction_batch_name(transaction);
-    struct bytes *argv =
-        exec == NULL || !placed ? NULL : transaction_arguments(transaction, name, &argc);
-    if (argv == NULL) {
+    if (exec == NULL || (call->session->access != ACCESS_DIRECT &&
+                         transaction_place_scripts(transaction) != TORC_OK)) {
         reply_error(call->reply, "ERR out of memory");
         transaction_destroy(transaction);
         free(exec);
         return;
     }
-    *exec = (struct exec){.instead = {.command = command_find(call->worker->node->commands, *argv),
-                                      .argv = argv,
-                                      .argc = argc,
-                                      .has_scripts = (transaction->flags & COMMAND_SCRIPT) != 0,
-                                      .any_slot = (transaction->flags & COMMAND_ANY_SLOT) != 0,
-                                      .owns_arguments = true,
-                                      .release = release},
-                          .transaction = transaction};
-    if (access_changed_in_multi(call->session) && !is_still_permitted(call, exec)) {
+    const struct bytes name = bytes_of(transaction_batch_name(transaction));
+    *exec = (struct exec){
+        .instead = {.command = command_find(call->worker->node->commands, name),
+                    .has_scripts = (transaction->flags & COMMAND_SCRIPT) != 0,
+                    .any_slot = (transaction->flags & COMMAND_ANY_SLOT) != 0,
+                    .owns_arguments = true,
+                    .complete = transaction_has_postponed(transaction) ? complete : NULL,
+                    .release = release},
+        .transaction = transaction};
+    const bool is_checked = access_changed_in_multi(call->session);
+    if ((is_checked || exec->instead.complete == NULL) && !complete(&exec->instead)) {
+        reply_error(call->reply, "ERR out of memory");
+        release(&exec->instead);
+        return;
+    }
+    if (is_checked && !is_still_permitted(call, exec)) {
         release(&exec->instead);
         return;
     }

@@ -440,7 +440,8 @@ static bool refuse(struct operation *operation)
         operation_fail(operation, "ERR out of memory");
         return true;
     }
-    scratch_run(worker, keys, operation->command, argv, argc, operation->protocol, &reply);
+    (void)scratch_run(worker, keys, operation->command, argv, argc, operation->protocol, &reply,
+                      false);
     const bool refused = is_refusal(buf_bytes(&reply));
     if (refused) {
         buf_deinit(&operation->answer.bytes);

@@ -200,3 +200,52 @@ def test_large_values_arrive_whole_and_in_order_in_any_command(cluster, forwarde
     with cluster[0].raw(limit=100) as raw, ThreadPoolExecutor(1) as pool:
         pool.submit(raw.send, b"".join(encode(*words) for words, _ in dialogue))
         assert [words[0] for words, expected in dialogue if raw.reply() != expected] == []
+
+
+MANY = [b"many:%d" % i for i in range(50_000)]  # a large request, which a helper routes
+
+
+def test_requests_with_many_arguments_keep_their_meaning_and_order(cluster):
+    key, other = keys_of(cluster, cluster[1], cluster[2])
+    tagged = [b"{%s}%s" % (key.encode(), name) for name in MANY]
+    count, last = len(MANY), "return {#KEYS, #ARGV, ARGV[#ARGV]}"
+    queued = b"QUEUED"
+    dialogue = [
+        (("SET", MANY[7], "old"), b"OK"),
+        (("MSET", *(word for name in MANY for word in (name, name))), b"OK"), (("GET", MANY[7]), MANY[7]),
+        (("MGET", "absent", *MANY), [None, *MANY]), (("DEL", *MANY, MANY[0]), count), (("DBSIZE",), 0),
+        (("MSET", *(word for name in tagged for word in (name, "x"))), b"OK"), (("UNLINK", *tagged), count),
+        (("EVAL", last, 0, *MANY), [0, count, MANY[-1]]),
+        (("EVAL", last, 2, key, other, *MANY), [2, count, MANY[-1]]),
+        (("MULTI",), b"OK"), (("SET", other, "x"), queued), (("SADD", key, *MANY), queued),
+        (("SCARD", key), queued), (("EXISTS", *tagged, key), queued), (("EVAL", last, 0, *MANY), queued),
+        (("DEL", key), queued), (("EXEC",), [b"OK", count, count, 1, [0, count, MANY[-1]], 1]),
+        (("MULTI",), b"OK"), (("EVAL", last, 0, *MANY), queued), (("EXEC",), [[0, count, MANY[-1]]]),
+        (("SADD", key, "a"), 1), (("SUNION", key, *MANY), [b"a"]),
+    ]
+    with cluster[0].raw(limit=100) as raw, ThreadPoolExecutor(1) as pool:
+        pool.submit(raw.send, b"".join(encode(*words) for words, _ in dialogue))
+        assert [words[0] for words, expected in dialogue if raw.reply() != expected] == []
+    with cluster[1].raw(direct=True) as raw:
+        assert raw.command("EXISTS", *tagged, key) == 1
+        assert str(raw.command("EXISTS", key, *MANY)).startswith("CROSSSLOT")
+
+
+def test_others_are_served_between_the_parts_of_a_command_on_many_keys(new_cluster):
+    node = new_cluster(1, ["--threads", "1"])[0]
+    keys = [b"%s:%d" % (name, i) for name in MANY for i in range(6)]
+    sizes = set()
+    with node.raw(limit=60) as busy, node.raw() as other:
+        busy.send(encode("MSET", *(word for key in keys for word in (key, "x"))))
+        while not select.select([busy.socket], [], [], 0)[0]:
+            sizes.add(other.command("DBSIZE"))
+        assert busy.reply() == b"OK"
+    assert sizes - {0, len(keys)}
+
+
+def test_a_long_command_on_small_values_of_several_slots_leaves_the_worker(new_cluster):
+    node = new_cluster(1, ["--threads", "1"])[0]
+    client = node.client()
+    client.mset({"a": "x" * 11_000, "b": "xy" * 5_500})
+    assert client.execute_command("LCS", "a", "b", "LEN") == 5_500
+    assert client.info("everything")["transactions_restarted"] == 1

@@ -96,23 +96,22 @@ def last_reply(node, commands):
         return [raw.command(*words) for words in commands][-1]
 
 
-FOR_LUA = LARGE[:8 * MEGABYTE]  # a script holds a value four times
-
-
-@pytest.mark.parametrize("value, writes, reads", [
-    (LARGE, [("MULTI",), ("SET", "large", LARGE), ("EXEC",)], [("MULTI",), ("GET", "large"), ("EXEC",)]),
-    (LARGE, [("MSET", "large", LARGE, "other", "x")], [("MGET", "large", "other")]),
-    (FOR_LUA, [("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "large", FOR_LUA)],
+@pytest.mark.parametrize("writes, reads", [
+    ([("MULTI",), ("SET", "large", LARGE), ("EXEC",)], [("MULTI",), ("GET", "large"), ("EXEC",)]),
+    ([("MSET", "large", LARGE, "other", "x")], [("MGET", "large", "other")]),
+    ([("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "large", LARGE)],
      [("EVAL", "return {redis.call('GET', KEYS[1])}", 1, "large")]),
-], ids=["transaction", "several keys", "script"])
-def test_compound_commands_wait_for_room(full_node, value, writes, reads):
+    ([("MULTI",), ("SET", "other", "x"), ("SET", "large", LARGE), ("EXEC",)],
+     [("MULTI",), ("GET", "large"), ("GET", "other"), ("EXEC",)]),
+], ids=["transaction", "several keys", "script", "transaction over slots"])
+def test_compound_commands_wait_for_room(full_node, writes, reads):
     with watched([full_node]) as peaks:
         last_reply(full_node, writes)
     assert peaks[0] <= 1.10
     fill(full_node, 45_000)
     wait_until(lambda: full_node.resident_bytes() < 1.05 * MEMORY)
     with watched([full_node]) as peaks:
-        is_whole = last_reply(full_node, reads)[0] == value
+        is_whole = last_reply(full_node, reads)[0] == LARGE
     assert is_whole and peaks[0] <= 1.10
 
 
@@ -150,6 +149,50 @@ def test_copies_find_room_at_a_replica_and_at_a_node_that_forwards(full_pair):
         assert clients[0].rpush("large", value) == 1
         assert all(client.lindex("large", 0) == value for client in clients)
     assert max(peaks) <= 1.10
+
+
+STORE = "redis.call('SET', KEYS[1], 'x') redis.call('SET', KEYS[#KEYS], %s)"
+
+
+def copying_writes(value, near, far):
+    """Each sets `near` to x, and then stores the value in a way that needs several copies of it."""
+    beside = "{%s}large" % near
+    return [
+        [("MULTI",), ("SET", near, "x"), ("HSET", beside, "a", value, "b", "c"), ("EXEC",)],
+        [("MULTI",), ("SET", near, "x"), ("SET", far, value), ("EXEC",)],
+        [("MSETNX", near, "x", far, value)],
+        [("EVAL", STORE % "ARGV[1]", 2, near, beside, value)],
+        [("EVAL", STORE % "ARGV[1]", 2, near, far, value)],
+        [("EVAL", STORE % "string.rep('x', ARGV[1])", 2, near, beside, len(value))],
+    ]
+
+
+@pytest.mark.parametrize("size, fits", [(4 * MEGABYTE, True), (len(LARGE), False)])
+def test_a_write_has_room_for_its_copies_or_is_refused_whole(new_cluster, size, fits):
+    cluster = new_cluster(2, ["--memory", "96mb", "--threads", 2])
+    table = cluster.primaries()
+    near = key_for(lambda slot: table[slot] is cluster[0])
+    far = key_for(lambda slot: table[slot] is cluster[0] and slot != slot_of(near))
+    client = cluster[0].client()
+    fill(cluster[0], 95_000)
+    for commands in copying_writes(LARGE[:size], near, far):
+        client.delete(near, far, "{%s}large" % near)
+        fill(cluster[0], 20_000)
+        wait_until(lambda: all(node.resident_bytes() < 1.05 * MEMORY for node in cluster.nodes))
+        with watched(cluster.nodes) as peaks:
+            reply = last_reply(cluster[0], commands)
+        name = [words[0] for words in commands]
+        assert max(peaks) <= 1.10, name
+        assert ("OOM" not in str(reply)) == fits, (name, reply)
+        assert client.exists(near, far, "{%s}large" % near) == (2 if fits else 0), name
+        assert client.dbsize() > 10_000, "nothing is evicted for a write that cannot fit"
+
+
+def test_a_script_does_not_keep_its_arguments(new_cluster):
+    node = new_cluster(1)[0]
+    before = node.resident_bytes()
+    assert node.client().eval("return #ARGV[1]", 1, "key", LARGE * 2) == 2 * len(LARGE)
+    wait_until(lambda: node.resident_bytes() < before + len(LARGE))
 
 
 def test_without_eviction_they_are_refused_and_nothing_is_lost(full_node):

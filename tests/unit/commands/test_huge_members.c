@@ -4,26 +4,37 @@
 #include "tests/unit/commands/support/harness.h"
 
 #include <check.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define WORDS_MAX 4
+#define SMALL_MEMBERS 100
 
 static const struct {
     const char *add[WORDS_MAX]; /* the member follows */
     const char *remove;
+    const char *small[2]; /* before and behind a number: adds a small member behind the first */
 } cases[] = {
-    {{"HSET", "k", "f"}, "HDEL k f"},
-    {{"HSET", "k", "f"}, "HSET k f short"},
-    {{"RPUSH", "k"}, "LTRIM k 1 0"},
-    {{"RPUSH", "k"}, "LSET k 0 short"},
-    {{"SADD", "k"}, "SPOP k"},
-    {{"ZADD", "k", "1"}, "ZPOPMIN k"},
-    {{"ZADD", "k", "1"}, "BZPOPMAX k 0"},
-    {{"ZADD", "k", "1"}, "ZMPOP 1 k MIN"},
-    {{"ZADD", "k", "1"}, "ZREMRANGEBYRANK k 0 0"},
-    {{"XADD", "k", "1-1", "f"}, "XDEL k 1-1"},
-    {{"XADD", "k", "1-1", "f"}, "XTRIM k MAXLEN 0"},
-    {{"XADD", "k", "1-1", "f"}, "XADD k MAXLEN 0 2-1 f short"},
+    {{"HSET", "k", "f"}, "HDEL k f", {"HSET k", "v"}},
+    {{"HSET", "k", "f"}, "HSET k f short", {"HSET k", "v"}},
+    {{"RPUSH", "k"}, "LTRIM k 1 -1", {"RPUSH k", ""}},
+    {{"RPUSH", "k"}, "LSET k 0 short", {"RPUSH k", ""}},
+    {{"RPUSH", "k"}, "LRANGE k 0 0", {"RPUSH k", ""}},
+    {{"SADD", "k"}, "SSCAN k 0", {"SADD k", ""}},
+    {{"SADD", "k"}, "SRANDMEMBER k", {"SADD k", ""}},
+    {{"SADD", "k"}, "SUNION k", {"SADD k", ""}},
+    {{"ZADD", "k", "1"}, "ZUNION 1 k", {"ZADD k 2", ""}},
+    {{"XADD", "k", "1-1", "f"}, "XREAD COUNT 1 STREAMS k 0", {"XADD k 1-*", "v"}},
+    {{"SADD", "k"}, "SPOP k", {"SADD k", ""}},
+    {{"ZADD", "k", "1"}, "ZPOPMIN k", {"ZADD k 2", ""}},
+    {{"ZADD", "k", "1"}, "BZPOPMAX k 0", {"ZADD k 2", ""}},
+    {{"ZADD", "k", "1"}, "ZMPOP 1 k MIN", {"ZADD k 2", ""}},
+    {{"ZADD", "k", "1"}, "ZREMRANGEBYRANK k 0 0", {"ZADD k 2", ""}},
+    {{"ZADD", "k", "1"}, "ZRANGE k 0 0", {"ZADD k 2", ""}},
+    {{"XADD", "k", "1-1", "f"}, "XRANGE k - + COUNT 1", {"XADD k 1-*", "v"}},
+    {{"XADD", "k", "1-1", "f"}, "XDEL k 1-1", {"XADD k 1-*", "v"}},
+    {{"XADD", "k", "1-1", "f"}, "XTRIM k MAXLEN 0", {"XADD k 1-*", "v"}},
+    {{"XADD", "k", "1-1", "f"}, "XADD k MAXLEN 0 2-1 f short", {"XADD k 1-*", "v"}},
 };
 
 static bool is_deferred(int index, size_t size)
@@ -39,10 +50,15 @@ static bool is_deferred(int index, size_t size)
     argv[argc++] = (struct bytes){member, size};
     harness_init(&harness);
     ck_assert_int_ne(*harness_run_arguments(&harness, argc, argv), '-');
+    for (int i = 0; i < SMALL_MEMBERS; i++) { /* the average says nothing of the first one */
+        char line[64];
+        snprintf(line, sizeof(line), "%s m%d %s", cases[index].small[0], i, cases[index].small[1]);
+        ck_assert_int_ne(*harness_run(&harness, line), '-');
+    }
     harness.may_defer = true;
     harness_run(&harness, cases[index].remove);
     const bool deferred = harness.call.deferred;
-    ck_assert_int_eq(harness.call.changes == 0, deferred);
+    ck_assert(!deferred || harness.call.changes == 0);
     harness_deinit(&harness);
     free(member);
     return deferred;

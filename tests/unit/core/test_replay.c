@@ -57,7 +57,7 @@ static void reply_all(struct world *world)
         world->written += !get;
     }
     world->rounds++;
-    ck_assert(replay_add(&world->replay, buf_bytes(&replies)));
+    ck_assert(replay_add(&world->replay, buf_bytes(&replies), false));
     buf_deinit(&replies);
 }
 

@@ -140,10 +140,11 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
                                   .may_defer = harness->may_defer,
                                   .from_replica = harness->from_replica,
                                   .large = &harness->large,
+                                  .may_spend = true,
                                   .no_touch = harness->session->no_touch,
                                   .wait = &harness->wait};
     harness->wait = (struct call_wait){0};
-    harness->large = (struct large_value){0};
+    harness->large = (struct large_value){.request = argv[argc - 1]};
     const struct command *container = command_find(harness->commands, argv[0]);
     const struct command *command = NULL;
     if (container == NULL) {

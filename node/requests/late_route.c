@@ -1,0 +1,156 @@
+#include "node/requests/late_route.h"
+
+#include "node/core/helpers.h"
+#include "node/core/worker.h"
+#include "node/memory/intake.h"
+#include "node/os/clock.h"
+#include "node/requests/connection.h"
+#include "node/requests/gather.h"
+#include "node/requests/instead.h"
+#include "node/requests/keys_by_slot.h"
+#include "node/requests/operation.h"
+#include "node/requests/operation_finish.h"
+#include "node/requests/replies.h"
+#include "node/resp/request_text.h"
+#include "ring/slot.h"
+
+#include <stdlib.h>
+
+#define NO_MEMORY "ERR out of memory"
+#define MANY_ARGUMENTS 8192 /* a worker needs a millisecond to route or rewrite so many */
+
+struct late_route {
+    struct task task;
+    struct operation *operation;
+    bool may_cross;    /* its keys may be in several slots */
+    const char *error; /* NULL: the operation can start */
+    /* The owners of the arguments: */
+    struct buf request;
+    struct argument_list arguments;
+    struct instead *instead; /* NULL: the request itself is carried out */
+};
+
+bool late_route_is_due(const struct worker *worker, size_t count)
+{
+    return count >= MANY_ARGUMENTS && worker->has_large_request &&
+           node_feature_level(worker->node) >= 1;
+}
+
+struct bytes together_name(const struct command *command)
+{
+    const bool grows = (command->flags & (COMMAND_DENYOOM | COMMAND_SCRIPT)) == COMMAND_DENYOOM;
+    return bytes_of(grows                                   ? "torc.all.grow"
+                    : (command->flags & COMMAND_WRITE) != 0 ? "torc.all.write"
+                                                            : "torc.all.read");
+}
+
+/* Writes the operation's request; for several slots, wrapped in the command that spans them. */
+static void write_request(struct operation *operation, const struct bytes *argv, size_t argc,
+                          bool together)
+{
+    const struct command *command = operation->command;
+    struct reply_writer writer = {.out = &operation->request, .protocol = 2};
+    const size_t wrapping = together ? argv[command->first_key].size : 0;
+    /* Growing would copy it. A failure stays noted. */
+    (void)!buf_reserve(writer.out,
+                       arguments_size(argv, argc) + wrapping + (argc + 3) * REPLY_FRAMING_MAX);
+    reply_array(&writer, argc + (together ? 2 : 0));
+    if (together) {
+        reply_bulk(&writer, together_name(command));
+        reply_bulk(&writer, argv[command->first_key]);
+        operation->command =
+            command_find(operation->worker->node->commands, together_name(command));
+    }
+    for (size_t i = 0; i < argc; i++) {
+        reply_bulk(&writer, argv[i]);
+    }
+}
+
+/* Returns an error, or NULL. */
+static const char *route(struct late_route *late, struct worker *helper)
+{
+    struct operation *operation = late->operation;
+    const struct command *command = operation->command;
+    const struct instead *instead = late->instead;
+    const struct bytes *argv = instead != NULL ? instead->argv : late->arguments.items;
+    const size_t argc = instead != NULL ? instead->argc : late->arguments.count;
+    const bool has_keys = command->first_key > 0;
+    operation->slot = has_keys ? slot_of_key(argv[command->first_key]) : FRAME_NO_SLOT;
+    const bool crosses = has_keys && ((instead != NULL && instead->any_slot) ||
+                                      !keys_in_one_slot(command, argv, argc, operation->slot));
+    if (!crosses && instead == NULL) {
+        buf_deinit(&operation->request);
+        operation->request = late->request;
+        buf_init(&late->request);
+        return NULL;
+    }
+    if (crosses && !late->may_cross) {
+        return CROSSSLOT_ERROR;
+    }
+    if (!headroom_await(helper, arguments_size(argv, argc), 0)) {
+        return HEADROOM_ERROR;
+    }
+    if (crosses && route_is_split(command->route)) {
+        return gather_split(operation, argv, argc) ? NULL : NO_MEMORY;
+    }
+    write_request(operation, argv, argc, crosses);
+    return operation->request.failed ? NO_MEMORY : NULL;
+}
+
+static void run(struct task *task, struct worker *helper, bool stopping)
+{
+    struct late_route *late = (struct late_route *)task;
+    struct instead *instead = late->instead;
+    late->error = stopping                                        ? OPERATION_STOPPING
+                  : instead == NULL || instead->complete(instead) ? route(late, helper)
+                                                                  : NO_MEMORY;
+    if (instead != NULL) {
+        instead->release(instead);
+    }
+    buf_deinit(&late->request);
+    argument_list_deinit(&late->arguments);
+}
+
+static void done(struct task *task)
+{
+    struct operation *operation = ((struct late_route *)task)->operation;
+    const char *error = ((struct late_route *)task)->error;
+    struct worker *worker = task->worker;
+    free(task);
+    operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
+    if (atomic_load(&worker->node->stopping)) {
+        operation_fail(operation, OPERATION_STOPPING);
+    } else if (error != NULL) {
+        operation_fail(operation, error);
+    } else if (operation->gather != NULL) {
+        gather_in_turns(operation->gather);
+    } else {
+        intake_adopt(worker->node, &operation->intake, buf_size(&operation->request));
+        operation_start(operation);
+    }
+}
+
+bool late_route_begin(struct connection *connection, struct operation *operation,
+                      struct instead *instead)
+{
+    struct worker *worker = connection->worker;
+    struct late_route *late = calloc(1, sizeof(*late));
+    if (late == NULL) {
+        return false;
+    }
+    *late = (struct late_route){.task = {.slot = SLOT_COUNT, .run = run, .done = done},
+                                .operation = operation,
+                                .may_cross = connection->session.access == ACCESS_ANY,
+                                .instead = instead};
+    if (connection->large_request.size > 0) {
+        connection_take_request(connection, &late->request);
+        late->arguments = worker->arguments; /* a large request has a batch of its own */
+        argument_list_init(&worker->arguments);
+        operation->intake = connection->large.intake;
+        connection->large.intake = (struct intake_share){0};
+    }
+    replies_push(connection, operation);
+    connection->awaited = operation;
+    helpers_post(worker, &late->task);
+    return true;
+}

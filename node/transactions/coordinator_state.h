@@ -1,0 +1,97 @@
+/*
+ * One transaction at its coordinator: what coordinator.c and decision.c share. Internal to them.
+ */
+#ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
+#define TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
+
+#include "node/core/helpers.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/execute.h"
+#include "node/requests/operation.h"
+#include "node/transactions/messages.h"
+#include "node/transactions/plan.h"
+#include "replication/ballot.h"
+
+#define LONG_ATTEMPTS_MAX 3 /* then the time of long steps counts against the client's patience */
+
+enum stage {
+    STAGE_PARSE,   /* reads the request; a large one on a helper */
+    STAGE_HOME,    /* takes the home slot */
+    STAGE_STEPS,   /* commands are executed */
+    STAGE_VOTES,   /* the other slots prepare */
+    STAGE_RELEASE, /* gives all slots back, */
+    STAGE_OVER,    /* and has replied, or hands the operation back */
+};
+
+enum help {
+    HELP_NONE,
+    HELP_RUNS, /* the coordinator belongs to a helper; no errand is under way */
+    HELP_DONE, /* `state` or `decided` has its result */
+};
+
+struct coordinator {
+    struct task task;
+    struct coordinator *next, *previous;
+    struct worker *worker;
+    struct operation *operation;    /* the request; ours until operation_returned */
+    struct argument_list arguments; /* of the request */
+    struct plan *plan;
+    struct transaction_head head; /* slot and hold: the home slot */
+    struct ballot ballot;
+    struct errand *errands; /* messages without an answer yet */
+    enum stage stage;
+    bool lost;          /* a slot was lost, or an answer: begin again */
+    bool ends;          /* after STAGE_RELEASE, with the reply of the plan */
+    uint64_t next_ms;   /* nothing is done before; monotonic clock */
+    uint64_t answer_ms; /* when the last answer came */
+    uint64_t give_up_ms;
+    size_t reply_bytes;   /* of the steps of this attempt */
+    size_t checked_bytes; /* of its values, when it last looked whether their copies fit */
+    bool plans_on_helper; /* a script or its values are too large for the worker */
+    bool is_long;         /* helpers do the work in the slots too */
+    unsigned long_attempts;
+    enum help help;
+    enum plan_state state;
+    bool decided;
+    struct buf prepared;    /* the slots that wait for the decision */
+    struct answer decision; /* without bytes: what must hold before anybody hears of it */
+};
+
+/* For so long a client waits for slots that others have. */
+static inline uint64_t patience_ms(const struct worker *worker)
+{
+    return atomic_load_explicit(&worker->node->config.proxy_timeout_ms, memory_order_relaxed);
+}
+
+static inline struct slot *home_of(const struct coordinator *self)
+{
+    return &self->worker->node->slots[self->head.slot];
+}
+
+/* The time so far was spent on long work, its own or that of others. */
+static inline void renew_patience(struct coordinator *self)
+{
+    if (self->long_attempts <= LONG_ATTEMPTS_MAX) {
+        self->give_up_ms = clock_monotonic_ms() + patience_ms(self->worker);
+    }
+}
+
+static inline struct execution execution_of(const struct coordinator *self)
+{
+    struct operation *operation = self->operation;
+    return (struct execution){.slot = self->head.slot,
+                              .protocol = operation->protocol,
+                              .write_name =
+                                  operation->write_name.id != 0 ? &operation->write_name : NULL,
+                              .answer = &operation->answer};
+}
+
+/* Fixes the hold of the home slot, and asks all others for their votes. The stage stays as it is
+ * if the home slot is busy. */
+void decision_ask_votes(struct coordinator *self);
+/* All slots have voted yes. Sets `decided` or `lost`; neither if the home slot is busy. `thread`:
+ * the worker, or a helper. */
+void decision_make(struct coordinator *self, struct worker *thread);
+
+#endif
