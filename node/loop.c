@@ -38,6 +38,7 @@
 #include "node/transactions/watched_keys.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -222,14 +223,18 @@ static bool may_rest(const struct worker *worker)
            atomic_load(&worker->node->pause_until_ms) == worker->pause_seen_ms;
 }
 
+static bool awaits_replicas(const struct worker *worker)
+{
+    return atomic_load_explicit(&worker->waiting_count, memory_order_relaxed) >
+           worker->patient_count;
+}
+
 /* Sets how often the worker ticks: as often as it has a reason to. */
 static void set_tick(struct worker *worker)
 {
     bool expires = maintenance_sweep_wanted(worker);
-    bool awaited =
-        atomic_load_explicit(&worker->waiting_count, memory_order_relaxed) > worker->patient_count;
-    bool busy = worker->held_first != NULL || refills_wanted(worker->refills) || awaited ||
-                worker->bus_held > 0 || pubsub_waits(worker) ||
+    bool busy = worker->held_first != NULL || refills_wanted(worker->refills) ||
+                awaits_replicas(worker) || worker->bus_held > 0 || pubsub_waits(worker) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
@@ -251,6 +256,29 @@ static void set_tick(struct worker *worker)
         if (ev_timer_remaining(worker->loop, &worker->tick) > wanted) {
             ev_timer_again(worker->loop, &worker->tick);
         }
+    }
+}
+
+static void set_pace(struct worker *worker)
+{
+    const uint32_t limit_us =
+        atomic_load_explicit(&worker->node->config.batch_wait_us, memory_order_relaxed);
+    const uint64_t now_us = (uint64_t)(ev_now(worker->loop) * 1e6);
+    ev_set_io_collect_interval(
+        worker->loop, pacing_interval_us(&worker->transports.pacing, now_us, limit_us) / 1e6);
+}
+
+/* Call it last before the worker sleeps. */
+static void yield_to_peers(struct worker *worker)
+{
+    struct pacing *pacing = &worker->transports.pacing;
+    if (worker->sent_total == 0 && !awaits_replicas(worker) && !coordinators_are_busy(worker)) {
+        return;
+    }
+    const uint64_t now_us = clock_monotonic_us();
+    if (pacing_yields(pacing, now_us) && !node_has_busy_slots(worker->node)) {
+        (void)sched_yield();
+        pacing_note_yield(pacing, now_us, clock_monotonic_us());
     }
 }
 
@@ -312,6 +340,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         deferred_free_keep_up(worker, busy > 0 ? (uint64_t)(busy * 1e6) : 0);
     }
     set_tick(worker);
+    set_pace(worker);
     if (atomic_load_explicit(&worker->view_came, memory_order_relaxed)) {
         worker_wake(worker); /* on_wake looks at it */
     }
@@ -324,8 +353,9 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         pubsub_has_work(worker) ||
         atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed)) {
         ev_idle_start(loop, &worker->more_to_do);
-    } else if (ev_is_active(&worker->more_to_do)) {
+    } else {
         ev_idle_stop(loop, &worker->more_to_do);
+        yield_to_peers(worker);
     }
 }
 
@@ -439,12 +469,20 @@ static void on_lost(struct link *link)
     remote_reads_lost(link->context, link->peer->index);
 }
 
+static void on_channel(void *worker, struct transport_codec *codec)
+{
+    bus_connection_open(worker, -1, codec);
+}
+
 void worker_attach(struct worker *worker, struct worker_parts *parts)
 {
     worker->transports.loop = worker->loop;
     copy_adapter_init(&parts->adapter, worker->node, worker);
-    parts->links = (struct links){.node = worker->node,
-                                  .transports = &worker->transports,
+    parts->links = (struct links){.trunks = {.node = worker->node,
+                                             .transports = &worker->transports,
+                                             .accept = on_channel,
+                                             .context = worker,
+                                             .worker = worker->index},
                                   .told = on_told,
                                   .lost = on_lost,
                                   .context = worker};
@@ -511,6 +549,7 @@ void *worker_run(void *context)
 {
     struct worker *worker = context;
     thread_set_name("torc-worker");
+    thread_set_punctual();
     ev_run(worker->loop, 0);
     return NULL;
 }

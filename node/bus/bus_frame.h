@@ -59,7 +59,9 @@ enum response_status {
     RESPONSE_NOTHING = 3,   /* blocking command: time is over, nothing came; not executed */
 };
 
-enum bus_purpose { BUS_REQUESTS = 1, BUS_STREAM = 2 };
+enum bus_purpose { BUS_REQUESTS = 1, BUS_STREAM = 2, BUS_TRUNK = 3 };
+
+#define BUS_GREETING_LIMIT_MS 2000 /* of the opener, until it is connected and welcomed */
 
 struct parts;
 
@@ -113,8 +115,8 @@ int database_decode(struct bytes *payload, uint16_t *out) TORC_MUST_USE;
 struct hello {
     uint16_t version;
     uint8_t purpose;     /* enum bus_purpose */
-    uint16_t shard;      /* BUS_STREAM: which stream of the sender */
-    uint64_t generation; /* BUS_STREAM */
+    uint16_t shard;      /* the opener's worker; 0 with BUS_REQUESTS */
+    uint64_t generation; /* of a stream; with BUS_TRUNK, the port of the opener's bus */
     struct node_id cluster_id;
     struct node_id node_id;
     uint64_t incarnation;

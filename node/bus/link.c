@@ -9,26 +9,23 @@
 #include "node/os/clock.h"
 #include "node/security/credentials.h"
 #include "node/security/port_policy.h"
-#include "node/security/tunnel.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define RECONNECT_DELAY_MS 50
-#define GREETING_LIMIT_MS 2000 /* until connected and welcomed */
 #define READ_SIZE (64u * 1024)
 #define KEEP_BYTES (64u * 1024) /* of a buffer, between bursts */
 
 static const struct transport_owner link_owner;
 
-void link_init(struct link *link, struct node *node, struct peer *peer,
-               struct transports *transports)
+void link_init(struct link *link, struct node *node, struct peer *peer, struct trunks *trunks)
 {
     memset(link, 0, sizeof(*link));
     link->node = node;
     link->peer = peer;
-    link->transports = transports;
+    link->trunks = trunks;
 }
 
 static int table_grow(struct link *link)
@@ -136,8 +133,7 @@ void link_deinit(struct link *link)
 
 static int link_connect(struct link *link)
 {
-    struct gossip_address address;
-    if (clock_monotonic_ms() < link->retry_at_ms || !peer_address(link->peer, &address)) {
+    if (clock_monotonic_ms() < link->retry_at_ms) {
         return TORC_ECONNECT;
     }
     const struct view *view = node_view(link->node);
@@ -150,9 +146,7 @@ static int link_connect(struct link *link)
                           .node_id = link->node->id,
                           .incarnation = link->node->incarnation};
     view_release(view);
-    int fd = -1;
-    struct transport_codec *codec = NULL;
-    if (tunnel_connect_bus(link->node->credentials, &address, &fd, &codec) != TORC_OK) {
+    if (trunks_connect(link->trunks, link->peer, &link->transport, &link_owner, link) != TORC_OK) {
         link->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
         return TORC_ECONNECT;
     }
@@ -160,8 +154,6 @@ static int link_connect(struct link *link)
     hello_encode(&link->greeting, &hello);
     link->opened_ms = clock_monotonic_ms();
     link->sent = link->received = link->seen = 0;
-    transport_open(&link->transport, link->transports, fd, &link_owner, link);
-    transport_set_codec(&link->transport, codec);
     transport_want_send(&link->transport);
     return TORC_OK;
 }
@@ -492,7 +484,7 @@ void link_expire(struct link *link, uint64_t now_ms)
         link->moved_ms = now_ms;
     }
     if (link->state == LINK_GREETING &&
-        now_ms > link->opened_ms + GREETING_LIMIT_MS) { /* perhaps opened after `now_ms` */
+        now_ms > link->opened_ms + BUS_GREETING_LIMIT_MS) { /* perhaps opened after `now_ms` */
         link_break(link, TORC_ECONNECT);
         return;
     }
@@ -509,8 +501,9 @@ void link_expire(struct link *link, uint64_t now_ms)
             request = request->next;
         }
     }
+    const bool blocked = transport_is_blocked(&link->transport);
     const bool moving = link->outgoing.first != NULL && now_ms < link->moved_ms + timeout_ms(link);
-    if (expired && link->transport.blocked && !moving) {
+    if (expired && blocked && !moving) {
         /* The peer reads nothing. What it has not read yet must not be executed when it wakes up,
          * nor pile up here. */
         link_break(link, TORC_ECLOSED);

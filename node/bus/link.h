@@ -21,6 +21,7 @@
 #include "base/buf.h"
 #include "node/bus/bus_frame.h"
 #include "node/bus/outgoing.h"
+#include "node/bus/trunks.h"
 #include "node/core/headroom.h"
 #include "node/os/transport.h"
 
@@ -51,7 +52,7 @@ struct link {
     void (*lost)(struct link *link);
     void *context; /* for `told` and `lost` */
     struct peer *peer;
-    struct transports *transports;
+    struct trunks *trunks;
     struct transport transport;
     enum link_state state;
     struct buf in;
@@ -75,8 +76,7 @@ struct link {
     uint64_t retry_at_ms;       /* no new connection before; monotonic */
 };
 
-void link_init(struct link *link, struct node *node, struct peer *peer,
-               struct transports *transports);
+void link_init(struct link *link, struct node *node, struct peer *peer, struct trunks *trunks);
 /* Ends all requests with TORC_ECLOSED. */
 void link_deinit(struct link *link);
 

@@ -10,7 +10,8 @@ struct link *links_get(struct links *links, uint16_t peer)
     if (links->by_peer[peer] == NULL) {
         struct link *link = malloc(sizeof(*link));
         if (link != NULL) {
-            link_init(link, links->node, peers_at(links->node->peers, peer), links->transports);
+            link_init(link, links->trunks.node, peers_at(links->trunks.node->peers, peer),
+                      &links->trunks);
             link->told = links->told;
             link->lost = links->lost;
             link->context = links->context;
@@ -24,12 +25,13 @@ struct link *links_get(struct links *links, uint16_t peer)
 /* Peers are never removed, so all links are below this index. */
 static size_t peer_count(const struct links *links)
 {
-    return atomic_load_explicit(&links->node->peers->count, memory_order_acquire);
+    return atomic_load_explicit(&links->trunks.node->peers->count, memory_order_acquire);
 }
 
 void links_expire(struct links *links, uint64_t now_ms)
 {
     size_t count = peer_count(links);
+    trunks_tick(&links->trunks, now_ms);
     for (size_t i = 0; i < count; i++) {
         if (links->by_peer[i] != NULL) {
             link_expire(links->by_peer[i], now_ms);
@@ -58,4 +60,5 @@ void links_close(struct links *links)
         }
     }
     links->count = 0;
+    trunks_close(&links->trunks);
 }

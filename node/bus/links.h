@@ -12,8 +12,7 @@
 #include <stdint.h>
 
 struct links {
-    struct node *node;
-    struct transports *transports;
+    struct trunks trunks; /* through which they connect */
     /* Copied to each link: see link.h. */
     void (*told)(struct link *link, const struct frame *frame);
     void (*lost)(struct link *link);
@@ -24,12 +23,12 @@ struct links {
 
 /* The link to that peer; NULL without memory. */
 struct link *links_get(struct links *links, uint16_t peer);
-/* Ends the requests that are past their deadline. */
+/* Ends the requests that are past their deadline, and the trunks that are. */
 void links_expire(struct links *links, uint64_t now_ms);
 /* See link_give_up. */
 void links_give_up(struct links *links,
                    bool (*gone)(void *context, const struct link_request *request), void *context);
-/* Closes and frees all links. */
+/* Closes and frees all links and trunks. */
 void links_close(struct links *links);
 
 #endif

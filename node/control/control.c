@@ -428,7 +428,7 @@ struct control *control_create(struct node *node)
     peer_figures_init(control);
     prng_init(&control->prng, clock_ms(CLOCK_REALTIME) ^ clock_ms(CLOCK_MONOTONIC) << 20);
     control->transports.loop = control->loop;
-    control->links = (struct links){.node = node, .transports = &control->transports};
+    control->links = (struct links){.trunks = {.node = node, .transports = &control->transports}};
     ev_prepare_init(&control->before_sleep, on_before_sleep);
     control->before_sleep.data = control;
     ev_prepare_start(control->loop, &control->before_sleep);

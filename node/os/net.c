@@ -209,6 +209,14 @@ static void format_name(int result, const struct sockaddr_storage *name, char *o
     }
 }
 
+bool net_peer_address(int fd, struct gossip_address *out)
+{
+    struct sockaddr_storage name = {0};
+    socklen_t name_size = sizeof(name);
+    return getpeername(fd, (struct sockaddr *)&name, &name_size) == 0 &&
+           net_from_sockaddr(&name, out);
+}
+
 void net_peer_name(int fd, char *out, size_t size)
 {
     struct sockaddr_storage name = {0};

@@ -3,9 +3,11 @@
 #include <pthread.h>
 #include <sched.h>
 #include <stdint.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#define TIMER_SLACK_NS 1000UL
 #define NICE_MAX 19
 #define BACKGROUND_NICE 5 /* above the process's: a quarter of a core beside a busy worker */
 /* From Linux 6.12 on, a thread that wakes up preempts one with a longer time slice at once, not at
@@ -24,6 +26,11 @@ struct scheduling {
 void thread_set_name(const char *name)
 {
     (void)pthread_setname_np(pthread_self(), name);
+}
+
+void thread_set_punctual(void)
+{
+    (void)prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
 }
 
 void thread_set_background(void)

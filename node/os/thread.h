@@ -7,5 +7,7 @@ void thread_set_name(const char *name);
 /* For a thread that computes for long: threads that wake up get its core first. It still gets a
  * part of a busy core, since it may hold a lock. */
 void thread_set_background(void);
+/* Short sleeps of the calling thread end on time. By default Linux may add 50 us to each. */
+void thread_set_punctual(void);
 
 #endif

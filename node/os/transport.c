@@ -16,18 +16,28 @@
 
 /* ---- one transport ---- */
 
+static bool is_channel(const struct transport *transport)
+{
+    return transport->fd < 0;
+}
+
+static struct transport_queues *queues_of(const struct transport *transport)
+{
+    return is_channel(transport) ? &transport->all->channels : &transport->all->sockets;
+}
+
 static void leave_ready(struct transport *transport)
 {
     if (transport->ready_previous != NULL) {
-        LIST_REMOVE(transport->all->ready, transport, ready_next, ready_previous);
-        transport->all->ready_count--;
+        LIST_REMOVE(queues_of(transport)->ready, transport, ready_next, ready_previous);
+        queues_of(transport)->ready_count--;
     }
 }
 
 static void leave_sending(struct transport *transport)
 {
     if (transport->sending_previous != NULL) {
-        LIST_REMOVE(transport->all->sending, transport, sending_next, sending_previous);
+        LIST_REMOVE(queues_of(transport)->sending, transport, sending_next, sending_previous);
     }
 }
 
@@ -39,8 +49,8 @@ static void on_readable(struct ev_loop *loop, ev_io *watcher, int events)
     (void)events;
     struct transport *transport = watcher->data;
     if (transport->ready_previous == NULL) {
-        LIST_PREPEND(transport->all->ready, transport, ready_next, ready_previous);
-        transport->all->ready_count++;
+        LIST_PREPEND(queues_of(transport)->ready, transport, ready_next, ready_previous);
+        queues_of(transport)->ready_count++;
     }
 }
 
@@ -78,6 +88,30 @@ void transport_set_codec(struct transport *transport, struct transport_codec *co
         transport_want_receive(transport);
         transport_want_send(transport);
     }
+}
+
+void transport_open_channel(struct transport *transport, struct transports *all,
+                            struct transport_codec *codec, const struct transport_owner *owner,
+                            void *context)
+{
+    *transport = (struct transport){
+        .all = all, .owner = owner, .context = context, .codec = codec, .fd = -1, .reading = true};
+    codec->channel = transport;
+}
+
+void transport_note_input(struct transport *transport)
+{
+    transport->undecoded = true;
+    if (transport->reading) {
+        transport_want_receive(transport);
+    }
+}
+
+struct transport_codec *transport_take_codec(struct transport *transport)
+{
+    struct transport_codec *codec = transport->codec;
+    transport->codec = NULL;
+    return codec;
 }
 
 /* Tries once to send what is left: TLS ends with an alert, which says that nothing was cut off. */
@@ -122,9 +156,23 @@ void transport_close(struct transport *transport)
     }
 }
 
+void transport_discard(int fd, struct transport_codec *codec)
+{
+    if (codec != NULL) {
+        codec->destroy(codec);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+}
+
 void transport_abort(struct transport *transport)
 {
-    if (transport->all != NULL) {
+    if (transport->all != NULL && is_channel(transport)) {
+        transport->codec->finish(transport->codec);
+        transport_note_input(transport);
+        transport_want_send(transport);
+    } else if (transport->all != NULL) {
         (void)shutdown(transport->fd, SHUT_RDWR);
     }
 }
@@ -140,7 +188,9 @@ void transport_set_reading(struct transport *transport, bool reading)
         leave_ready(transport);
         return;
     }
-    ev_io_start(transport->all->loop, &transport->reader);
+    if (!is_channel(transport)) {
+        ev_io_start(transport->all->loop, &transport->reader);
+    }
     if (transport->undecoded) {
         transport_want_receive(transport);
     }
@@ -149,8 +199,8 @@ void transport_set_reading(struct transport *transport, bool reading)
 void transport_want_receive(struct transport *transport)
 {
     if (transport->ready_previous == NULL && transport->all != NULL) {
-        LIST_APPEND(transport->all->ready, transport, ready_next, ready_previous);
-        transport->all->ready_count++;
+        LIST_APPEND(queues_of(transport)->ready, transport, ready_next, ready_previous);
+        queues_of(transport)->ready_count++;
     }
 }
 
@@ -160,9 +210,9 @@ void transport_want_send(struct transport *transport)
         return;
     }
     if (transport->owner->urgent) {
-        LIST_PREPEND(transport->all->sending, transport, sending_next, sending_previous);
+        LIST_PREPEND(queues_of(transport)->sending, transport, sending_next, sending_previous);
     } else {
-        LIST_APPEND(transport->all->sending, transport, sending_next, sending_previous);
+        LIST_APPEND(queues_of(transport)->sending, transport, sending_next, sending_previous);
     }
 }
 
@@ -190,7 +240,7 @@ static void make_calls(struct transports *all, enum io_direction direction,
     size_t call_count = 0;
     for (size_t i = 0; i < count; i++) {
         const struct transport *transport = transfers[i].transport;
-        if (transport != NULL && transfers[i].call.size > 0 &&
+        if (transport != NULL && transfers[i].call.size > 0 && !is_channel(transport) &&
             !(direction == IO_SEND ? transport->blocked : transport->undecoded)) {
             calls[call_count++] = &transfers[i].call;
         }
@@ -213,15 +263,16 @@ bool transport_room_in(struct buf *in, size_t size, struct io_call *call)
 }
 
 /* Makes transfers of at most `limit` ready transports. Returns how many. */
-static size_t ask_for_room(struct transports *all, struct transfer *transfers, size_t limit)
+static size_t ask_for_room(struct transports *all, struct transport_queues *queues,
+                           struct transfer *transfers, size_t limit)
 {
     size_t share = TRANSPORT_SHARE_MAX;
     while (share * limit > SHARED_BYTES) {
         share /= 2;
     }
     size_t count = 0;
-    for (size_t i = 0; i < limit && all->ready != NULL; i++) {
-        struct transport *transport = all->ready;
+    for (size_t i = 0; i < limit && queues->ready != NULL; i++) {
+        struct transport *transport = queues->ready;
         struct transfer *transfer = &transfers[count];
         char *shared = all->shared + count * (share + SHARE_GAP);
         leave_ready(transport);
@@ -232,6 +283,7 @@ static size_t ask_for_room(struct transports *all, struct transfer *transfers, s
             end_transfer(transfer);
             continue;
         }
+        pacing_note(&all->pacing, &transport->pacing_mark, transport->owner->urgent);
         transfer->shared = transfer->call.data == shared;
         if (transfer->call.size > READ_TURN_BYTES) {
             transfer->call.size = READ_TURN_BYTES;
@@ -259,7 +311,9 @@ static void decode(struct transport *transport, struct io_call *call)
     if (transport->undecoded && transport->reading) {
         transport_want_receive(transport);
     }
-    transport_want_send(transport); /* output may have waited for these bytes */
+    if (!is_channel(transport)) {
+        transport_want_send(transport); /* output may have waited for these bytes */
+    }
 }
 
 /* Hands the first transfer to its owner, and those behind it that go with it. Returns how many. */
@@ -284,10 +338,10 @@ static size_t hand_over(struct transfer *transfers, size_t count)
     return alike;
 }
 
-static void receive_batch(struct transports *all, size_t limit)
+static void receive_batch(struct transports *all, struct transport_queues *queues, size_t limit)
 {
     struct transfer transfers[TRANSPORT_BATCH_MAX];
-    const size_t count = ask_for_room(all, transfers, limit);
+    const size_t count = ask_for_room(all, queues, transfers, limit);
     make_calls(all, IO_RECEIVE, transfers, count);
     for (size_t i = 0; i < count; i++) {
         if (transfers[i].transport != NULL && transfers[i].transport->codec != NULL) {
@@ -302,17 +356,23 @@ static void receive_batch(struct transports *all, size_t limit)
     }
 }
 
-void transports_receive(struct transports *all)
+static void receive_ready(struct transports *all, struct transport_queues *queues)
 {
-    if (TORC_UNLIKELY(all->shared == NULL) && all->ready != NULL) {
+    if (TORC_UNLIKELY(all->shared == NULL) && queues->ready != NULL) {
         all->shared = malloc(SHARED_BYTES + TRANSPORT_BATCH_MAX * SHARE_GAP);
     }
     /* Those that become ready meanwhile wait for the next round. */
-    for (size_t left = all->ready_count; left > 0 && all->shared != NULL;) {
+    for (size_t left = queues->ready_count; left > 0 && all->shared != NULL;) {
         const size_t limit = left < TRANSPORT_BATCH_MAX ? left : TRANSPORT_BATCH_MAX;
-        receive_batch(all, limit);
+        receive_batch(all, queues, limit);
         left -= limit;
     }
+}
+
+void transports_receive(struct transports *all)
+{
+    receive_ready(all, &all->sockets);
+    receive_ready(all, &all->channels);
 }
 
 /* ---- sending ---- */
@@ -377,7 +437,7 @@ static bool report_sent(struct transfer *transfer, ssize_t size)
         return false;
     }
     transfer->taken += (size_t)size;
-    if (transfer->taken >= SEND_TURN_BYTES) {
+    if (transfer->taken >= SEND_TURN_BYTES && !is_channel(transport)) {
         block(transport); /* others have their turn first */
     }
     return !transport->blocked;
@@ -414,12 +474,14 @@ static bool send_once(struct transports *all, struct transfer *transfers, size_t
 
 void transports_send(struct transports *all)
 {
-    while (all->sending != NULL) {
+    while (all->channels.sending != NULL || all->sockets.sending != NULL) {
+        struct transport_queues *queues =
+            all->channels.sending != NULL ? &all->channels : &all->sockets;
         struct transfer transfers[TRANSPORT_BATCH_MAX];
         size_t count = 0;
-        while (all->sending != NULL && count < TRANSPORT_BATCH_MAX) {
-            begin_transfer(&transfers[count++], all->sending);
-            leave_sending(all->sending);
+        while (queues->sending != NULL && count < TRANSPORT_BATCH_MAX) {
+            begin_transfer(&transfers[count++], queues->sending);
+            leave_sending(queues->sending);
         }
         while (send_once(all, transfers, count)) {
         }

@@ -6,6 +6,9 @@
  *      socket ─► [codec] ─► owner->room, or shared memory ─► owner->received
  *      socket ◄─ [codec] ◄─ owner->output                 ─► owner->sent
  *
+ * A *channel* is a transport without a socket: its codec exchanges the bytes with another transport
+ * (bus/trunk.h). Channels receive right after the sockets, and send right before them.
+ *
  * A callback may close any transport and free its owner: no callback for that one follows.
  */
 #ifndef TORC_NODE_OS_TRANSPORT_H
@@ -14,6 +17,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "node/os/io_batch.h"
+#include "node/os/pacing.h"
 
 #include <ev.h>
 #include <stdbool.h>
@@ -52,8 +56,10 @@ struct transport_owner {
 
 /* Stands between the socket and the owner, as TLS does. It works on memory alone. */
 struct transport_codec {
-    struct buf wire_in;  /* received, for `decode` to consume */
-    struct buf wire_out; /* to be sent; both functions may append */
+    struct buf wire_in;        /* received, for `decode` to consume */
+    struct buf wire_out;       /* to be sent; both functions may append */
+    struct transport *channel; /* that has it; NULL with a socket */
+    bool full;  /* of a channel: `encode` has left bytes over; it calls transport_want_send later */
     bool ended; /* `decode` has met the end or an error, and returns that after the last bytes */
     /* Like recv and send, but an error is -errno; -EAGAIN: it needs more of the peer's bytes.
      * `decode` returns less than `size` only if it has no more. */
@@ -63,14 +69,19 @@ struct transport_codec {
     void (*destroy)(struct transport_codec *codec); /* with both buffers */
 };
 
-/* The transports of one thread. Zeroed, with `loop` set, it uses recv and send. */
-struct transports {
-    struct ev_loop *loop;
-    struct io_ring *ring;    /* owned; NULL = none */
-    char *shared;            /* owned; NULL until needed */
+struct transport_queues {
     struct transport *ready; /* to receive on, in order of arrival */
     size_t ready_count;
     struct transport *sending; /* to send on */
+};
+
+/* The transports of one thread. Zeroed, with `loop` set, it uses recv and send. */
+struct transports {
+    struct ev_loop *loop;
+    struct io_ring *ring; /* owned; NULL = none */
+    char *shared;         /* owned; NULL until needed */
+    struct transport_queues sockets, channels;
+    struct pacing pacing;
 };
 
 /* Embedded in its owner. Zeroed = closed; functions on a closed transport do nothing. */
@@ -82,7 +93,8 @@ struct transport {
     struct transfer *transfer;                         /* in the batch under way; or NULL */
     struct transport *ready_next, *ready_previous;     /* `previous` is NULL outside the list */
     struct transport *sending_next, *sending_previous; /* likewise */
-    int fd;
+    int fd;                                            /* -1 in a channel */
+    uint32_t pacing_mark;
     bool reading;
     bool blocked;   /* nothing is sent until the socket is writable */
     bool undecoded; /* the codec may hold bytes for which the owner had no room */
@@ -98,7 +110,8 @@ void transports_send(struct transports *all);
 /* True if the loop must not sleep. */
 static inline bool transports_have_work(const struct transports *all)
 {
-    return all->ready != NULL || all->sending != NULL;
+    return all->sockets.ready != NULL || all->sockets.sending != NULL ||
+           all->channels.ready != NULL || all->channels.sending != NULL;
 }
 /* Both, until no work is left: for a loop that has nothing to do between them. */
 void transports_serve(struct transports *all);
@@ -109,7 +122,17 @@ void transport_open(struct transport *transport, struct transports *all, int fd,
 /* Right after transport_open. Takes over the codec, which may hold input and output; NULL = none.
  */
 void transport_set_codec(struct transport *transport, struct transport_codec *codec);
+/* Opens a channel, and takes over its codec. */
+void transport_open_channel(struct transport *transport, struct transports *all,
+                            struct transport_codec *codec, const struct transport_owner *owner,
+                            void *context);
+/* The codec of a channel has something for `decode`. */
+void transport_note_input(struct transport *transport);
+/* Takes the codec out, so that it can follow the socket to another transport. NULL = none. */
+struct transport_codec *transport_take_codec(struct transport *transport) TORC_MUST_USE;
 void transport_close(struct transport *transport);
+/* Closes a socket that no transport has taken over, and destroys its codec; that may be NULL. */
+void transport_discard(int fd, struct transport_codec *codec);
 /* The same, but returns the socket open; -1 if there is none. */
 int transport_release(struct transport *transport) TORC_MUST_USE;
 /* Makes the next receive or send fail: for callers that may not close the connection themselves. */
@@ -125,6 +148,12 @@ size_t transport_send_now(struct transport *transport, struct bytes bytes);
 
 /* For `room`: receive at the end of `in`, which gets room for `size` bytes. False: no memory. */
 bool transport_room_in(struct buf *in, size_t size, struct io_call *call) TORC_MUST_USE;
+
+/* True if the peer has to read before more can be sent. */
+static inline bool transport_is_blocked(const struct transport *transport)
+{
+    return transport->blocked || (transport->codec != NULL && transport->codec->full);
+}
 
 /* True if bytes that count as sent have not reached the socket. `sent` follows when they have. */
 static inline bool transport_holds_output(const struct transport *transport)

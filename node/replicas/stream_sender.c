@@ -2,18 +2,17 @@
 
 #include "base/error.h"
 #include "node/bus/bus_frame.h"
+#include "node/bus/links.h"
 #include "node/core/peers.h"
 #include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/refills.h"
-#include "node/security/tunnel.h"
 
 #include <stdlib.h>
 
 #define RECONNECT_DELAY_MS 50
-#define CONNECT_LIMIT_MS 2000
 #define READ_SIZE (16u * 1024)
 #define PATIENCE_MS 50 /* of operations that may wait; less than half of the shortest timeout */
 
@@ -66,14 +65,12 @@ void stream_sender_destroy(struct stream_sender *sender)
 static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
 {
     struct node *node = sender->worker->node;
-    struct gossip_address address;
     const struct view *view = worker_view(sender->worker);
-    if (view == NULL || now_ms < sender->retry_at_ms || !peer_address(sender->peer, &address)) {
+    if (view == NULL || now_ms < sender->retry_at_ms) {
         return;
     }
-    int fd = -1;
-    struct transport_codec *codec = NULL;
-    if (tunnel_connect_bus(node->credentials, &address, &fd, &codec) != TORC_OK) {
+    if (trunks_connect(&sender->worker->links->trunks, sender->peer, &sender->transport,
+                       &sender_owner, sender) != TORC_OK) {
         sender->retry_at_ms = now_ms + RECONNECT_DELAY_MS;
         return;
     }
@@ -87,8 +84,6 @@ static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
     hello_encode(&sender->out, &hello);
     sender->state = SENDER_GREETING;
     sender->opened_ms = now_ms;
-    transport_open(&sender->transport, &sender->worker->transports, fd, &sender_owner, sender);
-    transport_set_codec(&sender->transport, codec);
     transport_want_send(&sender->transport);
 }
 
@@ -163,7 +158,7 @@ void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
     sender->sent_ms = now_ms;
     if (sender->state == SENDER_IDLE) {
         sender_connect(sender, now_ms);
-    } else if (sender->state != SENDER_OPEN && now_ms > sender->opened_ms + CONNECT_LIMIT_MS) {
+    } else if (sender->state != SENDER_OPEN && now_ms > sender->opened_ms + BUS_GREETING_LIMIT_MS) {
         sender_close(sender);
     } else if (sender->state == SENDER_OPEN) {
         transport_want_send(&sender->transport);

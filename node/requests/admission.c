@@ -1,6 +1,7 @@
 #include "node/requests/admission.h"
 
 #include "base/error.h"
+#include "node/bus/links.h"
 #include "node/requests/bus_server.h"
 #include "node/requests/connection.h"
 #include "node/security/credentials.h"
@@ -17,6 +18,8 @@ struct arrival {
     enum listener_kind kind;
     int fd;
     struct tunnel *tunnel; /* NULL = none */
+    struct peer *peer;     /* that has greeted with `hello`, for a trunk; otherwise NULL */
+    struct hello hello;
 };
 
 static size_t room_for_clients(struct node *node)
@@ -39,8 +42,11 @@ static void reject(struct worker *worker, int fd, struct transport_codec *codec)
 
 static void admit(struct worker *worker, const struct arrival *arrival)
 {
-    if (arrival->kind == LISTEN_BUS) {
-        bus_connection_open(worker, arrival->fd, arrival->tunnel);
+    if (arrival->peer != NULL) {
+        trunks_accept(&worker->links->trunks, arrival->peer, &arrival->hello, arrival->fd,
+                      tunnel_codec(arrival->tunnel));
+    } else if (arrival->kind == LISTEN_BUS) {
+        bus_connection_open(worker, arrival->fd, tunnel_codec(arrival->tunnel));
     } else if (room_for_clients(worker->node) == 0) {
         reject(worker, arrival->fd, tunnel_codec(arrival->tunnel));
     } else {
@@ -50,19 +56,35 @@ static void admit(struct worker *worker, const struct arrival *arrival)
     }
 }
 
+/* Any thread. */
+static void post(struct worker *worker, const struct arrival *arrival)
+{
+    struct arrival *posted = malloc(sizeof(*posted));
+    if (posted == NULL) {
+        transport_discard(arrival->fd, tunnel_codec(arrival->tunnel));
+        return;
+    }
+    *posted = *arrival;
+    mailbox_post(&worker->arrivals, &posted->mail);
+    worker_wake(worker);
+}
+
 /* In a handshaker's thread. */
 static void on_handshake_done(void *context, int fd, struct tunnel *tunnel)
 {
     const struct listener *listener = context;
-    struct arrival *arrival = malloc(sizeof(*arrival));
-    if (arrival == NULL) {
-        tunnel_destroy(tunnel);
-        close(fd);
-        return;
-    }
-    *arrival = (struct arrival){.kind = listener->kind, .fd = fd, .tunnel = tunnel};
-    mailbox_post(&listener->worker->arrivals, &arrival->mail);
-    worker_wake(listener->worker);
+    post(listener->worker, &(struct arrival){.kind = listener->kind, .fd = fd, .tunnel = tunnel});
+}
+
+void admission_pass_trunk(struct worker *to, struct peer *peer, const struct hello *hello, int fd,
+                          struct transport_codec *codec)
+{
+    /* The codec of a socket on the bus is a tunnel. */
+    post(to, &(struct arrival){.kind = LISTEN_BUS,
+                               .fd = fd,
+                               .tunnel = (struct tunnel *)codec,
+                               .peer = peer,
+                               .hello = *hello});
 }
 
 static void request_handshake(struct listener *listener, int fd, enum port_kind port,
@@ -110,8 +132,7 @@ void admission_collect(struct worker *worker)
         struct arrival *arrival = (struct arrival *)mail;
         mail = mail->next;
         if (atomic_load(&worker->node->stopping)) {
-            tunnel_destroy(arrival->tunnel);
-            close(arrival->fd);
+            transport_discard(arrival->fd, tunnel_codec(arrival->tunnel));
         } else {
             admit(worker, arrival);
         }

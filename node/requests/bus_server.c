@@ -16,6 +16,7 @@
 #include "node/replicas/stream_receiver.h"
 #include "node/requests/asker.h"
 #include "node/requests/blocking.h"
+#include "node/requests/bus_greeting.h"
 #include "node/requests/execute.h"
 #include "node/requests/long_command.h"
 #include "node/requests/operation.h"
@@ -23,7 +24,6 @@
 #include "ring/slot.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 #define KEEP_BYTES (64u * 1024)
 #define HEAD_ARGUMENTS 5 /* the key of a script is the last of them */
@@ -33,15 +33,13 @@
 
 static const struct transport_owner bus_owner;
 
-void bus_connection_open(struct worker *worker, int fd, struct tunnel *tunnel)
+void bus_connection_open(struct worker *worker, int fd, struct transport_codec *codec)
 {
     struct bus_connection *bus = calloc(1, sizeof(*bus));
     if (bus == NULL) {
-        tunnel_destroy(tunnel);
-        close(fd);
+        transport_discard(fd, codec);
         return;
     }
-    net_tune(fd);
     bus->worker = worker;
     bus->state = BUS_GREETING;
     bus->opened_ms = clock_monotonic_ms();
@@ -51,8 +49,13 @@ void bus_connection_open(struct worker *worker, int fd, struct tunnel *tunnel)
     bus->session.worker_index = worker->index;
     bus->session.id = bus->number; /* larger than any client's id */
     LIST_PREPEND(worker->bus_connections, bus, next, previous);
+    if (fd < 0) {
+        transport_open_channel(&bus->transport, &worker->transports, codec, &bus_owner, bus);
+        return;
+    }
+    net_tune(fd);
     transport_open(&bus->transport, &worker->transports, fd, &bus_owner, bus);
-    transport_set_codec(&bus->transport, tunnel_codec(tunnel));
+    transport_set_codec(&bus->transport, codec);
 }
 
 void bus_connection_close(struct bus_connection *bus)
@@ -239,74 +242,6 @@ static bool on_sent(void *context, ssize_t size)
         bus->worker->bus_held++;
     }
     return more;
-}
-
-/* ---- greeting ---- */
-
-static void refuse(struct bus_connection *bus, const char *why)
-{
-    char from[SESSION_ADDRESS_SIZE];
-    net_peer_name(bus->transport.fd, from, sizeof(from));
-    log_warning(&bus->worker->node->log, "bus: refused a connection from %s: %s", from, why);
-    struct frame frame = {.kind = FRAME_REFUSED,
-                          .flags = 0,
-                          .slot = FRAME_NO_SLOT,
-                          .id = 0,
-                          .payload = bytes_of(why)};
-    frame_encode(&bus->out, &frame);
-    (void)transport_send_now(&bus->transport,
-                             buf_bytes(&bus->out)); /* the connection is closed in any case */
-}
-
-/* False: refused; close the connection. */
-static bool greet(struct bus_connection *bus, const struct frame *frame)
-{
-    struct node *node = bus->worker->node;
-    struct hello hello;
-    int result = frame->kind == FRAME_HELLO ? hello_decode(frame->payload, &hello) : TORC_EPROTOCOL;
-    if (result != TORC_OK) {
-        refuse(bus, result == TORC_EVERSION ? "another version of the bus protocol"
-                                            : "this is not the bus protocol of Torc");
-        return false;
-    }
-    const struct view *view = worker_view(bus->worker);
-    if (view == NULL || !node_id_equal(&view->cluster_id, &hello.cluster_id)) {
-        refuse(bus, view == NULL ? "the node has not joined a cluster yet" : "another cluster");
-        return false;
-    }
-    if (hello.purpose == BUS_STREAM && hello.shard >= WORKERS_MAX) {
-        refuse(bus, "no such stream");
-        return false;
-    }
-    bus->peer = peers_get(node->peers, &hello.node_id);
-    if (bus->peer == NULL) {
-        refuse(bus, "too many nodes");
-        return false;
-    }
-    struct welcome welcome = {
-        .version = BUS_PROTOCOL_VERSION, .node_id = node->id, .incarnation = node->incarnation};
-    if (hello.purpose == BUS_STREAM) {
-        bus->shard = hello.shard;
-        /* An earlier run of the sender may have used the same number. */
-        bus->generation = hello.incarnation << 32 ^ hello.generation;
-        struct receive_state state;
-        enum receive_start start = peer_receive_begin(bus->peer, bus->shard, hello.incarnation,
-                                                      hello.generation, bus->number, &state);
-        if (start == RECEIVE_OUTDATED) {
-            refuse(bus, "a stream older than one that has begun");
-        }
-        if (start != RECEIVE_STARTED) {
-            return false;
-        }
-        bus->position = welcome.position = state.position;
-        welcome.skipped = state.skipped;
-        bus->state = BUS_RECEIVING_STREAM;
-    } else {
-        bus->state = BUS_SERVING_REQUESTS;
-    }
-    welcome_encode(&bus->out, &welcome);
-    transport_want_send(&bus->transport);
-    return true;
 }
 
 /* ---- requests ---- */
@@ -631,10 +566,10 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
             prefetched = look_ahead(bus->worker, all, used);
         }
         if (result != TORC_OK && bus->state == BUS_GREETING) {
-            refuse(bus, "this is not the bus protocol of Torc");
+            bus_greeting_refuse(bus, BUS_NOT_TORC);
         }
-        if (result != TORC_OK ||
-            !(bus->state == BUS_GREETING ? greet(bus, &frame) : take_frame(bus, &frame))) {
+        if (result != TORC_OK || !(bus->state == BUS_GREETING ? bus_greeting_take(bus, &frame)
+                                                              : take_frame(bus, &frame))) {
             *broken = true;
             break;
         }

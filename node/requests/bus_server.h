@@ -16,7 +16,8 @@
 struct operation;
 struct worker;
 
-void bus_connection_open(struct worker *worker, int fd, struct tunnel *tunnel);
+/* Takes over a socket and its codec, which may be NULL; or with -1 the codec of a channel. */
+void bus_connection_open(struct worker *worker, int fd, struct transport_codec *codec);
 void bus_connection_close(struct bus_connection *bus);
 /* Sends the response to one request. */
 void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status status,

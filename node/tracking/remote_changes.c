@@ -259,11 +259,11 @@ static struct remote_changes *changes_of(struct worker *worker)
         struct remote_changes *changes = calloc(1, sizeof(*changes));
         if (changes != NULL) {
             changes->worker = worker;
-            changes->links = (struct links){.node = worker->node,
-                                            .transports = &worker->transports,
-                                            .told = on_told,
-                                            .lost = on_lost,
-                                            .context = changes};
+            changes->links =
+                (struct links){.trunks = {.node = worker->node, .transports = &worker->transports},
+                               .told = on_told,
+                               .lost = on_lost,
+                               .context = changes};
         }
         worker->remote_changes = changes;
     }

@@ -610,6 +610,11 @@ void coordinators_go_on(struct worker *worker)
     }
 }
 
+bool coordinators_are_busy(const struct worker *worker)
+{
+    return worker->coordinators != NULL && worker->coordinators->first != NULL;
+}
+
 void coordinators_tick(struct worker *worker, uint64_t now_ms)
 {
     if (node_feature_level(worker->node) >= 1 && coordinators_of(worker) != NULL) {

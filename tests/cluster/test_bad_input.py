@@ -2,11 +2,11 @@
 
 import random
 import socket
-import struct
 
 import pytest
 import redis
 
+from bus import REQUESTS, STREAM, bus_hello, bus_request
 from torc_cluster import Raw, encode, slot_of, wait_until
 
 MALFORMED = {
@@ -110,24 +110,13 @@ def test_http_is_logged_once_a_minute(cluster):
     assert f"127.0.0.1:{ports[0]} sent an HTTP request" in cluster[1].log()
 
 
-REQUESTS, STREAM = 1, 2  # purposes of a connection to the bus
-
-
-def bus_hello(sender, purpose, incarnation, shard, generation):
-    """What a node says first on a connection to the bus."""
-    cluster_id = sender.ask("TORC.VIEW")[10:30]
-    payload = struct.pack("<4sHBHQ20s20sQ", b"TORC", 2, purpose, shard, generation, cluster_id,
-                          bytes.fromhex(sender.ask("CLUSTER", "MYID").decode()), incarnation)
-    return struct.pack("<IBBHQ", len(payload), 1, 0, 65535, 0) + payload
-
-
 def test_a_large_request_of_a_peer_that_ends_wrongly_is_not_executed(cluster):
     node = cluster.primary("k")
     sender = next(other for other in cluster.nodes if other is not node)
     request = encode("RPUSH", "k", *range(100_000))[:-5]
     with socket.create_connection(("127.0.0.1", node.bus_port), timeout=30) as peer:
         peer.sendall(bus_hello(sender, REQUESTS, 1, 0, 0))
-        peer.sendall(struct.pack("<IBBHQ", len(request), 4, 0, slot_of("k"), 1) + request)
+        peer.sendall(bus_request(request, slot_of("k")))
         assert any(b"-ERR the request is invalid" in line for line in peer.makefile("rb"))
     assert node.ask("EXISTS", "k") == 0
 

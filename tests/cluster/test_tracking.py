@@ -243,8 +243,9 @@ class Scripted:
         return got, told
 
 
-def test_replies_are_those_of_redis(alone, redis_server):
-    ours, redis = Scripted(alone.direct_port), Scripted(redis_server)
+def test_replies_are_those_of_redis(new_cluster, redis_server):
+    """With one worker: from another one, the news of a broken redirect arrives a moment later."""
+    ours, redis = Scripted(new_cluster(1, ["--threads", 1])[0].direct_port), Scripted(redis_server)
     for line in SCRIPT.strip().splitlines():
         assert ours.run(line) == redis.run(line), line.strip()
 

@@ -28,6 +28,7 @@ struct fixture {
     struct peer *peer;
     struct link link;
     struct transports transports;
+    struct trunks trunks;
     int listener;
     int connection; /* the peer's side */
     struct buf in;  /* what the peer has read */
@@ -103,7 +104,8 @@ static inline struct fixture *setup(void)
     struct gossip_address address = {.port = 0};
     ck_assert_int_eq(net_parse_address("127.0.0.1", ntohs(bound.sin_port), &address), TORC_OK);
     peer_set_address(fixture->peer, &address);
-    link_init(&fixture->link, node, fixture->peer, &fixture->transports);
+    fixture->trunks = (struct trunks){.node = node, .transports = &fixture->transports};
+    link_init(&fixture->link, node, fixture->peer, &fixture->trunks);
     return fixture;
 }
 

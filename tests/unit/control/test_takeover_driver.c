@@ -352,7 +352,7 @@ START_TEST(test_take_waits)
     fake->node.control_loop = fake->control.loop;
     fake->control.transports.loop = fake->control.loop;
     fake->control.links =
-        (struct links){.node = &fake->node, .transports = &fake->control.transports};
+        (struct links){.trunks = {.node = &fake->node, .transports = &fake->control.transports}};
     for (uint64_t now_ms = 1000; now_ms < 60000; now_ms += 1000) {
         takeover_driver_tick(taking,
                              now_ms); /* their addresses are not known: no connection comes about */

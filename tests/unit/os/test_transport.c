@@ -241,7 +241,7 @@ static void end(void)
         close_echo(echoes[i]);
     }
     ck_assert(!transports_have_work(&all));
-    ck_assert_uint_eq(all.ready_count, 0);
+    ck_assert_uint_eq(all.sockets.ready_count, 0);
     ck_assert(all.ring == NULL || io_ring_failure(all.ring) == 0);
     ev_loop_destroy(all.loop);
     transports_deinit(&all);
@@ -280,7 +280,7 @@ START_TEST(sockets_are_served_in_order_of_arrival)
         peer_writes(echoes[order[i]], 1);
     }
     ev_run(all.loop, EVRUN_NOWAIT);
-    const struct transport *next = all.ready;
+    const struct transport *next = all.sockets.ready;
     for (size_t i = 0; i < 5; i++, next = next->ready_next) {
         ck_assert_ptr_eq(next, &echoes[order[i]]->transport);
     }

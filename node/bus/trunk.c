@@ -1,0 +1,255 @@
+#include "node/bus/trunk.h"
+
+#include "base/codec.h"
+#include "base/list.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* In an id: the other side has opened the channel. A receiver flips the bit. */
+#define OPENED_BY_PEER (UINT32_C(1) << 31)
+#define SIZE_BITS 24
+#define CREDIT_MIN (TRUNK_WINDOW / 4) /* less is not worth a frame */
+#define OUT_MAX (128u * 1024) /* of one channel: the others wait behind so much of a refill */
+
+enum trunk_kind { KIND_DATA = 1, KIND_OPEN = 2, KIND_CREDIT = 3, KIND_CLOSE = 4 };
+
+struct channel {
+    struct transport_codec codec; /* first, so that one is the other */
+    struct trunk *trunk;          /* NULL: the channel has ended */
+    struct channel *next, *previous;
+    uint32_t id;
+    struct buf in;   /* that its owner has not read */
+    size_t credit;   /* bytes that it may send */
+    size_t queued;   /* bytes that it has added to the trunk since that was nearly empty */
+    size_t received; /* bytes for which the peer has no new credit yet */
+};
+
+static void put_header(struct trunk *trunk, uint32_t id, enum trunk_kind kind, size_t size)
+{
+    write_u32(&trunk->out, id);
+    write_u32(&trunk->out, (uint32_t)kind << SIZE_BITS | (uint32_t)size);
+    transport_want_send(trunk->wire);
+}
+
+static void leave(struct channel *channel)
+{
+    struct trunk *trunk = channel->trunk;
+    LIST_REMOVE(trunk->channels, channel, next, previous);
+    trunk->accepted_count -= (channel->id & OPENED_BY_PEER) != 0;
+    channel->trunk = NULL;
+    channel->codec.ended = true;
+}
+
+/* ---- a channel, as its transport sees it ---- */
+
+static ssize_t decode(struct transport_codec *codec, char *plain, size_t size)
+{
+    struct channel *channel = (struct channel *)codec;
+    struct buf *in = &channel->in;
+    size = size < buf_size(in) ? size : buf_size(in);
+    if (size == 0) {
+        return codec->ended ? 0 : -EAGAIN;
+    }
+    memcpy(plain, buf_head(in), size);
+    buf_consume(in, size);
+    const size_t read = channel->received - buf_size(in);
+    if (channel->trunk != NULL && read >= CREDIT_MIN) {
+        put_header(channel->trunk, channel->id, KIND_CREDIT, read);
+        channel->received -= read;
+    }
+    if (buf_size(in) == 0) {
+        buf_reset(in, 2 * OUT_MAX);
+    }
+    return (ssize_t)size;
+}
+
+static ssize_t encode(struct transport_codec *codec, struct bytes plain)
+{
+    struct channel *channel = (struct channel *)codec;
+    struct trunk *trunk = channel->trunk;
+    if (trunk == NULL) {
+        /* As with TCP, its owner first reads what has come: that may say why it has ended. */
+        return buf_size(&channel->in) > 0 && codec->channel->reading ? -EAGAIN : -EPIPE;
+    }
+    const size_t room = OUT_MAX - channel->queued;
+    const size_t most = room < channel->credit ? room : channel->credit;
+    const size_t size = plain.size < most ? plain.size : most;
+    channel->codec.full = size < plain.size;
+    if (size == 0) {
+        return -EAGAIN;
+    }
+    put_header(trunk, channel->id, KIND_DATA, size);
+    buf_append(&trunk->out, plain.data, size);
+    channel->credit -= size;
+    channel->queued += size;
+    return (ssize_t)size;
+}
+
+static void finish(struct transport_codec *codec)
+{
+    struct channel *channel = (struct channel *)codec;
+    if (channel->trunk != NULL) {
+        put_header(channel->trunk, channel->id, KIND_CLOSE, 0);
+        leave(channel);
+    }
+}
+
+static void destroy(struct transport_codec *codec)
+{
+    finish(codec);
+    buf_deinit(&((struct channel *)codec)->in);
+    free(codec);
+}
+
+static struct channel *create(struct trunk *trunk, uint32_t id)
+{
+    struct channel *channel = malloc(sizeof(*channel));
+    if (channel != NULL) {
+        *channel = (struct channel){
+            .codec = {.decode = decode, .encode = encode, .finish = finish, .destroy = destroy},
+            .trunk = trunk,
+            .id = id,
+            .credit = TRUNK_WINDOW};
+        LIST_APPEND(trunk->channels, channel, next, previous);
+        trunk->accepted_count += (id & OPENED_BY_PEER) != 0;
+    }
+    return channel;
+}
+
+struct transport_codec *trunk_open(struct trunk *trunk)
+{
+    struct channel *channel =
+        trunk->last_id + 1 < OPENED_BY_PEER ? create(trunk, ++trunk->last_id) : NULL;
+    if (channel == NULL) {
+        return NULL;
+    }
+    put_header(trunk, channel->id, KIND_OPEN, 0);
+    return &channel->codec;
+}
+
+/* ---- the connection ---- */
+
+static struct channel *find(const struct trunk *trunk, uint32_t id)
+{
+    struct channel *channel = trunk->channels;
+    while (channel != NULL && channel->id != id) {
+        channel = channel->next;
+    }
+    return channel;
+}
+
+static void wake(struct channel *channel)
+{
+    if (channel->codec.full) {
+        channel->codec.full = false;
+        transport_want_send(channel->codec.channel);
+    }
+}
+
+static void end(struct channel *channel)
+{
+    leave(channel);
+    transport_note_input(channel->codec.channel);
+    wake(channel);
+}
+
+static bool accept_channel(struct trunk *trunk, uint32_t id)
+{
+    const bool lawful = (id & OPENED_BY_PEER) != 0 && trunk->accepted_count < TRUNK_CHANNELS_MAX;
+    struct channel *channel = lawful ? create(trunk, id) : NULL;
+    if (channel == NULL) {
+        return false;
+    }
+    trunk->accept(trunk->context, &channel->codec);
+    return true;
+}
+
+/* Frames for a channel that this side has closed meanwhile are dropped. */
+static bool take_header(struct trunk *trunk)
+{
+    struct reader reader;
+    reader_init(&reader, (struct bytes){trunk->header, TRUNK_HEADER_SIZE});
+    const uint32_t id = read_u32(&reader) ^ OPENED_BY_PEER;
+    const uint32_t word = read_u32(&reader);
+    const size_t size = word & ((UINT32_C(1) << SIZE_BITS) - 1);
+    struct channel *channel = find(trunk, id);
+    switch (word >> SIZE_BITS) {
+    case KIND_DATA:
+        trunk->data_id = id;
+        trunk->data_left = size;
+        return size <= TRUNK_WINDOW - (channel == NULL ? 0 : channel->received);
+    case KIND_OPEN: return size == 0 && channel == NULL && accept_channel(trunk, id);
+    case KIND_CREDIT:
+        if (channel != NULL) {
+            channel->credit += size;
+            wake(channel);
+        }
+        return channel == NULL || channel->credit <= TRUNK_WINDOW;
+    case KIND_CLOSE:
+        if (channel != NULL) {
+            end(channel);
+        }
+        return size == 0;
+    default: return false;
+    }
+}
+
+static bool take_data(struct trunk *trunk, struct bytes data)
+{
+    struct channel *channel = find(trunk, trunk->data_id);
+    trunk->data_left -= data.size;
+    if (channel == NULL) {
+        return true;
+    }
+    buf_append(&channel->in, data.data, data.size);
+    channel->received += data.size;
+    transport_note_input(channel->codec.channel);
+    return !channel->in.failed;
+}
+
+bool trunk_receive(struct trunk *trunk, struct bytes bytes)
+{
+    bool lawful = true;
+    while (lawful && bytes.size > 0) {
+        const size_t wanted =
+            trunk->data_left > 0 ? trunk->data_left : TRUNK_HEADER_SIZE - trunk->header_size;
+        const struct bytes piece = {bytes.data, wanted < bytes.size ? wanted : bytes.size};
+        bytes = (struct bytes){bytes.data + piece.size, bytes.size - piece.size};
+        if (trunk->data_left > 0) {
+            lawful = take_data(trunk, piece);
+            continue;
+        }
+        memcpy(trunk->header + trunk->header_size, piece.data, piece.size);
+        trunk->header_size = (trunk->header_size + piece.size) % TRUNK_HEADER_SIZE;
+        lawful = trunk->header_size > 0 || take_header(trunk);
+    }
+    return lawful;
+}
+
+void trunk_sent(struct trunk *trunk, size_t size)
+{
+    buf_consume(&trunk->out, size);
+    if (buf_size(&trunk->out) >= OUT_MAX / 2) {
+        return;
+    }
+    if (buf_size(&trunk->out) == 0) {
+        buf_reset(&trunk->out, 2 * OUT_MAX);
+    }
+    for (struct channel *channel = trunk->channels; channel != NULL; channel = channel->next) {
+        channel->queued = 0;
+        if (channel->credit > 0) {
+            wake(channel);
+        }
+    }
+}
+
+void trunk_end(struct trunk *trunk, struct bytes last_words)
+{
+    while (trunk->channels != NULL) {
+        buf_append(&trunk->channels->in, last_words.data, last_words.size);
+        end(trunk->channels);
+    }
+    buf_deinit(&trunk->out);
+}

@@ -1,0 +1,316 @@
+#include "node/bus/trunks.h"
+
+#include "base/error.h"
+#include "base/list.h"
+#include "node/bus/trunk.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/os/clock.h"
+#include "node/os/net.h"
+#include "node/security/tunnel.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define LEVEL_TRUNKS 1 /* see ring/feature_level.h */
+#define READ_SIZE (128u * 1024)
+
+struct trunk_connection {
+    struct trunk_connection *next, *previous;
+    struct trunks *all;
+    struct peer *peer;
+    struct trunk trunk;
+    struct transport transport;
+    struct buf in;
+    struct buf greeting; /* hello or welcome; sent first */
+    struct gossip_address
+        address;          /* of the peer's bus; port 0: this worker opens no channels here */
+    uint64_t incarnation; /* of the peer */
+    uint64_t asked_ms;    /* a greeting has had no answer since; monotonic; 0 = none */
+    bool opened_here;
+    bool welcomed; /* channels send nothing before */
+};
+
+static const struct transport_owner trunk_owner;
+
+static void close_with(struct trunk_connection *connection, struct bytes last_words)
+{
+    transport_close(&connection->transport);
+    trunk_end(&connection->trunk, last_words);
+    LIST_REMOVE(connection->all->first, connection, next, previous);
+    buf_deinit(&connection->in);
+    buf_deinit(&connection->greeting);
+    free(connection);
+}
+
+static void close_connection(struct trunk_connection *connection)
+{
+    close_with(connection, (struct bytes){NULL, 0});
+}
+
+/* ---- bytes ---- */
+
+static struct bytes next_output(void *context)
+{
+    const struct trunk_connection *connection = context;
+    const bool greets = !connection->welcomed || buf_size(&connection->greeting) > 0;
+    return connection->trunk.out.failed
+               ? (struct bytes){NULL, 0}
+               : buf_bytes(greets ? &connection->greeting : &connection->trunk.out);
+}
+
+static bool on_sent(void *context, ssize_t size)
+{
+    struct trunk_connection *connection = context;
+    if (size < 0 || connection->trunk.out.failed) {
+        close_connection(connection);
+        return false;
+    }
+    if (buf_size(&connection->greeting) > 0) {
+        buf_consume(&connection->greeting, (size_t)size);
+    } else if (connection->welcomed) {
+        trunk_sent(&connection->trunk, (size_t)size);
+    }
+    return next_output(connection).size > 0;
+}
+
+static bool find_room(void *context, struct io_call *call)
+{
+    struct trunk_connection *connection = context;
+    if (!transport_room_in(&connection->in, READ_SIZE, call)) {
+        close_connection(connection);
+        return false;
+    }
+    return true;
+}
+
+/* False: it has not come yet, or the connection is closed. */
+static bool take_welcome(struct trunk_connection *connection)
+{
+    struct frame frame;
+    struct welcome welcome;
+    size_t size = 0;
+    const int result = frame_decode(buf_bytes(&connection->in), &frame, &size);
+    if (result == TORC_EAGAIN && buf_size(&connection->in) < READ_SIZE) {
+        return false;
+    }
+    if (result == TORC_OK && frame.kind == FRAME_REFUSED) { /* the channels report why */
+        close_with(connection, (struct bytes){buf_head(&connection->in), size});
+        return false;
+    }
+    if (result != TORC_OK || frame.kind != FRAME_WELCOME ||
+        welcome_decode(frame.payload, &welcome) != TORC_OK ||
+        !node_id_equal(&welcome.node_id, &connection->peer->id)) {
+        close_connection(connection);
+        return false;
+    }
+    buf_consume(&connection->in, size);
+    connection->incarnation = welcome.incarnation;
+    connection->welcomed = true;
+    transport_want_send(&connection->transport);
+    return true;
+}
+
+static void on_received(void *context, ssize_t size)
+{
+    struct trunk_connection *connection = context;
+    struct buf *in = &connection->in;
+    if (size <= 0) {
+        close_connection(connection);
+        return;
+    }
+    buf_commit(in, (size_t)size);
+    if (!connection->welcomed && !take_welcome(connection)) {
+        return;
+    }
+    connection->asked_ms = 0;
+    if (!trunk_receive(&connection->trunk, buf_bytes(in))) {
+        log_warning(&connection->all->node->log,
+                    "bus: a peer sent an invalid message: closing the connection");
+        close_connection(connection);
+        return;
+    }
+    buf_reset(in, SIZE_MAX);
+}
+
+static const struct transport_owner trunk_owner = {.room = find_room,
+                                                   .received = on_received,
+                                                   .output = next_output,
+                                                   .sent = on_sent,
+                                                   .urgent = true};
+
+/* ---- opening ---- */
+
+/* NULL without memory. */
+static struct trunk_connection *create(struct trunks *trunks, struct peer *peer)
+{
+    struct trunk_connection *connection = calloc(1, sizeof(*connection));
+    if (connection != NULL) {
+        connection->all = trunks;
+        connection->peer = peer;
+        connection->trunk = (struct trunk){
+            .accept = trunks->accept, .context = trunks->context, .wire = &connection->transport};
+        LIST_APPEND(trunks->first, connection, next, previous);
+    }
+    return connection;
+}
+
+static int dial(const struct trunks *trunks, const struct gossip_address *address,
+                struct transport *transport, const struct transport_owner *owner, void *context)
+{
+    int fd = -1;
+    struct transport_codec *codec = NULL;
+    if (tunnel_connect_bus(trunks->node->credentials, address, &fd, &codec) != TORC_OK) {
+        return TORC_ECONNECT;
+    }
+    transport_open(transport, trunks->transports, fd, owner, context);
+    transport_set_codec(transport, codec);
+    return TORC_OK;
+}
+
+static struct trunk_connection *open_trunk(struct trunks *trunks, struct peer *peer,
+                                           const struct gossip_address *address)
+{
+    struct node *node = trunks->node;
+    const struct view *view = node_view(node);
+    struct trunk_connection *connection = view == NULL ? NULL : create(trunks, peer);
+    if (connection != NULL) {
+        const struct hello hello = {.version = BUS_PROTOCOL_VERSION,
+                                    .purpose = BUS_TRUNK,
+                                    .shard = (uint16_t)trunks->worker,
+                                    .generation = node->config.announce_bus_port,
+                                    .cluster_id = view->cluster_id,
+                                    .node_id = node->id,
+                                    .incarnation = node->incarnation};
+        hello_encode(&connection->greeting, &hello);
+        connection->address = *address;
+        connection->opened_here = true;
+        if (connection->greeting.failed ||
+            dial(trunks, address, &connection->transport, &trunk_owner, connection) != TORC_OK) {
+            close_connection(connection);
+            connection = NULL;
+        }
+    }
+    view_release(view);
+    return connection;
+}
+
+static uint64_t incarnation_by_view(const struct peer *peer)
+{
+    return atomic_load_explicit(&peer->incarnation, memory_order_relaxed);
+}
+
+static bool is_outdated(const struct trunk_connection *connection)
+{
+    return connection->welcomed && connection->incarnation < incarnation_by_view(connection->peer);
+}
+
+/* True if it reaches the process that a new connection would. Another one may have the same id. */
+static bool leads_to(const struct trunk_connection *connection, const struct peer *peer,
+                     const struct gossip_address *address)
+{
+    return connection->peer == peer && connection->address.port == address->port &&
+           memcmp(connection->address.ip, address->ip, sizeof(address->ip)) == 0 &&
+           !is_outdated(connection);
+}
+
+/* If both sides open a trunk at once, they agree on that of the lower id. */
+static bool is_preferred(const struct trunk_connection *connection)
+{
+    return connection->opened_here ==
+           (memcmp(connection->all->node->id.bytes, connection->peer->id.bytes, NODE_ID_SIZE) < 0);
+}
+
+/* NULL = none. */
+static struct trunk_connection *find(const struct trunks *trunks, const struct peer *peer,
+                                     const struct gossip_address *address)
+{
+    struct trunk_connection *found = NULL;
+    for (struct trunk_connection *at = trunks->first; at != NULL; at = at->next) {
+        if (leads_to(at, peer, address) &&
+            (found == NULL || is_preferred(at) >= is_preferred(found))) {
+            found = at; /* the peer has given up older ones */
+        }
+    }
+    return found;
+}
+
+int trunks_connect(struct trunks *trunks, struct peer *peer, struct transport *transport,
+                   const struct transport_owner *owner, void *context)
+{
+    struct gossip_address address;
+    if (!peer_address(peer, &address)) {
+        return TORC_ECONNECT;
+    }
+    if (trunks->accept == NULL || node_feature_level(trunks->node) < LEVEL_TRUNKS) {
+        return dial(trunks, &address, transport, owner, context);
+    }
+    struct trunk_connection *connection = find(trunks, peer, &address);
+    connection = connection != NULL ? connection : open_trunk(trunks, peer, &address);
+    struct transport_codec *codec = connection == NULL ? NULL : trunk_open(&connection->trunk);
+    if (codec == NULL) {
+        if (connection != NULL) {
+            transport_abort(&connection->transport);
+        }
+        return TORC_ECONNECT;
+    }
+    if (connection->asked_ms == 0) {
+        connection->asked_ms = clock_monotonic_ms(); /* the channel begins with a hello */
+    }
+    transport_open_channel(transport, trunks->transports, codec, owner, context);
+    return TORC_OK;
+}
+
+void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello *hello, int fd,
+                   struct transport_codec *codec)
+{
+    const struct node *node = trunks->node;
+    struct gossip_address address = {.port = 0};
+    if (hello->shard == trunks->worker && net_peer_address(fd, &address)) {
+        address.port = (uint16_t)hello->generation;
+    }
+    /* This side's own trunk gives way. Its channels have sent nothing, so they can move. */
+    struct trunk_connection *connection = find(trunks, peer, &address);
+    if (connection != NULL && !connection->welcomed && !is_preferred(connection)) {
+        transport_close(&connection->transport);
+        buf_reset(&connection->in, 0);
+        buf_reset(&connection->greeting, 0);
+    } else if ((connection = create(trunks, peer)) == NULL) {
+        transport_discard(fd, codec);
+        return;
+    }
+    connection->address = address;
+    connection->incarnation = hello->incarnation;
+    connection->opened_here = false;
+    connection->welcomed = true;
+    welcome_encode(&connection->greeting, &(struct welcome){.version = BUS_PROTOCOL_VERSION,
+                                                            .node_id = node->id,
+                                                            .incarnation = node->incarnation});
+    transport_open(&connection->transport, trunks->transports, fd, &trunk_owner, connection);
+    transport_set_codec(&connection->transport, codec);
+    transport_want_send(&connection->transport);
+    if (connection->greeting.failed) {
+        close_connection(connection);
+    }
+}
+
+/* ---- closing ---- */
+
+void trunks_tick(struct trunks *trunks, uint64_t now_ms)
+{
+    for (struct trunk_connection *at = trunks->first, *next; at != NULL; at = next) {
+        next = at->next;
+        /* Links and streams reconnect when they suspect the connection. That must renew it. */
+        if (is_outdated(at) ||
+            (at->asked_ms != 0 && now_ms > at->asked_ms + BUS_GREETING_LIMIT_MS)) {
+            close_connection(at);
+        }
+    }
+}
+
+void trunks_close(struct trunks *trunks)
+{
+    while (trunks->first != NULL) {
+        close_connection(trunks->first);
+    }
+}

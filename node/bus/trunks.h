@@ -1,0 +1,41 @@
+/*
+ * The trunks (trunk.h) of one worker, and how its links and streams reach a peer. Worker i opens a
+ * trunk when it first needs one, and the peer gives it to its own worker i. That one uses it too,
+ * instead of opening another.
+ */
+#ifndef TORC_NODE_BUS_TRUNKS_H
+#define TORC_NODE_BUS_TRUNKS_H
+
+#include "base/attributes.h"
+#include "node/bus/bus_frame.h"
+#include "node/os/transport.h"
+
+#include <stdint.h>
+
+struct node;
+struct peer;
+struct trunk_connection;
+
+/* Zeroed but for the first fields = none. */
+struct trunks {
+    struct node *node;
+    struct transports *transports;
+    /* See struct trunk. NULL: this thread has no trunks, and opens a connection for each use. */
+    void (*accept)(void *context, struct transport_codec *codec);
+    void *context;
+    unsigned worker; /* its index */
+    struct trunk_connection *first;
+};
+
+/* Opens `transport` to the peer's bus: as a channel, or with a socket of its own if the cluster has
+ * nodes without trunks. 0 or TORC_ECONNECT. */
+int trunks_connect(struct trunks *trunks, struct peer *peer, struct transport *transport,
+                   const struct transport_owner *owner, void *context) TORC_MUST_USE;
+/* Takes over a socket whose hello has asked for a trunk, with its codec; that may be NULL. */
+void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello *hello, int fd,
+                   struct transport_codec *codec);
+/* Closes those whose peer is silent, or has been restarted. */
+void trunks_tick(struct trunks *trunks, uint64_t now_ms);
+void trunks_close(struct trunks *trunks);
+
+#endif

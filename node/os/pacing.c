@@ -1,0 +1,55 @@
+#include "node/os/pacing.h"
+
+#define BATCH_MIN 8    /* receives in a round: fewer save less than the sleep costs */
+#define BATCH_MAX 48   /* more save nothing further */
+#define CLIENT_SHARE 4 /* a batch has at most a quarter of the clients, so the others are busy */
+#define PEER_SHARE 64  /* of the receives */
+
+#define YIELD_LONG_US 1000 /* a node has answered by then; a busy thread has not used its slice */
+#define YIELD_DEBT_FACTOR 100      /* long yields take at most this part of the time */
+#define YIELD_PAUSE_MAX_US 2000000 /* the process may have been stopped */
+#define YIELD_DEBT_US 100000       /* that is forgiven: a single one says little */
+
+static uint32_t interval_after(const struct pacing *pacing, uint64_t window_us, uint32_t limit_us)
+{
+    const uint64_t share = pacing->clients / CLIENT_SHARE;
+    const uint64_t batch = share < BATCH_MAX ? share : BATCH_MAX;
+    if (batch < BATCH_MIN || pacing->from_peers > pacing->from_clients / PEER_SHARE) {
+        return 0;
+    }
+    const uint64_t fills_us = batch * window_us / pacing->from_clients;
+    if (fills_us <= limit_us) {
+        return (uint32_t)fills_us;
+    }
+    /* At a low rate the worker sleeps between requests anyway. */
+    return fills_us <= 2 * (uint64_t)limit_us && batch >= 2 * BATCH_MIN ? limit_us : 0;
+}
+
+uint32_t pacing_interval_us(struct pacing *pacing, uint64_t now_us, uint32_t limit_us)
+{
+    const uint64_t window_us = now_us - pacing->began_us; /* huge if the clock was set back */
+    if (window_us >= PACING_WINDOW_US) {
+        const bool is_recent = window_us <= 2 * PACING_WINDOW_US;
+        pacing->interval_us = is_recent ? interval_after(pacing, window_us, limit_us) : 0;
+        pacing->window++;
+        pacing->began_us = now_us;
+        pacing->clients = pacing->from_clients = pacing->from_peers = 0;
+    }
+    return pacing->interval_us;
+}
+
+bool pacing_yields(struct pacing *pacing, uint64_t now_us)
+{
+    const bool has_received = pacing->has_received;
+    pacing->has_received = false;
+    return has_received && now_us + YIELD_DEBT_US >= pacing->debt_until_us;
+}
+
+void pacing_note_yield(struct pacing *pacing, uint64_t began_us, uint64_t now_us)
+{
+    if (now_us - began_us >= YIELD_LONG_US) {
+        const uint64_t debt_us = (now_us - began_us) * YIELD_DEBT_FACTOR;
+        pacing->debt_until_us = (pacing->debt_until_us > now_us ? pacing->debt_until_us : now_us) +
+                                (debt_us < YIELD_PAUSE_MAX_US ? debt_us : YIELD_PAUSE_MAX_US);
+    }
+}

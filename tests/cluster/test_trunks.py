@@ -1,0 +1,82 @@
+"""Two workers of different nodes exchange requests and effects over one connection."""
+
+import contextlib
+import pathlib
+import select
+import socket
+import struct
+
+import pytest
+
+from bus import REQUESTS, TRUNK, bus_hello, bus_request
+from torc_cluster import encode, key_for, parse_info, slot_of
+
+DATA, OPEN = 1, 2
+WELCOME_SIZE = 62
+ESTABLISHED = "01"
+
+
+def frame(kind, data=b""):
+    return struct.pack("<II", 1, kind << 24 | len(data)) + data
+
+
+@contextlib.contextmanager
+def trunk(node, sender, port):
+    """A trunk of worker 1 of `sender`, which claims to have its bus at that port."""
+    incarnation = int(parse_info(sender.ask("INFO", "torc"))["incarnation"])
+    with socket.create_connection(("127.0.0.1", node.bus_port), timeout=10) as peer:
+        peer.sendall(bus_hello(sender, TRUNK, incarnation, 1, port))
+        assert peer.recv(WELCOME_SIZE, socket.MSG_WAITALL)[4] == 2
+        yield peer
+
+
+def read_until(peer, text):
+    got = b""
+    while text not in got:
+        more = peer.recv(4096)
+        assert more, got
+        got += more
+
+
+def test_each_pair_of_workers_needs_one_connection(new_cluster):
+    cluster = new_cluster(2, ["--threads", 2])
+    for node in cluster.nodes * 12:  # so that every worker gets a client
+        with node.raw() as raw:
+            assert raw.command("MSET", *(word for i in range(40) for word in (f"k{i}", "x"))) == b"OK"
+    ports = {f"{node.bus_port:04X}" for node in cluster.nodes}
+    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()]
+    connections = sum(row[3] == ESTABLISHED and row[2][-4:] in ports for row in rows)
+    # Control threads have two. Two workers that connect at the same moment may keep both.
+    assert 2 <= connections <= 6
+
+
+@pytest.mark.parametrize("is_twin", [True, False], ids=["another process", "the node itself"])
+def test_only_the_address_of_a_node_gets_its_requests(new_cluster, is_twin):
+    cluster = new_cluster(2, ["--threads", 2, "--copies", 1])
+    sender, node = sorted(cluster.nodes, key=lambda one: one.ask("CLUSTER", "MYID"))
+    table = cluster.primaries()
+    key = key_for(lambda slot: table[slot] is sender)
+    with trunk(node, sender, sender.bus_port + is_twin) as peer:
+        asked = False
+        for _ in range(40):  # until worker 1 has got a client, and opens its link
+            with node.raw() as client:
+                client.send(encode("GET", key))
+                asked = asked or peer in select.select([peer, client.socket], [], [], 10)[0]
+            if asked:
+                break
+        assert asked != is_twin
+
+
+def test_a_channel_carries_requests_and_an_invalid_frame_ends_the_trunk(cluster):
+    node = cluster.primary("k")
+    sender = next(other for other in cluster.nodes if other is not node)
+    node.ask("SET", "k", "through a channel")
+    with trunk(node, sender, 1) as peer:
+        hello = bus_hello(sender, REQUESTS, 1, 0, 0)
+        peer.sendall(frame(OPEN) + frame(DATA, hello + bus_request(encode("GET", "k"), slot_of("k"))))
+        read_until(peer, b"through a channel")
+        peer.sendall(frame(9))
+        assert peer.makefile("rb").read() == b""
+    with trunk(node, sender, 1) as peer:
+        peer.sendall(frame(OPEN) + frame(DATA, bus_hello(sender, TRUNK, 1, 0, 1)))
+        read_until(peer, b"this is not the bus protocol of Torc")
