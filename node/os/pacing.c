@@ -3,6 +3,7 @@
 #define BATCH_MIN 8    /* receives in a round: fewer save less than the sleep costs */
 #define BATCH_MAX 48   /* more save nothing further */
 #define CLIENT_SHARE 4 /* a batch has at most a quarter of the clients, so the others are busy */
+#define RATE_MIN 80000 /* receives a second; below it a worker has CPU to spare */
 #define PEER_SHARE 64  /* of the receives */
 
 #define YIELD_LONG_US 1000 /* a node has answered by then; a busy thread has not used its slice */
@@ -14,15 +15,12 @@ static uint32_t interval_after(const struct pacing *pacing, uint64_t window_us, 
 {
     const uint64_t share = pacing->clients / CLIENT_SHARE;
     const uint64_t batch = share < BATCH_MAX ? share : BATCH_MAX;
-    if (batch < BATCH_MIN || pacing->from_peers > pacing->from_clients / PEER_SHARE) {
+    if (batch < BATCH_MIN || pacing->from_clients * UINT64_C(1000000) < RATE_MIN * window_us ||
+        pacing->from_peers > pacing->from_clients / PEER_SHARE) {
         return 0;
     }
     const uint64_t fills_us = batch * window_us / pacing->from_clients;
-    if (fills_us <= limit_us) {
-        return (uint32_t)fills_us;
-    }
-    /* At a low rate the worker sleeps between requests anyway. */
-    return fills_us <= 2 * (uint64_t)limit_us && batch >= 2 * BATCH_MIN ? limit_us : 0;
+    return fills_us < limit_us ? (uint32_t)fills_us : limit_us;
 }
 
 uint32_t pacing_interval_us(struct pacing *pacing, uint64_t now_us, uint32_t limit_us)

@@ -43,10 +43,10 @@ END_TEST
 
 START_TEST(it_does_not_wait_in_vain)
 {
-    ck_assert_uint_eq(window(31, 1600, 0, LIMIT_US), 0);          /* few clients */
-    ck_assert_uint_eq(window(CLIENTS_MAX, 1000, 0, LIMIT_US), 0); /* a low rate */
-    ck_assert_uint_eq(window(200, 1600, 100, LIMIT_US), 0);       /* other nodes take part */
-    ck_assert_uint_eq(window(200, 1600, 0, 0), 0);                /* switched off */
+    ck_assert_uint_eq(window(31, 1600, 0, LIMIT_US), 0);         /* few clients */
+    ck_assert_uint_eq(window(CLIENTS_MAX, 799, 0, LIMIT_US), 0); /* a low rate */
+    ck_assert_uint_eq(window(200, 1600, 100, LIMIT_US), 0);      /* other nodes take part */
+    ck_assert_uint_eq(window(200, 1600, 0, 0), 0);               /* switched off */
     ck_assert_uint_eq(window(1, 0, 0, LIMIT_US), 0);
 }
 END_TEST
