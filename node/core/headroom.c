@@ -127,12 +127,18 @@ bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size)
     return claim->granted;
 }
 
-void headroom_end(struct node *node, struct headroom *claim)
+static void end_turn(struct node *node, struct headroom *claim)
 {
     if (claim->has_turn) {
+        claim->has_turn = false;
         atomic_store(&node->headroom_ceiling, 0);
         atomic_store(&node->headroom_bytes, 0);
     }
+}
+
+void headroom_end(struct node *node, struct headroom *claim)
+{
+    end_turn(node, claim);
     *claim = (struct headroom){0};
 }
 
@@ -154,6 +160,7 @@ static bool await_room(struct worker *helper, struct need need)
         nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
     }
     claim->unasked = 0;
+    claim->asked_ms = clock_monotonic_ms();
     claim->since_ms = 0;
     if (claim->has_turn && atomic_load(&node->headroom_ceiling) != 0) {
         /* The copy may be a stored value, which needs no room twice. */
@@ -177,6 +184,14 @@ bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept)
     helper->headroom.refused = is_limited(node) && size > one_percent(node) * SMALL_PERCENT &&
                                excess(node, &need, RESIDENT_PERCENT) > evictable(node, &need);
     return !helper->headroom.refused;
+}
+
+void headroom_pass_turn(struct worker *helper)
+{
+    struct headroom *claim = &helper->headroom;
+    if (claim->has_turn && clock_monotonic_ms() >= claim->asked_ms + JUDGE_MS) {
+        end_turn(helper->node, claim);
+    }
 }
 
 static bool make_room(struct call *call, uint64_t size)

@@ -30,8 +30,9 @@ struct headroom {
     bool has_turn;      /* node->headroom_bytes is this one's */
     bool granted;       /* of a link */
     /* of a helper, until its task ends */
-    uint64_t unasked; /* bytes of small copies since it last asked */
-    bool can_undo;    /* a script or a transaction runs, which fails as a whole if `refused` */
+    uint64_t unasked;  /* bytes of small copies since it last asked */
+    uint64_t asked_ms; /* when that ended */
+    bool can_undo;     /* a script or a transaction runs, which fails as a whole if `refused` */
     bool refused;
 };
 
@@ -46,6 +47,8 @@ void headroom_end(struct node *node, struct headroom *claim);
 bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept) TORC_MUST_USE;
 /* The same, but only looks, and evicts nothing: before work that will ask in several steps. */
 bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) TORC_MUST_USE;
+/* For a task that may run for long: lets others have their turn if its last copy is old. */
+void headroom_pass_turn(struct worker *helper);
 /* Calls the handler on a helper, with room for what it copies. May reply HEADROOM_ERROR instead. */
 void headroom_call(struct call *call);
 

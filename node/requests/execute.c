@@ -418,6 +418,16 @@ static void protect_large_value(const struct call *call)
     }
 }
 
+/* A helper's arguments lie in one request, which stays until the replicas are told. */
+static void lend_request(struct call *call, struct large_value *large)
+{
+    const char *first = call->argv->data;
+    const struct bytes last = call->argv[call->argc - 1];
+    large->request = (struct bytes){first, (size_t)(last.data - first) + last.size};
+    call->large = large;
+    call->may_spend = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
+}
+
 /* `more`: keys that a script has read without declaring them; or NULL. */
 static void note_read(struct worker *worker, struct slot *slot, const struct execution *execution,
                       const struct key_list *more)
@@ -462,11 +472,7 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
     struct large_value large = {0};
     call.wait = waiter != NULL ? &wait : NULL;
     if (by_helper) {
-        const struct bytes last = execution->argv[execution->argc - 1];
-        large.request = (struct bytes){execution->argv->data,
-                                       (size_t)(last.data - execution->argv->data) + last.size};
-        call.large = &large;
-        call.may_spend = (command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
+        lend_request(&call, &large);
     }
     call.may_defer = !by_helper;
     size_t before = buf_size(&execution->answer->bytes);

@@ -36,6 +36,7 @@ struct gather {
     uint32_t *part_of; /* ROUTE_SPLIT_ARRAY: by key, the part that has its reply */
     size_t key_count;
     uint16_t *slots; /* in turns: by part, its slot. Until it is started, `parts` has its request */
+    bool failed;     /* the reply of a part is an error */
     size_t started;  /* in turns: parts */
     uint64_t *weights; /* RANDOMKEY: number of keys of each part's node, from gossip */
 };
@@ -344,7 +345,12 @@ static void part_arrived(struct gather *gather)
     if (--gather->missing > 0) {
         return;
     }
-    if (gather->slots != NULL && gather->started < gather->part_count) {
+    /* After an error the rest is left out: each turn might wait for a time-out. */
+    if (gather->slots != NULL && gather->started < gather->part_count && !gather->failed) {
+        if (atomic_load(&worker->node->stopping)) {
+            operation_fail(gather->place, OPERATION_STOPPING);
+            return;
+        }
         gather->task = (struct task){.done = take_turn};
         helpers_yield(worker, &gather->task);
         return;
@@ -366,6 +372,7 @@ static void deliver_part(struct operation *part)
     struct gather *gather = part->parent;
     gather->parts[part->part] = part->answer.bytes;
     gather->size += buf_size(&part->answer.bytes);
+    gather->failed = gather->failed || is_error(buf_bytes(&part->answer.bytes));
     buf_init(&part->answer.bytes);
     operation_destroy(part);
     part_arrived(gather);

@@ -331,6 +331,7 @@ static bool must_stop(void *context)
         execution->too_long = clock_monotonic_us() >= execution->ends_us;
         return execution->too_long;
     }
+    headroom_pass_turn(execution->call->worker);
     execution->killed = execution->run != NULL && !execution->has_written &&
                         atomic_load_explicit(&execution->run->kill, memory_order_relaxed);
     execution->stopping = atomic_load_explicit(&node->stopping, memory_order_relaxed);
@@ -545,8 +546,9 @@ static enum script_result run_as(const struct script_access *access, struct call
     if (result != ENGINE_REPLIED) {
         outcome = end_unfinished(&execution, result);
         *key = buf_bytes(&own->wanted);
-        if (outcome != SCRIPT_REPLIED && call->worker->replay == NULL) {
-            messages_cut(&call->worker->messages, messages); /* it sends them again */
+        if ((outcome != SCRIPT_REPLIED || call->worker->headroom.refused) &&
+            call->worker->replay == NULL) {
+            messages_cut(&call->worker->messages, messages); /* it was undone */
         }
     }
     if (engine_memory(own->engine) > LIBRARIES_MEMORY_MAX) {

@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from torc_cluster import encode, key_for, slot_of, wait_until
+from torc_cluster import encode, key_for, parse_info, slot_of, wait_until
 
 MEGABYTE = 1 << 20
 MEMORY = 96 * MEGABYTE
@@ -186,6 +186,14 @@ def test_a_write_has_room_for_its_copies_or_is_refused_whole(new_cluster, size, 
         assert ("OOM" not in str(reply)) == fits, (name, reply)
         assert client.exists(near, far, "{%s}large" % near) == (2 if fits else 0), name
         assert client.dbsize() > 10_000, "nothing is evicted for a write that cannot fit"
+
+
+def test_a_script_that_runs_on_lets_others_make_room(full_node):
+    with full_node.raw(limit=30) as script:
+        script.send(encode("EVAL", "while true do end", 1, "key", LARGE[:8 * MEGABYTE]))
+        wait_until(lambda: parse_info(full_node.ask("INFO", "torc"))["slots_held"] == "1")
+        assert last_reply(full_node, [("RPUSH", "large", LARGE[:16 * MEGABYTE])]) == 1
+        assert full_node.ask("SCRIPT", "KILL") == b"OK"
 
 
 def test_a_script_does_not_keep_its_arguments(new_cluster):
