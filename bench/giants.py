@@ -132,6 +132,8 @@ def long_commands(value, members, tag):
         ("APPEND", ("APPEND", "{t}string", "x")),
         ("DEL of two", ("DEL", "{t}string", tag + "bits")),
         ("SADD of all", ("SADD", "{t}set", *(b"member:%d" % i for i in range(members)))),
+        ("MSET of as many keys", ("MSET", *(word for i in range(members) for word in (b"k%d" % i, b"v")))),
+        ("DEL of them", ("DEL", *(b"k%d" % i for i in range(members)))),
         ("HSET", ("HSET", "{t}hash", "large", value, "small", "x")),
         ("HDEL", ("HDEL", "{t}hash", "large")),
         ("ECHO", ("ECHO", value)),
