@@ -276,6 +276,7 @@ static size_t ask_for_room(struct transports *all, struct transport_queues *queu
         struct transfer *transfer = &transfers[count];
         char *shared = all->shared + count * (share + SHARE_GAP);
         leave_ready(transport);
+        pacing_note(&all->pacing, &transport->pacing_mark, transport->owner->urgent);
         begin_transfer(transfer, transport);
         transfer->call.data = shared;
         transfer->call.size = share;
@@ -283,7 +284,6 @@ static size_t ask_for_room(struct transports *all, struct transport_queues *queu
             end_transfer(transfer);
             continue;
         }
-        pacing_note(&all->pacing, &transport->pacing_mark, transport->owner->urgent);
         transfer->shared = transfer->call.data == shared;
         if (transfer->call.size > READ_TURN_BYTES) {
             transfer->call.size = READ_TURN_BYTES;
