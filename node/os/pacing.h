@@ -42,8 +42,8 @@ uint32_t pacing_interval_us(struct pacing *pacing, uint64_t now_us, uint32_t lim
 
 /* True if the worker, which awaits another node, should yield now. */
 bool pacing_yields(struct pacing *pacing, uint64_t now_us);
-/* A yield has ended. One that lasted long has handed the core to a thread that keeps it, and has
- * delayed clients: yields pause then, so that this takes only a small share of the time. */
+/* A yield has ended. A long one has handed the core to a thread that keeps it, and has delayed
+ * clients. If that is frequent, yields pause, so that long ones take about 1 % of the time. */
 void pacing_note_yield(struct pacing *pacing, uint64_t began_us, uint64_t now_us);
 
 #endif
