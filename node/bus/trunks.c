@@ -218,7 +218,7 @@ static bool leads_to(const struct trunk_connection *connection, const struct pee
 static bool is_preferred(const struct trunk_connection *connection)
 {
     return connection->opened_here ==
-           (memcmp(connection->all->node->id.bytes, connection->peer->id.bytes, NODE_ID_SIZE) < 0);
+           (node_id_compare(&connection->all->node->id, &connection->peer->id) < 0);
 }
 
 /* NULL = none. */

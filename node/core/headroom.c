@@ -227,7 +227,7 @@ static uint64_t argument_copies(const struct call *call)
     return stored + (call->effects != NULL ? sent : 0);
 }
 
-void headroom_call(struct call *call)
+static void call_on_helper(struct call *call)
 {
     struct large_value *outer = call->large;
     struct large_value own = {0};
@@ -245,4 +245,13 @@ void headroom_call(struct call *call)
         reply_error(call->reply, HEADROOM_ERROR);
     }
     call->large = outer;
+}
+
+void headroom_call(struct call *call)
+{
+    if (TORC_UNLIKELY(call->worker != NULL && call->worker->is_helper)) {
+        call_on_helper(call);
+    } else {
+        call->command->handler(call);
+    }
 }

@@ -49,7 +49,7 @@ bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept) TORC_MU
 bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) TORC_MUST_USE;
 /* For a task that may run for long: lets others have their turn if its last copy is old. */
 void headroom_pass_turn(struct worker *helper);
-/* Calls the handler on a helper, with room for what it copies. May reply HEADROOM_ERROR instead. */
+/* Calls the handler. A helper first makes room for what it copies, or replies HEADROOM_ERROR. */
 void headroom_call(struct call *call);
 
 #endif

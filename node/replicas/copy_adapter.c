@@ -258,7 +258,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
     if (command->first_key > 0) {
         call.hash = key_hash(argv[command->first_key]);
     }
-    worker->is_helper ? headroom_call(&call) : command->handler(&call);
+    headroom_call(&call);
     if (writer.errors > 0) {
         log_error(&worker->node->log, "an effect on slot %u failed at this replica: %.*s",
                   application->slot, (int)argv[0].size, argv[0].data);

@@ -37,8 +37,7 @@ void connection_open(struct worker *worker, int fd, enum session_access access,
 {
     struct connection *connection = calloc(1, sizeof(*connection));
     if (connection == NULL) {
-        tunnel_destroy(tunnel);
-        close(fd);
+        transport_discard(fd, tunnel_codec(tunnel));
         return;
     }
     net_tune(fd);

@@ -73,7 +73,7 @@ static void call_and_time(struct worker *worker, struct call *call)
     struct command_stats *stats = &worker->command_stats;
     const size_t before = buf_size(call->reply->out);
     uint64_t started_ns = clock_monotonic_ns();
-    worker->is_helper ? headroom_call(call) : call->command->handler(call);
+    headroom_call(call);
     if (call->deferred) {
         return;
     }

@@ -1,6 +1,6 @@
 #include "node/requests/inner_command.h"
 
-#include "node/core/worker.h"
+#include "node/core/headroom.h"
 
 #include <string.h>
 
@@ -17,7 +17,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.wait = (command->flags & COMMAND_BLOCKING) != 0 ? &wait : NULL;
     one.may_defer = may_defer;
     one.inner = true;
-    one.worker != NULL &&one.worker->is_helper ? headroom_call(&one) : command->handler(&one);
+    headroom_call(&one);
     if (wait.count > 0) {
         command_moves_value(command) ? reply_null(reply) : reply_null_array(reply);
     }

@@ -22,7 +22,7 @@ struct placed_key *keys_by_slot(const struct bytes *argv, size_t count, size_t s
 
 #define CROSSSLOT_ERROR "CROSSSLOT Keys in request don't hash to the same slot"
 
-/* True if all keys are in this slot. */
+/* True if all keys are in the slot of the first one, which is `slot`. */
 bool keys_in_one_slot(const struct command *command, const struct bytes *argv, size_t argc,
                       uint16_t slot);
 

@@ -5,6 +5,7 @@
 #include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/requests/inner_command.h"
+#include "node/resp/request_text.h"
 #include "node/transactions/batch.h"
 
 #define STEPS_EACH 8             /* what a command costs beside its own work */
@@ -130,9 +131,7 @@ void torc_batch_command(struct call *call)
     }
     while (batch_next(&counter, &argv, &argc)) {
         count++;
-        for (size_t i = 0; i < argc; i++) {
-            bytes += argv[i].size;
-        }
+        bytes += arguments_size(argv, argc);
         scripts = scripts || is_script(call, *argv);
     }
     if (counter.failed) {

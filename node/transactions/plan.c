@@ -127,9 +127,10 @@ struct buf *plan_messages(struct plan *plan)
 
 unsigned plan_copies(const struct plan *plan)
 {
-    /* A step's request, the stored value, and the effect. A batch makes only the first here. */
-    const bool combines = plan->combine != NULL || plan->script != NULL || !plan->is_batch;
-    return plan->begun && plan->combine == NULL && plan->script == NULL ? 0 : combines ? 3 : 1;
+    if (plan->combine != NULL || plan->script != NULL || (!plan->begun && !plan->is_batch)) {
+        return 3; /* a step's request, the stored value, and the effect */
+    }
+    return plan->begun ? 0 : 1; /* a batch makes only the first of them here */
 }
 
 enum plan_state plan_fail(struct plan *plan, const char *error)
