@@ -45,6 +45,7 @@ struct stream_waits {
     size_t part_count, waiting;
     enum phase phase;
     bool starting; /* parts are being started: look at them afterwards */
+    bool answered; /* a part of PHASE_WAIT has the client's reply */
 };
 
 static void begin_phase(struct stream_waits *waits, enum phase phase);
@@ -181,13 +182,20 @@ static void end_phase(struct stream_waits *waits)
     }
 }
 
-static void look_at_parts(struct stream_waits *waits, const struct part *part)
+/* The first part that replies with entries or an error ends the wait of the others. */
+static void note_reply(struct stream_waits *waits, const struct part *part)
 {
-    if (waits->phase == PHASE_WAIT && part != NULL &&
-        (has_entries(&part->reply) || is_error(&part->reply))) {
+    if (waits->phase == PHASE_WAIT && (has_entries(&part->reply) || is_error(&part->reply))) {
+        waits->answered = true;
+    }
+}
+
+static void look_at_parts(struct stream_waits *waits)
+{
+    if (waits->answered) {
         abandon_parts(waits);
     }
-    if (waits->waiting == 0 && !waits->starting) {
+    if (waits->waiting == 0) {
         end_phase(waits);
     }
 }
@@ -205,7 +213,10 @@ static void deliver_part(struct operation *operation)
     operation->answer.bytes = (struct buf){0};
     waits->waiting--;
     operation_destroy(operation);
-    look_at_parts(waits, part);
+    note_reply(waits, part);
+    if (!waits->starting) {
+        look_at_parts(waits);
+    }
 }
 
 static const struct asker part_asker = {.deliver = deliver_part, .session = asker_no_session};
@@ -297,12 +308,13 @@ static void begin_phase(struct stream_waits *waits, enum phase phase)
     waits->starting = true;
     for (size_t i = 0; i < waits->part_count; i++) {
         buf_reset(&waits->parts[i].reply, 0);
-        if (i == 0 || phase != PHASE_LOOK) {
+        if (!waits->answered && (i == 0 || phase != PHASE_LOOK)) {
             begin_part(waits, i);
+            note_reply(waits, &waits->parts[i]); /* it may have failed to start */
         }
     }
     waits->starting = false;
-    look_at_parts(waits, NULL);
+    look_at_parts(waits);
 }
 
 /* ---- the beginning ---- */

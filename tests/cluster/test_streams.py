@@ -51,6 +51,21 @@ def test_waiting_for_streams_of_several_nodes(cluster, crowd):
     assert cluster[1].ask("XREAD", "BLOCK", 20, "STREAMS", *keys, *["$" for _ in keys]) is None
 
 
+def test_an_entry_that_arrives_while_the_wait_begins_is_returned():
+    """XREAD over slots first reads all streams, then waits in each slot. An entry that arrives between
+    the two answers one slot at once, and the other slots must not wait."""
+    with Cluster(2, ["--copies", 1, "--threads", 1]) as cluster:
+        keys = [led_by(cluster, cluster[number % 2], f"begin{number}") for number in range(6)]
+        last = dict.fromkeys(keys, 0)
+        with cluster[0].raw() as reader, cluster[0].raw() as writer:
+            for number in range(1, 301):
+                key = keys[number % len(keys)]
+                reader.send(encode("XREAD", "BLOCK", 0, "STREAMS", *last, *last.values()))
+                assert writer.command("XADD", key, number, "f", "v") == b"%d-0" % number
+                assert reader.reply() == [[key.encode(), [entry(b"%d-0" % number, "f", "v")]]]
+                last[key] = number
+
+
 def test_scripts_and_transactions_read(cluster):
     """A transaction does not wait; a script may not even ask for it, as in Redis."""
     client = cluster[0].client()
