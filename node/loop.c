@@ -243,12 +243,13 @@ static void set_tick(struct worker *worker)
                  (frees && deferred_free_is_behind(worker->node)) ||
                  (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&
                   atomic_load_explicit(&worker->node->compact_pressed, memory_order_relaxed));
-    double wanted = hurry                                ? SWEEP_TICK_SECONDS
-                    : frees                              ? FREEING_TICK_SECONDS
-                    : busy                               ? TICK_SECONDS
-                    : expires || worker->waiting != NULL ? SLOW_TICK_SECONDS
-                    : may_rest(worker)                   ? REST_TICK_SECONDS
-                                                         : IDLE_TICK_SECONDS;
+    double wanted = hurry   ? SWEEP_TICK_SECONDS
+                    : frees ? FREEING_TICK_SECONDS
+                    : busy  ? TICK_SECONDS
+                    : expires || worker->waiting != NULL || worker->bus_withholds
+                        ? SLOW_TICK_SECONDS
+                    : may_rest(worker) ? REST_TICK_SECONDS
+                                       : IDLE_TICK_SECONDS;
     if (worker->tick.repeat != wanted) {
         worker->tick.repeat = wanted;
         /* Never delay a tick that is already due sooner: the wanted interval may change with each

@@ -12,6 +12,7 @@
 
 struct ballot_part {
     uint16_t slot;
+    bool asked; /* for its vote; the owner sets it */
     bool voted;
     uint8_t vote;  /* enum transaction_vote */
     uint64_t hold; /* see copy_hold */

@@ -185,14 +185,14 @@ static void keep_unapplied(struct copy *copy, const struct copy_host *host)
     transactions_prepare(&copy->transactions, &prepared);
 }
 
-enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
-                                   const struct transaction_name *name, uint64_t hold)
+static enum transaction_vote vote(struct copy *copy, const struct copy_host *host,
+                                  const struct transaction_name *name, uint64_t hold, bool early)
 {
-    if (!copy_is_held(copy, name, hold)) {
+    if (!copy_is_held(copy, name, hold == 0 && copy->hold != NULL ? copy->hold->number : hold)) {
         return host->break_vote_unheld ? VOTE_READ : VOTE_NO;
     }
-    bool written = buf_size(&copy->hold->effects) > 0;
-    if (written) {
+    const bool waits = early || buf_size(&copy->hold->effects) > 0;
+    if (waits) {
         keep_unapplied(copy, host);
     }
     copy_drop_hold(copy, host);
@@ -200,7 +200,19 @@ enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *ho
     if (host->break_open_prepared) {
         copy->stage = COPY_SERVING;
     }
-    return written ? VOTE_PREPARED : VOTE_READ;
+    return waits ? VOTE_PREPARED : VOTE_READ;
+}
+
+enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
+                                   const struct transaction_name *name, uint64_t hold)
+{
+    return vote(copy, host, name, hold, false);
+}
+
+enum transaction_vote copy_prepare_early(struct copy *copy, const struct copy_host *host,
+                                         const struct transaction_name *name, uint64_t hold)
+{
+    return vote(copy, host, name, hold, true);
 }
 
 bool copy_settle(struct copy *copy, const struct copy_host *host,
@@ -215,7 +227,8 @@ bool copy_settle(struct copy *copy, const struct copy_host *host,
         !transaction_name_equal(&prepared.name, name)) {
         return true;
     }
-    if (counts && !host->data_apply(host->context, copy->index, prepared.effects)) {
+    if (counts && prepared.effects.size > 0 &&
+        !host->data_apply(host->context, copy->index, prepared.effects)) {
         return false;
     }
     tell_name(copy, host, counts ? OP_STEP_APPLY : OP_STEP_DROP, name, counts ? &prepared : NULL);

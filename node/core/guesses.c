@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PLACES 2048   /* about 200 KiB */
+#define PLACES 2048   /* about 220 KiB */
 #define WAYS 4        /* places that share their room */
 #define REPLY_MAX 72  /* of a longer one only the type is kept */
 #define SAME_MIN 2    /* replies that were equal before one is guessed, doubled by each strike */
@@ -30,6 +30,8 @@ struct guess {
     uint8_t size;    /* 0 = there is none */
     char reply[REPLY_MAX];
     uint32_t argument, offset, length; /* GUESS_ARGUMENT */
+    uint32_t behind;                   /* bytes of the argument that follow the part */
+    bool stretches;                    /* `behind` stays the same, and `length` does not */
 };
 
 struct guesses {
@@ -102,6 +104,9 @@ static bool read_number(struct bytes reply, int64_t *out)
 
 static struct bytes made(struct guesses *guesses, char type, struct bytes text)
 {
+    if (text.size > sizeof(guesses->made)) {
+        return (struct bytes){NULL, 0};
+    }
     struct buf out = {0};
     struct reply_writer writer = {.out = &out, .protocol = 2};
     if (type == '$') {
@@ -129,9 +134,13 @@ static struct bytes make(struct guesses *guesses, const struct guess *guess)
     if (guess->kind == GUESS_ARGUMENT) {
         const struct bytes from = guess->argument < guesses->argc ? guesses->argv[guess->argument]
                                                                   : (struct bytes){NULL, 0};
-        return guess->offset + guess->length > from.size
-                   ? (struct bytes){NULL, 0}
-                   : made(guesses, '$', (struct bytes){from.data + guess->offset, guess->length});
+        const size_t least =
+            (size_t)guess->offset + (guess->stretches ? guess->behind : guess->length);
+        if (least > from.size) {
+            return (struct bytes){NULL, 0};
+        }
+        const size_t length = guess->stretches ? from.size - least : guess->length;
+        return made(guesses, '$', (struct bytes){from.data + guess->offset, length});
     }
     return reply;
 }
@@ -158,7 +167,10 @@ static void explain(const struct guesses *guesses, struct guess *guess, struct b
         const struct bytes from = guesses->argv[i];
         const char *at = memmem(from.data, from.size, text.data, text.size);
         if (at != NULL) {
+            const uint32_t behind = (uint32_t)(from.size - (size_t)(at - from.data) - text.size);
             guess->kind = GUESS_ARGUMENT;
+            guess->stretches = guess->length != text.size && guess->behind == behind;
+            guess->behind = behind;
             guess->argument = (uint32_t)i;
             guess->offset = (uint32_t)(at - from.data);
             guess->length = (uint32_t)text.size;

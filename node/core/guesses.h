@@ -22,7 +22,7 @@ void guesses_destroy(struct guesses *guesses);
 /* Before a script is executed, with its arguments; borrowed until the next call. */
 void guesses_begin(struct guesses *guesses, const struct bytes *argv, size_t argc);
 
-/* `place`: a hash of the script and of the commands that it has executed before. */
+/* `place`: a hash of the script, and of the names of its commands up to this one. */
 
 /* False: there is no good guess. *reply is borrowed until anything is noted. */
 bool guesses_find(struct guesses *guesses, uint64_t place, struct bytes *reply) TORC_MUST_USE;

@@ -39,6 +39,7 @@ void replay_begin(struct replay *replay)
 {
     replay->at = 0;
     replay->too_long = false;
+    replay->interrupted = false;
     replay->database = replay->begins_in;
     replay->place = replay->script;
     forget_wanted(replay);
@@ -124,19 +125,30 @@ static bool may_guess(const struct replay *replay)
            buf_size(&replay->asked) < ROUND_COMMANDS_MAX * sizeof(struct asked);
 }
 
+/* False also if one of the first `earlier` bytes that are wanted may name the command's key: that
+ * command may change the value. */
+static bool foresee(const struct replay *replay, const struct replay_command *command,
+                    size_t earlier, struct buf *out)
+{
+    return replay->foresee != NULL && command->argc > 1 && !replay->wanted.failed &&
+           memmem(buf_head(&replay->wanted), earlier, command->argv[1].data,
+                  command->argv[1].size) == NULL &&
+           replay->foresee(replay->context, command, out);
+}
+
 enum replay_step replay_next(struct replay *replay, const struct replay_command *command,
                              struct buf *out)
 {
-    const bool guessing = buf_size(&replay->wanted) > 0;
-    if (guessing && (command->here || command->protocol != replay->protocol)) {
+    const size_t earlier = buf_size(&replay->wanted);
+    if (earlier > 0 && (command->here || command->protocol != replay->protocol)) {
         return REPLAY_ENDS; /* first the true replies */
     }
+    replay->place = XXH3_64bits_withSeed(command->argv->data, command->argv->size,
+                                         replay->place + (uint64_t)command->protocol);
     struct asked asked = {.place = replay->place, .writes = command->writes};
     struct bytes guess;
     asked.hash = want(replay, command);
     replay->protocol = command->protocol;
-    replay->place = XXH3_64bits_withSeed(command->argv->data, command->argv->size,
-                                         replay->place + (uint64_t)command->protocol);
     if (replay->at < buf_size(&replay->replies)) {
         if (give_reply(replay, asked.hash, out)) {
             forget_wanted(replay);
@@ -156,6 +168,9 @@ enum replay_step replay_next(struct replay *replay, const struct replay_command 
     buf_append(&replay->asked, &asked, sizeof(asked));
     if (command->here) {
         return REPLAY_EXECUTE;
+    }
+    if (may_guess(replay) && foresee(replay, command, earlier, out)) {
+        return REPLAY_REPLIED;
     }
     if (!may_guess(replay) || !guesses_find(replay->guesses, asked.place, &guess)) {
         return REPLAY_ENDS;

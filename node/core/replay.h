@@ -23,6 +23,7 @@
 #include <stdint.h>
 
 struct guesses;
+struct replay_command;
 
 /* Zeroed = the script has not begun. */
 struct replay {
@@ -32,8 +33,11 @@ struct replay {
     struct buf wanted;  /* commands whose replies are missing: number of arguments, arguments; as
                            bulk strings of RESP. Size 0 = none are */
     struct buf asked;   /* of struct asked: the same commands */
-    size_t wanted_arguments;  /* bulk strings in `wanted` */
-    struct guesses *guesses;  /* NULL = the script waits for each reply */
+    size_t wanted_arguments; /* bulk strings in `wanted` */
+    struct guesses *guesses; /* NULL = the script waits for each reply */
+    /* Optional. Appends the reply that the present values would give. False: it is not known. */
+    bool (*foresee)(void *context, const struct replay_command *command, struct buf *out);
+    void *context;
     const struct bytes *argv; /* of the script, for the guesses; borrowed */
     size_t argc;
     uint64_t script, place;       /* hashes: of the script, and of where it is */
@@ -45,6 +49,7 @@ struct replay {
     size_t instead_at;    /* offset of that reply */
     bool splits;          /* see replay_move; the same in all executions */
     bool too_long;        /* the script has taken so long that a helper has to execute it */
+    bool interrupted;     /* it has ended where it wants a reply, so more commands may follow */
     bool killed;          /* it was ended from outside: what it has written is not to stay */
     bool diverged;        /* it has not done the same again */
     bool misled; /* it has written something that it would not have, with the true replies */

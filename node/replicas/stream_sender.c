@@ -301,7 +301,7 @@ static void on_received(void *context, ssize_t got)
         sender_close(sender);
         return;
     }
-    if (!was_open || !atomic_load_explicit(&sender->stream->patient, memory_order_relaxed)) {
+    if (!was_open) { /* the backlog has waited for the welcome */
         transport_want_send(&sender->transport);
     }
 }

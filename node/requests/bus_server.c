@@ -98,13 +98,21 @@ void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status s
     transport_want_send(&bus->transport);
 }
 
-void bus_respond_from(struct bus_connection *bus, uint64_t id, enum response_status status,
-                      struct buf *reply)
+/* Takes a large reply over instead of copying it. A patient one leaves with the next response, or
+ * at the next tick. */
+static void respond(struct bus_connection *bus, uint64_t id, enum response_status status,
+                    struct answer *answer)
 {
+    struct buf *reply = &answer->bytes;
     /* What the peer is told of a noted key must not arrive before the reply. */
     if (TORC_LIKELY(buf_size(reply) < REQUEST_LARGE) || buf_size(reply) > BUS_FRAME_SIZE_MAX ||
         status == RESPONSE_NOTED || node_feature_level(bus->worker->node) < 1) {
+        const bool withholds = answer->patient && buf_size(&bus->out) == bus->withheld;
         bus_respond(bus, id, status, buf_bytes(reply));
+        if (TORC_UNLIKELY(withholds) && buf_size(&bus->out) <= KEEP_BYTES) {
+            bus->withheld = buf_size(&bus->out);
+            bus->worker->bus_withholds = true;
+        }
         return;
     }
     struct frame frame = {
@@ -169,12 +177,12 @@ static void destroy(struct operation *operation)
 static void deliver(struct operation *operation)
 {
     if (operation->bus != NULL) {
-        bus_respond_from(operation->bus, operation->peer_request_id,
-                         operation->uncertain ? RESPONSE_UNCERTAIN
-                         : operation->tracked ? RESPONSE_NOTED
-                         : operation->crosses ? RESPONSE_CROSSED
-                                              : RESPONSE_DONE,
-                         &operation->answer.bytes);
+        respond(operation->bus, operation->peer_request_id,
+                operation->uncertain ? RESPONSE_UNCERTAIN
+                : operation->tracked ? RESPONSE_NOTED
+                : operation->crosses ? RESPONSE_CROSSED
+                                     : RESPONSE_DONE,
+                &operation->answer);
     }
     destroy(operation);
 }
@@ -213,11 +221,20 @@ static bool leaves_too_much(const struct bus_connection *bus)
     return bus->outgoing.size > BUS_FRAME_SIZE_MAX;
 }
 
+static bool has_output(const struct bus_connection *bus)
+{
+    return buf_size(&bus->out) > bus->withheld || bus->outgoing.first != NULL;
+}
+
 /* `out`, which gets a part of a large reply if nothing else is there. */
 static struct bytes next_output(void *context)
 {
     struct bus_connection *bus = context;
     uint64_t left;
+    if (!has_output(bus)) {
+        return (struct bytes){NULL, 0};
+    }
+    bus->withheld = 0;
     if (buf_size(&bus->out) == 0) {
         (void)outgoing_next(&bus->outgoing, &bus->out, &left);
     }
@@ -232,8 +249,7 @@ static bool on_sent(void *context, ssize_t size)
         return false;
     }
     buf_consume(&bus->out, (size_t)size);
-    const bool more = buf_size(&bus->out) > 0 || bus->outgoing.first != NULL;
-    if (!more) {
+    if (buf_size(&bus->out) == 0 && bus->outgoing.first == NULL) {
         buf_reset(&bus->out, KEEP_BYTES);
     }
     if (bus->paused && buf_size(&bus->out) < BUS_OUTPUT_PAUSE / 2 && !leaves_too_much(bus)) {
@@ -241,7 +257,7 @@ static bool on_sent(void *context, ssize_t size)
         bus->held = true; /* continues at the next tick, also with requests that are already here */
         bus->worker->bus_held++;
     }
-    return more;
+    return has_output(bus);
 }
 
 /* ---- requests ---- */
@@ -389,8 +405,7 @@ static void answer_request(struct bus_connection *bus, const struct frame *frame
 {
     struct answer *answer = execution->answer;
     if (executed && answer_state(answer, bus->worker, false) == ACKS_DONE) {
-        bus_respond_from(bus, frame->id, execution->tracked ? RESPONSE_NOTED : RESPONSE_DONE,
-                         &answer->bytes);
+        respond(bus, frame->id, execution->tracked ? RESPONSE_NOTED : RESPONSE_DONE, answer);
     } else {
         hold_request(bus, frame, execution, executed ? answer : NULL);
     }
@@ -681,8 +696,13 @@ static void tell_of_long_requests(struct bus_connection *bus, uint64_t now_ms)
 void bus_connections_tick(struct worker *worker, uint64_t now_ms)
 {
     struct bus_connection *bus = worker->bus_connections;
+    worker->bus_withholds = false;
     while (bus != NULL) {
         struct bus_connection *next = bus->next;
+        if (TORC_UNLIKELY(bus->withheld > 0)) {
+            bus->withheld = 0;
+            transport_want_send(&bus->transport);
+        }
         if (TORC_UNLIKELY(bus->first != NULL || buf_size(&bus->taken) > 0)) {
             tell_of_long_requests(bus, now_ms);
             peer_intake_go_on(bus);

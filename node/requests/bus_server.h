@@ -22,9 +22,6 @@ void bus_connection_close(struct bus_connection *bus);
 /* Sends the response to one request. */
 void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status status,
                  struct bytes reply);
-/* The same; takes a large reply over instead of copying it. */
-void bus_respond_from(struct bus_connection *bus, uint64_t id, enum response_status status,
-                      struct buf *reply);
 /* Tells a peer that a key which it has read for its clients has changed. NULL: any key may have.
  * `number` is that of the connection. False: the connection is gone. */
 bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer);

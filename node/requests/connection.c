@@ -164,8 +164,12 @@ void connection_count_sent(struct connection *connection, size_t size)
 
 static struct bytes next_output(void *context)
 {
-    const struct connection *connection = context;
-    return connection->out.failed ? (struct bytes){NULL, 0} : buf_bytes(&connection->out);
+    struct connection *connection = context;
+    if (connection->out.failed || buf_size(&connection->out) == connection->withheld) {
+        return (struct bytes){NULL, 0};
+    }
+    connection->withheld = 0;
+    return buf_bytes(&connection->out);
 }
 
 /* True if nothing more is to be said. A client that is blocked and has stopped sending looks the
@@ -207,7 +211,7 @@ static bool on_sent(void *context, ssize_t size)
     }
     if (size < 0 || no_memory || is_finished(connection) ||
         (TORC_UNLIKELY(buf_size(out) != stat_read(&connection->session.output_bytes)) &&
-         !unread_note(connection))) {
+         connection->withheld == 0 && !unread_note(connection))) {
         connection_close(connection);
         return false;
     }
@@ -218,7 +222,7 @@ static bool on_sent(void *context, ssize_t size)
         client_batch_resume(connection);
     }
     transport_set_reading(&connection->transport, wants_input(connection));
-    return buf_size(out) > 0;
+    return buf_size(out) > connection->withheld;
 }
 
 /* ---- reading ---- */

@@ -254,6 +254,7 @@ static void call_elsewhere(struct execution_of_script *execution, const struct c
     const struct bytes text = {buf_head(reply->out) + before, buf_size(reply->out) - before};
     if (step == REPLAY_ENDS || (step == REPLAY_EXECUTE && !replay_add(replay, text, false))) {
         execution->wants_reply = true;
+        replay->interrupted = true;
         return;
     }
     note_selection(replay, command, argv, text);

@@ -24,14 +24,17 @@
 #include "node/transactions/scratch.h"
 #include "node/transactions/settling.h"
 #include "node/transactions/slot_steps.h"
+#include "node/transactions/transaction.h"
 #include "node/transactions/waits.h"
 #include "replication/ballot.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define AGAIN_MS 1                           /* until a slot that was taken is asked for again */
-#define SILENCE_MS 1000                      /* without an answer the transaction begins again */
+#define AGAIN_MS 1      /* until a slot that was taken is asked for again */
+#define SILENCE_MS 1000 /* without an answer the transaction begins again */
+#define CAUTIOUS_AFTER_CONFLICT                                                                    \
+    8 /* transactions: early votes are wasted where slots are contended */
 #define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
 
 struct coordinators {
@@ -39,6 +42,7 @@ struct coordinators {
     struct coordinator *first;
     ev_timer timer; /* while something has to wait */
     struct settling *settling;
+    unsigned cautious_left; /* so many of the next transactions ask for no early votes */
 };
 
 void transactions_hear(struct node *node, uint64_t count)
@@ -135,6 +139,8 @@ bool transaction_coordinate(struct operation *operation)
         (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
                                  .run = self->head.name.run};
     self->is_long = request_is_large(buf_size(&operation->request));
+    self->is_cautious = all->cautious_left > 0;
+    all->cautious_left -= self->is_cautious;
     LIST_PREPEND(all->first, self, next, previous);
     return true;
 }
@@ -220,6 +226,8 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     self->plans_on_helper = false;
     self->reply_bytes = 0;
     self->checked_bytes = 0;
+    self->is_cautious = self->is_cautious || self->votes_early;
+    self->votes_early = false;
     self->lost = false;
     self->stage = STAGE_HOME;
 }
@@ -278,7 +286,10 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
 
 static void take_refusal(struct coordinator *self, struct step *step, int64_t why)
 {
-    if (why == STEP_LOST || why == STEP_IS_LONG) {
+    if (why == STEP_WAITS) {
+        self->worker->coordinators->cautious_left = CAUTIOUS_AFTER_CONFLICT;
+    }
+    if (why == STEP_LOST || why == STEP_IS_LONG || self->votes_early) {
         self->is_long = self->is_long || why == STEP_IS_LONG;
         self->lost = true;
         return;
@@ -343,8 +354,10 @@ static void ask_step(struct coordinator *self, struct step *step)
     errand->database = plan_database(self->plan);
     errand->request = step->request;
     buf_init(&step->request);
-    errand_send(errand, self->is_long ? "torc.txn.run.long" : "torc.txn.run", &head, step->argv,
-                step->argc, step->protocol);
+    const char *command = self->is_long       ? "torc.txn.run.long"
+                          : self->votes_early ? "torc.txn.run.last"
+                                              : "torc.txn.run";
+    errand_send(errand, command, &head, step->argv, step->argc, step->protocol);
 }
 
 /* True if all steps of the round have replied. */
@@ -359,6 +372,37 @@ static bool do_steps(struct coordinator *self)
         all = all && step->replied;
     }
     return all && !self->lost;
+}
+
+/* Begins the last round. Where it can, it asks for the votes at once, which saves a round trip.
+ * Slots that only read would have to prepare for that, so it is not done for several of them unless
+ * the round writes anyway. */
+static void begin_last_round(struct coordinator *self)
+{
+    const struct step *remote = NULL;
+    size_t remote_count = 0;
+    bool writes = false;
+    bool refused = false;
+    for (struct step *at = plan_steps(self->plan); at != NULL && !self->lost; at = at->next) {
+        bool here;
+        (void)errand_leader(self->worker, at->slot, &here);
+        writes = writes || (at->batch->flags & COMMAND_WRITE) != 0;
+        if (here) {
+            ask_step(self, at);
+            refused = refused || !at->asked;
+        } else {
+            remote = at;
+            remote_count++;
+            refused = refused || at->slot == self->head.slot;
+        }
+    }
+    if (self->lost || refused || self->is_long || remote_count == 0 ||
+        (remote_count > 1 && !writes) || !decision_fix_home(self)) {
+        return;
+    }
+    self->votes_early = true;
+    (void)do_steps(self);
+    decision_ask_early_votes(self, remote_count == 1 ? remote : NULL, writes);
 }
 
 /* False if the copies that the plan will make cannot fit into --memory. To find that out midway
@@ -442,17 +486,32 @@ static void announce(struct coordinator *self)
     end_with(self, plan_reply(self->plan));
 }
 
+static void begin_round(struct coordinator *self)
+{
+    if (self->votes_early) {
+        self->lost = true; /* a script wants more than it did on its guesses */
+    } else if (!self->is_long && !self->is_cautious && plan_is_last_round(self->plan)) {
+        begin_last_round(self);
+    } else {
+        (void)do_steps(self);
+    }
+}
+
 static void follow_plan(struct coordinator *self, enum plan_state state, uint64_t now_ms)
 {
     switch (state) {
-    case PLAN_STEPS: (void)do_steps(self); break;
+    case PLAN_STEPS: begin_round(self); break;
     case PLAN_LONG: self->plans_on_helper = true; break;
     case PLAN_AGAIN_LONG: self->is_long = self->lost = true; break;
     case PLAN_AGAIN: self->lost = true; break;
     case PLAN_FAILED: fail(self, plan_reply(self->plan)); break;
     case PLAN_DONE:
-        decision_ask_votes(self);
-        self->next_ms = self->stage == STAGE_VOTES ? 0 : now_ms + AGAIN_MS;
+        self->next_ms = now_ms + AGAIN_MS; /* if the home slot is busy */
+        if (decision_fix_home(self)) {
+            self->next_ms = 0;
+            self->stage = STAGE_VOTES;
+            decision_ask_votes(self);
+        }
         break;
     }
 }
@@ -460,7 +519,7 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
 static void go_on_with_steps(struct coordinator *self, uint64_t now_ms)
 {
     while (self->stage == STAGE_STEPS && !self->lost && now_ms >= self->next_ms) {
-        if (self->is_long ? self->errands != NULL : !do_steps(self)) {
+        if (self->is_long || self->votes_early ? self->errands != NULL : !do_steps(self)) {
             return;
         }
         if (self->is_long || self->plans_on_helper) {

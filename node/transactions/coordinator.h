@@ -4,6 +4,9 @@
  *
  *      hold the home slot ─► steps (plan.h) ─► votes ─► decide
  *
+ * The first attempt asks for the votes together with its last steps. If one of these finds its slot
+ * taken, or a script wants more, the transaction begins again and asks afterwards.
+ *
  * If a slot is lost before the decision, the transaction begins again. After the decision the
  * client gets its reply, and the other slots are told.
  *

@@ -42,6 +42,8 @@ struct coordinator {
     struct errand *errands; /* messages without an answer yet */
     enum stage stage;
     bool lost;          /* a slot was lost, or an answer: begin again */
+    bool votes_early;   /* votes were asked for with the last steps: it must not wait for a slot */
+    bool is_cautious;   /* it asks for votes only after the last steps have replied */
     bool ends;          /* after STAGE_RELEASE, with the reply of the plan */
     uint64_t next_ms;   /* nothing is done before; monotonic clock */
     uint64_t answer_ms; /* when the last answer came */
@@ -87,9 +89,13 @@ static inline struct execution execution_of(const struct coordinator *self)
                               .answer = &operation->answer};
 }
 
-/* Fixes the hold of the home slot, and asks all others for their votes. The stage stays as it is
- * if the home slot is busy. */
+/* Fixes the hold of the home slot, or sets `lost`. False: the slot is busy. */
+bool decision_fix_home(struct coordinator *self);
+/* Asks the slots for their votes, unless that was done early. */
 void decision_ask_votes(struct coordinator *self);
+/* The same while steps are under way at other nodes. `last`: the only such step, or NULL. With
+ * `all`, every slot is asked; else only that of `last`. */
+void decision_ask_early_votes(struct coordinator *self, const struct step *last, bool all);
 /* All slots have voted yes. Sets `decided` or `lost`; neither if the home slot is busy. `thread`:
  * the worker, or a helper. */
 void decision_make(struct coordinator *self, struct worker *thread);

@@ -1,4 +1,5 @@
 /* The votes of a transaction's slots, and the decision in its home slot. */
+#include "base/error.h"
 #include "node/replicas/publish.h"
 #include "node/requests/asker.h"
 #include "node/resp/element.h"
@@ -29,10 +30,11 @@ static void take_votes(struct errand *errand, struct bytes reply)
     }
 }
 
-/* Asks the node that leads the part's slot, together with all later parts that it leads. */
-static bool ask_node(struct coordinator *self, size_t first, bool *asked)
+/* Asks the node that leads the part's slot. With `others`, also for the later parts that it leads
+ * and that were not asked yet. */
+static bool ask_node(struct coordinator *self, const char *command, size_t first, bool others)
 {
-    const struct ballot *ballot = &self->ballot;
+    struct ballot *ballot = &self->ballot;
     struct bytes *more = malloc(ballot->count * sizeof(*more));
     struct transaction_head head = self->head;
     struct buf heads = {0};
@@ -40,12 +42,14 @@ static bool ask_node(struct coordinator *self, size_t first, bool *asked)
     bool here;
     bool same_here;
     const uint16_t leader = errand_leader(self->worker, ballot->parts[first].slot, &here);
-    for (size_t i = first + 1; i < ballot->count; i++) {
-        if (!asked[i] && errand_leader(self->worker, ballot->parts[i].slot, &same_here) == leader &&
+    ballot->parts[first].asked = true;
+    for (size_t i = first + 1; others && i < ballot->count; i++) {
+        struct ballot_part *part = &ballot->parts[i];
+        if (!part->asked && errand_leader(self->worker, part->slot, &same_here) == leader &&
             same_here == here) {
-            asked[i] = true;
-            head.slot = ballot->parts[i].slot;
-            head.hold = ballot->parts[i].hold;
+            part->asked = true;
+            head.slot = part->slot;
+            head.hold = part->hold;
             transaction_head_encode(&heads, &head);
             count++;
         }
@@ -61,31 +65,55 @@ static bool ask_node(struct coordinator *self, size_t first, bool *asked)
         head.slot = ballot->parts[first].slot;
         head.hold = ballot->parts[first].hold;
         errand->owner = self;
-        errand_send(errand, self->is_long ? "torc.txn.prepare.long" : "torc.txn.prepare", &head,
-                    more, count, 2);
+        errand_send(errand, command, &head, more, count, 2);
     }
     free(more);
     buf_deinit(&heads);
     return errand != NULL;
 }
 
-void decision_ask_votes(struct coordinator *self)
+static void ask_nodes(struct coordinator *self, const char *command)
+{
+    for (size_t i = 0; i < self->ballot.count && !self->lost; i++) {
+        if (!self->ballot.parts[i].asked && !ask_node(self, command, i, true)) {
+            self->lost = true;
+        }
+    }
+}
+
+bool decision_fix_home(struct coordinator *self)
 {
     struct slot *slot = home_of(self);
-    bool held = slot_try_lock(slot);
-    if (!held) {
-        return; /* again in a moment */
+    if (!slot_try_lock(slot)) {
+        return false;
     }
-    held = copy_fix_hold(&slot->copy, &self->head.name, self->head.hold);
+    self->lost = !copy_fix_hold(&slot->copy, &self->head.name, self->head.hold);
     slot_unlock(slot);
-    self->lost = !held;
-    self->stage = STAGE_VOTES;
-    bool *asked = calloc(self->ballot.count + 1, sizeof(*asked));
-    self->lost = self->lost || asked == NULL;
-    for (size_t i = 0; i < self->ballot.count && !self->lost; i++) {
-        self->lost = !asked[i] && !ask_node(self, i, asked);
+    return true;
+}
+
+void decision_ask_votes(struct coordinator *self)
+{
+    ask_nodes(self, self->is_long ? "torc.txn.prepare.long" : "torc.txn.prepare");
+}
+
+void decision_ask_early_votes(struct coordinator *self, const struct step *last, bool all)
+{
+    struct ballot *ballot = &self->ballot;
+    for (const struct step *at = plan_steps(self->plan); at != NULL && !self->lost; at = at->next) {
+        if (at->slot != self->head.slot && ballot_find(ballot, at->slot) == NULL) {
+            self->lost = ballot_add(ballot, at->slot, 0) != TORC_OK;
+        }
     }
-    free(asked);
+    if (last != NULL && !self->lost) { /* all other slots are held, so its vote may free it */
+        const size_t index = (size_t)(ballot_find(ballot, last->slot) - ballot->parts);
+        if (!ask_node(self, "torc.txn.prepare", index, false)) {
+            self->lost = true;
+        }
+    }
+    if (all) {
+        ask_nodes(self, "torc.txn.prepare.early");
+    }
 }
 
 /* Of the client, if it is one of this node. On a helper the client may go meanwhile. */

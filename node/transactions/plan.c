@@ -110,6 +110,15 @@ struct step *plan_steps(const struct plan *plan)
     return plan->script != NULL ? script_steps_steps(plan->script) : plan->steps;
 }
 
+bool plan_is_last_round(const struct plan *plan)
+{
+    struct batch_reader rest = plan->reader;
+    const struct bytes *argv;
+    size_t argc;
+    return plan->combine == NULL && (plan->script == NULL || script_steps_are_last(plan->script)) &&
+           !(plan->is_batch && batch_next(&rest, &argv, &argc));
+}
+
 uint16_t plan_database(const struct plan *plan)
 {
     return plan->script != NULL ? script_steps_database(plan->script) : plan->database;

@@ -67,6 +67,8 @@ unsigned plan_copies(const struct plan *plan);
 /* Makes this error the reply. Returns PLAN_FAILED. */
 enum plan_state plan_fail(struct plan *plan, const char *error);
 struct step *plan_steps(const struct plan *plan);
+/* True if no steps are expected after these. For a script that rests on its guesses. */
+bool plan_is_last_round(const struct plan *plan);
 /* The database of all steps of the round: SELECT ends a round. */
 uint16_t plan_database(const struct plan *plan);
 /* The reply to the client; may be taken. */

@@ -6,12 +6,18 @@
 #include "node/commands/messages.h"
 #include "node/core/guesses.h"
 #include "node/core/replay.h"
+#include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
+#include "node/store/databases.h"
+#include "node/store/list.h"
+#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
+
+#define FORESEEN_BYTES_MAX (16u * 1024)
 
 struct script_steps {
     struct plan_origin origin;
@@ -33,6 +39,40 @@ static struct guesses *guesses_of(struct worker *worker)
     return worker->guesses;
 }
 
+/* What a job queue pops differs from run to run. But if this node leads the list's slot, it can
+ * look at the list. */
+static bool foresee_pop(void *context, const struct replay_command *command, struct buf *out)
+{
+    const struct script_steps *script = context;
+    const struct bytes key = command->argv[1];
+    const bool from_head = bytes_equal_nocase(command->argv[0], "lpop");
+    if (command->argc != 2 || !(from_head || bytes_equal_nocase(command->argv[0], "rpop"))) {
+        return false;
+    }
+    struct slot *slot = &script->origin.worker->node->slots[slot_of_key(key)];
+    if (!slot_try_lock(slot)) {
+        return false;
+    }
+    struct keyspace *keys =
+        slot_leads(slot) ? keyspace_find_in(slot_keys(slot), script->replay.database) : NULL;
+    const struct object *list = keys == NULL ? NULL : keyspace_find(keys, key, key_hash(key));
+    struct reply_writer writer = {.out = out, .protocol = command->protocol};
+    bool known = keys != NULL && list == NULL;
+    if (known) {
+        reply_null(&writer);
+    } else if (list != NULL && object_type(list) == OBJECT_LIST) {
+        struct list_cursor cursor;
+        struct bytes value;
+        list_cursor_init(&cursor, list, from_head ? 0 : list_count(list) - 1, LIST_TAIL);
+        known = list_next(&cursor, &value) && value.size <= FORESEEN_BYTES_MAX;
+        if (known) {
+            reply_bulk(&writer, value);
+        }
+    }
+    slot_unlock(slot);
+    return known;
+}
+
 struct script_steps *script_steps_create(const struct plan_origin *origin, const struct bytes *argv,
                                          size_t argc)
 {
@@ -42,6 +82,8 @@ struct script_steps *script_steps_create(const struct plan_origin *origin, const
         script->replay.home = origin->home;
         script->replay.begins_in = origin->database;
         script->replay.script = XXH3_64bits(argv[1].data, argv[1].size);
+        script->replay.foresee = foresee_pop;
+        script->replay.context = script;
         script->replay.argv = argv;
         script->replay.argc = argc;
         script->replay.splits = origin->misled == 0;
@@ -69,6 +111,12 @@ void script_steps_destroy(struct script_steps *script)
 struct step *script_steps_steps(const struct script_steps *script)
 {
     return script->inner == NULL ? NULL : plan_steps(script->inner);
+}
+
+bool script_steps_are_last(const struct script_steps *script)
+{
+    return script->inner != NULL && !script->replay.interrupted &&
+           plan_is_last_round(script->inner);
 }
 
 uint16_t script_steps_database(const struct script_steps *script)

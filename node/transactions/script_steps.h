@@ -17,6 +17,8 @@ void script_steps_destroy(struct script_steps *script); /* NULL is allowed */
 enum plan_state script_steps_next(struct script_steps *script, struct worker *thread,
                                   struct buf *reply) TORC_MUST_USE;
 struct step *script_steps_steps(const struct script_steps *script);
+/* As plan_is_last_round. */
+bool script_steps_are_last(const struct script_steps *script);
 uint16_t script_steps_database(const struct script_steps *script);
 
 #endif

@@ -173,8 +173,15 @@ void torc_transaction_run_command(struct call *call)
     slot_leave(call->worker, slot);
 }
 
+/* The request for the votes follows, and this reply leaves with theirs. */
+void torc_transaction_run_last_command(struct call *call)
+{
+    torc_transaction_run_command(call);
+    call->worker->local_answer->patient = true;
+}
+
 /* Several slots vote in one reply, so that it leaves once. */
-void torc_transaction_prepare_command(struct call *call)
+static void reply_votes(struct call *call, bool early)
 {
     struct transaction_head head;
     struct slot *slot;
@@ -187,7 +194,8 @@ void torc_transaction_prepare_command(struct call *call)
             head.slot = 0;
         } else if (slot_enter(call->worker, slot = &worker_node(call->worker)->slots[head.slot])) {
             transactions_hear(worker_node(call->worker), head.age.count);
-            vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold);
+            vote = (early ? copy_prepare_early : copy_prepare)(
+                &slot->copy, &call->worker->adapter->copies, &head.name, head.hold);
             end_guarded(call, slot);
         }
         if (call->argc > 2) {
@@ -195,6 +203,16 @@ void torc_transaction_prepare_command(struct call *call)
         }
         reply_integer(call->reply, vote);
     }
+}
+
+void torc_transaction_prepare_command(struct call *call)
+{
+    reply_votes(call, false);
+}
+
+void torc_transaction_prepare_early_command(struct call *call)
+{
+    reply_votes(call, true);
 }
 
 /* The keys that the transaction has changed in the slot, behind a place that stands for a command's

@@ -13,6 +13,7 @@
 #include "node/requests/inner_command.h"
 #include "node/requests/instead.h"
 #include "node/requests/late_route.h"
+#include "node/requests/replies.h"
 #include "node/resp/number.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/transaction.h"
@@ -228,6 +229,9 @@ static enum filtered before(struct connection *connection, const struct prepared
     if (!prepared_is_lawful(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
         session->transaction->aborted = true;
         return FILTER_PASS; /* it gets the error that it always gets */
+    }
+    if (command->handler == exec_command) {
+        replies_withhold(connection); /* +OK and +QUEUED are of no use alone */
     }
     if ((command->flags & COMMAND_IN_MULTI) != 0) {
         return FILTER_PASS;

@@ -56,6 +56,7 @@ static const char *const variant_names[VARIANT_COUNT] = {
     [VARIANT_EXPIRY_IN_HOLD] = "expiry-in-hold",
     [VARIANT_VOTE_UNHELD] = "vote-unheld",
     [VARIANT_KEEP_EXECUTED] = "keep-executed",
+    [VARIANT_EARLY_VOTE_FREES] = "early-vote-frees",
 };
 
 const char *variant_name(enum variant variant)

@@ -62,16 +62,17 @@ enum variant {
     VARIANT_SETTINGS_ASK_NOBODY,     /* a new leader does not ask for the newest set */
     VARIANT_SETTINGS_OLD_REIGN,      /* nodes take sets from a leader that was replaced */
     /* Of runs with transactions: */
-    VARIANT_DECIDE_EARLY,    /* a transaction is decided before all slots have voted */
-    VARIANT_APPLY_EARLY,     /* members apply effects before they are decided */
-    VARIANT_TOLD_EARLY,      /* others hear of a decision before the home slot's members */
-    VARIANT_DECIDE_UNHELD,   /* it is decided although another node led the home slot meanwhile */
-    VARIANT_FORGET_BY_AGE,   /* a decision is forgotten before every slot has heard of it */
-    VARIANT_ANYBODY_ANSWERS, /* a node that does not serve the home slot says what was decided */
-    VARIANT_OPEN_EARLY,      /* a slot serves others after its vote */
-    VARIANT_EXPIRY_IN_HOLD,  /* keys expire while a transaction has the slot */
-    VARIANT_VOTE_UNHELD,     /* a slot votes although it was lost meanwhile */
-    VARIANT_KEEP_EXECUTED,   /* a deposed primary keeps what a transaction has changed */
+    VARIANT_DECIDE_EARLY,     /* a transaction is decided before all slots have voted */
+    VARIANT_APPLY_EARLY,      /* members apply effects before they are decided */
+    VARIANT_TOLD_EARLY,       /* others hear of a decision before the home slot's members */
+    VARIANT_DECIDE_UNHELD,    /* it is decided although another node led the home slot meanwhile */
+    VARIANT_FORGET_BY_AGE,    /* a decision is forgotten before every slot has heard of it */
+    VARIANT_ANYBODY_ANSWERS,  /* a node that does not serve the home slot says what was decided */
+    VARIANT_OPEN_EARLY,       /* a slot serves others after its vote */
+    VARIANT_EXPIRY_IN_HOLD,   /* keys expire while a transaction has the slot */
+    VARIANT_VOTE_UNHELD,      /* a slot votes although it was lost meanwhile */
+    VARIANT_KEEP_EXECUTED,    /* a deposed primary keeps what a transaction has changed */
+    VARIANT_EARLY_VOTE_FREES, /* a slot that was read is freed before all others are held */
     VARIANT_COUNT,
 };
 const char *variant_name(enum variant variant);

@@ -25,6 +25,7 @@ struct message {
     uint8_t kind; /* enum message_kind */
     bool is_answer;
     bool counts;    /* settle */
+    bool early;     /* prepare */
     uint8_t step;   /* run: its number */
     uint8_t status; /* answer: enum hold_result, transaction_vote, transaction_state, or a bool */
     uint16_t slot;  /* that is asked */
@@ -48,6 +49,8 @@ struct running {
     struct ballot ballot;
     uint64_t home_hold; /* 0 = the home slot is not held yet */
     bool voting;
+    bool votes_early;             /* votes were asked for with the last steps */
+    bool is_cautious;             /* it does not try that */
     uint8_t steps[SIM_STEPS_MAX]; /* enum step_state */
     struct sim_seen seen[SIM_STEPS_MAX];
     uint64_t next_us;  /* nothing is done before */
@@ -258,7 +261,8 @@ static void take_request(struct sim_node *node, const struct packet *packet,
         sim_post(node, make_packet(node, packet->from, &answer));
         return;
     case MESSAGE_PREPARE:
-        answer.status = (uint8_t)copy_prepare(copy, &node->host, &asked->name, asked->hold);
+        answer.status = (uint8_t)(asked->early ? copy_prepare_early : copy_prepare)(
+            copy, &node->host, &asked->name, asked->hold);
         break;
     case MESSAGE_SETTLE:
         answer.status = copy_settle(copy, &node->host, &asked->name, asked->counts);
@@ -314,6 +318,8 @@ static void begin_again(struct sim_node *node, struct running *running)
     running->name.number = ++node->transactions->last_number;
     running->home_hold = 0;
     running->voting = false;
+    running->is_cautious = running->is_cautious || running->votes_early;
+    running->votes_early = false;
     running->lost_us = UINT64_MAX;
     running->next_us = now(node) + network_random(network, 0, AGAIN_US);
     memset(running->steps, STEP_TODO, sizeof(running->steps));
@@ -342,17 +348,44 @@ static bool decide(struct sim_node *node, struct running *running)
     return decided;
 }
 
-static void ask_votes(struct sim_node *node, struct running *running)
+/* With `early`, only the slot `last` may be freed by its vote; SLOT_COUNT = none. */
+static void ask_votes(struct sim_node *node, struct running *running, bool early, uint16_t last)
 {
-    running->voting = true;
     running->lost_us = now(node) + ANSWER_US;
+    early = early && node->cluster->variant != VARIANT_EARLY_VOTE_FREES;
     for (size_t i = 0; i < running->ballot.count; i++) {
         const struct ballot_part *part = &running->ballot.parts[i];
         send(node, &(struct message){.kind = MESSAGE_PREPARE,
+                                     .early = early && part->slot != last,
                                      .slot = part->slot,
                                      .name = running->name,
                                      .hold = part->hold});
     }
+}
+
+/* Asks for the votes if the last steps are under way. */
+static void ask_early_votes(struct sim_node *node, struct running *running)
+{
+    const struct sim_request *asked = &running->asked;
+    unsigned sent = 0;
+    uint16_t last = SLOT_COUNT;
+    if (memchr(running->steps, STEP_TODO, asked->step_count) != NULL ||
+        memchr(running->steps, STEP_SENT, asked->step_count) == NULL ||
+        !copy_fix_hold(&node->copies[running->name.home], &running->name, running->home_hold)) {
+        return;
+    }
+    for (size_t i = 0; i < asked->step_count; i++) {
+        if (running->steps[i] == STEP_SENT) {
+            sent++;
+            last = slot_of(&asked->steps[i]);
+            if (ballot_find(&running->ballot, last) == NULL &&
+                ballot_add(&running->ballot, last, 0) != TORC_OK) {
+                abort();
+            }
+        }
+    }
+    running->votes_early = true;
+    ask_votes(node, running, true, sent == 1 ? last : SLOT_COUNT);
 }
 
 /* True if the step may be done now: with `together`, unless an earlier one for its slot is under
@@ -455,13 +488,19 @@ static bool go_on(struct sim_node *node, struct running *running)
     if (!running->voting) {
         do_due_steps(node, running);
     }
+    if (!running->voting && !running->votes_early && !running->is_cautious) {
+        ask_early_votes(node, running);
+    }
     if (!running->voting && is_all_done(running)) {
         bool fixed = copy_fix_hold(home, &running->name, running->home_hold);
         if (!fixed && node->cluster->variant != VARIANT_DECIDE_UNHELD) {
             begin_again(node, running);
             return true;
         }
-        ask_votes(node, running);
+        running->voting = true;
+        if (!running->votes_early) {
+            ask_votes(node, running, false, SLOT_COUNT);
+        }
     }
     if (running->voting) {
         enum ballot_result result = ballot_result(&running->ballot);
@@ -478,12 +517,12 @@ static bool go_on(struct sim_node *node, struct running *running)
 static void take_run_answer(struct sim_node *node, struct running *running,
                             const struct message *answer)
 {
-    if (answer->status != HOLD_GRANTED) {
+    if (answer->status != HOLD_GRANTED && !running->votes_early) {
         running->steps[answer->step] = STEP_TODO;
         running->next_us = now(node) + AGAIN_US;
         return;
     }
-    if (answer->hold == 0) {
+    if (answer->status != HOLD_GRANTED || answer->hold == 0) {
         running->lost_us = 0;
         return;
     }
@@ -547,6 +586,7 @@ void sim_transactions_request(struct sim_node *node, const struct sim_request *a
     *running = (struct running){.asked = *asked,
                                 .name = {.run = self->run, .home = cluster_slot(asked->key)},
                                 .age = {.count = ++self->clock, .run = self->run},
+                                .is_cautious = asked->transaction % 2 == 0,
                                 .until_us = now(node) + LIMIT_US};
     begin_again(node, running);
     running->next_us = 0;

@@ -75,6 +75,27 @@ START_TEST(test_parts_of_arguments)
 }
 END_TEST
 
+START_TEST(test_a_part_whose_length_varies)
+{
+    struct guesses *guesses = guesses_create();
+    char argument[64];
+    char reply[80];
+    struct bytes argv[] = {bytes_of("torc.eval"), bytes_of("return 1"), {argument, 0}};
+    for (int i = 0; i < 40; i++) {
+        const int digits = 3 + i % 3;
+        argv[2].size = (size_t)snprintf(argument, sizeof(argument), "<token:%0*d>", digits, i);
+        (void)snprintf(reply, sizeof(reply), "$%d\r\ntoken:%0*d\r\n", 6 + digits, digits, i);
+        guesses_begin(guesses, argv, 3);
+        ck_assert_int_eq(expects(guesses, reply), i >= 7);
+        note(guesses, reply);
+    }
+    argv[2].size = 1; /* shorter than what surrounds the part */
+    struct bytes guess;
+    ck_assert(!guesses_find(guesses, PLACE, &guess));
+    guesses_destroy(guesses);
+}
+END_TEST
+
 START_TEST(test_more_places_than_there_is_room_for)
 {
     struct guesses *guesses = guesses_create();
@@ -95,6 +116,7 @@ int main(void)
     tcase_add_test(test_case, test_the_same_reply);
     tcase_add_test(test_case, test_numbers_that_count_up);
     tcase_add_test(test_case, test_parts_of_arguments);
+    tcase_add_test(test_case, test_a_part_whose_length_varies);
     tcase_add_test(test_case, test_more_places_than_there_is_room_for);
     suite_add_tcase(suite, test_case);
     SRunner *runner = srunner_create(suite);

@@ -11,6 +11,7 @@
 
 struct world {
     struct replay replay;
+    bool foresees;
     char replies[16][64]; /* of the numbered commands */
     int rounds, written;
     bool ended; /* the script wants a reply */
@@ -61,11 +62,22 @@ static void reply_all(struct world *world)
     buf_deinit(&replies);
 }
 
+static bool foresee(void *context, const struct replay_command *command, struct buf *out)
+{
+    const struct world *world = context;
+    const bool known = world->foresees && bytes_equal(command->argv[0], bytes_of("GET"));
+    if (known) {
+        buf_append_text(out, world->replies[*command->argv[1].data - '0']);
+    }
+    return known;
+}
+
 /* Executes the script until it ends. False: it was misled. */
 static bool execute(struct world *world, struct guesses *guesses, script *run)
 {
     world->rounds = world->written = 0;
-    world->replay = (struct replay){.guesses = guesses, .script = 7};
+    world->replay =
+        (struct replay){.guesses = guesses, .script = 7, .foresee = foresee, .context = world};
     for (;;) {
         replay_begin(&world->replay);
         world->ended = false;
@@ -136,6 +148,50 @@ START_TEST(test_a_wrong_guess_is_noticed)
 }
 END_TEST
 
+/* Its second command depends on the first reply, and the two have replies of different types. */
+static void branching(struct world *world)
+{
+    if (strcmp(ask(world, "GET", "1", false), ":1\r\n") == 0) {
+        (void)ask(world, "SET", "3", true);
+    } else if (*ask(world, "GET", "2", false) == ':') {
+        (void)ask(world, "SET", "4", true);
+    }
+}
+
+/* Returns the rounds of the last of many executions, in which the first reply changes each time. */
+static int alternate(struct world *world, script *run)
+{
+    struct guesses *guesses = guesses_create();
+    for (int i = 0; i < 20; i++) {
+        (void)strcpy(world->replies[1], i % 2 == 0 ? ":1\r\n" : ":5\r\n");
+        ck_assert(execute(world, guesses, run));
+        replay_deinit(&world->replay);
+    }
+    guesses_destroy(guesses);
+    return world->rounds;
+}
+
+START_TEST(test_each_branch_has_its_own_guesses)
+{
+    struct world world = {.replies = {"", "", ":9\r\n"}};
+    ck_assert_int_eq(alternate(&world, branching), 2);
+}
+END_TEST
+
+static void writes_then_reads(struct world *world)
+{
+    (void)ask(world, "SET", "1", true);
+    simple(world);
+}
+
+START_TEST(test_a_reply_that_is_foreseen_needs_no_round)
+{
+    struct world world = {.replies = {"", "", ":9\r\n"}, .foresees = true};
+    ck_assert_int_eq(alternate(&world, simple), 1);
+    ck_assert_int_eq(alternate(&world, writes_then_reads), 2); /* the value may change before */
+}
+END_TEST
+
 /* Reads until there is nothing more: a constant guess keeps it in the loop. */
 static void loop(struct world *world)
 {
@@ -192,6 +248,8 @@ int main(void)
     TCase *test_case = tcase_create("replay");
     tcase_add_test(test_case, test_one_round_once_the_replies_are_known);
     tcase_add_test(test_case, test_a_wrong_guess_is_noticed);
+    tcase_add_test(test_case, test_each_branch_has_its_own_guesses);
+    tcase_add_test(test_case, test_a_reply_that_is_foreseen_needs_no_round);
     tcase_add_test(test_case, test_a_loop_on_guesses_ends);
     tcase_add_test(test_case, test_a_script_that_does_not_do_the_same);
     suite_add_tcase(suite, test_case);

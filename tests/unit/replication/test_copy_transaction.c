@@ -105,6 +105,19 @@ START_TEST(a_slot_that_was_only_read_is_free_after_its_vote)
 }
 END_TEST
 
+START_TEST(a_slot_that_votes_early_waits_even_if_it_was_only_read)
+{
+    uint64_t number;
+    (void)hold(&second, &young);
+    ck_assert_int_eq(copy_prepare_early(copy_at(0), host_at(0), &first, 0), VOTE_NO);
+    ck_assert_int_eq(copy_prepare_early(copy_at(0), host_at(0), &second, 0), VOTE_PREPARED);
+    ck_assert(!copy_serves(copy_at(0)));
+    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &first, &old, &number), HOLD_WAITS);
+    ck_assert(copy_settle(copy_at(0), host_at(0), &second, _i == 0));
+    expect_open('1');
+}
+END_TEST
+
 START_TEST(an_older_transaction_takes_the_slot)
 {
     uint64_t number;
@@ -258,6 +271,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, prepared_effects_are_applied_when_it_counts, 0, 2);
     tcase_add_test(tests, a_slot_that_was_only_read_is_free_after_its_vote);
+    tcase_add_loop_test(tests, a_slot_that_votes_early_waits_even_if_it_was_only_read, 0, 2);
     tcase_add_test(tests, an_older_transaction_takes_the_slot);
     tcase_add_test(tests, a_hold_that_was_lost_and_taken_again_is_another_one);
     tcase_add_test(tests, a_fixed_hold_stays);

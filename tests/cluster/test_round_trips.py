@@ -1,0 +1,140 @@
+"""What saves packets in a transaction over slots, and that it changes no result: votes that are asked for
+with the last steps, replies that leave together, and pops that a script foresees."""
+
+import random
+
+import pytest
+
+from test_blocking import led_by
+from torc_cluster import Cluster, encode, key_for, parse_info, wait_until
+
+TAKE_JOB = """redis.call('INCR', KEYS[2])
+              local job = redis.call('RPOP', KEYS[1])
+              if job then redis.call('HSET', KEYS[2] .. ':taken', job, 1) end
+              return job"""
+
+
+@pytest.fixture(scope="module")
+def nodes():
+    """One worker each, since every worker learns its own guesses."""
+    with Cluster(3, ["--threads", 1, "--copies", 2]) as cluster:
+        yield cluster
+
+
+def counter(node, name):
+    return int(parse_info(node.ask("INFO", "everything"))[name])
+
+
+def requests_for(node, raw, request, replies):
+    """The last reply, and how many requests the node has sent to others meanwhile. A slow node repeats
+    decisions, so only the least of several such counts is exact."""
+    before = counter(node, "commands_proxied")
+    raw.send(request)
+    last = [raw.reply() for _ in range(replies)][-1]
+    return last, counter(node, "commands_proxied") - before
+
+
+def keys_at_each_node(cluster, prefix):
+    return [led_by(cluster, node, f"{prefix}{node.index}") for node in cluster.nodes]
+
+
+def tag_at(cluster, node):
+    primaries = cluster.primaries()
+    return "{" + key_for(lambda slot: primaries[slot] is node, "tag") + "}"
+
+
+def multi(*commands):
+    return b"".join(encode(*words) for words in (("MULTI",), *commands, ("EXEC",)))
+
+
+@pytest.mark.parametrize("owners", [(0, 0), (1, 1), (0, 1), (1, 2)])
+def test_the_replies_to_a_transaction_leave_together(nodes, owners):
+    keys = [tag_at(nodes, nodes[owner]) + "together" for owner in owners]
+    with nodes[0].raw() as raw:
+        for _ in range(30):
+            raw.send(multi(*(("SET", key, 1) for key in keys)))
+            assert raw.socket.recv(1000) == b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n"
+
+
+@pytest.mark.parametrize("silent", [False, True])
+def test_a_blocked_command_behind_a_transaction_holds_up_no_reply(nodes, silent):
+    with nodes[0].raw() as raw:
+        raw.send(encode("PING") + (encode("CLIENT", "REPLY", "OFF") if silent else b"") + multi(("PING",))
+                 + encode("BLPOP", "nothing comes", 0))
+        expected = [b"PONG"] if silent else [b"PONG", b"OK", b"QUEUED", [b"PONG"]]
+        assert [raw.reply() for _ in expected] == expected
+
+
+def test_a_slot_that_votes_before_others_are_held_waits_for_the_decision(nodes):
+    """Such a slot is settled by a third request, also if it was only read. A transaction that only
+    reads asks for the votes afterwards, and settles nothing."""
+    home, read, written = keys_at_each_node(nodes, "early")
+    with nodes[0].raw() as raw:
+        for last, reply, expected in ((("GET", written), None, 4), (("SET", written, 1), b"OK", 6)):
+            runs = [requests_for(nodes[0], raw, multi(("GET", home), ("GET", read), last), 5)
+                    for _ in range(10)]
+            assert [replies for replies, _ in runs] == [[None, None, reply]] * 10
+            assert min(requests for _, requests in runs) == expected
+    assert [node.ask("GET", read) for node in nodes.nodes] == [None] * 3
+
+
+def test_a_script_may_want_more_after_its_slots_have_voted(nodes):
+    home, flag, other = keys_at_each_node(nodes, "more")
+    script = """redis.call('INCR', KEYS[3])
+                if redis.call('GET', KEYS[2]) then return redis.call('INCRBY', KEYS[3], 1000) end
+                return 0"""
+    words = "EVAL", script, 3, home, flag, other
+    assert [nodes[0].ask(*words) for _ in range(10)] == [0] * 10
+    restarted = counter(nodes[0], "transactions_restarted")
+    nodes[0].ask("SET", flag, 1)
+    assert nodes[0].ask(*words) == 1011
+    assert counter(nodes[0], "transactions_restarted") > restarted
+    assert nodes[1].ask("GET", other) == b"1011"
+
+
+def test_a_transaction_that_has_voted_gives_way_to_a_slot_that_is_taken(new_cluster):
+    """Its prepared slot cannot be taken from it, so it must not keep that while it waits."""
+    nodes = new_cluster(3, ["--threads", "1", "--busy-reply-threshold", "100"])
+    home, free, taken = keys_at_each_node(nodes, "taken")
+    endless = "redis.call('GET', KEYS[1]) while true do end"
+    with nodes[2].raw() as script, nodes[0].raw() as raw:
+        script.send(encode("EVAL", endless, 1, taken))
+        wait_until(lambda: str(nodes[2].ask("GET", taken)).startswith("BUSY"), what="the script runs")
+        raw.send(multi(("INCR", home), ("INCR", free), ("INCR", taken)))
+        wait_until(lambda: counter(nodes[0], "transactions_restarted") > 0, what="it gives way")
+        assert nodes[2].ask("SCRIPT", "KILL") == b"OK"
+        assert [raw.reply() for _ in range(5)][-1] == [1, 1, 1]
+
+
+def test_a_pop_at_the_coordinator_needs_no_round_of_its_own(nodes):
+    queue, tag = tag_at(nodes, nodes[0]) + "queue", tag_at(nodes, nodes[1])
+    rng = random.Random(1)
+    counts = []
+    with nodes[0].raw() as raw:
+        for number in range(60):
+            job = b"%d" % rng.getrandbits(60) if number % 3 else None
+            if job:
+                raw.command("LPUSH", queue, job)
+            reply, requests = requests_for(nodes[0], raw, encode("EVAL", TAKE_JOB, 2, queue, tag), 1)
+            assert reply == job
+            counts += [requests] if job else []
+    assert min(counts) == 3  # one step, the vote, and the decision
+    assert nodes[1].ask("HLEN", tag + ":taken") == 40
+
+
+@pytest.mark.parametrize("setup, first, expected", [
+    (("RPUSH", "a", "b"), "redis.call('RPOP', KEYS[1])", b"a"),
+    (("RPUSH", "a"), "redis.call('RPUSH', KEYS[1], 'new')", b"new"),
+    (("RPUSH", "a"), "redis.call('DEL', KEYS[1])", None),
+    (("RPUSH", "x" * 100_000), "", b"x" * 100_000),
+    (("RPUSH", "a"), "redis.call('SELECT', 1)", None),
+    (("SET", "a"), "", "WRONGTYPE"),
+], ids=["popped", "pushed", "deleted", "large", "database", "type"])
+def test_a_pop_that_is_hard_to_foresee(nodes, setup, first, expected):
+    queue, tag = tag_at(nodes, nodes[0]) + "hard", tag_at(nodes, nodes[1]) + "hard"
+    with nodes[0].raw() as raw:
+        for _ in range(8):
+            raw.command("DEL", queue)
+            raw.command(setup[0], queue, *setup[1:])
+            reply = raw.command("EVAL", first + " " + TAKE_JOB, 2, queue, tag)
+            assert (str(reply).split()[0] if isinstance(reply, Exception) else reply) == expected
