@@ -531,8 +531,9 @@ static void attempt(struct operation *operation)
     }
     uint16_t owners[COPIES_MAX];
     if (view == NULL || view_owners(view, operation->slot, owners) == 0) {
-        if (operation->uncertain) {
-            hold(operation); /* the next leader will know whether it was made */
+        /* The next leader will know whether a write was made; and a wait continues there. */
+        if (operation->uncertain || (operation->blocked != NULL && operation->blocked->again)) {
+            hold(operation);
         } else {
             fail_unreachable(operation);
         }

@@ -31,7 +31,7 @@ struct waits {
     bool starting;   /* parts are being started: look at them afterwards */
     bool looking;    /* the parts do not wait: they say at once which keys have values */
     bool trying;     /* an attempt is under way */
-    bool failed;     /* a part has not said anything */
+    bool failed;     /* a part has failed, or could not begin */
     size_t first;    /* of the keys that have one; NO_KEY = none is known */
     uint16_t chosen; /* slot of that key */
 };
@@ -153,7 +153,7 @@ static void look_at_parts(struct waits *waits)
         if (waits->waiting == 0) {
             end_looking(waits);
         }
-    } else if (waits->first != NO_KEY) {
+    } else if (waits->first != NO_KEY || waits->failed) { /* no slot may go unwatched */
         abandon_parts(waits);
         begin_attempt(waits);
     } else if (waits->waiting == 0) {
@@ -181,7 +181,8 @@ static void note_value(struct waits *waits, const struct operation *part)
     struct bytes body;
     const struct bytes reply = buf_bytes(&part->answer.bytes);
     if (reply.size == 0 || *reply.data != ':') {
-        waits->failed = waits->looking; /* or its time is over */
+        /* Without an error, the time of a part that waits is over. */
+        waits->failed = waits->failed || waits->looking || (reply.size > 0 && *reply.data == '-');
         return;
     }
     const int64_t index = element_number(reply, &body);
@@ -216,6 +217,7 @@ static void begin_part(struct waits *waits, size_t index, const struct bytes *ar
     const struct blocked *blocked = waits->operation->blocked;
     struct operation *part = operation_create(waits->operation->worker, &part_asker);
     if (part == NULL) {
+        waits->failed = true;
         return;
     }
     part->command = command_find(part->worker->node->commands, argv[0]);
@@ -282,10 +284,11 @@ static void begin_parts(struct waits *waits, bool looking)
     waits->parts = calloc(slots + 1, sizeof(struct operation *));
     waits->part_count = waits->parts == NULL ? 0 : slots;
     waits->looking = looking;
-    waits->failed = false;
+    waits->failed =
+        placed == NULL || words == NULL || own == NULL || type.failed || waits->parts == NULL;
     waits->first = NO_KEY;
     waits->starting = true;
-    if (placed != NULL && words != NULL && own != NULL && !type.failed) {
+    if (!waits->failed) {
         memcpy(own, keys, count * sizeof(*own));
         words[0] = bytes_of(looking ? "torc.look" : "torc.await");
         words[1] = awaited;

@@ -12,6 +12,7 @@ import pytest
 import redis
 
 from differential import Wire, compare, seeded
+from recovery import fast_arguments
 from test_blocking import all_waiting, led_by, replied
 from test_differential_hash import HashCommands
 from test_differential_list import ListCommands
@@ -493,6 +494,23 @@ def test_a_client_that_is_gone_loses_its_turn(cluster):
         wait_until(lambda: int(node.client().info("clients")["blocked_clients"]) == 2)
         queue.push(0, b"x")
         queue.push(0, b"y")
+
+
+def test_waiting_continues_after_a_slot_had_no_owner(new_cluster):
+    cluster = new_cluster(3, [*fast_arguments(lease_ms=400), "--copies", "1"])
+    lost, stream, kept, other = (led_by(cluster, cluster[owner], name)
+                                 for owner, name in ((2, "lost"), (2, "stream"), (0, "kept"), (0, "other")))
+    with cluster[0].raw() as pop, cluster[0].raw() as read:
+        pop.send(encode("BLPOP", lost, kept, 0))
+        read.send(encode("XREAD", "BLOCK", 0, "STREAMS", stream, other, 0, 0))
+        wait_until(lambda: all_waiting(cluster) == 4, what="both wait in both slots")
+        cluster[2].kill()
+        wait_until(lambda: all(cluster[0].ask("GET", key) is None for key in (lost, stream)),
+                   what="their slots begin empty")
+        assert cluster[0].ask("LPUSH", lost, "job") == 1
+        assert cluster[0].ask("XADD", stream, "1-1", "f", "v") == b"1-1"
+        assert pop.reply() == [lost.encode(), b"job"]
+        assert read.reply() == [[stream.encode(), [[b"1-1", [b"f", b"v"]]]]]
 
 
 def test_every_job_is_done_once_while_a_node_is_killed(new_cluster):
