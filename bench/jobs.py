@@ -7,11 +7,13 @@ redis-server: with the names that the programs give their keys, which are in man
 in front of them, which puts all into one slot.
 
 The programs are those of tests/clients/programs, which check that every job is done once. A program knows one
-node; each round it is another one. What the servers take when idle, as a share of a core, does not count:
-programs that are slow to start would look expensive.
+node; each round it is another one. Much depends on which nodes lead the slots, so every third round has a new
+cluster. What the servers take when idle, as a share of a core, does not count: programs that are slow to
+start would look expensive.
 """
 
 import argparse
+import contextlib
 import pathlib
 import subprocess
 import sys
@@ -64,6 +66,27 @@ class Side:
         return self.cpu_ns() - before - self.idle * took * 1e9, took
 
 
+class Nodes(Side):
+    """A cluster that is founded anew after each node has had its round."""
+
+    def __init__(self, stack: contextlib.ExitStack) -> None:
+        self.stack = stack
+        self.found()
+        super().__init__(self.processes, self.ports)
+
+    def found(self) -> None:
+        self.stack.close()
+        cluster = self.stack.enter_context(torc_cluster.Cluster(NODES, ["--threads", 1, "--copies", 2]))
+        self.processes = [node.process for node in cluster.nodes]
+        self.ports = [node.port for node in cluster.nodes]
+        time.sleep(IDLE_SECONDS)  # nodes that have just formed are not idle yet
+
+    def run(self, words: list[str], arguments: list[str], number: int) -> tuple[float, float]:
+        if number > 0 and number % NODES == 0:
+            self.found()
+        return super().run(words, arguments, number)
+
+
 def measure(options, sides, program, names):
     what, target = NAMES[names]
     words, tag = PROGRAMS[program]
@@ -105,11 +128,8 @@ def main():
     print(textwrap.fill(f"{servers.machine()}; means of {options.rounds} rounds of {options.jobs} jobs",
                         rows.WIDTH))
     shown = []
-    with servers.start_redis(cores=servers.ALL_CORES) as redis, \
-            torc_cluster.Cluster(NODES, ["--threads", 1, "--copies", 2]) as cluster:
-        sides = {"redis": Side([redis.process], [redis.port]),
-                 "cluster": Side([node.process for node in cluster.nodes],
-                                 [node.port for node in cluster.nodes])}
+    with servers.start_redis(cores=servers.ALL_CORES) as redis, contextlib.ExitStack() as stack:
+        sides = {"redis": Side([redis.process], [redis.port]), "cluster": Nodes(stack)}
         print("idle, as a share of a core:",
               ", ".join(f"{name} {side.idle:.1%}" for name, side in sides.items()))
         for program in [options.only] if options.only else PROGRAMS:
