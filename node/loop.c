@@ -238,16 +238,16 @@ static void set_tick(struct worker *worker)
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
+    bool waits = worker->waiting != NULL || worker->bus_withholds;
     bool frees = deferred_free_needs_ticks(worker->node);
     bool hurry = worker->sweep_behind || intake_waits(worker->node) ||
                  (frees && deferred_free_is_behind(worker->node)) ||
                  (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&
                   atomic_load_explicit(&worker->node->compact_pressed, memory_order_relaxed));
-    double wanted = hurry   ? SWEEP_TICK_SECONDS
-                    : frees ? FREEING_TICK_SECONDS
-                    : busy  ? TICK_SECONDS
-                    : expires || worker->waiting != NULL || worker->bus_withholds
-                        ? SLOW_TICK_SECONDS
+    double wanted = hurry              ? SWEEP_TICK_SECONDS
+                    : frees            ? FREEING_TICK_SECONDS
+                    : busy             ? TICK_SECONDS
+                    : expires || waits ? SLOW_TICK_SECONDS
                     : may_rest(worker) ? REST_TICK_SECONDS
                                        : IDLE_TICK_SECONDS;
     if (worker->tick.repeat != wanted) {

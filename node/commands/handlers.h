@@ -336,8 +336,8 @@
     X(torc_transaction_find)                                                                       \
     X(torc_transaction_prepare)                                                                    \
     X(torc_transaction_prepare_early)                                                              \
-    X(torc_transaction_run_last)                                                                   \
     X(torc_transaction_run)                                                                        \
+    X(torc_transaction_run_last)                                                                   \
     X(torc_transaction_settle)                                                                     \
     X(unwatch)                                                                                     \
     X(watch)                                                                                       \
