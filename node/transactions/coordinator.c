@@ -31,11 +31,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define AGAIN_MS 1      /* until a slot that was taken is asked for again */
-#define SILENCE_MS 1000 /* without an answer the transaction begins again */
-#define CAUTIOUS_AFTER_CONFLICT                                                                    \
-    8 /* transactions: early votes are wasted where slots are contended */
+#define AGAIN_MS 1                           /* until a slot that was taken is asked for again */
+#define SILENCE_MS 1000                      /* without an answer the transaction begins again */
 #define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
+
+/* Early votes are wasted where slots are contended. So many transactions do without them then. */
+#define CAUTIOUS_AFTER_CONFLICT 8
 
 struct coordinators {
     struct worker *worker;
