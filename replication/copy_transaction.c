@@ -185,8 +185,8 @@ static void keep_unapplied(struct copy *copy, const struct copy_host *host)
     transactions_prepare(&copy->transactions, &prepared);
 }
 
-static enum transaction_vote vote(struct copy *copy, const struct copy_host *host,
-                                  const struct transaction_name *name, uint64_t hold, bool early)
+enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
+                                   const struct transaction_name *name, uint64_t hold, bool early)
 {
     if (!copy_is_held(copy, name, hold == 0 && copy->hold != NULL ? copy->hold->number : hold)) {
         return host->break_vote_unheld ? VOTE_READ : VOTE_NO;
@@ -201,18 +201,6 @@ static enum transaction_vote vote(struct copy *copy, const struct copy_host *hos
         copy->stage = COPY_SERVING;
     }
     return waits ? VOTE_PREPARED : VOTE_READ;
-}
-
-enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
-                                   const struct transaction_name *name, uint64_t hold)
-{
-    return vote(copy, host, name, hold, false);
-}
-
-enum transaction_vote copy_prepare_early(struct copy *copy, const struct copy_host *host,
-                                         const struct transaction_name *name, uint64_t hold)
-{
-    return vote(copy, host, name, hold, true);
 }
 
 bool copy_settle(struct copy *copy, const struct copy_host *host,

@@ -54,17 +54,15 @@ enum transaction_vote {
 };
 /* The vote may leave once the slot's members have acknowledged all they were sent, and the lease
  * has been looked at again. `hold` is 0 if the request has followed the slot's first step without
- * waiting for its reply. */
-enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
-                                   const struct transaction_name *name,
-                                   uint64_t hold) TORC_MUST_USE;
-/* The same while the transaction may not have all of its other slots yet. So the slot waits for the
+ * waiting for its reply.
+ *
+ * `early`: the transaction may not have all of its other slots yet. The slot then waits for the
  * decision even if nothing was written: else others could change what the transaction has read here
  * before it reads elsewhere. The transaction must not wait for any slot afterwards, because no
  * older one can take this one from it. */
-enum transaction_vote copy_prepare_early(struct copy *copy, const struct copy_host *host,
-                                         const struct transaction_name *name,
-                                         uint64_t hold) TORC_MUST_USE;
+enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
+                                   const struct transaction_name *name, uint64_t hold,
+                                   bool early) TORC_MUST_USE;
 
 /* Decides in the home slot, with the slot's own effects and the outcome of the write, if it has a
  * name. `prepared`: the slots that have voted VOTE_PREPARED, u16 each. Nobody may hear of the

@@ -169,10 +169,13 @@ enum replay_step replay_next(struct replay *replay, const struct replay_command 
     if (command->here) {
         return REPLAY_EXECUTE;
     }
-    if (may_guess(replay) && foresee(replay, command, earlier, out)) {
+    if (!may_guess(replay)) {
+        return REPLAY_ENDS;
+    }
+    if (foresee(replay, command, earlier, out)) {
         return REPLAY_REPLIED;
     }
-    if (!may_guess(replay) || !guesses_find(replay->guesses, asked.place, &guess)) {
+    if (!guesses_find(replay->guesses, asked.place, &guess)) {
         return REPLAY_ENDS;
     }
     buf_append(out, guess.data, guess.size);

@@ -67,7 +67,7 @@ unsigned plan_copies(const struct plan *plan);
 /* Makes this error the reply. Returns PLAN_FAILED. */
 enum plan_state plan_fail(struct plan *plan, const char *error);
 struct step *plan_steps(const struct plan *plan);
-/* True if no steps are expected after these. For a script that rests on its guesses. */
+/* True if no steps are expected after these. A script may want more if it has guessed wrong. */
 bool plan_is_last_round(const struct plan *plan);
 /* The database of all steps of the round: SELECT ends a round. */
 uint16_t plan_database(const struct plan *plan);

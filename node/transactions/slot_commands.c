@@ -194,8 +194,8 @@ static void reply_votes(struct call *call, bool early)
             head.slot = 0;
         } else if (slot_enter(call->worker, slot = &worker_node(call->worker)->slots[head.slot])) {
             transactions_hear(worker_node(call->worker), head.age.count);
-            vote = (early ? copy_prepare_early : copy_prepare)(
-                &slot->copy, &call->worker->adapter->copies, &head.name, head.hold);
+            vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold,
+                                early);
             end_guarded(call, slot);
         }
         if (call->argc > 2) {

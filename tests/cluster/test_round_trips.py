@@ -6,7 +6,7 @@ import random
 import pytest
 
 from test_blocking import led_by
-from torc_cluster import Cluster, encode, key_for, parse_info, wait_until
+from torc_cluster import Cluster, encode, parse_info, wait_until
 
 TAKE_JOB = """redis.call('INCR', KEYS[2])
               local job = redis.call('RPOP', KEYS[1])
@@ -39,8 +39,7 @@ def keys_at_each_node(cluster, prefix):
 
 
 def tag_at(cluster, node):
-    primaries = cluster.primaries()
-    return "{" + key_for(lambda slot: primaries[slot] is node, "tag") + "}"
+    return "{" + led_by(cluster, node, "tag") + "}"
 
 
 def multi(*commands):

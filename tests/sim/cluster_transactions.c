@@ -261,8 +261,8 @@ static void take_request(struct sim_node *node, const struct packet *packet,
         sim_post(node, make_packet(node, packet->from, &answer));
         return;
     case MESSAGE_PREPARE:
-        answer.status = (uint8_t)(asked->early ? copy_prepare_early : copy_prepare)(
-            copy, &node->host, &asked->name, asked->hold);
+        answer.status =
+            (uint8_t)copy_prepare(copy, &node->host, &asked->name, asked->hold, asked->early);
         break;
     case MESSAGE_SETTLE:
         answer.status = copy_settle(copy, &node->host, &asked->name, asked->counts);

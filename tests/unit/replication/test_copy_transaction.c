@@ -82,7 +82,7 @@ START_TEST(prepared_effects_are_applied_when_it_counts)
     struct transaction_name waits;
     const uint64_t number = hold(&first, &old);
     execute("a2");
-    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number), VOTE_PREPARED);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number, false), VOTE_PREPARED);
     fake_deliver_all(&cluster);
     ck_assert_int_eq(value(0), '1'); /* nobody has applied them */
     ck_assert_int_eq(value(1), '1');
@@ -100,7 +100,7 @@ END_TEST
 START_TEST(a_slot_that_was_only_read_is_free_after_its_vote)
 {
     const uint64_t number = hold(&first, &old);
-    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number), VOTE_READ);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number, false), VOTE_READ);
     expect_open('1');
 }
 END_TEST
@@ -109,8 +109,8 @@ START_TEST(a_slot_that_votes_early_waits_even_if_it_was_only_read)
 {
     uint64_t number;
     (void)hold(&second, &young);
-    ck_assert_int_eq(copy_prepare_early(copy_at(0), host_at(0), &first, 0), VOTE_NO);
-    ck_assert_int_eq(copy_prepare_early(copy_at(0), host_at(0), &second, 0), VOTE_PREPARED);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, 0, true), VOTE_NO);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &second, 0, true), VOTE_PREPARED);
     ck_assert(!copy_serves(copy_at(0)));
     ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &first, &old, &number), HOLD_WAITS);
     ck_assert(copy_settle(copy_at(0), host_at(0), &second, _i == 0));
@@ -126,10 +126,10 @@ START_TEST(an_older_transaction_takes_the_slot)
     const uint64_t taken = hold(&first, &old);
     ck_assert_int_eq(value(0), '1'); /* undone */
     ck_assert(!copy_is_held(copy_at(0), &second, lost));
-    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &second, lost), VOTE_NO);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &second, lost, false), VOTE_NO);
     ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &second, &young, &number), HOLD_WAITS);
     execute("a2");
-    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, taken), VOTE_PREPARED);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, taken, false), VOTE_PREPARED);
     const struct transaction_age oldest = {.count = 1};
     ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &second, &oldest, &number), HOLD_WAITS);
     ck_assert(copy_settle(copy_at(0), host_at(0), &first, true));
@@ -142,8 +142,8 @@ START_TEST(a_hold_that_was_lost_and_taken_again_is_another_one)
     const uint64_t before = hold(&first, &old);
     copy_release(copy_at(0), host_at(0), &first);
     const uint64_t after = hold(&first, &old);
-    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, before), VOTE_NO);
-    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, after), VOTE_READ);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, before, false), VOTE_NO);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, after, false), VOTE_READ);
 }
 END_TEST
 
@@ -164,7 +164,8 @@ START_TEST(a_primary_that_is_replaced_undoes_what_was_not_prepared)
     const uint64_t number = hold(&first, &old);
     execute("a2");
     if (_i == 1) {
-        ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number), VOTE_PREPARED);
+        ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number, false),
+                         VOTE_PREPARED);
         fake_deliver_all(&cluster);
     }
     struct view *next = fake_next(view);
@@ -202,7 +203,7 @@ START_TEST(a_refill_brings_what_is_prepared_and_decided)
                           (struct bytes){NULL, 0}));
     number = hold(&first, &old);
     execute("a3");
-    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number), VOTE_PREPARED);
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number, false), VOTE_PREPARED);
     fake_break_stream(&cluster, 0, 1);
     fake_join(&cluster, 0, slot);
     ck_assert_int_eq(value(1), '2');
