@@ -356,7 +356,7 @@ static bool is_untouched(const struct copy *copy, const struct copy_host *host,
     case COPY_NONE:
         untouched = !copy->complete || like->settled_epoch == installed->view->settled_epoch;
         break;
-    case COPY_FOLLOWER: untouched = copy->source != COPY_PEER_NONE; break;
+    case COPY_FOLLOWER: untouched = copy->source != COPY_PEER_NONE && copy->may_serve; break;
     case COPY_PRIMARY:
         untouched = copy_leads(copy) && !copy->acting;
         for (size_t i = 0; i < copy->member_count && untouched; i++) {
@@ -415,6 +415,7 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     copy->holds = holds;
     copy->needed = placed;
     copy->may_serve = self >= 0 && view->nodes[self].status == NODE_UP;
+    copy->confirmed = copy->confirmed && copy->may_serve; /* see confirms */
     copy_attach_again(copy, host, missed);
     return TORC_OK;
 }
@@ -583,9 +584,18 @@ static enum copy_verdict receive_key(const struct copy *copy, const struct copy_
     return host->incoming_key(host->context, copy->index, &key) ? COPY_APPLIED : COPY_BROKEN;
 }
 
+/* A syncing node becomes an owner when it reports that it is confirmed. So only a confirm of its
+ * present view counts: in any view since, the sender may have dropped the node and acknowledged
+ * writes without it. A sender that still waits for the node confirms it again in each view. */
+static bool confirms(const struct copy *copy, const struct op *op)
+{
+    return (op->kind == OP_CONFIRM || (op->flags & OP_FLAG_CONFIRM) != 0) &&
+           (copy->may_serve || op->view_epoch == copy->epoch);
+}
+
 /* What we hold is whole, and all that follows comes from the sender. */
-static enum copy_verdict end_refill(struct copy *copy, uint16_t sender, uint64_t generation,
-                                    bool confirmed)
+static enum copy_verdict end_refill(struct copy *copy, const struct op *op, uint16_t sender,
+                                    uint64_t generation)
 {
     copy->source = sender;
     copy->generation = generation;
@@ -594,7 +604,7 @@ static enum copy_verdict end_refill(struct copy *copy, uint16_t sender, uint64_t
         copy->stage = COPY_JOINING;
     } else {
         copy->attached = true;
-        copy->confirmed = confirmed;
+        copy->confirmed = confirms(copy, op);
     }
     return COPY_APPLIED;
 }
@@ -613,7 +623,7 @@ static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *
     copy->complete = true;
     copy->sequence = op->sequence;
     copy->effect_epoch = op->epoch;
-    return end_refill(copy, sender, generation, (op->flags & OP_FLAG_CONFIRM) != 0);
+    return end_refill(copy, op, sender, generation);
 }
 
 /* The sender takes our copy to be equal to its own. */
@@ -626,7 +636,7 @@ static enum copy_verdict receive_keep(struct copy *copy, const struct copy_host 
         return COPY_SKIPPED;
     }
     stop_receiving(copy, host);
-    return end_refill(copy, sender, generation, (op->flags & OP_FLAG_CONFIRM) != 0);
+    return end_refill(copy, op, sender, generation);
 }
 
 /* Whether a refill that the sender made under that view is wanted. One that has been on its way
@@ -642,13 +652,14 @@ static bool may_refill(const struct copy *copy, uint16_t sender, uint64_t view_e
 }
 
 /* From now on nothing is acknowledged without us. */
-static enum copy_verdict receive_confirm(struct copy *copy, uint16_t sender, uint64_t generation)
+static enum copy_verdict receive_confirm(struct copy *copy, const struct op *op, uint16_t sender,
+                                         uint64_t generation)
 {
     if (copy->role != COPY_FOLLOWER || !copy->attached || copy->source != sender ||
         copy->generation != generation) {
         return COPY_SKIPPED;
     }
-    copy->confirmed = true;
+    copy->confirmed = confirms(copy, op);
     return COPY_APPLIED;
 }
 
@@ -656,7 +667,7 @@ static enum copy_verdict receive_refill(struct copy *copy, const struct copy_hos
                                         const struct op *op, uint16_t sender, uint64_t generation)
 {
     if (op->kind == OP_CONFIRM) {
-        return receive_confirm(copy, sender, generation);
+        return receive_confirm(copy, op, sender, generation);
     }
     if (op->kind == OP_REFILL_BEGIN) {
         stop_receiving(copy, host);

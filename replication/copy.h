@@ -14,7 +14,8 @@
  * Invariant: every owner that the view has as up holds every acknowledged write. So a primary
  * serves only while all owners are attached, and a reply waits for every attached member. A learner
  * is not waited for until it has caught up, because it may be out of reach. It calls itself ready
- * only when the primary has told it that it is waited for; only then can a view make it an owner.
+ * only when the primary has confirmed, under the present view, that it is waited for. Only then can
+ * a view make it an owner.
  */
 #ifndef TORC_REPLICATION_COPY_H
 #define TORC_REPLICATION_COPY_H
@@ -332,8 +333,9 @@ enum copy_check_result {
 enum copy_check_result copy_check(const struct copy *copy, const struct copy_host *host,
                                   struct copy_check *check, size_t budget);
 
-/* After a newer view: attaches members again whose own view may have detached them. These are the
- * members that are syncing; if this node has missed a view (`missed`), all that were attached. */
+/* After a newer view: attaches members again whose own view may have detached them, or voided their
+ * confirm. These are the members that are syncing; if this node has missed a view (`missed`), all
+ * that were attached. */
 void copy_attach_again(struct copy *copy, const struct copy_host *host, bool missed);
 
 /* ---- follower ---- */

@@ -467,6 +467,11 @@ bool copy_step(struct copy *copy, const struct copy_host *host, size_t budget)
     }
     joined = joined || host->break_serve_before_joined;
     copy->stage = joined && copy->may_serve ? copy_serving_stage(copy) : COPY_JOINING;
+    if (!copy_leads(copy)) {
+        /* The hold blocks the refill that the slot needs, and a slot that is not served ends no
+         * transaction. The transaction begins again. */
+        copy_drop_hold(copy, host);
+    }
     return more;
 }
 

@@ -74,10 +74,11 @@ set(refill_of_an_earlier_reign 2938) # arrived when its sender led the slot agai
 set(answered_and_crashed 6720)       # the owner that a leaving node relied on
 set(voter_left_after_a_crash 6850)   # before the others had noticed it: no majority was left
 set(moved_to_one_copy 7159)
+set(confirmed_in_an_older_view 9657) # and dropped by the primary since
 set(left_before_it_led 14661)        # a node left before it knew that it had the only copy
 foreach(name moved_out_of_reach woken_with_the_last_copy moved_to_a_leaving_node
         refill_of_an_earlier_reign answered_and_crashed voter_left_after_a_crash moved_to_one_copy
-        left_before_it_led)
+        confirmed_in_an_older_view left_before_it_led)
   add_test(NAME sim/cluster_${name} COMMAND sim_cluster --seed ${${name}})
 endforeach()
 # Copies that are compared all the time never differ, whatever fails.
@@ -93,6 +94,8 @@ add_test(NAME sim/cluster_transactions
          COMMAND sim_cluster --transactions --seeds ${transaction_seeds})
 # Two slots waited for each other: one for a refill, the other for the home slot's new primary.
 add_test(NAME sim/cluster_transactions_refill COMMAND sim_cluster --transactions --seed 2117)
+# A slot that had lost an owner kept its hold, and the owner's refill waited for that.
+add_test(NAME sim/cluster_transactions_joining COMMAND sim_cluster --transactions --seed 8697)
 if(NOT TORC_SANITIZE)
   # Every deliberate mistake is seen by some checker within the seeds above. variants.txt remembers
   # where; after a change of what is drawn make it anew:

@@ -391,6 +391,40 @@ START_TEST(without_its_replica_a_primary_serves_alone_and_feeds_it_again_when_it
 }
 END_TEST
 
+/* The leader may have dropped the node in any view, and acknowledged writes without it. */
+START_TEST(a_syncing_node_is_ready_only_by_a_confirm_of_its_present_view)
+{
+    const struct copy *learner = fake_copy(&cluster, 1, slot);
+    struct view *views[3] = {fake_next(view)};
+    views[0]->nodes[1].status = NODE_SYNCING;
+    views[0]->nodes[1].last_up = 5;
+    fake_seal(views[0]);
+    for (size_t i = 1; i < 3; i++) {
+        views[i] = fake_next(views[i - 1]);
+        fake_seal(views[i]);
+    }
+    begin_serving();
+    fake_install(&cluster, 0, views[0], slot, false);
+    fake_install(&cluster, 1, views[0], slot, true);
+    fake_join(&cluster, 0, slot);
+    ck_assert(copy_is_ready(learner));
+
+    fake_install(&cluster, 1, views[1], slot, false);
+    ck_assert(!copy_is_ready(learner));
+    fake_install(&cluster, 0, views[1], slot, false);
+    fake_install(&cluster, 1, views[2], slot, false);
+    fake_join(&cluster, 0, slot); /* the confirm arrives a view late */
+    ck_assert(learner->attached && !copy_is_ready(learner));
+
+    fake_install(&cluster, 0, views[2], slot, false);
+    fake_join(&cluster, 0, slot);
+    ck_assert(copy_is_ready(learner));
+    for (size_t i = 0; i < 3; i++) {
+        view_release(views[i]);
+    }
+}
+END_TEST
+
 /* It was accused, say: it counts no more as one that has everything, by its own view. Nothing is
  * written, so that nothing is refused either. */
 START_TEST(an_owner_that_is_demoted_is_attached_anew_whoever_hears_first)
@@ -533,6 +567,7 @@ int main(void)
     tcase_add_test(tcase, a_primary_that_stays_goes_on_without_asking);
     tcase_add_test(tcase,
                    without_its_replica_a_primary_serves_alone_and_feeds_it_again_when_it_syncs);
+    tcase_add_test(tcase, a_syncing_node_is_ready_only_by_a_confirm_of_its_present_view);
     tcase_add_test(tcase, an_owner_that_is_demoted_is_attached_anew_whoever_hears_first);
     tcase_add_test(tcase, a_slot_may_move_once_its_new_owners_have_all_of_it);
     tcase_add_test(tcase, a_slot_does_not_move_to_who_may_come_back);

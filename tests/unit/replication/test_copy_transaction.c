@@ -191,6 +191,18 @@ START_TEST(a_primary_that_is_replaced_undoes_what_was_not_prepared)
 }
 END_TEST
 
+START_TEST(a_slot_that_must_refill_an_owner_drops_its_hold)
+{
+    const uint64_t number = hold(&first, &old);
+    execute("a2");
+    ck_assert(_i == 0 || copy_fix_hold(copy_at(0), &first, number));
+    fake_break_stream(&cluster, 0, 1);
+    fake_join(&cluster, 0, slot);
+    expect_open('1');
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number, false), VOTE_NO);
+}
+END_TEST
+
 START_TEST(a_refill_brings_what_is_prepared_and_decided)
 {
     struct decided decided;
@@ -276,6 +288,7 @@ int main(void)
     tcase_add_test(tests, an_older_transaction_takes_the_slot);
     tcase_add_test(tests, a_hold_that_was_lost_and_taken_again_is_another_one);
     tcase_add_test(tests, a_fixed_hold_stays);
+    tcase_add_loop_test(tests, a_slot_that_must_refill_an_owner_drops_its_hold, 0, 2);
     tcase_add_loop_test(tests, a_primary_that_is_replaced_undoes_what_was_not_prepared, 0, 2);
     tcase_add_test(tests, a_refill_brings_what_is_prepared_and_decided);
     tcase_add_loop_test(tests, it_is_decided_when_all_have_voted_yes, 0, 2);
