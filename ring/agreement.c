@@ -7,6 +7,7 @@
 
 #define REPEAT_MS 60    /* before an unanswered message is sent again */
 #define GIVE_UP_MS 1500 /* before a proposal without a majority is dropped */
+#define STALE_MS 200    /* after which a proposal that waits for promises is made anew */
 #define BACKOFF_MS 40   /* after a refusal, and as much again for each one before, at random */
 #define BACKOFF_STEPS_MAX 8
 
@@ -273,9 +274,23 @@ void agreement_propose(struct agreement *agreement, const struct view *next, uin
     agreement->ballot = (struct ballot){agreement->highest_number, agreement->self};
     agreement->value_ballot = (struct ballot){0};
     set_view(&agreement->wanted, next);
+    agreement->wanted_ms = now_ms;
     set_view(&agreement->value, NULL);
     agreement->give_up_at_ms = now_ms + GIVE_UP_MS;
     begin_phase(agreement, AGREEMENT_PREPARING, false, now_ms);
+}
+
+bool agreement_is_stale(const struct agreement *agreement, uint64_t now_ms)
+{
+    return agreement->phase == AGREEMENT_PREPARING && now_ms >= agreement->wanted_ms + STALE_MS;
+}
+
+void agreement_renew(struct agreement *agreement, const struct view *next, uint64_t now_ms)
+{
+    assert(agreement->phase == AGREEMENT_PREPARING);
+    assert(next == NULL || next->epoch == instance_of(agreement));
+    set_view(&agreement->wanted, next);
+    agreement->wanted_ms = now_ms;
 }
 
 /* ---- both ---- */

@@ -75,6 +75,7 @@ struct agreement {
     struct ballot value_ballot; /* of the latter */
     uint8_t answered;           /* bit v: voter v has promised, or accepted, in this phase */
     uint64_t repeat_at_ms;      /* when to send again to those that have not answered */
+    uint64_t wanted_ms;         /* when `wanted` was made */
     uint64_t give_up_at_ms;
     uint64_t retry_at_ms; /* no new proposal before */
     unsigned failures;    /* in a row */
@@ -99,6 +100,10 @@ void agreement_restore(struct agreement *agreement, const struct ballot *promise
  * With `next` NULL it finishes a decision that another voter began. Does nothing unless
  * agreement_is_idle and this node is a voter. */
 void agreement_propose(struct agreement *agreement, const struct view *next, uint64_t now_ms);
+/* True if the proposal has waited for promises for so long that its reasons may be gone. */
+bool agreement_is_stale(const struct agreement *agreement, uint64_t now_ms);
+/* Replaces such a proposal, and keeps the promises: no voter has seen its view yet. */
+void agreement_renew(struct agreement *agreement, const struct view *next, uint64_t now_ms);
 /* True if this node may propose: it has no proposal under way, there is no decided view to take,
  * and it does not back off after a failure. */
 bool agreement_is_idle(const struct agreement *agreement, uint64_t now_ms);

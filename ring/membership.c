@@ -579,6 +579,26 @@ static struct view *raise_level(const struct membership_input *input)
     return next;
 }
 
+/* The voters stay if a majority of the new ones is unheard or late. Those may have died without
+ * being down yet, and then nobody could decide anything again. True if the voters changed. */
+static bool choose_voters(const struct membership_input *input, struct view *next)
+{
+    if (!voters_choose(next)) {
+        return false;
+    }
+    size_t heard = 0;
+    for (size_t i = 0; i < next->voter_count; i++) {
+        const int index = view_find(input->view, &next->voters[i]);
+        heard += index >= 0 && input->states[index].heard && !input->states[index].late;
+    }
+    if (heard > next->voter_count / 2) {
+        return true;
+    }
+    next->voter_count = input->view->voter_count;
+    memcpy(next->voters, input->view->voters, sizeof(next->voters));
+    return false;
+}
+
 struct view *membership_next(const struct membership_input *input)
 {
     struct view *next = view_clone(input->view);
@@ -593,7 +613,7 @@ struct view *membership_next(const struct membership_input *input)
     } else if (!changed && settled) {
         changed = begin_change(input, next);
     }
-    changed = voters_choose(next) || changed;
+    changed = choose_voters(input, next) || changed;
     if (!changed) {
         view_release(next);
         next = settled ? raise_level(input) : NULL;

@@ -29,6 +29,7 @@ struct member_fact {
 struct member_state {
     uint64_t incarnation; /* the newest that it has heard */
     bool heard;           /* it hears the node now, at that incarnation */
+    bool late;            /* but its last requests for a lease are missing */
     bool silent;          /* a majority of voters has not heard the view's incarnation of the node
                              for a lease; or that incarnation is known to be gone */
     bool accused;         /* the node holds up writes, and the voter no longer supports it */

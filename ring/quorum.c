@@ -129,10 +129,20 @@ static bool accept_or_withhold(struct quorum *quorum, const struct view *next)
     return false;
 }
 
+static const struct view *withheld_for(const struct quorum *quorum)
+{
+    return quorum->now_ms < quorum->withheld_until_ms ? quorum->withheld_for : NULL;
+}
+
 bool quorum_withholds(const struct quorum *quorum, const struct view_node *node)
 {
-    return quorum->withheld_for != NULL && quorum->now_ms < quorum->withheld_until_ms &&
-           lease_is_taken(node, quorum->withheld_for);
+    return withheld_for(quorum) != NULL && lease_is_taken(node, withheld_for(quorum));
+}
+
+const struct view *quorum_pending_view(const struct quorum *quorum)
+{
+    const struct view *accepted = quorum->agreement.accepted_view;
+    return accepted != NULL ? accepted : withheld_for(quorum);
 }
 
 static bool voters_equal(const struct view *a, const struct view *b)

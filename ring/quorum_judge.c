@@ -103,6 +103,12 @@ static bool known_gone(const struct quorum *quorum, const struct view_node *node
     return support != NULL && support->incarnation == node->incarnation && support->ended;
 }
 
+/* Long before silence takes a node down. */
+static bool is_late(const struct quorum *quorum, uint64_t heard_ms)
+{
+    return quorum->now_ms > heard_ms + quorum->view->lease_ms / 4;
+}
+
 static struct member_state judge(struct quorum *quorum, const struct view_node *node)
 {
     struct member_state state = {0};
@@ -111,6 +117,8 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     if (support != NULL) {
         state.incarnation = support->incarnation;
         state.heard = quorum_hears(quorum, &node->id);
+        state.late =
+            is_late(quorum, support->heard_ms) && !node_id_equal(&node->id, &quorum->options.self);
         state.left_epoch = support->left_incarnation == node->incarnation ? support->left_epoch : 0;
     }
     bool differs = majority_differs(quorum, node);
@@ -210,10 +218,22 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
     return next;
 }
 
+/* A majority that comes back must not decide what was right before it went away. */
+static void renew_proposal(struct quorum *quorum, struct view *next)
+{
+    const bool proposes =
+        next != NULL && quorum_may_accept(quorum, next) && view_seal_proposal(next) == TORC_OK;
+    agreement_renew(&quorum->agreement, proposes ? next : NULL, quorum->now_ms);
+    view_release(next);
+}
+
 void quorum_consider(struct quorum *quorum, const struct member_fact *facts, size_t fact_count,
                      uint64_t now_ms)
 {
     quorum->now_ms = now_ms;
+    if (agreement_is_stale(&quorum->agreement, now_ms)) {
+        renew_proposal(quorum, next_view(quorum, facts, fact_count));
+    }
     if (!quorum_may_vote(quorum) || quorum->left ||
         !agreement_is_idle(&quorum->agreement, now_ms)) {
         return;
@@ -235,12 +255,6 @@ void quorum_consider(struct quorum *quorum, const struct member_fact *facts, siz
 }
 
 /* ---- calm ---- */
-
-/* Long before silence has any consequence. */
-static bool is_late(const struct quorum *quorum, uint64_t heard_ms)
-{
-    return quorum->now_ms > heard_ms + quorum->view->lease_ms / 4;
-}
 
 static bool is_well(const struct quorum *quorum, const struct view_node *node)
 {

@@ -75,10 +75,11 @@ set(answered_and_crashed 6720)       # the owner that a leaving node relied on
 set(voter_left_after_a_crash 6850)   # before the others had noticed it: no majority was left
 set(moved_to_one_copy 7159)
 set(confirmed_in_an_older_view 9657) # and dropped by the primary since
+set(vote_went_to_a_dead_node 10871)  # by a proposal that had waited for a majority
 set(left_before_it_led 14661)        # a node left before it knew that it had the only copy
 foreach(name moved_out_of_reach woken_with_the_last_copy moved_to_a_leaving_node
         refill_of_an_earlier_reign answered_and_crashed voter_left_after_a_crash moved_to_one_copy
-        confirmed_in_an_older_view left_before_it_led)
+        confirmed_in_an_older_view vote_went_to_a_dead_node left_before_it_led)
   add_test(NAME sim/cluster_${name} COMMAND sim_cluster --seed ${${name}})
 endforeach()
 # Copies that are compared all the time never differ, whatever fails.

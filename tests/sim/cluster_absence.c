@@ -5,6 +5,7 @@
  * although the node is away, and nothing is lost. Then it comes back, or another one in its place,
  * and the cluster heals.
  */
+#include "ring/lease.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 
@@ -166,13 +167,30 @@ static void change_ring(struct trouble *trouble)
     }
 }
 
+/* True if the voters are about to take a node down: a crash would be a second fault. */
+static bool is_expelling(const struct cluster *cluster)
+{
+    const struct view *view = newest_view(cluster);
+    bool expels = false;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct view *pending = sim_pending_view(cluster->nodes[i]);
+        for (size_t j = 0; pending != NULL && j < view->node_count; j++) {
+            const struct view_node *node = &view->nodes[j];
+            expels = expels ||
+                     (node->status == NODE_UP && !node->leaving && lease_is_taken(node, pending));
+        }
+    }
+    return expels;
+}
+
 /* A node crashes that the cluster can do without at this moment. Another one with a share stays, or
  * nobody could take the slots of those that leave. */
 static void crash_one(struct trouble *trouble)
 {
     struct cluster *cluster = trouble->cluster;
     struct sim_node *node = pick(trouble);
-    if (node != NULL && count_takers(cluster, node) > 0 && check_bears_loss(cluster, node)) {
+    if (node != NULL && count_takers(cluster, node) > 0 && check_bears_loss(cluster, node) &&
+        !is_expelling(cluster)) {
         cluster_note(trouble->cluster, "trouble: %u crashes", node->index);
         trouble->down = node;
         sim_crash(node);
@@ -247,7 +265,9 @@ static void check_nodes(const struct cluster *cluster, const struct view *view, 
         if (node->state == SIM_RUNNING && node->leaving) {
             snprintf(why, size, "node %u has not left", node->index);
         }
+        /* One that is given up is never up again, and stays a member until its vote has a taker. */
         if (node->state == SIM_RUNNING &&
+            (index < 0 || !view_node_is_given_up(&view->nodes[index])) &&
             (index < 0 || node->view == NULL || view->nodes[index].status != NODE_UP ||
              node->view->epoch != view->epoch)) {
             snprintf(why, size, "node %u is not up, or behind", node->index);
@@ -301,6 +321,19 @@ static void wait_for_copies(struct trouble *trouble)
     }
 }
 
+/* wait_for_copies may have ended before a node that is to restart has stopped. */
+static void wait_for_restarts(struct trouble *trouble)
+{
+    struct cluster *cluster = trouble->cluster;
+    const uint64_t limit_us = cluster->network.now_us + LIMIT_US;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        while (cluster->failure == NULL && cluster->nodes[i]->returns &&
+               cluster->network.now_us < limit_us) {
+            run_for(trouble, STEP_US);
+        }
+    }
+}
+
 void cluster_trouble(struct cluster *cluster, unsigned round)
 {
     struct trouble trouble = {.cluster = cluster, .excused = cluster->seen.excused};
@@ -331,4 +364,5 @@ void cluster_trouble(struct cluster *cluster, unsigned round)
     if (cluster->failure == NULL && trouble.down != NULL) {
         bring_back(&trouble);
     }
+    wait_for_restarts(&trouble);
 }

@@ -106,6 +106,12 @@ static bool voters_can_spare(const struct cluster *cluster, const struct view *v
 bool cluster_can_spare(const struct cluster *cluster, const struct sim_node *lost)
 {
     uint64_t epoch = cluster->newest_epoch;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct view *pending = sim_pending_view(cluster->nodes[i]);
+        if (pending != NULL && !voters_can_spare(cluster, pending, lost)) {
+            return false;
+        }
+    }
     return voters_can_spare(cluster, cluster->views[epoch], lost) &&
            (epoch == 1 || voters_can_spare(cluster, cluster->views[epoch - 1], lost));
 }

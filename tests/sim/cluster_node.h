@@ -179,6 +179,7 @@ bool sim_read_meta(struct bytes meta, struct member_fact *fact);
 
 /* cluster_view.c: views, reports, takeovers */
 void sim_install_newer(struct sim_node *node);
+const struct view *sim_pending_view(const struct sim_node *node); /* see quorum_pending_view */
 void sim_ask_view(struct sim_node *node, uint16_t from);
 void sim_consider(struct sim_node *node);
 void sim_report(struct sim_node *node);

@@ -122,6 +122,11 @@ void sim_install_newer(struct sim_node *node)
     }
 }
 
+const struct view *sim_pending_view(const struct sim_node *node)
+{
+    return node->quorum == NULL ? NULL : quorum_pending_view(node->quorum);
+}
+
 void sim_ask_view(struct sim_node *node, uint16_t from)
 {
     sim_send(node, CHANNEL_CONTROL, &(struct packet){.to = from, .kind = PACKET_VIEW_ASK},

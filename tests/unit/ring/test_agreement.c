@@ -259,6 +259,24 @@ START_TEST(a_single_voter_decides_alone_once_it_may_accept)
 }
 END_TEST
 
+START_TEST(a_proposal_that_waits_for_promises_can_be_replaced)
+{
+    struct world world;
+    world_init(&world, 3, 1);
+    world.dead[1] = world.dead[2] = true;
+    propose(&world, 0, world.values[0]);
+    ck_assert(!agreement_is_stale(&world.nodes[0], world.now_ms));
+    run(&world, 300);
+    ck_assert(agreement_is_stale(&world.nodes[0], world.now_ms));
+    agreement_renew(&world.nodes[0], _i == 0 ? world.values[1] : NULL, world.now_ms);
+    ck_assert(!agreement_is_stale(&world.nodes[0], world.now_ms));
+    world.dead[1] = false;
+    run(&world, 300);
+    ck_assert_ptr_eq(world.decided[0], _i == 0 ? world.values[1] : NULL);
+    world_deinit(&world);
+}
+END_TEST
+
 START_TEST(a_majority_is_enough_and_less_is_not)
 {
     struct world world;
@@ -659,6 +677,7 @@ int main(void)
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, ballots_are_ordered);
     tcase_add_test(tcase, a_single_voter_decides_alone_once_it_may_accept);
+    tcase_add_loop_test(tcase, a_proposal_that_waits_for_promises_can_be_replaced, 0, 2);
     tcase_add_test(tcase, a_majority_is_enough_and_less_is_not);
     tcase_add_test(tcase, half_is_no_majority);
     tcase_add_test(tcase, answers_of_one_voter_count_once);

@@ -74,6 +74,26 @@ START_TEST(no_slot_moves_to_a_node_that_may_be_gone)
 }
 END_TEST
 
+/* Node 1 is given up, so one of the other two is to vote alone. */
+START_TEST(the_vote_does_not_go_to_a_node_that_may_be_gone)
+{
+    struct rig rig;
+    rig_init(&rig, 3);
+    CHANGE_VIEW(&rig, (view->nodes[0].status = NODE_DOWN, view->nodes[0].last_up = 9,
+                       view->nodes[0].removing = true));
+    rig.states[0].heard = false;
+    rig.states[1].heard = _i != 0;
+    rig.states[1].late = _i == 1;
+    struct view *next = membership_next(&rig.input);
+    const struct view *result = next != NULL ? next : rig.input.view;
+    const struct node_id second = id_of(2);
+    ck_assert_uint_eq(result->voter_count, _i == 2 ? 1 : 3);
+    ck_assert(view_is_voter(result, &second));
+    view_release(next);
+    rig_deinit(&rig);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("membership_leaving");
@@ -81,6 +101,7 @@ int main(void)
     tcase_add_test(tcase, one_that_left_before_it_knew_a_view_served_nothing_under_it);
     tcase_add_test(tcase, one_that_left_knowing_the_view_was_up_in_it);
     tcase_add_test(tcase, no_slot_moves_to_a_node_that_may_be_gone);
+    tcase_add_loop_test(tcase, the_vote_does_not_go_to_a_node_that_may_be_gone, 0, 3);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
