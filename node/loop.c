@@ -9,6 +9,7 @@
 #include "node/memory/intake.h"
 #include "node/memory/maintenance.h"
 #include "node/memory/memory.h"
+#include "node/memory/replica_room.h"
 #include "node/observe/observe.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
@@ -27,6 +28,7 @@
 #include "node/requests/operation_pool.h"
 #include "node/requests/refused_client.h"
 #include "node/requests/replies.h"
+#include "node/requests/room_request.h"
 #include "node/requests/unread.h"
 #include "node/scripts/script_worker.h"
 #include "node/tracking/invalidation.h"
@@ -241,6 +243,7 @@ static void set_tick(struct worker *worker)
     bool waits = worker->waiting != NULL || worker->bus_withholds;
     bool frees = deferred_free_needs_ticks(worker->node);
     bool hurry = worker->sweep_behind || intake_waits(worker->node) ||
+                 (worker->index == 0 && replica_room_is_wanted(worker->node)) ||
                  (frees && deferred_free_is_behind(worker->node)) ||
                  (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&
                   atomic_load_explicit(&worker->node->compact_pressed, memory_order_relaxed));
@@ -404,6 +407,8 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     deferred_free_tick(worker);
     if (worker->index == 0) {
         memory_follow_config(worker->node);
+        room_request_tick(worker, now_ms);
+        replica_room_tick(worker, now_ms);
     }
     intake_tick(worker, now_ms);
     large_requests_tick(worker);

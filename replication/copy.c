@@ -116,6 +116,11 @@ static struct copy_member *find_member(const struct copy *copy, uint16_t peer)
     return NULL;
 }
 
+bool copy_has_member(const struct copy *copy, uint16_t peer)
+{
+    return find_member(copy, peer) != NULL;
+}
+
 /* The members a primary feeds under a view: owners first, then those that are to be. */
 static size_t list_members(const struct copy_view *installed, uint16_t slot,
                            struct copy_member out[COPY_MEMBERS_MAX])

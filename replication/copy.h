@@ -254,6 +254,8 @@ static inline struct standing copy_standing(const struct copy *copy)
 {
     return (struct standing){copy->complete, copy->effect_epoch, copy->sequence};
 }
+/* True if this node leads the slot and sends its keys to that peer. */
+bool copy_has_member(const struct copy *copy, uint16_t peer);
 /* True if the node has carried out the view for this slot. */
 bool copy_is_ready(const struct copy *copy);
 /* The new primary asks for the slot: an acting primary stops serving it, and takes the role that

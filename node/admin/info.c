@@ -19,7 +19,6 @@
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
-#include "node/requests/unread.h"
 #include "node/scripts/library_set.h"
 #include "node/security/credentials.h"
 #include "node/tracking/tracking.h"
@@ -82,7 +81,7 @@ static void write_clients(struct buf *out, struct node *node, const struct call 
                       atomic_load_explicit(&node->blocked_clients, memory_order_relaxed),
                       atomic_load_explicit(&node->waiting_commands, memory_order_relaxed),
                       atomic_load_explicit(&node->tracking->clients, memory_order_relaxed),
-                      (unsigned long long)unread_recent_max(node),
+                      (unsigned long long)node_unread_peak(node),
                       (unsigned long long)atomic_load(&node->unread_bytes));
 }
 

@@ -403,6 +403,7 @@
     X(torc_seed)                                                                                   \
     X(torc_once)                                                                                   \
     X(torc_quorum)                                                                                 \
+    X(torc_room)                                                                                   \
     X(torc_ring_cancel)                                                                            \
     X(torc_ring_change)                                                                            \
     X(torc_settings)                                                                               \

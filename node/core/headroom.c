@@ -16,13 +16,15 @@
 #define JUDGE_MS 250
 #define AFTERMATH_MS 1000 /* for so long the copies may stay */
 #define LOOK_NS 2000000
+#define LEVEL_ROOM 1 /* feature level of torc.room */
 
 enum room { ROOM_YES, ROOM_SOON, ROOM_NEVER };
 
 struct need {
     uint64_t size;
-    uint64_t kept; /* of the led slots, which cannot be evicted meanwhile */
-    bool certain;  /* the copy is made in any case, so a part of the room is better than none */
+    uint64_t kept;  /* of the led slots, which cannot be evicted meanwhile */
+    bool certain;   /* the copy is made in any case, so a part of the room is better than none */
+    bool is_effect; /* the stream that it holds up would have to bring other nodes' evictions */
 };
 
 static uint64_t one_percent(const struct node *node)
@@ -52,6 +54,25 @@ static int64_t excess(const struct node *node, const struct need *need, uint64_t
            (int64_t)(one_percent(node) * percent);
 }
 
+/* Asks the primaries of this node's copies to evict what its own keys (`own` bytes) cannot give.
+ * False if they are not asked, or have not shrunk the copies since the last time. */
+static bool ask_primaries(struct node *node, struct headroom *claim, const struct need *need,
+                          int64_t own)
+{
+    const int64_t copied = node_kept_memory(node) - node_led_memory(node);
+    const int64_t lacking = excess(node, need, EVICT_TO_PERCENT) - own;
+    const int64_t least = (int64_t)one_percent(node);
+    const bool stuck = claim->copied != 0 && copied + least > claim->copied;
+    if (!need->certain || need->is_effect || !node_may_evict(node) || copied <= least || stuck ||
+        node_feature_level(node) < LEVEL_ROOM) {
+        return false;
+    }
+    const int64_t permille = lacking < copied ? (copied - lacking) * 999 / copied : 0;
+    claim->copied = copied;
+    atomic_store(&node->room_request, clock_monotonic_ms() * 1000 + (uint64_t)permille);
+    return true;
+}
+
 /* Tells the workers how much to evict. False if waiting is useless: then they evict nothing. */
 static bool set_ceiling(struct node *node, struct headroom *claim, const struct need *need)
 {
@@ -60,8 +81,8 @@ static bool set_ceiling(struct node *node, struct headroom *claim, const struct 
     const int64_t ceiling = atomic_load(&node->headroom_ceiling);
     const bool stuck = claim->judged_ms != 0 && ceiling != 0 && led > ceiling && led >= claim->led;
     const int64_t most = stuck ? 0 : evictable(node, need);
-    const bool useful =
-        excess(node, need, RESIDENT_PERCENT) <= most || (need->certain && most > percent);
+    const bool useful = excess(node, need, RESIDENT_PERCENT) <= most ||
+                        ask_primaries(node, claim, need, most) || (need->certain && most > percent);
     /* If compaction has not made the room after the first evictions, more of them must. */
     const int64_t wanted =
         claim->judged_ms == 0
@@ -100,6 +121,7 @@ static enum room look(struct node *node, struct headroom *claim, const struct ne
     if (claim->since_ms == 0) {
         claim->since_ms = now_ms;
         claim->judged_ms = 0;
+        claim->copied = 0;
         workers_look_again(node); /* they make the room */
     }
     const uint64_t judge_ms =
@@ -204,7 +226,8 @@ static bool make_room(struct call *call, uint64_t size)
     if (helper->headroom.can_undo || (grows && !call->inner && !call->applying)) {
         return headroom_await(helper, size, kept);
     }
-    (void)await_room(helper, (struct need){size, kept, .certain = true});
+    (void)await_room(helper,
+                     (struct need){size, kept, .certain = true, .is_effect = call->applying});
     return true;
 }
 

@@ -4,7 +4,8 @@
  * made that room, one at a time. The measure is the resident size, so earlier copies count too.
  *
  * If there will be no room, a request that can fail as a whole is refused. Other copies are made
- * anyway: plain reads, and effects at a replica.
+ * anyway: plain reads, and effects at a replica. For a read, other nodes evict too if they must:
+ * see memory/replica_room.h.
  */
 #ifndef TORC_NODE_CORE_HEADROOM_H
 #define TORC_NODE_CORE_HEADROOM_H
@@ -27,8 +28,9 @@ struct headroom {
     uint64_t since_ms;  /* when it began to wait; monotonic clock; 0 = it does not wait */
     uint64_t judged_ms; /* when it last set the ceiling for eviction */
     int64_t led;        /* node_led_memory at that time */
-    bool has_turn;      /* node->headroom_bytes is this one's */
-    bool granted;       /* of a link */
+    int64_t copied; /* size of the node's copies when it last asked their primaries; 0 = never */
+    bool has_turn;  /* node->headroom_bytes is this one's */
+    bool granted;   /* of a link */
     /* of a helper, until its task ends */
     uint64_t unasked;  /* bytes of small copies since it last asked */
     uint64_t asked_ms; /* when that ended */

@@ -164,9 +164,13 @@ struct node {
     _Atomic uint64_t intake_got;                   /* what has come of them */
     _Atomic uint64_t intake_read;                  /* read since the resident size was measured */
     _Atomic uint64_t intake_waits_until_ms;        /* one waits for room; monotonic clock */
-    _Atomic uint64_t headroom_bytes;              /* of the copy whose turn it is: see headroom.h */
-    _Atomic int64_t headroom_ceiling;             /* of node_led_memory, for that copy; 0 = none */
-    _Atomic uint64_t headroom_until_ms;           /* copies may exist until then; monotonic clock */
+    _Atomic uint64_t headroom_bytes;    /* of the copy whose turn it is: see headroom.h */
+    _Atomic int64_t headroom_ceiling;   /* of node_led_memory, for that copy; 0 = none */
+    _Atomic uint64_t headroom_until_ms; /* copies may exist until then; monotonic clock */
+    /* Of this node: a request's number * 1000 + the thousandths of its copies that may stay; 0 =
+     * none */
+    _Atomic uint64_t room_request;
+    _Atomic uint64_t replica_room_until_ms;       /* see memory/replica_room.h; monotonic clock */
     _Atomic bool intake_first[INTAKE_SOURCES];    /* one of them may exceed the total */
     _Atomic uint64_t resident_bytes;              /* of the process, when it was measured */
     _Atomic uint64_t resident_at_us;              /* monotonic clock */
@@ -249,6 +253,14 @@ static inline int64_t node_led_memory(const struct node *node)
     int64_t copied = atomic_load_explicit(&node->copied_since_bytes, memory_order_relaxed);
     int64_t led = (int64_t)atomic_load_explicit(&node->led_bytes, memory_order_relaxed);
     return led + memory - then - copied;
+}
+
+/* The most that one client has left unread in the last seconds. Any thread. */
+static inline uint64_t node_unread_peak(const struct node *node)
+{
+    const uint64_t now = atomic_load(&node->unread_peaks[0]);
+    const uint64_t before = atomic_load(&node->unread_peaks[1]);
+    return now > before ? now : before;
 }
 
 /* Counts what helpers are to do in a slot: see slot_is_busy. Any thread. */

@@ -9,6 +9,7 @@
 #include "base/attributes.h"
 #include "base/limits.h"
 #include "node/core/streams.h"
+#include "node/store/evictor.h"
 #include "ring/gossip.h"
 #include "ring/node_id.h"
 #include "ring/view.h"
@@ -29,6 +30,16 @@ struct receive_state {
     bool applying;        /* that connection applies operations */
 };
 
+/* What a replica has asked for: see memory/replica_room.h. */
+struct replica_room {
+    _Atomic uint64_t request;  /* as node->room_request */
+    _Atomic uint64_t until_ms; /* monotonic clock */
+    /* worker 0 */
+    uint64_t measured_for, measured_ms; /* the request, and when */
+    uint64_t limit, excess;             /* bytes of the slots that the replica copies */
+    struct evictor evictor;             /* its own, so that all candidates are in those slots */
+};
+
 struct peer {
     struct node_id id; /* constant */
     uint16_t index;    /* constant */
@@ -42,6 +53,8 @@ struct peer {
     _Atomic uint64_t incarnation; /* by the view; the control thread writes it */
     _Atomic uint64_t asked_epoch; /* epoch of the newest view under which it has asked this node to
                                      hand over its slots */
+
+    struct replica_room room;
 
     /* The control thread writes these. NULL = no stream to the peer. */
     _Atomic(struct replica_stream *) streams[WORKERS_MAX];

@@ -198,9 +198,10 @@ struct worker {
     unsigned compact_slot; /* where compaction goes on */
     uint64_t compact_cursor;
     uint64_t accept_paused_until_ms;
-    bool tracks_too_much;       /* more keys are tracked than allowed: see tracking_trim */
-    unsigned trim_slot;         /* where tracking_trim goes on */
-    uint64_t freed_at_us;       /* when it last freed part of a big value; monotonic clock */
+    bool tracks_too_much; /* more keys are tracked than allowed: see tracking_trim */
+    unsigned trim_slot;   /* where tracking_trim goes on */
+    uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
+    uint64_t room_request, room_request_ms; /* worker 0: the last one sent, and when */
     uint64_t memory_look_at_ms; /* worker 0: when to measure memory next; monotonic clock */
     uint64_t pause_seen_ms;     /* the last CLIENT PAUSE whose end it has noticed */
 };

@@ -1,8 +1,9 @@
 #include "node/memory/memory.h"
 
+#include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
-#include "node/memory/maintenance.h"
+#include "node/memory/evict.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/store/databases.h"
@@ -34,77 +35,16 @@
 #define COMPACT_URGENT_US 900
 #define COMPACT_PRESSED_US 350 /* of each tick of 0.75 ms, while --memory is exceeded */
 
-enum progress {
-    PROGRESS_EVICTED,
-    PROGRESS_STEP, /* nothing yet */
-    PROGRESS_NONE, /* nothing may be evicted */
-};
-
-static unsigned next_filled(const struct node *node, unsigned from)
-{
-    unsigned a = store_next_filled(node->store, from);
-    unsigned b = store_next_filled(node->incoming_store, from);
-    return a < b ? a : b;
-}
-
-/* Lets the evictor look at some keys. If the node does not serve the slot, it is skipped. */
-static enum progress look(struct worker *worker)
-{
-    struct node *node = worker->node;
-    struct evictor *evictor = &worker->evictor;
-    unsigned index = next_filled(node, evictor_slot(evictor));
-    if (index == SLOT_COUNT) {
-        index = next_filled(node, 0);
-    }
-    /* A whole round found no key that may be evicted. Half of the slots may be copies. */
-    if (index == SLOT_COUNT || evictor->fruitless >= 2 * SLOT_COUNT) {
-        evictor->fruitless = 0;
-        return PROGRESS_NONE;
-    }
-    evictor_jump(evictor, index);
-    struct slot *slot = &node->slots[index];
-    if (!slot_try_lock(slot)) {
-        evictor_skip(evictor);
-        return PROGRESS_STEP;
-    }
-    if (maintenance_may_delete(worker, slot)) {
-        evictor_look(evictor, slot_keys(slot), worker->now_wall_ms);
-    } else {
-        evictor_skip(evictor);
-    }
-    slot_unlock(slot);
-    return PROGRESS_STEP;
-}
-
-/* Deletes the best candidate, if it still is one. */
-static enum progress take(struct worker *worker)
-{
-    struct node *node = worker->node;
-    struct evictor *evictor = &worker->evictor;
-    struct slot *slot = &node->slots[evictor_choose(evictor, node->store, worker->now_wall_ms)];
-    /* A long command may be waiting for room to read this very key. */
-    if (slot_is_busy(slot) || !slot_try_lock(slot)) {
-        return PROGRESS_STEP;
-    }
-    struct keyspace *keys = slot_keys(slot);
-    const struct object *victim = maintenance_may_delete(worker, slot)
-                                      ? evictor_claim(evictor, &keys, worker->now_wall_ms)
-                                      : NULL;
-    if (victim != NULL) {
-        maintenance_delete(worker, slot, keys, victim, EVENT_EVICTED);
-        stat_add(&worker->stats.evicted, 1);
-    }
-    slot_unlock(slot);
-    if (evictor_due(evictor, node->store)) {
-        uint64_t led = atomic_load_explicit(&node->led_share_permille, memory_order_relaxed);
-        store_fit_eviction(node->store, node_key_count(node) * led / 1000);
-    }
-    return victim != NULL ? PROGRESS_EVICTED : PROGRESS_STEP;
-}
-
 static uint64_t unread(const struct node *node)
 {
     return atomic_load_explicit(&node->unread_bytes, memory_order_relaxed);
+}
+
+/* `now`, or the most that one client has left unread in the last seconds. */
+static int64_t largest_unread(const struct node *node, int64_t now)
+{
+    const int64_t recent = (int64_t)node_unread_peak(node);
+    return recent > now ? recent : now;
 }
 
 static uint64_t headroom(const struct node *node)
@@ -140,8 +80,10 @@ static int64_t led_limit(const struct node *node, uint64_t limit)
 {
     const int64_t part = (int64_t)memory_led_part(node, data_limit(node, limit));
     const int64_t replies = (int64_t)unread(node);
-    /* What was read must stay: as much as the replies, and a little more. */
-    const int64_t spare = part > replies + replies / 8 ? part - replies - replies / 8 : 0;
+    /* What was read must stay: as much as the replies had before they began to leave, and the
+     * quarter that the allocator may count on top. */
+    const int64_t read = replies > 0 ? largest_unread(node, replies) : 0;
+    const int64_t spare = part > read + read / 4 ? part - read - read / 4 : 0;
     int64_t left = part - (int64_t)passing(node) - (replies < spare ? replies : spare);
     const int64_t ceiling = atomic_load_explicit(&node->headroom_ceiling, memory_order_relaxed);
     left = ceiling != 0 && ceiling < left ? ceiling : left;
@@ -241,12 +183,13 @@ bool memory_make_room(struct worker *worker)
     struct evictor *evictor = &worker->evictor;
     evictor_begin(evictor, policy);
     unsigned evicted = 0;
+    uint64_t bytes = 0;
     for (unsigned i = 0; i < STEPS_PER_WRITE && evicted < EVICTIONS_PER_WRITE; i++) {
-        enum progress progress = evictor_must_look(evictor) ? look(worker) : take(worker);
-        if (progress == PROGRESS_NONE) {
+        const enum evict_progress progress = evict_step(worker, evictor, PEER_NONE, &bytes);
+        if (progress == EVICT_NONE) {
             return false;
         }
-        if (progress == PROGRESS_EVICTED) {
+        if (progress == EVICT_DONE) {
             evicted++;
             if (above_share(node, limit) < 0) {
                 break;

@@ -164,10 +164,3 @@ void unread_tick(struct worker *worker, uint64_t now_ms)
     }
     keep_total(worker);
 }
-
-uint64_t unread_recent_max(const struct node *node)
-{
-    uint64_t now = atomic_load(&node->unread_peaks[0]);
-    uint64_t before = atomic_load(&node->unread_peaks[1]);
-    return now > before ? now : before;
-}

@@ -29,7 +29,5 @@ bool unread_allows(const struct node *node, size_t unread);
 /* Disconnects clients that are above their soft limit for too long. If all clients together have
  * left too much for --memory, disconnects the one with the most. Call it regularly. */
 void unread_tick(struct worker *worker, uint64_t now_ms);
-/* The most that one client has left unread in the last seconds. Any thread. */
-uint64_t unread_recent_max(const struct node *node);
 
 #endif

@@ -3,11 +3,8 @@
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
 #include "node/commands/help.h"
-#include "node/core/peers.h"
 #include "node/core/worker.h"
-#include "node/requests/asker.h"
-#include "node/requests/operation.h"
-#include "node/resp/request_text.h"
+#include "node/requests/tell_others.h"
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/script_worker.h"
 
@@ -15,41 +12,6 @@
 #include <string.h>
 
 #define FEATURE_LEVEL 1 /* of nodes that know scripts */
-
-/* ---- telling the others ---- */
-
-static void forget(struct operation *operation)
-{
-    operation_destroy(operation);
-}
-
-static const struct asker nobody = {.deliver = forget, .session = asker_no_session};
-
-/* A node that misses it can still ask. */
-static void tell_others(struct worker *worker, struct bytes text, bool loaded)
-{
-    const struct node *node = worker->node;
-    const struct bytes argv[] = {BYTES_LITERAL("torc.script.add"), bytes_of(loaded ? "1" : "0"),
-                                 text};
-    const struct view *view = worker_view(worker);
-    view = view == NULL ? NULL : view_retain(view); /* starting an operation may change it */
-    for (size_t i = 0; view != NULL && i < view->node_count; i++) {
-        const bool other =
-            view->nodes[i].status == NODE_UP && !node_id_equal(&view->nodes[i].id, &node->id);
-        const struct peer *peer = other ? peers_get(node->peers, &view->nodes[i].id) : NULL;
-        struct operation *operation = peer == NULL ? NULL : operation_create(worker, &nobody);
-        if (operation != NULL) {
-            operation->command = command_find(node->commands, argv[0]);
-            operation->target = peer->index;
-            operation->protocol = 2;
-            request_append(&operation->request, 3, argv);
-            operation_start(operation);
-        }
-    }
-    if (view != NULL) {
-        view_release(view);
-    }
-}
 
 bool known_scripts_allowed(struct call *call)
 {
@@ -68,7 +30,9 @@ bool known_scripts_add(struct worker *worker, struct bytes text, bool loaded,
         return false;
     }
     if (script_cache_add(worker->node->scripts, text, script->name, loaded)) {
-        tell_others(worker, text, loaded);
+        const struct bytes argv[] = {BYTES_LITERAL("torc.script.add"), bytes_of(loaded ? "1" : "0"),
+                                     text};
+        tell_others(worker, argv, 3); /* a node that misses it can still ask */
     }
     return true;
 }

@@ -197,6 +197,8 @@ const struct command cluster_rows[] = {
      NULL},
     {"torc.swapslot", -4, WRITE | COMMAND_INTERNAL | COMMAND_ANY_KEY, ROUTE_SPLIT_OK, 1, -1, 3,
      GROUP_SERVER, torc_swapslot_command, "SWAPDB in the slots of keys.", "7.0.0", "O(1)", NULL},
+    {"torc.room", 4, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_room_command,
+     "Evicts keys for a replica that needs room.", "7.0.0", "O(1)", NULL},
     {"torc.take", -1, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_take_command,
      "Asks a node to take slots over.", "7.0.0", "O(N) where N is the number of slots.", NULL},
     {"torc.twins", -1, LOADING | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,

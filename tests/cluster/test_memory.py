@@ -151,6 +151,23 @@ def test_copies_find_room_at_a_replica_and_at_a_node_that_forwards(full_pair):
     assert max(peaks) <= 1.10
 
 
+@pytest.mark.parametrize("read", [("GET",), ("DUMP",), ("MGET", "other")], ids=lambda read: read[0])
+def test_other_nodes_evict_for_a_reply_that_the_own_keys_leave_no_room_for(new_cluster, read):
+    """Half of the node's data are copies, and most of the other half is the value itself."""
+    cluster = new_cluster(2, ["--memory", "96mb", "--threads", 2])
+    primary = cluster.primary("large")
+    client = primary.client(socket_timeout=60)
+    fill(primary, 95_000)
+    assert client.set("large", LARGE)
+    fill(primary, 8_000)
+    wait_until(lambda: all(node.resident_bytes() < 1.05 * MEMORY for node in cluster.nodes))
+    with watched(cluster.nodes) as peaks:
+        reply = last_reply(primary, [(read[0], "large", *read[1:])])
+    is_whole = LARGE in reply
+    assert is_whole and max(peaks) <= 1.10
+    assert client.exists("large") and client.dbsize() > 10_000, "no more is evicted than the reply needs"
+
+
 STORE = "redis.call('SET', KEYS[1], 'x') redis.call('SET', KEYS[#KEYS], %s)"
 
 

@@ -1,0 +1,74 @@
+#include "node/memory/evict.h"
+
+#include "node/core/peers.h"
+#include "node/core/worker.h"
+#include "node/memory/maintenance.h"
+
+static unsigned next_filled(const struct node *node, unsigned from)
+{
+    unsigned a = store_next_filled(node->store, from);
+    unsigned b = store_next_filled(node->incoming_store, from);
+    return a < b ? a : b;
+}
+
+/* Lets the evictor look at some keys. If the node does not serve the slot, it is skipped. */
+static enum evict_progress look(struct worker *worker, struct evictor *evictor, uint16_t replica)
+{
+    struct node *node = worker->node;
+    unsigned index = next_filled(node, evictor_slot(evictor));
+    if (index == SLOT_COUNT) {
+        index = next_filled(node, 0);
+    }
+    /* A whole round found no key that may be evicted. Half of the slots may be copies. */
+    if (index == SLOT_COUNT || evictor->fruitless >= 2 * SLOT_COUNT) {
+        evictor->fruitless = 0;
+        return EVICT_NONE;
+    }
+    evictor_jump(evictor, index);
+    struct slot *slot = &node->slots[index];
+    if (!slot_try_lock(slot)) {
+        evictor_skip(evictor);
+        return EVICT_MORE;
+    }
+    if (maintenance_may_delete(worker, slot) &&
+        (replica == PEER_NONE || copy_has_member(&slot->copy, replica))) {
+        evictor_look(evictor, slot_keys(slot), worker->now_wall_ms);
+    } else {
+        evictor_skip(evictor);
+    }
+    slot_unlock(slot);
+    return EVICT_MORE;
+}
+
+/* Deletes the best candidate, if it still is one. */
+static enum evict_progress take(struct worker *worker, struct evictor *evictor, uint64_t *bytes)
+{
+    struct node *node = worker->node;
+    struct slot *slot = &node->slots[evictor_choose(evictor, node->store, worker->now_wall_ms)];
+    /* A long command may be waiting for room to read this very key. */
+    if (slot_is_busy(slot) || !slot_try_lock(slot)) {
+        return EVICT_MORE;
+    }
+    struct keyspace *keys = slot_keys(slot);
+    const struct object *victim = maintenance_may_delete(worker, slot)
+                                      ? evictor_claim(evictor, &keys, worker->now_wall_ms)
+                                      : NULL;
+    if (victim != NULL) {
+        *bytes += object_memory(victim);
+        maintenance_delete(worker, slot, keys, victim, EVENT_EVICTED);
+        stat_add(&worker->stats.evicted, 1);
+    }
+    slot_unlock(slot);
+    if (evictor_due(evictor, node->store)) {
+        uint64_t led = atomic_load_explicit(&node->led_share_permille, memory_order_relaxed);
+        store_fit_eviction(node->store, node_key_count(node) * led / 1000);
+    }
+    return victim != NULL ? EVICT_DONE : EVICT_MORE;
+}
+
+enum evict_progress evict_step(struct worker *worker, struct evictor *evictor, uint16_t replica,
+                               uint64_t *bytes)
+{
+    return evictor_must_look(evictor) ? look(worker, evictor, replica)
+                                      : take(worker, evictor, bytes);
+}

@@ -1,0 +1,41 @@
+#include "node/requests/room_request.h"
+
+#include "node/core/worker.h"
+#include "node/memory/replica_room.h"
+#include "node/requests/tell_others.h"
+#include "node/resp/number.h"
+
+#define REPEAT_MS (REPLICA_ROOM_MS / 4)
+#define UNREAD_SHARE 20 /* of --memory: less than that fits into the margin */
+
+static bool needs_room(const struct node *node, uint64_t now_ms)
+{
+    return now_ms < atomic_load(&node->headroom_until_ms) ||
+           atomic_load(&node->unread_bytes) >
+               atomic_load(&node->config.memory_bytes_max) / UNREAD_SHARE;
+}
+
+void room_request_tick(struct worker *worker, uint64_t now_ms)
+{
+    struct node *node = worker->node;
+    uint64_t request = atomic_load_explicit(&node->room_request, memory_order_relaxed);
+    if (request == 0 ||
+        (request == worker->room_request && now_ms < worker->room_request_ms + REPEAT_MS)) {
+        return;
+    }
+    if (!needs_room(node, now_ms)) {
+        atomic_compare_exchange_strong(&node->room_request, &request, 0);
+        return;
+    }
+    char id[NODE_ID_TEXT_SIZE];
+    char number[NUMBER_INT64_SIZE];
+    char permille[NUMBER_INT64_SIZE];
+    node_id_format(&node->id, id);
+    const struct bytes argv[] = {BYTES_LITERAL("torc.room"),
+                                 bytes_of(id),
+                                 {number, format_uint64(number, request / 1000)},
+                                 {permille, format_uint64(permille, request % 1000)}};
+    worker->room_request = request;
+    worker->room_request_ms = now_ms;
+    tell_others(worker, argv, 4);
+}

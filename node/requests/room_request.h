@@ -1,0 +1,13 @@
+/* Asks the other nodes to shrink the slots that this one copies: see memory/replica_room.h. */
+#ifndef TORC_NODE_REQUESTS_ROOM_REQUEST_H
+#define TORC_NODE_REQUESTS_ROOM_REQUEST_H
+
+#include <stdint.h>
+
+struct worker;
+
+/* Sends node->room_request, and repeats it while large replies are in memory. Worker 0, at each
+ * tick. */
+void room_request_tick(struct worker *worker, uint64_t now_ms);
+
+#endif
