@@ -243,7 +243,8 @@ static void set_tick(struct worker *worker)
     bool waits = worker->waiting != NULL || worker->bus_withholds;
     bool frees = deferred_free_needs_ticks(worker->node);
     bool hurry = worker->sweep_behind || intake_waits(worker->node) ||
-                 (worker->index == 0 && replica_room_is_wanted(worker->node)) ||
+                 (worker->index == 0 &&
+                  atomic_load_explicit(&worker->node->evicts_for_replica, memory_order_relaxed)) ||
                  (frees && deferred_free_is_behind(worker->node)) ||
                  (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&
                   atomic_load_explicit(&worker->node->compact_pressed, memory_order_relaxed));

@@ -22,9 +22,8 @@ enum room { ROOM_YES, ROOM_SOON, ROOM_NEVER };
 
 struct need {
     uint64_t size;
-    uint64_t kept;  /* of the led slots, which cannot be evicted meanwhile */
-    bool certain;   /* the copy is made in any case, so a part of the room is better than none */
-    bool is_effect; /* the stream that it holds up would have to bring other nodes' evictions */
+    uint64_t kept; /* of the led slots, which cannot be evicted meanwhile */
+    bool certain;  /* the copy is made in any case, so a part of the room is better than none */
 };
 
 static uint64_t one_percent(const struct node *node)
@@ -54,21 +53,13 @@ static int64_t excess(const struct node *node, const struct need *need, uint64_t
            (int64_t)(one_percent(node) * percent);
 }
 
-/* Asks the primaries of this node's copies to evict what its own keys (`own` bytes) cannot give.
- * False if they are not asked, or have not shrunk the copies since the last time. */
-static bool ask_primaries(struct node *node, struct headroom *claim, const struct need *need,
-                          int64_t own)
+bool headroom_shrink_copies(struct node *node, int64_t copied, int64_t lacking)
 {
-    const int64_t copied = node_kept_memory(node) - node_led_memory(node);
-    const int64_t lacking = excess(node, need, EVICT_TO_PERCENT) - own;
-    const int64_t least = (int64_t)one_percent(node);
-    const bool stuck = claim->copied != 0 && copied + least > claim->copied;
-    if (!need->certain || need->is_effect || !node_may_evict(node) || copied <= least || stuck ||
+    if (!node_may_evict(node) || copied <= (int64_t)one_percent(node) ||
         node_feature_level(node) < LEVEL_ROOM) {
         return false;
     }
     const int64_t permille = lacking < copied ? (copied - lacking) * 999 / copied : 0;
-    claim->copied = copied;
     atomic_store(&node->room_request, clock_monotonic_ms() * 1000 + (uint64_t)permille);
     return true;
 }
@@ -81,8 +72,12 @@ static bool set_ceiling(struct node *node, struct headroom *claim, const struct 
     const int64_t ceiling = atomic_load(&node->headroom_ceiling);
     const bool stuck = claim->judged_ms != 0 && ceiling != 0 && led > ceiling && led >= claim->led;
     const int64_t most = stuck ? 0 : evictable(node, need);
-    const bool useful = excess(node, need, RESIDENT_PERCENT) <= most ||
-                        ask_primaries(node, claim, need, most) || (need->certain && most > percent);
+    bool useful = excess(node, need, RESIDENT_PERCENT) <= most;
+    if (!useful && need->certain) {
+        useful = headroom_shrink_copies(node, node_kept_memory(node) - led,
+                                        excess(node, need, EVICT_TO_PERCENT) - most) ||
+                 most > percent;
+    }
     /* If compaction has not made the room after the first evictions, more of them must. */
     const int64_t wanted =
         claim->judged_ms == 0
@@ -121,7 +116,6 @@ static enum room look(struct node *node, struct headroom *claim, const struct ne
     if (claim->since_ms == 0) {
         claim->since_ms = now_ms;
         claim->judged_ms = 0;
-        claim->copied = 0;
         workers_look_again(node); /* they make the room */
     }
     const uint64_t judge_ms =
@@ -226,8 +220,7 @@ static bool make_room(struct call *call, uint64_t size)
     if (helper->headroom.can_undo || (grows && !call->inner && !call->applying)) {
         return headroom_await(helper, size, kept);
     }
-    (void)await_room(helper,
-                     (struct need){size, kept, .certain = true, .is_effect = call->applying});
+    (void)await_room(helper, (struct need){size, kept, .certain = true});
     return true;
 }
 

@@ -4,7 +4,7 @@
  * made that room, one at a time. The measure is the resident size, so earlier copies count too.
  *
  * If there will be no room, a request that can fail as a whole is refused. Other copies are made
- * anyway: plain reads, and effects at a replica. For a read, other nodes evict too if they must:
+ * anyway: plain reads, and effects at a replica. For those, other nodes evict too if they must:
  * see memory/replica_room.h.
  */
 #ifndef TORC_NODE_CORE_HEADROOM_H
@@ -28,15 +28,18 @@ struct headroom {
     uint64_t since_ms;  /* when it began to wait; monotonic clock; 0 = it does not wait */
     uint64_t judged_ms; /* when it last set the ceiling for eviction */
     int64_t led;        /* node_led_memory at that time */
-    int64_t copied; /* size of the node's copies when it last asked their primaries; 0 = never */
-    bool has_turn;  /* node->headroom_bytes is this one's */
-    bool granted;   /* of a link */
+    bool has_turn;      /* node->headroom_bytes is this one's */
+    bool granted;       /* of a link */
     /* of a helper, until its task ends */
     uint64_t unasked;  /* bytes of small copies since it last asked */
     uint64_t asked_ms; /* when that ended */
     bool can_undo;     /* a script or a transaction runs, which fails as a whole if `refused` */
     bool refused;
 };
+
+/* Asks the primaries to shrink this node's copies, which have `copied` bytes, by `lacking` bytes.
+ * False: they cannot. Any thread. */
+bool headroom_shrink_copies(struct node *node, int64_t copied, int64_t lacking);
 
 /* For a link: true if the copy may be made now. Otherwise ask again soon. */
 bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size) TORC_MUST_USE;

@@ -167,10 +167,13 @@ struct node {
     _Atomic uint64_t headroom_bytes;    /* of the copy whose turn it is: see headroom.h */
     _Atomic int64_t headroom_ceiling;   /* of node_led_memory, for that copy; 0 = none */
     _Atomic uint64_t headroom_until_ms; /* copies may exist until then; monotonic clock */
-    /* Of this node: a request's number * 1000 + the thousandths of its copies that may stay; 0 =
-     * none */
+    /* Of this node: when it asked (monotonic ms) * 1000 + the thousandths of its copies that may
+     * stay; 0 = none */
     _Atomic uint64_t room_request;
-    _Atomic uint64_t replica_room_until_ms;       /* see memory/replica_room.h; monotonic clock */
+    _Atomic uint64_t replica_room_until_ms; /* see memory/replica_room.h; monotonic clock */
+    _Atomic bool evicts_for_replica;        /* worker 0 has more of that to do */
+    _Atomic uint64_t large_write_bytes;     /* of the last large value, while it is new; else 0 */
+    _Atomic uint64_t large_write_ms;        /* when it was stored; monotonic clock */
     _Atomic bool intake_first[INTAKE_SOURCES];    /* one of them may exceed the total */
     _Atomic uint64_t resident_bytes;              /* of the process, when it was measured */
     _Atomic uint64_t resident_at_us;              /* monotonic clock */
@@ -187,8 +190,9 @@ struct node {
     _Atomic uint64_t compact_budget_us;  /* time for compaction in each tick of a worker */
     _Atomic uint64_t memory_peak;        /* most bytes of keys and values, looked at each second */
     _Atomic uint64_t allocator_allocated, allocator_active; /* see allocator.h; each second */
-    _Atomic int64_t memory_overhead;        /* resident bytes beyond keys and values, averaged */
-    _Atomic uint32_t operations_per_second; /* commands in the last second */
+    _Atomic int64_t memory_overhead;  /* resident bytes beyond keys and values, averaged */
+    _Atomic int64_t lasting_overhead; /* the same without what large values add for some seconds */
+    _Atomic uint32_t operations_per_second;                     /* commands in the last second */
     _Atomic uint64_t bytes_in_per_second, bytes_out_per_second; /* of clients */
     _Atomic size_t copied_keys;    /* held as a replica, when last counted */
     _Atomic size_t unserved_slots; /* slots that this node leads but does not serve yet */

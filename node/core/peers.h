@@ -35,9 +35,14 @@ struct replica_room {
     _Atomic uint64_t request;  /* as node->room_request */
     _Atomic uint64_t until_ms; /* monotonic clock */
     /* worker 0 */
-    uint64_t measured_for, measured_ms; /* the request, and when */
-    uint64_t limit, excess;             /* bytes of the slots that the replica copies */
-    struct evictor evictor;             /* its own, so that all candidates are in those slots */
+    uint64_t measured_for, began_ms; /* the request that is carried out, and since when */
+    uint64_t measured_ms;
+    uint64_t limit, excess;   /* bytes of the slots that the replica copies */
+    uint64_t slot_bytes_max;  /* see struct evict_scope */
+    uint64_t spared_since_ms; /* since when requests fail for large values that are spared; 0 = none
+                                 does */
+    bool spares;
+    struct evictor evictor; /* its own, so that all candidates are in those slots */
 };
 
 struct peer {

@@ -1,8 +1,8 @@
 #include "node/memory/evict.h"
 
-#include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/memory/maintenance.h"
+#include "node/store/databases.h"
 
 static unsigned next_filled(const struct node *node, unsigned from)
 {
@@ -11,8 +11,16 @@ static unsigned next_filled(const struct node *node, unsigned from)
     return a < b ? a : b;
 }
 
+/* Slot lock held. */
+static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
+{
+    return copy_has_member(&slot->copy, scope->replica) &&
+           databases_memory(slot_keys(slot)) <= scope->slot_bytes_max;
+}
+
 /* Lets the evictor look at some keys. If the node does not serve the slot, it is skipped. */
-static enum evict_progress look(struct worker *worker, struct evictor *evictor, uint16_t replica)
+static enum evict_progress look(struct worker *worker, struct evictor *evictor,
+                                const struct evict_scope *scope)
 {
     struct node *node = worker->node;
     unsigned index = next_filled(node, evictor_slot(evictor));
@@ -30,8 +38,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor, 
         evictor_skip(evictor);
         return EVICT_MORE;
     }
-    if (maintenance_may_delete(worker, slot) &&
-        (replica == PEER_NONE || copy_has_member(&slot->copy, replica))) {
+    if (maintenance_may_delete(worker, slot) && (scope == NULL || is_in_scope(slot, scope))) {
         evictor_look(evictor, slot_keys(slot), worker->now_wall_ms);
     } else {
         evictor_skip(evictor);
@@ -66,9 +73,8 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor, 
     return victim != NULL ? EVICT_DONE : EVICT_MORE;
 }
 
-enum evict_progress evict_step(struct worker *worker, struct evictor *evictor, uint16_t replica,
-                               uint64_t *bytes)
+enum evict_progress evict_step(struct worker *worker, struct evictor *evictor,
+                               const struct evict_scope *scope, uint64_t *bytes)
 {
-    return evictor_must_look(evictor) ? look(worker, evictor, replica)
-                                      : take(worker, evictor, bytes);
+    return evictor_must_look(evictor) ? look(worker, evictor, scope) : take(worker, evictor, bytes);
 }

@@ -13,9 +13,14 @@ enum evict_progress {
     EVICT_NONE, /* nothing may be evicted */
 };
 
-/* Looks only at slots that the peer `replica` copies; PEER_NONE = at all. Adds the size of what it
- * evicts to *bytes. No slot lock may be held. */
-enum evict_progress evict_step(struct worker *worker, struct evictor *evictor, uint16_t replica,
-                               uint64_t *bytes);
+/* The slots from which keys may be evicted. */
+struct evict_scope {
+    uint16_t replica;        /* the peer that copies them */
+    uint64_t slot_bytes_max; /* larger slots are spared */
+};
+
+/* `scope` NULL = all slots. Adds the size of what it evicts to *bytes. No slot lock may be held. */
+enum evict_progress evict_step(struct worker *worker, struct evictor *evictor,
+                               const struct evict_scope *scope, uint64_t *bytes);
 
 #endif

@@ -11,11 +11,14 @@
 #define PATIENCE_MS 30000    /* a client that has waited so long gets an error */
 #define PEER_PATIENCE_MS 2000 /* then the node reads on: others wait behind it; */
 #define EFFECT_PATIENCE_MS 20 /* that is for each step, and many may wait for a replica */
-#define LOOK_SHARE 256        /* measure again after so small a part of --memory was read, */
-#define LOOK_US 2000          /* or after so long */
-#define MAKE_ROOM_US 400      /* of each tick of 0.75 ms */
+#define URGENT_PERCENT 106    /* of --memory: from there on an effect waits longer for each step */
+#define URGENT_PATIENCE_MS 200
+#define LOOK_SHARE 256   /* measure again after so small a part of --memory was read, */
+#define LOOK_US 2000     /* or after so long */
+#define MAKE_ROOM_US 400 /* of each tick of 0.75 ms */
 #define PURGE_MS 10
-#define FREED_MS 300 /* what was freed has gone back to the system by then */
+#define FREED_MS 300  /* what was freed has gone back to the system by then */
+#define ASKED_MS 5000 /* primaries that were asked for room have evicted by then */
 
 static uint64_t limit_of(const struct node *node)
 {
@@ -92,7 +95,8 @@ enum intake_answer intake_ask(struct worker *worker, struct intake_share *share,
     if (percent == 0) {
         return INTAKE_READ;
     }
-    if (size > memory_led_part(node, percent * MEMORY_SINGLE_PERCENT)) {
+    if (size > memory_led_part(node, percent * MEMORY_SINGLE_PERCENT) ||
+        (size > share->bytes && memory_never_holds(node, size))) {
         return INTAKE_REFUSE;
     }
     share->source = source;
@@ -110,7 +114,8 @@ enum intake_answer intake_ask(struct worker *worker, struct intake_share *share,
     if (fits && empty) {
         return INTAKE_READ; /* what else passes through the node takes the room */
     }
-    const bool hopeless = empty && is_alone(node, share) && now_ms > share->since_ms + FREED_MS;
+    const uint64_t hope_ms = atomic_load(&node->room_request) != 0 ? ASKED_MS : FREED_MS;
+    const bool hopeless = empty && is_alone(node, share) && now_ms > share->since_ms + hope_ms;
     return hopeless || now_ms > share->since_ms + PATIENCE_MS ? INTAKE_REFUSE : INTAKE_WAIT;
 }
 
@@ -145,7 +150,8 @@ bool intake_ask_for_effect(struct worker *worker, struct intake_share *share, ui
         return true;
     }
     note_waiting(node, share, clock_monotonic_ms());
-    return is_due(share, EFFECT_PATIENCE_MS);
+    const bool is_urgent = resident(node, 100 * percent) > percent * URGENT_PERCENT;
+    return is_due(share, is_urgent ? URGENT_PATIENCE_MS : EFFECT_PATIENCE_MS);
 }
 
 void intake_note(struct node *node, struct intake_share *share, size_t size)

@@ -1,6 +1,6 @@
 #include "node/memory/memory.h"
 
-#include "node/core/peers.h"
+#include "node/core/headroom.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/evict.h"
@@ -20,9 +20,16 @@
 #define OVERHEAD_MS 1600
 #define OVERHEAD_OVER_MS 400 /* while the process uses more than OVER_PERCENT of --memory */
 #define OVER_PERCENT 104
+#define LASTING_MS 60000 /* the lasting overhead falls at once, and rises within about so long */
+#define LARGE_IS_NEW_MS (4 * OVERHEAD_MS)
 #define UNDER_SHARE_MAX 16  /* of --memory: the overhead may be below 0 by so much */
 #define NEAR_PERCENT 90     /* of --memory: measure more closely from there on */
 #define PRESSED_PERCENT 101 /* of --memory: compact as fast as possible from there on */
+
+/* Of --memory: the primaries are asked to shrink the node's copies when it lacks so much, */
+#define LACKING_PERCENT 1
+#define LACKING_AGAIN_MS 150 /* again when their deletions have arrived, */
+#define TIGHT_PERCENT 4      /* and to keep them so while less than this is free */
 
 /* Compaction starts when so many percent of the used bytes are unused in the allocator's pages, and
  * not for fewer bytes than COMPACT_BYTES_MIN. */
@@ -61,12 +68,16 @@ static uint64_t passing(const struct node *node)
 }
 
 /* The part of --memory that is left for keys and values. */
-static uint64_t data_limit(const struct node *node, uint64_t limit)
+static uint64_t data_part(uint64_t limit, int64_t overhead)
 {
-    int64_t left =
-        (int64_t)limit - atomic_load_explicit(&node->memory_overhead, memory_order_relaxed);
+    int64_t left = (int64_t)limit - overhead;
     int64_t least = (int64_t)(limit / DATA_SHARE_MIN);
     return (uint64_t)(left > least ? left : least);
+}
+
+static uint64_t data_limit(const struct node *node, uint64_t limit)
+{
+    return data_part(limit, atomic_load_explicit(&node->memory_overhead, memory_order_relaxed));
 }
 
 uint64_t memory_led_part(const struct node *node, uint64_t bytes)
@@ -74,11 +85,23 @@ uint64_t memory_led_part(const struct node *node, uint64_t bytes)
     return bytes / 1000 * atomic_load_explicit(&node->led_share_permille, memory_order_relaxed);
 }
 
-/* The part of that for the slots that the node leads. What passes comes off it alone, because no
- * other node makes room for that. */
+/* The part of that for the slots that the node leads. Evicting for a large value raises the
+ * overhead for some seconds, and that must not cost the value itself. */
+static int64_t led_part(const struct node *node, uint64_t limit)
+{
+    const uint64_t part = memory_led_part(node, data_limit(node, limit));
+    const uint64_t large = atomic_load_explicit(&node->large_write_bytes, memory_order_relaxed);
+    if (TORC_LIKELY(large == 0) || large > memory_led_part(node, limit)) {
+        return (int64_t)part;
+    }
+    const uint64_t least = large + large / 16 + store_eviction_memory(node->store);
+    return (int64_t)(part > least ? part : least);
+}
+
+/* What passes comes off that part first. */
 static int64_t led_limit(const struct node *node, uint64_t limit)
 {
-    const int64_t part = (int64_t)memory_led_part(node, data_limit(node, limit));
+    const int64_t part = led_part(node, limit);
     const int64_t replies = (int64_t)unread(node);
     /* What was read must stay: as much as the replies had before they began to leave, and the
      * quarter that the allocator may count on top. */
@@ -107,6 +130,13 @@ bool memory_would_hold(const struct node *node, uint64_t size)
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
     return node_led_memory(node) + (int64_t)size <=
            (int64_t)memory_led_part(node, data_limit(node, limit));
+}
+
+bool memory_never_holds(const struct node *node, uint64_t size)
+{
+    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
+    const int64_t overhead = atomic_load_explicit(&node->lasting_overhead, memory_order_relaxed);
+    return allocator_block_size(size) > memory_led_part(node, data_part(limit, overhead));
 }
 
 /* Moves keys out of sparse pages, among about a thousand keys. False if there is nothing to do. */
@@ -185,7 +215,7 @@ bool memory_make_room(struct worker *worker)
     unsigned evicted = 0;
     uint64_t bytes = 0;
     for (unsigned i = 0; i < STEPS_PER_WRITE && evicted < EVICTIONS_PER_WRITE; i++) {
-        const enum evict_progress progress = evict_step(worker, evictor, PEER_NONE, &bytes);
+        const enum evict_progress progress = evict_step(worker, evictor, NULL, &bytes);
         if (progress == EVICT_NONE) {
             return false;
         }
@@ -244,6 +274,14 @@ void memory_take_stock(struct node *node)
     atomic_store_explicit(&node->led_seen_at_bytes, (uint64_t)kept, memory_order_relaxed);
 }
 
+/* Unused pages that compaction will free. */
+static int64_t compactable(const struct allocator_stats *stats)
+{
+    const int64_t unused = (int64_t)stats->active - (int64_t)stats->allocated;
+    const int64_t stays = (int64_t)stats->allocated / 100 * COMPACT_PERCENT;
+    return unused > stays ? unused - stays : 0;
+}
+
 /* `stats` is NULL if the process is far from its limit. */
 static void watch_overhead(struct node *node, int64_t resident, int64_t limit,
                            const struct allocator_stats *stats)
@@ -255,9 +293,7 @@ static void watch_overhead(struct node *node, int64_t resident, int64_t limit,
     if (stats != NULL) {
         /* Do not count unused pages as overhead, because more evictions would only create more of
          * them. Compaction frees them. */
-        int64_t unused = (int64_t)stats->active - (int64_t)stats->allocated;
-        int64_t stays = (int64_t)stats->allocated / 100 * COMPACT_PERCENT;
-        above -= unused > stays ? unused - stays : 0;
+        above -= compactable(stats);
     }
     /* The allocator counts large values as up to a quarter larger than what they take. */
     int64_t least = -limit / UNDER_SHARE_MAX;
@@ -273,6 +309,49 @@ static void watch_overhead(struct node *node, int64_t resident, int64_t limit,
     }
     overhead += overhead == 0 ? above : (above - overhead) * since_ms / window_ms;
     atomic_store_explicit(&node->memory_overhead, overhead, memory_order_relaxed);
+    int64_t lasting = atomic_load_explicit(&node->lasting_overhead, memory_order_relaxed);
+    lasting = lasting == 0 || overhead < lasting
+                  ? overhead
+                  : lasting + (overhead - lasting) * since_ms / LASTING_MS;
+    atomic_store_explicit(&node->lasting_overhead, lasting, memory_order_relaxed);
+}
+
+static int64_t arriving_effects(const struct node *node)
+{
+    return (int64_t)atomic_load_explicit(&node->intake_bytes[INTAKE_FROM_PRIMARY],
+                                         memory_order_relaxed);
+}
+
+/* By how many bytes all keys and values, requests and replies exceed their part of --memory. */
+static int64_t above_all(const struct node *node, uint64_t limit)
+{
+    return node_kept_memory(node) + (int64_t)(passing(node) + unread(node)) +
+           arriving_effects(node) - (int64_t)data_limit(node, limit);
+}
+
+bool memory_is_tight(const struct node *node)
+{
+    const uint64_t limit =
+        atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
+    return limit != 0 && above_all(node, limit) > -(int64_t)(limit / 100 * TIGHT_PERCENT);
+}
+
+/* Asks the primaries for room if the node will exceed --memory although its own keys keep to their
+ * part. Counted and resident bytes must agree on that: each of them errs at times. */
+static void watch_copies(struct node *node, int64_t resident, int64_t limit)
+{
+    const int64_t own = above_share(node, (uint64_t)limit);
+    const int64_t coming =
+        (int64_t)passing(node) + arriving_effects(node) - (int64_t)atomic_load(&node->intake_got);
+    const int64_t measured = resident - (int64_t)node_freeing(node) + coming - limit;
+    const int64_t counted = above_all(node, (uint64_t)limit);
+    const int64_t lacking = (measured < counted ? measured : counted) - (own > 0 ? own : 0);
+    const uint64_t asked_ms = atomic_load(&node->room_request) / 1000;
+    if (lacking > limit / 100 * LACKING_PERCENT &&
+        clock_monotonic_ms() >= asked_ms + LACKING_AGAIN_MS) {
+        (void)headroom_shrink_copies(
+            node, node_kept_memory(node) - node_led_memory(node) + arriving_effects(node), lacking);
+    }
 }
 
 static bool compaction_goes_on(const struct node *node)
@@ -344,6 +423,9 @@ static void watch_fragmentation(struct node *node, bool pressed,
 
 void memory_watch(struct node *node)
 {
+    if (clock_monotonic_ms() > atomic_load(&node->large_write_ms) + LARGE_IS_NEW_MS) {
+        atomic_store(&node->large_write_bytes, 0);
+    }
     if (!allocator_is_known()) {
         return;
     }
@@ -361,6 +443,9 @@ void memory_watch(struct node *node)
         atomic_store_explicit(&node->allocator_active, stats.active, memory_order_relaxed);
     }
     watch_overhead(node, resident, limit, near && known ? &stats : NULL);
+    if (near && known) {
+        watch_copies(node, resident - compactable(&stats), limit);
+    }
     if (due && known) {
         watch_fragmentation(node, pressed, &stats);
         watch_tables(node);

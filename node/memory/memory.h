@@ -27,12 +27,17 @@ bool memory_make_room(struct worker *worker) TORC_MUST_USE;
 /* True while keys and values (led, copied, and waiting to be freed) exceed what --memory leaves for
  * them. Any thread. */
 bool memory_is_short(const struct node *node);
+/* The same if they nearly do, with the effects that are arriving. Any thread. */
+bool memory_is_tight(const struct node *node);
 /* How much of `bytes` is for the slots that the node leads. Any thread. */
 uint64_t memory_led_part(const struct node *node, uint64_t bytes);
 /* The most that one command may allocate at once: this much of that part of --memory. Any thread.
  */
 #define MEMORY_SINGLE_PERCENT 80
 size_t memory_allocation_max(const struct node *node);
+/* True if a value of that size would exceed that part even alone, and be evicted at once. Any
+ * thread. */
+bool memory_never_holds(const struct node *node, uint64_t size);
 /* True if the slots that the node leads exceed their part of --memory. Any thread. */
 bool memory_is_above(const struct node *node);
 /* True if they would not with a value of `size` bytes more, were it not for what passes through the

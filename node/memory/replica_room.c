@@ -12,6 +12,10 @@
 
 #define MEASURE_MS 50
 #define EVICT_US 500 /* of a tick */
+/* Other primaries may have small keys to give. So a value that is much larger than the excess is
+ * evicted only once the replica has asked in vain for so long. */
+#define SPARED_MS 1000
+#define JUST_WRITTEN_MS 2000 /* the replica may be asking for the sake of this very value */
 
 void torc_room_command(struct call *call)
 {
@@ -30,15 +34,14 @@ void torc_room_command(struct call *call)
     atomic_store(&peer->room.request, (uint64_t)number * 1000 + (uint64_t)permille);
     atomic_store(&peer->room.until_ms, until_ms);
     atomic_store(&node->replica_room_until_ms, until_ms);
+    atomic_store(&node->evicts_for_replica, true);
     node_wake_worker(node, 0);
     reply_ok(call->reply);
 }
 
-bool replica_room_is_wanted(const struct node *node)
+static bool is_wanted(const struct node *node, uint64_t now_ms)
 {
-    const uint64_t until_ms =
-        atomic_load_explicit(&node->replica_room_until_ms, memory_order_relaxed);
-    return TORC_UNLIKELY(until_ms != 0) && clock_monotonic_ms() < until_ms;
+    return now_ms < atomic_load_explicit(&node->replica_room_until_ms, memory_order_relaxed);
 }
 
 /* The size of the slots that the peer copies. Busy ones are left out: eviction skips them too. */
@@ -55,52 +58,83 @@ static uint64_t copied_bytes(struct node *node, uint16_t peer)
     return bytes;
 }
 
+static void begin_request(struct worker *worker, struct replica_room *room, uint64_t bytes,
+                          uint64_t now_ms)
+{
+    room->limit = bytes / 1000 * (room->measured_for % 1000);
+    room->spared_since_ms = now_ms < room->began_ms + SPARED_MS / 2 ? room->spared_since_ms : 0;
+    room->began_ms = now_ms;
+    room->spares = room->spared_since_ms == 0 || now_ms < room->spared_since_ms + SPARED_MS;
+    evictor_init(&room->evictor, prng_next(&worker->prng));
+}
+
 static void measure(struct worker *worker, struct peer *peer, uint64_t now_ms)
 {
     struct replica_room *room = &peer->room;
     const uint64_t request = atomic_load(&room->request);
-    if (request == room->measured_for && now_ms < room->measured_ms + MEASURE_MS) {
+    if (request == room->measured_for && now_ms < room->measured_ms + MEASURE_MS &&
+        atomic_load(&worker->node->large_write_ms) < room->measured_ms) {
         return;
     }
     const uint64_t bytes = copied_bytes(worker->node, peer->index);
     if (request != room->measured_for) {
         room->measured_for = request;
-        room->limit = bytes / 1000 * (request % 1000);
-        evictor_init(&room->evictor, prng_next(&worker->prng));
+        begin_request(worker, room, bytes, now_ms);
     }
     room->measured_ms = now_ms;
-    room->excess = bytes > room->limit ? bytes - room->limit : 0;
+    /* A large write voids an earlier request: if the replica lacks room for it, it asks again. */
+    const uint64_t written_ms = atomic_load(&worker->node->large_write_ms);
+    const uint64_t written = atomic_load(&worker->node->large_write_bytes);
+    room->excess = bytes > room->limit && written_ms < room->began_ms ? bytes - room->limit : 0;
+    room->slot_bytes_max = room->spares ? 2 * room->excess : UINT64_MAX;
+    if (room->began_ms < written_ms + JUST_WRITTEN_MS && written <= room->slot_bytes_max) {
+        room->slot_bytes_max = written - 1;
+    }
 }
 
-static void evict_excess(struct worker *worker, struct peer *peer, uint64_t until_us)
+static void evict_excess(struct worker *worker, struct peer *peer, uint64_t now_ms)
 {
     struct replica_room *room = &peer->room;
+    const struct evict_scope scope = {peer->index, room->slot_bytes_max};
     const int policy = atomic_load_explicit(&worker->node->config.eviction, memory_order_relaxed);
+    const uint64_t until_us = clock_monotonic_us() + EVICT_US;
     enum evict_progress progress = EVICT_DONE;
     uint64_t bytes = 0;
     while (bytes < room->excess && progress != EVICT_NONE && clock_monotonic_us() < until_us) {
         if (progress == EVICT_DONE) {
             evictor_begin(&room->evictor, (enum eviction_policy)policy);
         }
-        progress = evict_step(worker, &room->evictor, peer->index, &bytes);
+        progress = evict_step(worker, &room->evictor, &scope, &bytes);
     }
-    room->excess = bytes < room->excess && progress != EVICT_NONE ? room->excess - bytes : 0;
+    if (progress == EVICT_NONE) {
+        room->spared_since_ms = room->spared_since_ms == 0 ? now_ms : room->spared_since_ms;
+        room->limit += room->excess - bytes; /* what was spared is no debt */
+        room->excess = 0;
+    } else if (bytes >= room->excess) {
+        room->spared_since_ms = 0;
+        room->spares = true;
+        room->excess = 0;
+    } else {
+        room->excess -= bytes;
+    }
 }
 
 void replica_room_tick(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
-    if (!replica_room_is_wanted(node)) {
-        /* Saves reading the clock. A request that this overwrites is repeated soon. */
-        atomic_store_explicit(&node->replica_room_until_ms, 0, memory_order_relaxed);
-        return;
-    }
-    const size_t count = atomic_load_explicit(&node->peers->count, memory_order_acquire);
-    for (size_t i = 0; i < count && node_may_evict(node); i++) {
+    const size_t count =
+        is_wanted(node, now_ms) && node_may_evict(node) ? atomic_load(&node->peers->count) : 0;
+    bool more = false;
+    for (size_t i = 0; i < count; i++) {
         struct peer *peer = peers_at(node->peers, (uint16_t)i);
-        if (now_ms < atomic_load(&peer->room.until_ms)) {
-            measure(worker, peer, now_ms);
-            evict_excess(worker, peer, clock_monotonic_us() + EVICT_US);
+        if (now_ms >= atomic_load(&peer->room.until_ms)) {
+            continue;
         }
+        measure(worker, peer, now_ms);
+        if (peer->room.excess > 0) {
+            evict_excess(worker, peer, now_ms);
+        }
+        more = more || peer->room.excess > 0;
     }
+    atomic_store_explicit(&node->evicts_for_replica, more, memory_order_relaxed);
 }

@@ -13,6 +13,8 @@
 extern int mallctl(const char *name, void *old, size_t *old_size, void *new, size_t new_size)
     __attribute__((weak));
 
+extern size_t nallocx(size_t size, int flags) __attribute__((weak));
+
 extern void malloc_stats_print(void (*write)(void *context, const char *text), void *context,
                                const char *options) __attribute__((weak));
 
@@ -67,6 +69,11 @@ bool allocator_stats(struct allocator_stats *stats)
     const uint64_t untouched = known ? untouched_bytes() : 0;
     stats->active -= untouched < stats->active ? untouched : 0;
     return known;
+}
+
+uint64_t allocator_block_size(uint64_t size)
+{
+    return nallocx != NULL && size > 0 ? nallocx(size, 0) : size;
 }
 
 void allocator_describe(void (*write)(void *context, const char *text), void *context)

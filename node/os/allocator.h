@@ -23,6 +23,8 @@ void allocator_describe(void (*write)(void *context, const char *text), void *co
 void allocator_purge(void);
 /* The process's resident memory in bytes; 0 without /proc. Any thread. */
 uint64_t allocator_resident_bytes(void);
+/* The size at which a block of so many bytes is counted: up to a quarter more. */
+uint64_t allocator_block_size(uint64_t size);
 /* Returns the blocks in this thread's cache to their pages, which they may keep from being freed.
  */
 void allocator_flush_thread(void);

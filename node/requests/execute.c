@@ -413,6 +413,8 @@ static void protect_large_value(const struct call *call)
     struct object *object =
         keyspace_find(call->keys, call->argv[call->command->first_key], call->hash);
     if (object != NULL && object_memory(object) >= INTAKE_SIZE_MIN) {
+        atomic_store(&call->worker->node->large_write_ms, clock_monotonic_ms());
+        atomic_store(&call->worker->node->large_write_bytes, object_memory(object));
         keyspace_touch(call->keys, object, call->now_ms);
         keyspace_touch(call->keys, object, call->now_ms);
     }

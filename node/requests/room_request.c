@@ -1,18 +1,18 @@
 #include "node/requests/room_request.h"
 
 #include "node/core/worker.h"
+#include "node/memory/memory.h"
 #include "node/memory/replica_room.h"
 #include "node/requests/tell_others.h"
 #include "node/resp/number.h"
 
 #define REPEAT_MS (REPLICA_ROOM_MS / 4)
-#define UNREAD_SHARE 20 /* of --memory: less than that fits into the margin */
+#define HELD_MS 10000 /* then the primaries may try whether their slots can grow again */
 
-static bool needs_room(const struct node *node, uint64_t now_ms)
+static bool needs_room(const struct node *node, uint64_t asked_ms, uint64_t now_ms)
 {
     return now_ms < atomic_load(&node->headroom_until_ms) ||
-           atomic_load(&node->unread_bytes) >
-               atomic_load(&node->config.memory_bytes_max) / UNREAD_SHARE;
+           (now_ms < asked_ms + HELD_MS && memory_is_tight(node));
 }
 
 void room_request_tick(struct worker *worker, uint64_t now_ms)
@@ -23,7 +23,7 @@ void room_request_tick(struct worker *worker, uint64_t now_ms)
         (request == worker->room_request && now_ms < worker->room_request_ms + REPEAT_MS)) {
         return;
     }
-    if (!needs_room(node, now_ms)) {
+    if (request == worker->room_request && !needs_room(node, request / 1000, now_ms)) {
         atomic_compare_exchange_strong(&node->room_request, &request, 0);
         return;
     }

@@ -6,7 +6,7 @@
 
 struct worker;
 
-/* Sends node->room_request, and repeats it while large replies are in memory. Worker 0, at each
+/* Sends node->room_request, and repeats it while memory is tight. Worker 0, at each
  * tick. */
 void room_request_tick(struct worker *worker, uint64_t now_ms);
 

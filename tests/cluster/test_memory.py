@@ -168,6 +168,36 @@ def test_other_nodes_evict_for_a_reply_that_the_own_keys_leave_no_room_for(new_c
     assert client.exists("large") and client.dbsize() > 10_000, "no more is evicted than the reply needs"
 
 
+def test_large_values_that_gather_at_one_replica_find_room(new_cluster):
+    """Each primary keeps to its part, but one node leads a large value and copies two more."""
+    cluster = new_cluster(3, ["--memory", "96mb", "--threads", 2])
+    crowded = cluster[0]
+    table = cluster.primaries()
+    fill(crowded, 140_000)
+
+    def is_copied(slot):
+        return crowded.kept_raw().command("CLUSTER", "COUNTKEYSINSLOT", slot) > 0
+
+    keys = [key_for(lambda slot: table[slot] is node and is_copied(slot)) for node in cluster.nodes[::-1]]
+    wait_until(lambda: all(node.resident_bytes() < 1.05 * MEMORY for node in cluster.nodes))
+    client = crowded.client(socket_timeout=60)
+    with watched(cluster.nodes) as peaks:
+        for key in keys:
+            assert client.set(key, LARGE)
+            is_whole = client.get(key) == LARGE
+            assert is_whole, "what was answered OK is there"
+    assert max(peaks) <= 1.10
+    wait_until(lambda: all(node.resident_bytes() <= 1.02 * MEMORY for node in cluster.nodes), 2)
+
+
+def test_a_value_that_would_be_evicted_at_once_is_refused(new_cluster):
+    """With three copies a node has too little for a quarter of its memory among the keys that it leads."""
+    cluster = new_cluster(3, ["--memory", "92mb", "--threads", 1, "--copies", 3])
+    fill(cluster[0], 10_000)
+    assert "OOM" in str(last_reply(cluster[0], [("SET", "large", LARGE)]))
+    assert cluster[0].client().dbsize() == 10_000
+
+
 STORE = "redis.call('SET', KEYS[1], 'x') redis.call('SET', KEYS[#KEYS], %s)"
 
 

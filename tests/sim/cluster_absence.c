@@ -262,7 +262,7 @@ static void check_nodes(const struct cluster *cluster, const struct view *view, 
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct sim_node *node = cluster->nodes[i];
         int index = view_find(view, &node->id);
-        if (node->state == SIM_RUNNING && node->leaving) {
+        if (node->state == SIM_RUNNING && node->leaving && count_takers(cluster, node) > 0) {
             snprintf(why, size, "node %u has not left", node->index);
         }
         /* One that is given up is never up again, and stays a member until its vote has a taker. */
