@@ -132,6 +132,11 @@ bool memory_would_hold(const struct node *node, uint64_t size)
            (int64_t)memory_led_part(node, data_limit(node, limit));
 }
 
+bool memory_is_only_crowded(const struct node *node)
+{
+    return node_may_evict(node) && (memory_would_hold(node, 0) || node_has_busy_slots(node));
+}
+
 bool memory_never_holds(const struct node *node, uint64_t size)
 {
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);

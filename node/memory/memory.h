@@ -43,8 +43,12 @@ bool memory_is_above(const struct node *node);
 /* True if they would not with a value of `size` bytes more, were it not for what passes through the
  * node. Any thread. */
 bool memory_would_hold(const struct node *node, uint64_t size);
-/* Does the same without a write, because the room for keys and values may shrink by itself. Call it
- * often. */
+/* True if small writes need not be refused although memory_make_room fails: the policy evicts, but
+ * for the moment large requests or replies take the room, or a long command holds the keys. Any
+ * thread. */
+bool memory_is_only_crowded(const struct node *node);
+/* Does what memory_make_room does without a write, because the room for keys and values may shrink
+ * by itself. Call it often. */
 void memory_keep_within(struct worker *worker);
 /* Call this for a new view. If the part of --memory for led slots has grown, the change holds at
  * once, so that writes to new slots are not refused. If it has shrunk, it changes at the next

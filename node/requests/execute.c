@@ -399,11 +399,12 @@ enum executed execute_place_large(struct worker *worker, const struct execution 
     return where;
 }
 
-/* True if there is room for a large request, which was kept while it arrived. */
-static bool has_kept_room(const struct worker *worker, const struct execution *execution)
+/* Nothing can be evicted. True if the write fits all the same, once the large requests and replies
+ * have passed that take the room now. A large request is among those itself. */
+static bool fits_afterwards(const struct worker *worker, const struct execution *execution)
 {
-    return execution->intake != NULL && execution->intake->bytes > 0 &&
-           memory_would_hold(worker->node, execution->intake->bytes);
+    const uint64_t size = execution->intake != NULL ? execution->intake->bytes : 0;
+    return size > 0 ? memory_would_hold(worker->node, size) : memory_is_only_crowded(worker->node);
 }
 
 /* A large value may exceed all the room for keys that are new, and would be evicted at once. So it
@@ -451,7 +452,7 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
     const struct command *command = execution->command;
     struct slot *slot = &worker->node->slots[execution->slot];
     bool no_memory = (command->flags & COMMAND_DENYOOM) != 0 && !memory_make_room(worker) &&
-                     !(by_helper && has_kept_room(worker, execution));
+                     !fits_afterwards(worker, execution);
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
 

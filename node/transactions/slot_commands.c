@@ -150,7 +150,9 @@ void torc_transaction_run_command(struct call *call)
         reply_error(call->reply, "ERR the slot's node does not know this command");
         return;
     }
-    const bool has_room = (command->flags & COMMAND_DENYOOM) == 0 || memory_make_room(call->worker);
+    const bool has_room = (command->flags & COMMAND_DENYOOM) == 0 ||
+                          memory_make_room(call->worker) ||
+                          memory_is_only_crowded(call->worker->node);
     const int64_t waits =
         slot_is_worth_waiting(call->worker->node, slot) ? STEP_WAITS_LONG : STEP_WAITS;
     if (!slot_enter(call->worker, slot)) {

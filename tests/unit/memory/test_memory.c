@@ -130,6 +130,19 @@ START_TEST(one_big_victim_is_enough)
 }
 END_TEST
 
+START_TEST(large_requests_that_pass_are_no_reason_to_refuse_small_writes)
+{
+    const uint64_t bytes = 4 * node_memory(&fake->node);
+    limit(_i == 0 ? EVICTION_LRU : EVICTION_NONE);
+    atomic_store(&fake->node.config.memory_bytes_max, bytes);
+    atomic_store(&fake->node.intake_bytes[INTAKE_FROM_PEER], bytes);
+    for (unsigned calls = 0; memory_make_room(&fake->worker); calls++) {
+        ck_assert_uint_lt(calls, CALLS_MAX);
+    }
+    ck_assert_int_eq(memory_is_only_crowded(&fake->node), _i == 0);
+}
+END_TEST
+
 START_TEST(what_waits_is_no_reason_to_refuse)
 {
     limit(EVICTION_NONE);
@@ -182,6 +195,7 @@ int main(void)
     tcase_add_test(tests, what_waits_is_freed_before_anything_is_evicted);
     tcase_add_test(tests, stock_taken_meanwhile_changes_nothing);
     tcase_add_test(tests, one_big_victim_is_enough);
+    tcase_add_loop_test(tests, large_requests_that_pass_are_no_reason_to_refuse_small_writes, 0, 2);
     tcase_add_test(tests, what_waits_is_no_reason_to_refuse);
     tcase_add_test(tests, who_is_busy_frees_for_as_long_while_memory_is_short);
     tcase_add_test(tests, ticks_free_it_all);
