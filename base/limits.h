@@ -156,6 +156,10 @@ static_assert(REQUEST_INLINE_SIZE_MAX < REQUEST_BULK_SIZE_MAX,
               "inline requests are the small ones");
 static_assert(REQUEST_ARGUMENTS_LEVEL_0 <= REQUEST_ARGUMENTS_MAX, "limits only rise");
 
+/* Keys of one WATCH, and of a command that waits in several slots. A worker spends about a
+ * microsecond on each, and serves nobody else meanwhile. */
+#define WAITED_KEYS_MAX 100000
+
 /* Scripts that EVALSHA can name: so many that only EVAL has brought, as in Redis 7.4; and the size
  * of all texts together. */
 #define SCRIPTS_OF_EVAL_MAX 500

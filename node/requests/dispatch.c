@@ -2,6 +2,7 @@
 #include "node/requests/instead.h"
 
 #include "base/error.h"
+#include "base/limits.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/core/filter.h"
@@ -26,6 +27,7 @@
 #include "node/resp/request_text.h"
 #include "ring/slot.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -212,11 +214,11 @@ static bool refuse(struct connection *connection, const struct prepared *prepare
     return true;
 }
 
-static void reply_crossslot(struct worker *worker, const struct execution *execution)
+static void refuse_keys(struct worker *worker, const struct execution *execution, const char *error)
 {
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = execution->protocol};
     size_t before = buf_size(writer.out);
-    reply_error(&writer, CROSSSLOT_ERROR);
+    reply_error(&writer, "%s", error);
     count_refusal(worker, execution->command, before);
 }
 
@@ -259,6 +261,26 @@ static bool waits_behind_last(const struct execution *execution)
     return false;
 }
 
+static void wait_for_keys(struct connection *connection, const struct execution *execution)
+{
+    static_assert(WAITED_KEYS_MAX == 100000, "the error names it");
+    const struct command *command = execution->command;
+    const size_t keys =
+        command_keys_end(command, execution->argv, execution->argc) - (size_t)command->first_key;
+    const bool too_long = execution->argc > REQUEST_ARGUMENTS_LEVEL_0;
+    const bool crosses =
+        !too_long && !keys_in_one_slot(command, execution->argv, execution->argc, execution->slot);
+    if (crosses && !may_cross(connection)) {
+        refuse_keys(connection->worker, execution, CROSSSLOT_ERROR);
+    } else if (too_long || (crosses && keys > WAITED_KEYS_MAX)) {
+        refuse_keys(connection->worker, execution,
+                    "ERR a blocking command may have 1048576 arguments, and 100000 keys if they "
+                    "are in several slots");
+    } else {
+        begin_blocking(connection, execution, crosses || waits_behind_last(execution));
+    }
+}
+
 /* Handles WAIT, which has no keys and waits for replicas, and the commands that wait for values. */
 static void carry_out_blocking(struct connection *connection, struct execution *execution)
 {
@@ -273,13 +295,7 @@ static void carry_out_blocking(struct connection *connection, struct execution *
         execute_local(worker, execution);
         replies_seal_late(connection, worker->wait_ms);
     } else {
-        const bool crosses = !keys_in_one_slot(execution->command, execution->argv, execution->argc,
-                                               execution->slot);
-        if (crosses && !may_cross(connection)) {
-            reply_crossslot(worker, execution);
-        } else {
-            begin_blocking(connection, execution, crosses || waits_behind_last(execution));
-        }
+        wait_for_keys(connection, execution);
     }
 }
 
@@ -422,7 +438,7 @@ static void carry_out_together(struct connection *connection, const struct execu
     struct bytes *argv =
         may_cross(connection) ? malloc((execution->argc + 2) * sizeof(*argv)) : NULL;
     if (argv == NULL) {
-        reply_crossslot(worker, execution);
+        refuse_keys(worker, execution, CROSSSLOT_ERROR);
         return;
     }
     argv[0] = together_name(command);

@@ -1,4 +1,5 @@
 #include "base/error.h"
+#include "base/limits.h"
 #include "node/access/access_filter.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
@@ -443,6 +444,10 @@ void watch_command(struct call *call)
     }
     if (node_feature_level(node) < FEATURE_LEVEL) {
         reply_error(call->reply, "ERR WATCH waits until all nodes of the cluster run this release");
+        return;
+    }
+    if (call->argc - 1 > WAITED_KEYS_MAX) {
+        reply_error(call->reply, "ERR one WATCH may have %d keys", WAITED_KEYS_MAX);
         return;
     }
     struct bytes *argv = instead_begin(call->worker, "torc.state", call->argc, &watch_asker);

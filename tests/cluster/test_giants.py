@@ -249,3 +249,14 @@ def test_a_long_command_on_small_values_of_several_slots_leaves_the_worker(new_c
     client.mset({"a": "x" * 11_000, "b": "xy" * 5_500})
     assert client.execute_command("LCS", "a", "b", "LEN") == 5_500
     assert client.info("everything")["transactions_restarted"] == 1
+
+
+def test_waiting_for_so_many_keys_that_it_would_stall_a_worker_is_refused(new_cluster):
+    keys = [b"k%d" % i for i in range(100_001)]
+    with new_cluster(1)[0].raw(limit=60) as raw:
+        assert "may have 100000 keys" in str(raw.command("WATCH", *keys))
+        assert raw.command("WATCH", *keys[1:]) == b"OK"
+        assert "100000 keys" in str(raw.command("BLPOP", *keys, 0))
+        assert "1048576 arguments" in str(raw.command("BLPOP", *[b"k"] * (1 << 20), 0))
+        assert raw.command("RPUSH", keys[-1], "value") == 1
+        assert raw.command("BLPOP", *keys[1:], 1) == [keys[-1], b"value"]
