@@ -234,13 +234,15 @@ void settings_agreement_install(struct settings_agreement *agreement, const stru
     agreement->now_ms = now_ms;
     if (!listed || !stays_listed(agreement, before, view)) {
         agreement->current = false;
+        agreement->is_witness = false;
         agreement->listed_epoch = view->epoch;
     }
     /* Without settings in common a node cannot miss a change. */
     agreement->current = agreement->current || (listed && !shared);
     agreement->listed = listed;
-    agreement->begins =
+    const bool begins =
         before == NULL ? view->epoch == 1 : !agreement->shared && view->epoch == before->epoch + 1;
+    agreement->is_witness = listed && shared && (begins || agreement->is_witness);
     agreement->shared = shared;
     agreement->view = view_retain(view);
     agreement->ask_at_ms = 0;

@@ -47,7 +47,6 @@ struct settings_order {
 
 struct settings_lead {
     uint64_t reign;                  /* 0 = another node leads */
-    bool founds;                     /* no leader was before this one */
     bool taken;                      /* the newest set is known, and this node's own */
     const struct settings *best;     /* while it is asked for: the newest so far; retained */
     struct settings_number settled;  /* newest set that every member has */
@@ -86,7 +85,7 @@ struct settings_agreement {
     uint64_t now_ms;  /* of the last call */
     bool connected;
     bool shared;
-    bool begins;             /* the present view is the first with settings: no leader was before */
+    bool is_witness;         /* listed without a break since the first view with settings */
     const struct view *view; /* retained; NULL before the first */
 
     const struct settings *settings; /* newest here; retained */

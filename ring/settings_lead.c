@@ -135,7 +135,6 @@ void settings_lead_install(struct settings_agreement *agreement, const struct vi
     }
     if (lead->reign == 0) {
         lead->reign = view->epoch;
-        lead->founds = agreement->begins;
         lead->best = settings_retain(agreement->settings);
         lead->settled = (struct settings_number){0};
         agreement->reign_heard = lead->reign;
@@ -143,10 +142,12 @@ void settings_lead_install(struct settings_agreement *agreement, const struct vi
 }
 
 /* If no node that has answered has a set, those that are new in the cluster may be the only ones
- * left. Then somebody who is down has it, unless this is the first leader. */
-static bool must_hear(const struct settings_lead *lead, const struct settings_member *member)
+ * left. Then somebody who is down has it, unless every leader so far has waited for this node. */
+static bool must_hear(const struct settings_agreement *agreement,
+                      const struct settings_member *member)
 {
-    return member->listed || (lead->best->number.reign == 0 && !lead->founds && !member->given_up);
+    return member->listed ||
+           (agreement->lead.best->number.reign == 0 && !agreement->is_witness && !member->given_up);
 }
 
 /* True if every member that is not down has answered, and a majority of the voters. After a restart
@@ -159,7 +160,7 @@ static bool has_heard_enough(const struct settings_agreement *agreement)
     for (size_t i = 0; i < lead->member_count && all; i++) {
         const struct settings_member *member = &lead->members[i];
         bool heard = member->heard || is_self(agreement, member);
-        all = heard || !must_hear(lead, member);
+        all = heard || !must_hear(agreement, member);
         voters += heard && member->voter;
     }
     return (all && voters > agreement->view->voter_count / 2) ||
@@ -461,7 +462,7 @@ static bool offer(struct settings_agreement *agreement, struct settings_member *
 static bool question(struct settings_agreement *agreement, struct settings_member *member,
                      struct settings_wire *wire)
 {
-    if (member->heard || !(member->voter || must_hear(&agreement->lead, member)) ||
+    if (member->heard || !(member->voter || must_hear(agreement, member)) ||
         agreement->now_ms < member->send_at_ms) {
         return false;
     }

@@ -90,6 +90,8 @@ add_test(NAME sim/cluster_compare_moved_to_one_that_goes COMMAND sim_cluster --c
 add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds})
 # The first settings waited for nodes that a ring change replaced, and the change for the settings.
 add_test(NAME sim/cluster_settings_in_a_change COMMAND sim_cluster --settings --seed 2323)
+# The first leader left before there were settings, and the next one waited for a node that was down.
+add_test(NAME sim/cluster_settings_second_leader COMMAND sim_cluster --settings --seed 9657)
 # Transactions over several slots happen as if one after the other, whatever fails.
 add_test(NAME sim/cluster_transactions
          COMMAND sim_cluster --transactions --seeds ${transaction_seeds})
