@@ -39,10 +39,9 @@ struct replica_room {
     uint64_t measured_ms;
     uint64_t limit, excess;   /* bytes of the slots that the replica copies */
     uint64_t slot_bytes_max;  /* see struct evict_scope */
-    uint64_t spared_since_ms; /* since when requests fail for large values that are spared; 0 = none
-                                 does */
-    bool spares;
-    struct evictor evictor; /* its own, so that all candidates are in those slots */
+    uint64_t spared_since_ms; /* requests have failed for spared slots since then; 0 = none has */
+    bool spares;              /* large slots */
+    struct evictor evictor;   /* its own, so that all candidates are in those slots */
 };
 
 struct peer {

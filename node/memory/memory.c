@@ -85,13 +85,19 @@ uint64_t memory_led_part(const struct node *node, uint64_t bytes)
     return bytes / 1000 * atomic_load_explicit(&node->led_share_permille, memory_order_relaxed);
 }
 
-/* The part of that for the slots that the node leads. Evicting for a large value raises the
+static uint64_t lasting_led_part(const struct node *node, uint64_t limit)
+{
+    const int64_t overhead = atomic_load_explicit(&node->lasting_overhead, memory_order_relaxed);
+    return memory_led_part(node, data_part(limit, overhead));
+}
+
+/* The part of --memory for the slots that the node leads. Evicting for a large value raises the
  * overhead for some seconds, and that must not cost the value itself. */
 static int64_t led_part(const struct node *node, uint64_t limit)
 {
     const uint64_t part = memory_led_part(node, data_limit(node, limit));
     const uint64_t large = atomic_load_explicit(&node->large_write_bytes, memory_order_relaxed);
-    if (TORC_LIKELY(large == 0) || large > memory_led_part(node, limit)) {
+    if (TORC_LIKELY(large == 0) || large > lasting_led_part(node, limit)) {
         return (int64_t)part;
     }
     const uint64_t least = large + large / 16 + store_eviction_memory(node->store);
@@ -140,8 +146,7 @@ bool memory_is_only_crowded(const struct node *node)
 bool memory_never_holds(const struct node *node, uint64_t size)
 {
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    const int64_t overhead = atomic_load_explicit(&node->lasting_overhead, memory_order_relaxed);
-    return allocator_block_size(size) > memory_led_part(node, data_part(limit, overhead));
+    return node_may_evict(node) && allocator_block_size(size) > lasting_led_part(node, limit);
 }
 
 /* Moves keys out of sparse pages, among about a thousand keys. False if there is nothing to do. */

@@ -39,9 +39,11 @@ void torc_room_command(struct call *call)
     reply_ok(call->reply);
 }
 
+/* A node without a limit evicts nothing, not even for others. */
 static bool is_wanted(const struct node *node, uint64_t now_ms)
 {
-    return now_ms < atomic_load_explicit(&node->replica_room_until_ms, memory_order_relaxed);
+    return now_ms < atomic_load_explicit(&node->replica_room_until_ms, memory_order_relaxed) &&
+           atomic_load(&node->config.memory_bytes_max) != 0 && node_may_evict(node);
 }
 
 /* The size of the slots that the peer copies. Busy ones are left out: eviction skips them too. */
@@ -87,7 +89,8 @@ static void measure(struct worker *worker, struct peer *peer, uint64_t now_ms)
     const uint64_t written = atomic_load(&worker->node->large_write_bytes);
     room->excess = bytes > room->limit && written_ms < room->began_ms ? bytes - room->limit : 0;
     room->slot_bytes_max = room->spares ? 2 * room->excess : UINT64_MAX;
-    if (room->began_ms < written_ms + JUST_WRITTEN_MS && written <= room->slot_bytes_max) {
+    if (room->began_ms < written_ms + JUST_WRITTEN_MS && written > 0 &&
+        written <= room->slot_bytes_max) {
         room->slot_bytes_max = written - 1;
     }
 }
@@ -122,8 +125,7 @@ static void evict_excess(struct worker *worker, struct peer *peer, uint64_t now_
 void replica_room_tick(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
-    const size_t count =
-        is_wanted(node, now_ms) && node_may_evict(node) ? atomic_load(&node->peers->count) : 0;
+    const size_t count = is_wanted(node, now_ms) ? atomic_load(&node->peers->count) : 0;
     bool more = false;
     for (size_t i = 0; i < count; i++) {
         struct peer *peer = peers_at(node->peers, (uint16_t)i);

@@ -288,3 +288,13 @@ def test_what_can_never_fit_is_refused_without_evicting(full_node):
         assert str(raw.reply()).startswith("OOM")
         assert raw.command("PING") == b"PONG"
     assert client.dbsize() > before / 2
+
+
+def test_a_node_without_a_limit_evicts_nothing_for_a_replica(new_cluster):
+    cluster = new_cluster(1, ["--threads", 1])
+    cluster.add("--memory", "32mb")
+    cluster.wait_formed()
+    table = cluster.primaries()
+    for _ in range(3):  # the replica asks for room from the first round on
+        fill(cluster[0], 80_000, lambda slot: table[slot] is cluster[0])
+    assert cluster[0].client().info("stats")["evicted_keys"] == 0
