@@ -171,6 +171,7 @@ struct node {
      * stay; 0 = none */
     _Atomic uint64_t room_request;
     _Atomic uint64_t replica_room_until_ms; /* see memory/replica_room.h; monotonic clock */
+    _Atomic uint64_t slots_move_until_ms;   /* copies may exist twice until then; monotonic clock */
     _Atomic bool evicts_for_replica;        /* worker 0 has more of that to do */
     _Atomic uint64_t large_write_bytes;     /* of the last large value, while it is new; else 0 */
     _Atomic uint64_t large_write_ms;        /* when it was stored; monotonic clock */

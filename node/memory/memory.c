@@ -30,6 +30,9 @@
 #define LACKING_PERCENT 1
 #define LACKING_AGAIN_MS 150 /* again when their deletions have arrived, */
 #define TIGHT_PERCENT 4      /* and to keep them so while less than this is free */
+/* While slots move, and for a moment afterwards, nodes hold copies that are about to go. */
+#define MOVING_PERCENT 7
+#define MOVED_MS 3000
 
 /* Compaction starts when so many percent of the used bytes are unused in the allocator's pages, and
  * not for fewer bytes than COMPACT_BYTES_MIN. */
@@ -253,8 +256,9 @@ static uint64_t share_permille(size_t led_slots, size_t copied_slots)
     return all == 0 ? 1000 : led_slots * 1000 / all;
 }
 
-void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots)
+void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots, bool moving)
 {
+    atomic_store(&node->slots_move_until_ms, moving ? UINT64_MAX : clock_monotonic_ms() + MOVED_MS);
     uint64_t share = share_permille(led_slots, copied_slots);
     if (share > atomic_load_explicit(&node->led_share_permille, memory_order_relaxed)) {
         atomic_store_explicit(&node->led_share_permille, share, memory_order_relaxed);
@@ -353,7 +357,9 @@ static void watch_copies(struct node *node, int64_t resident, int64_t limit)
     const int64_t own = above_share(node, (uint64_t)limit);
     const int64_t coming =
         (int64_t)passing(node) + arriving_effects(node) - (int64_t)atomic_load(&node->intake_got);
-    const int64_t measured = resident - (int64_t)node_freeing(node) + coming - limit;
+    const bool moving = clock_monotonic_ms() < atomic_load(&node->slots_move_until_ms);
+    const int64_t allowed = limit + (moving ? limit / 100 * MOVING_PERCENT : 0);
+    const int64_t measured = resident - (int64_t)node_freeing(node) + coming - allowed;
     const int64_t counted = above_all(node, (uint64_t)limit);
     const int64_t lacking = (measured < counted ? measured : counted) - (own > 0 ? own : 0);
     const uint64_t asked_ms = atomic_load(&node->room_request) / 1000;

@@ -52,8 +52,8 @@ bool memory_is_only_crowded(const struct node *node);
 void memory_keep_within(struct worker *worker);
 /* Call this for a new view. If the part of --memory for led slots has grown, the change holds at
  * once, so that writes to new slots are not refused. If it has shrunk, it changes at the next
- * memory_take_stock. */
-void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots);
+ * memory_take_stock. `moving`: a ring change is under way. */
+void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots, bool moving);
 /* Measures the size of the slots that the node leads. Call it every tenth of a second while there
  * is a limit. */
 void memory_take_stock(struct node *node);
