@@ -116,12 +116,17 @@ static void count_refusal(struct worker *worker, const struct command *command, 
     }
 }
 
-static void refuse_without_memory(struct worker *worker, const struct execution *execution)
+static void refuse_with(struct worker *worker, const struct execution *execution, const char *error)
 {
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = execution->protocol};
     size_t before = buf_size(writer.out);
-    reply_error(&writer, "ERR out of memory");
+    reply_error(&writer, "%s", error);
     count_refusal(worker, execution->command, before);
+}
+
+static void refuse_without_memory(struct worker *worker, const struct execution *execution)
+{
+    refuse_with(worker, execution, "ERR out of memory");
 }
 
 /* Begins an operation, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also
@@ -214,14 +219,6 @@ static bool refuse(struct connection *connection, const struct prepared *prepare
     return true;
 }
 
-static void refuse_keys(struct worker *worker, const struct execution *execution, const char *error)
-{
-    struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = execution->protocol};
-    size_t before = buf_size(writer.out);
-    reply_error(&writer, "%s", error);
-    count_refusal(worker, execution->command, before);
-}
-
 /* True if requests for this slot are in flight to another node, and may have to be executed first.
  * On the direct port only the connection's own requests count, because replicas answer reads there
  * all the time. */
@@ -271,9 +268,9 @@ static void wait_for_keys(struct connection *connection, const struct execution 
     const bool crosses =
         !too_long && !keys_in_one_slot(command, execution->argv, execution->argc, execution->slot);
     if (crosses && !may_cross(connection)) {
-        refuse_keys(connection->worker, execution, CROSSSLOT_ERROR);
+        refuse_with(connection->worker, execution, CROSSSLOT_ERROR);
     } else if (too_long || (crosses && keys > WAITED_KEYS_MAX)) {
-        refuse_keys(connection->worker, execution,
+        refuse_with(connection->worker, execution,
                     "ERR a blocking command may have 1048576 arguments, and 100000 keys if they "
                     "are in several slots");
     } else {
@@ -438,7 +435,7 @@ static void carry_out_together(struct connection *connection, const struct execu
     struct bytes *argv =
         may_cross(connection) ? malloc((execution->argc + 2) * sizeof(*argv)) : NULL;
     if (argv == NULL) {
-        refuse_keys(worker, execution, CROSSSLOT_ERROR);
+        refuse_with(worker, execution, CROSSSLOT_ERROR);
         return;
     }
     argv[0] = together_name(command);

@@ -407,6 +407,13 @@ static bool fits_afterwards(const struct worker *worker, const struct execution 
     return size > 0 ? memory_would_hold(worker->node, size) : memory_is_only_crowded(worker->node);
 }
 
+/* Evicts for a command that adds data. True if it must be refused. */
+static inline bool lacks_memory(struct worker *worker, const struct execution *execution)
+{
+    return (execution->command->flags & COMMAND_DENYOOM) != 0 && !memory_make_room(worker) &&
+           !fits_afterwards(worker, execution);
+}
+
 /* A large value may exceed all the room for keys that are new, and would be evicted at once. So it
  * counts as read twice. Slot lock held. */
 static void protect_large_value(const struct call *call)
@@ -449,10 +456,8 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
                                                                struct value_waiter *waiter,
                                                                bool by_helper)
 {
-    const struct command *command = execution->command;
     struct slot *slot = &worker->node->slots[execution->slot];
-    bool no_memory = (command->flags & COMMAND_DENYOOM) != 0 && !memory_make_room(worker) &&
-                     !fits_afterwards(worker, execution);
+    bool no_memory = lacks_memory(worker, execution);
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
 
