@@ -46,7 +46,7 @@ target_sources(torc_admin PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.c)
 # All of the node but main, so that tests can link it.
 file(GLOB rows CONFIGURE_DEPENDS table/*.c)
 add_library(torc_table OBJECT ${rows})
-add_library(torc_node STATIC loop.c $<TARGET_OBJECTS:torc_table>)
+add_library(torc_node STATIC loop.c process.c $<TARGET_OBJECTS:torc_table>)
 target_link_libraries(torc_node PUBLIC torc_admin torc_scripts torc_transactions torc_pubsub torc_observe)
 
 add_executable(torc-node main.c)

@@ -1,0 +1,406 @@
+#include "node/process.h"
+
+#include "base/error.h"
+#include "node/access/access.h"
+#include "node/admin/http.h"
+#include "node/config/config_machine.h"
+#include "node/config/version.h"
+#include "node/control/cluster_text.h"
+#include "node/control/control.h"
+#include "node/control/find_members.h"
+#include "node/control/gossip_driver.h"
+#include "node/control/quorum_driver.h"
+#include "node/control/settings_driver.h"
+#include "node/core/helpers.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/core/script_cache.h"
+#include "node/hotkeys/key_stats.h"
+#include "node/loop.h"
+#include "node/memory/memory.h"
+#include "node/observe/observe.h"
+#include "node/os/allocator.h"
+#include "node/os/clock.h"
+#include "node/os/file_limit.h"
+#include "node/os/net.h"
+#include "node/pubsub/publish.h"
+#include "node/pubsub/pubsub.h"
+#include "node/replicas/copy_audit.h"
+#include "node/requests/admission.h"
+#include "node/security/credentials.h"
+#include "node/table/command_table.h"
+#include "node/tracking/tracking.h"
+#include "node/transactions/coordinator.h"
+#include "node/transactions/watched_keys.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+enum exit_code { EXIT_RUNTIME_FAILURE = 1, EXIT_BAD_USAGE = 2 };
+
+static int create_parts(struct node *node)
+{
+    node->commands = command_table_create(command_families);
+    node->store = store_create();
+    node->incoming_store = node->store == NULL ? NULL : store_create_beside(node->store);
+    node->peers = peers_create();
+    handover_stats_init(&node->handovers);
+    node->tracking = tracking_create();
+    node->scripts = script_cache_create();
+    node->copy_audit = copy_audit_create();
+    node->key_stats = calloc(1, sizeof(*node->key_stats));
+    node->cluster_text = cluster_text_create();
+    node->slots = allocator_huge_table(SLOT_COUNT * sizeof(*node->slots));
+    node->workers = calloc(node->config.threads + HELPERS, sizeof(struct worker *));
+    if (node->commands == NULL || node->store == NULL || node->incoming_store == NULL ||
+        node->tracking == NULL || node->scripts == NULL || node->copy_audit == NULL ||
+        node->peers == NULL || node->cluster_text == NULL || node->slots == NULL ||
+        node->workers == NULL || node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
+        observe_create(node) != TORC_OK) {
+        return TORC_ENOMEM;
+    }
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        copy_init(&node->slots[i].copy, (uint16_t)i);
+        node->slots[i].keys = store_keyspace(node->store, (uint16_t)i);
+        node->slots[i].incoming = store_keyspace(node->incoming_store, (uint16_t)i);
+    }
+    memory_follow_config(node);
+    node->control = control_create(node);
+    if (node->control == NULL) {
+        return TORC_ENOMEM;
+    }
+    for (unsigned i = 0; i < node->config.threads; i++) {
+        node->workers[i] = worker_create(node, i);
+        if (node->workers[i] == NULL) {
+            return TORC_ENOMEM;
+        }
+        node->worker_count = i + 1;
+    }
+    for (unsigned i = 0; i < HELPERS; i++) {
+        node->workers[node->worker_count + i] = worker_create(node, node->worker_count + i);
+        if (node->workers[node->worker_count + i] == NULL) {
+            return TORC_ENOMEM;
+        }
+        node->workers[node->worker_count + i]->is_helper = true;
+        node->helper_count = i + 1;
+    }
+    node->helpers = helpers_create(node->workers + node->worker_count);
+    return node->helpers == NULL ? TORC_ENOMEM : access_create(node);
+}
+
+static void destroy_parts(struct node *node)
+{
+    admission_stop(node);
+    if (node->control != NULL) {
+        settings_driver_stop(node->control);
+    }
+    for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
+        worker_destroy(node->workers[i]);
+    }
+    helpers_destroy(node->helpers);
+    control_destroy(node->control);
+    credentials_destroy(node->credentials);
+    view_release(node->view);
+    settings_release(node->settings);
+    peers_destroy(node->peers);
+    cluster_text_destroy(node->cluster_text);
+    for (unsigned i = 0; i < SLOT_COUNT && node->slots != NULL; i++) {
+        copy_deinit(&node->slots[i].copy);
+        tracking_drop(node, &node->slots[i]);
+    }
+    access_destroy(node);
+    observe_destroy(node);
+    tracking_destroy(node->tracking);
+    pubsub_destroy(node);
+    script_cache_destroy(node->scripts);
+    for (unsigned i = 0; i < HELPERS; i++) {
+        script_run_deinit(&node->script_runs[i]);
+    }
+    watched_keys_destroy(atomic_load(&node->watched));
+    store_destroy(node->incoming_store);
+    store_destroy(node->store);
+    handover_stats_deinit(&node->handovers);
+    copy_audit_destroy(node->copy_audit);
+    free(node->key_stats);
+    totals_base_deinit(&node->totals_base);
+    command_table_destroy(node->commands);
+    free(node->slots);
+    free(node->workers);
+}
+
+/* If there cannot be room for --clients-max clients, lowers it to what there is room for. */
+static void raise_file_limit(struct node *node)
+{
+    struct file_limit limit;
+    struct buf text = {0};
+    if (!file_limit_raise(node->config.clients_max, node->config.threads, &limit)) {
+        node->config.clients_max = limit.clients;
+        file_limit_explain(&limit, &text);
+        log_warning(&node->log, "%.*s", (int)buf_size(&text), buf_head(&text));
+    }
+    buf_deinit(&text);
+}
+
+/* Two processes that start from copies of one state directory must not come to the same number: the
+ * higher one is the node, see control/twins.h. */
+static int next_incarnation(struct node *node, uint64_t *incarnation)
+{
+    uint16_t step = 0;
+    if (getrandom(&step, sizeof(step), 0) != (ssize_t)sizeof(step)) {
+        log_error(&node->log, "no randomness for a run of the node: %s", strerror(errno));
+        return TORC_EIO;
+    }
+    *incarnation += 1 + (uint64_t)step;
+    return TORC_OK;
+}
+
+/* Reads this node's identity from the state file, or creates a new one. */
+static int identify(struct node *node, struct node_state *state)
+{
+    struct control *control = node->control;
+    int result = state_file_open(&control->state_file, node->config.state_dir, &node->log, state);
+    if (result == TORC_ENOTFOUND) {
+        uint64_t seed = 0;
+        if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed)) {
+            log_error(&node->log, "no randomness for a node id: %s", strerror(errno));
+            return TORC_EIO;
+        }
+        prng_init(&control->prng, seed);
+        node_id_generate(&state->id, &control->prng);
+        state->incarnation = 0;
+        state->view = NULL;
+    } else if (result != TORC_OK) {
+        return result;
+    }
+    /* Write the new incarnation now: otherwise, after a crash, the next run would look like this
+     * one. */
+    result = next_incarnation(node, &state->incarnation);
+    if (result != TORC_OK) {
+        return result;
+    }
+    control->remembers_cluster = state->view != NULL;
+    node->id = state->id;
+    session_registry_set_node(&node->sessions, &node->id);
+    node->incarnation = state->incarnation;
+    return state_file_write(&control->state_file, &node->log, state);
+}
+
+static void find_announce(struct node *node)
+{
+    const struct config *config = &node->config;
+    bool wildcard = strcmp(config->bind, "0.0.0.0") == 0 || strcmp(config->bind, "::") == 0;
+    if (!wildcard || !net_own_address(node->own_host, sizeof(node->own_host))) {
+        snprintf(node->own_host, sizeof(node->own_host), "%s",
+                 wildcard ? "127.0.0.1" : config->bind);
+    }
+    snprintf(node->announce, sizeof(node->announce), "%s",
+             config->announce[0] == '\0' ? node->own_host : config->announce);
+}
+
+static int listen_everywhere(struct node *node)
+{
+    node->credentials = credentials_create(&node->config, &node->log, node->announce);
+    int result = node->credentials == NULL ? TORC_EINVAL : admission_start(node);
+    for (unsigned i = 0; i < node->worker_count && result == TORC_OK; i++) {
+        result = worker_listen(node->workers[i]);
+    }
+    return result == TORC_OK ? control_listen(node->control) : result;
+}
+
+static int start_workers(struct node *node)
+{
+    if (helpers_start(node->helpers) != TORC_OK) {
+        log_error(&node->log, "cannot start a thread");
+        helpers_stop(node->helpers);
+        return TORC_EIO;
+    }
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        int error = pthread_create(&node->workers[i]->thread, NULL, worker_run, node->workers[i]);
+        if (error != 0) {
+            log_error(&node->log, "cannot start a thread: %s", strerror(error));
+            node_stop(node);
+            for (unsigned j = 0; j < i; j++) {
+                pthread_join(node->workers[j]->thread, NULL);
+            }
+            helpers_stop(node->helpers);
+            return TORC_EIO;
+        }
+    }
+    return TORC_OK;
+}
+
+/* Joins or founds a cluster. Then the main thread becomes the control thread. */
+static int run_control(struct node *node, const struct node_state *remembered)
+{
+    struct control *control = node->control;
+    struct view *view = join_cluster(control, remembered->view);
+    if (view == NULL) {
+        return atomic_load(&node->stopping) ? TORC_OK : TORC_EIO;
+    }
+    int result = gossip_driver_start(control, view);
+    if (result == TORC_OK) {
+        result = settings_driver_start(control, view);
+    }
+    if (result == TORC_OK) {
+        result = quorum_driver_start(control, view, buf_bytes(&remembered->quorum));
+    }
+    if (result == TORC_OK) {
+        result = find_members_start(control);
+    }
+    view_release(view);
+    if (result == TORC_OK) {
+        control_run(control);
+        result = control->exit_code;
+    }
+    return result;
+}
+
+/* A thread that waits for signals, and ends the node in an orderly way. */
+static void *wait_for_signal(void *context)
+{
+    struct node *node = context;
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGINT);
+    int signal_number = 0;
+    sigwait(&signals, &signal_number);
+    if (!atomic_load(&node->stopping)) {
+        log_info(&node->log, "stopping; send the signal again to stop at once");
+        node_leave(node);
+        sigwait(&signals, &signal_number);
+        node_stop(node);
+    }
+    return NULL;
+}
+
+static int block_signals(void)
+{
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGINT);
+    signal(SIGPIPE, SIG_IGN);
+    return pthread_sigmask(SIG_BLOCK, &signals, NULL);
+}
+
+static int run_node(struct node *node)
+{
+    struct node_state state = {0};
+    pthread_t signal_thread;
+    int result = identify(node, &state);
+    if (result == TORC_OK) {
+        result =
+            settings_driver_open(node->control, state.view != NULL || node->config.join[0] != '\0');
+    }
+    if (result != TORC_OK) {
+        return result;
+    }
+    find_announce(node);
+    struct http *http = NULL;
+    result = listen_everywhere(node);
+    if (result == TORC_OK) {
+        http = http_start(node);
+        result = http != NULL ? start_workers(node) : TORC_EIO;
+    }
+    if (result != TORC_OK) {
+        http_stop(http);
+        node_state_deinit(&state);
+        return result;
+    }
+    if (pthread_create(&signal_thread, NULL, wait_for_signal, node) != 0) {
+        log_error(&node->log, "cannot start a thread");
+        result = TORC_EIO;
+    } else {
+        result = run_control(node, &state);
+        node_stop(node);
+        pthread_kill(signal_thread, SIGTERM);
+        pthread_join(signal_thread, NULL);
+    }
+    node_stop(node);
+    http_stop(http);
+    helpers_stop(node->helpers);
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        pthread_join(node->workers[i]->thread, NULL);
+    }
+    node_state_deinit(&state);
+    return result;
+}
+
+/* Gives the workers an io_uring each, if --io and the kernel allow it. */
+static int choose_io(struct node *node)
+{
+    if (node->config.io == IO_POLL) {
+        log_info(&node->log, "network I/O: recv and send (--io poll)");
+        return TORC_OK;
+    }
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        node->workers[i]->transports.ring = io_ring_create(TRANSPORT_BATCH_MAX);
+        if (node->workers[i]->transports.ring != NULL) {
+            continue;
+        }
+        if (node->config.io == IO_URING) {
+            log_error(&node->log, "--io uring: the kernel refuses io_uring (%s); use --io auto",
+                      strerror(errno));
+            return TORC_EIO;
+        }
+        log_info(&node->log, "network I/O: recv and send, because the kernel refuses io_uring (%s)",
+                 strerror(errno));
+        return TORC_OK;
+    }
+    node->uses_uring = true;
+    log_info(&node->log, "network I/O: io_uring");
+    return TORC_OK;
+}
+
+/* Adapts what nobody has set to the container around the process. */
+static void fit_machine(struct node *node)
+{
+    struct cgroup_limits limits;
+    struct buf text = {0};
+    cgroup_limits_read("", &limits);
+    config_fit_machine(&node->config, &limits, &text);
+    log_info(&node->log, "%.*s", (int)buf_size(&text), buf_size(&text) == 0 ? "" : buf_head(&text));
+    buf_deinit(&text);
+}
+
+int process_run(struct node *node, int argc, char **argv)
+{
+    node->listeners = node_listeners;
+    node->filters = node_filters;
+    node->coordinate = transaction_coordinate;
+    node->hand_over_messages = publish_hand_over;
+    config_defaults(&node->config);
+    enum config_outcome outcome = config_parse(&node->config, argc, argv);
+    if (outcome != CONFIG_RUN) {
+        return outcome == CONFIG_EXIT_OK ? 0 : EXIT_BAD_USAGE;
+    }
+    char name[32];
+    snprintf(name, sizeof(name), "torc-node %u", config_main_port(&node->config));
+    log_init(&node->log, STDERR_FILENO, (enum log_level)node->config.log_level, name);
+    if (block_signals() != 0) {
+        return EXIT_RUNTIME_FAILURE;
+    }
+    pthread_mutex_init(&node->view_lock, NULL);
+    pthread_mutex_init(&node->gossip_lock, NULL);
+    pthread_mutex_init(&node->totals_base.lock, NULL);
+    session_registry_init(&node->sessions);
+    node->started_ms = clock_wall_ms();
+    node->led_share_permille = 1000;
+    fit_machine(node);
+    raise_file_limit(node);
+    int result = create_parts(node);
+    if (result == TORC_OK) {
+        result = choose_io(node) == TORC_OK ? run_node(node) : TORC_EIO;
+    } else {
+        log_error(&node->log, "cannot start: %s", torc_strerror(result));
+    }
+    destroy_parts(node);
+    session_registry_deinit(&node->sessions);
+    return result == TORC_OK ? 0 : EXIT_RUNTIME_FAILURE;
+}

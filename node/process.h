@@ -1,0 +1,14 @@
+/*
+ * The life of a node: creates and starts its parts in order, waits, and stops them in reverse
+ * order. It is apart from main, so that the simulator can run many nodes in one process.
+ */
+#ifndef TORC_NODE_PROCESS_H
+#define TORC_NODE_PROCESS_H
+
+struct node;
+
+/* Runs a node with this command line until it ends, and returns its exit code. `node` is zeroed.
+ * The calling thread becomes the control thread. */
+int process_run(struct node *node, int argc, char **argv);
+
+#endif
