@@ -59,10 +59,10 @@ static void note_written(struct watched_keys *watched, unsigned database,
     const size_t first = (size_t)command->first_key;
     const size_t end = command_keys_end(command, argv, argc);
     for (size_t i = first; i < end; i = command_key_next(command, i)) {
-        /* A single key is written in any case: do not search for what the command does with it. */
-        unsigned access = end == first + 1 ? KEY_READ_WRITE
-                          : i == first     ? key_access_first(command)
-                                           : key_access_rest(command);
+        /* A single key is written in any case, and so is each in a list of changed keys. */
+        unsigned access = end == first + 1 || command->handler == NULL ? KEY_READ_WRITE
+                          : i == first                                 ? key_access_first(command)
+                                                                       : key_access_rest(command);
         if ((access & KEY_READ_ONLY) == 0) {
             note(watched, database, key_hash(argv[i]));
         }

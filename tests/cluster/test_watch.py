@@ -1,0 +1,23 @@
+"""WATCH among several clients, and what aborts a transaction before EXEC. test_observers.py has
+every way to change a watched key."""
+
+from torc_cluster import encode
+
+
+def transaction(raw, *commands):
+    """The reply to EXEC."""
+    requests = [("MULTI",), *commands, ("EXEC",)]
+    raw.send(b"".join(encode(*words) for words in requests))
+    return [raw.reply() for _ in requests][-1]
+
+
+def test_the_last_item_is_sold_once(cluster):
+    """The keys are in two slots, and either may be the home slot."""
+    sale = [("DECR", "stock"), ("RPUSH", "orders", "x")]
+    for commands in (sale, sale[::-1]):
+        with cluster[0].raw() as first, cluster[1].raw() as second:
+            first.command("SET", "stock", 1)
+            assert first.command("WATCH", "stock") == second.command("WATCH", "stock") == b"OK"
+            assert transaction(second, *commands) is not None
+            assert transaction(first, *commands) is None
+            assert first.command("GET", "stock") == b"0"
