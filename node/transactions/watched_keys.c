@@ -83,7 +83,7 @@ static void note_batch(struct watched_keys *watched, const struct node *node,
     while (batch_next(&reader, &argv, &argc)) {
         const struct command *command = command_find(node->commands, *argv);
         command = command == NULL ? NULL : command_resolve(command, argv, argc);
-        if (command != NULL && (command->flags & COMMAND_WRITE) != 0) {
+        if (command != NULL && (command->flags & (COMMAND_WRITE | COMMAND_SCRIPT)) != 0) {
             note_written(watched, execution->database, command, argv, argc);
         }
     }
@@ -99,7 +99,7 @@ static void changed(struct worker *worker, struct slot *slot, const struct execu
         stop(watched, slot);
         return;
     }
-    if ((execution->command->flags & COMMAND_BATCH) != 0) {
+    if ((execution->command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) == COMMAND_BATCH) {
         note_batch(watched, worker->node, execution);
     } else {
         note_written(watched, execution->database, execution->command, execution->argv,

@@ -21,3 +21,14 @@ def test_the_last_item_is_sold_once(cluster):
             assert transaction(second, *commands) is not None
             assert transaction(first, *commands) is None
             assert first.command("GET", "stock") == b"0"
+
+
+def test_a_script_changes_a_watched_key(cluster):
+    script = ("EVAL", "redis.call('set', KEYS[1], 2)", 1, "key")
+    with cluster[0].raw() as watcher, cluster[1].raw() as writer:
+        for write in (lambda: writer.command(*script), lambda: transaction(writer, script)):
+            watcher.command("MSET", "key", 1)
+            assert watcher.command("WATCH", "key") == b"OK"
+            write()
+            assert transaction(watcher, ("SET", "key", 3)) is None
+            assert watcher.command("GET", "key") == b"2"
