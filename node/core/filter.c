@@ -12,6 +12,12 @@ static void report_refusal(const struct session_filter *const *later, struct con
     }
 }
 
+void filters_refused(const struct node *node, struct connection *connection,
+                     const struct prepared *prepared)
+{
+    report_refusal(node->filters, connection, prepared);
+}
+
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer)
 {

@@ -39,6 +39,9 @@ struct session_filter {
 /* Asks the filters in order, until one has answered. */
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer);
+/* The request is refused before any filter has seen it. */
+void filters_refused(const struct node *node, struct connection *connection,
+                     const struct prepared *prepared);
 void filters_began(struct worker *worker, struct session *session);
 bool filters_review(const struct node *node, struct connection *connection);
 void filters_ended(struct node *node, struct session *session);

@@ -2,9 +2,11 @@
 
 #include "base/limits.h"
 #include "base/list.h"
+#include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
 #include "node/requests/connection.h"
+#include "node/requests/dispatch.h"
 #include "node/requests/replies.h"
 #include "node/resp/reply.h"
 
@@ -91,6 +93,7 @@ static void reply_refusal(struct connection *connection, const char *error)
     struct session *session = &connection->session;
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = session->protocol};
     worker_count_errors(worker, bytes_of(error), 1);
+    filters_refused(worker->node, connection, &(struct prepared){0});
     if (session->reply_mode == REPLY_ON) {
         worker->chunk.count++;
         reply_error(&writer, "%s", error);

@@ -32,3 +32,10 @@ def test_a_script_changes_a_watched_key(cluster):
             write()
             assert transaction(watcher, ("SET", "key", 3)) is None
             assert watcher.command("GET", "key") == b"2"
+
+
+def test_a_command_that_is_too_large_aborts_its_transaction(new_cluster):
+    with new_cluster(1, ["--memory", "64mb"])[0].raw() as raw:
+        reply = transaction(raw, ("SET", "small", 1), ("SET", "large", bytes(60 << 20)))
+        assert str(reply).startswith("EXECABORT")
+        assert raw.command("EXISTS", "small") == 0
