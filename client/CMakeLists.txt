@@ -88,7 +88,7 @@ install(EXPORT torcTargets NAMESPACE torc:: DESTINATION ${cmake_folder})
 configure_package_config_file(cmake/torcConfig.cmake.in ${CMAKE_CURRENT_BINARY_DIR}/torcConfig.cmake
                               INSTALL_DESTINATION ${cmake_folder})
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/torcConfigVersion.cmake
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/torcConfig.cmake
         ${CMAKE_CURRENT_BINARY_DIR}/torcConfigVersion.cmake DESTINATION ${cmake_folder})
 

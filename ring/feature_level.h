@@ -6,6 +6,7 @@
  *      0   release 0.1.0
  *      1   the view says the level itself; settings of the whole cluster; DUMP as Redis has it;
  *          requests and effects of more than 1 048 576 arguments; torc.changes
+ *      2   release 0.2.0
  *
  * To change a format: raise FEATURE_LEVEL with each release that changes any, add a line here and
  * to docs/protocol.md ("Feature levels"), and write the new form from that level of the view on.
@@ -16,10 +17,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define FEATURE_LEVEL 1 /* of this software; fits 16 bits */
+#define FEATURE_LEVEL 2 /* of this software; fits 16 bits */
 
-/* Writes what a node says of its software, zero-terminated: "0.1.0" at level 0, "0.1.0+level.1" at
- * level 1. The text is cut if `size` is too small. */
+/* Writes what a node says of its software, zero-terminated: "0.1.0" at level 0, "0.2.0+level.2" at
+ * level 2. The text is cut if `size` is too small. */
 void feature_level_write(char *out, size_t size, const char *version, uint16_t level);
 
 /* The level of the software that says so: the number behind "+level.", which only a dot and more

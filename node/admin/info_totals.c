@@ -18,7 +18,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define FEATURE_LEVEL 1 /* of nodes that know torc.totals */
+#define LEVEL_TOTALS 1 /* of nodes that know torc.totals */
 
 static const struct summed_field {
     const char *name;
@@ -151,7 +151,7 @@ bool info_asks_others(struct call *call)
         wanted = wanted || call_argument_is(call, i, "keyspace");
     }
     if (!wanted || call->session == NULL || call->session->access != ACCESS_ANY ||
-        call->session->reply_mode != REPLY_ON || node_feature_level(node) < FEATURE_LEVEL) {
+        call->session->reply_mode != REPLY_ON || node_feature_level(node) < LEVEL_TOTALS) {
         return false;
     }
     struct bytes *argv = instead_begin(call->worker, "torc.totals", call->argc, &info_asker);

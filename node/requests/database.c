@@ -6,7 +6,7 @@
 
 #include <limits.h>
 
-#define FEATURE_LEVEL 1 /* of nodes that know other databases than 0 */
+#define LEVEL_DATABASES 1 /* of nodes that know other databases than 0 */
 
 bool database_is_only(const struct call *call)
 {
@@ -31,7 +31,7 @@ bool database_read(struct call *call, size_t index, const char *refusal, unsigne
         fault = refusal;
     } else if (number < 0 || number >= count) {
         fault = "ERR DB index is out of range";
-    } else if (number != 0 && !call->applying && node_feature_level(node) < FEATURE_LEVEL) {
+    } else if (number != 0 && !call->applying && node_feature_level(node) < LEVEL_DATABASES) {
         fault = "ERR databases other than 0 can be used once all nodes of the cluster run this "
                 "release";
     }

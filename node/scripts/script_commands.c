@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FEATURE_LEVEL 1 /* of nodes that know scripts */
+#define LEVEL_SCRIPTS 1 /* of nodes that know scripts */
 
 bool known_scripts_allowed(struct call *call)
 {
-    if (node_feature_level(call->worker->node) >= FEATURE_LEVEL) {
+    if (node_feature_level(call->worker->node) >= LEVEL_SCRIPTS) {
         return true;
     }
     reply_error(call->reply, "ERR scripts wait until all nodes of the cluster run this release");

@@ -23,7 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FEATURE_LEVEL 1 /* of nodes that know batches */
+#define LEVEL_BATCHES 1 /* of nodes that know batches */
 
 static bool in_multi(const struct session *session)
 {
@@ -59,7 +59,7 @@ static void ended(struct node *node, struct session *session)
 /* Why the command cannot be part of a transaction; NULL if it can. */
 static const char *find_fault(const struct node *node, const struct command *command)
 {
-    if (node_feature_level(node) < FEATURE_LEVEL) {
+    if (node_feature_level(node) < LEVEL_BATCHES) {
         return "ERR transactions are not executed until all nodes of the cluster run this release";
     }
     if (command->first_key == 0 && !command_is_portable(command)) {
@@ -442,7 +442,7 @@ void watch_command(struct call *call)
         reply_error(call->reply, "ERR WATCH inside MULTI is not allowed");
         return;
     }
-    if (node_feature_level(node) < FEATURE_LEVEL) {
+    if (node_feature_level(node) < LEVEL_BATCHES) {
         reply_error(call->reply, "ERR WATCH waits until all nodes of the cluster run this release");
         return;
     }

@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -25,7 +25,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
   annotations:
     helm.sh/resource-policy: keep
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
 data:
   join: "cache-torc-0.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-1.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-2.cache-torc-nodes.shop.svc.cluster.local:7001"
@@ -55,7 +55,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
   annotations: {}
 spec:
@@ -75,7 +75,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: nodes
 spec:
@@ -95,7 +95,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 3
@@ -141,7 +141,7 @@ spec:
               app.kubernetes.io/instance: "cache"
       containers:
         - name: torc
-          image: "registry.example/torc:0.1.0"
+          image: "registry.example/torc:0.2.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME

@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -25,7 +25,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
 data:
   join: "cache-torc-0.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-1.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-2.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-3.cache-torc-nodes.shop.svc.cluster.local:7001"
@@ -38,7 +38,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
   annotations: {"team":"a: b"}
 spec:
@@ -58,7 +58,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: nodes
 spec:
@@ -78,7 +78,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 4
@@ -229,7 +229,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     release: prometheus
 spec:
