@@ -4,6 +4,7 @@
 #include "node/config/version.h"
 #include "node/core/node.h"
 #include "node/core/session.h"
+#include "node/requests/slot_visit.h"
 #include "node/resp/number.h"
 #include "ring/slot.h"
 
@@ -44,7 +45,9 @@ void debug_damage_command(struct call *call)
 {
     struct bytes key = call->argv[2];
     struct slot *slot = &worker_node(call->worker)->slots[slot_of_key(key)];
-    slot_lock(slot);
+    if (!slot_lock_or_defer(call, slot)) {
+        return;
+    }
     bool follows = slot->copy.role == COPY_FOLLOWER;
     bool deleted = follows && keyspace_delete(slot_keys(slot), key, key_hash(key));
     slot_unlock(slot);

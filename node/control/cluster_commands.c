@@ -8,6 +8,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
+#include "node/requests/slot_visit.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
 #include "ring/slot.h"
@@ -242,7 +243,9 @@ void cluster_countkeysinslot_command(struct call *call)
         return;
     }
     struct slot *slot = &worker_node(call->worker)->slots[index];
-    slot_lock(slot);
+    if (!slot_lock_or_defer(call, slot)) {
+        return;
+    }
     const struct keyspace *keys = keyspace_find_in(slot_keys(slot), worker_database(call->worker));
     size_t count = keys == NULL ? 0 : keyspace_count(keys);
     slot_unlock(slot);
@@ -278,9 +281,13 @@ void cluster_getkeysinslot_command(struct call *call)
         .count_max = (size_t)count_max,
     };
     struct slot *slot = &worker_node(call->worker)->slots[index];
-    slot_lock(slot);
+    if (!slot_lock_or_defer(call, slot)) {
+        return;
+    }
     struct keyspace *there = keyspace_find_in(slot_keys(slot), worker_database(call->worker));
-    if (count_max > 0 && there != NULL) {
+    const size_t total = there == NULL ? 0 : keyspace_count(there);
+    const size_t count = total < collection.count_max ? total : collection.count_max;
+    if (count > 0 && !call_defer(call, count)) {
         keyspace_scan(there, 0, collection.count_max, collect_key, &collection);
     }
     slot_unlock(slot);
@@ -330,14 +337,14 @@ void cluster_replicas_command(struct call *call)
     }
 }
 
-/* True if this node owns a slot that another node leads. */
-static bool follows_something(struct node *node)
+/* True if this node owns a slot that another node leads. False also if the call is deferred. */
+static bool follows_something(struct call *call)
 {
+    struct slot *slots = worker_node(call->worker)->slots;
     bool follows = false;
-    for (uint32_t i = 0; i < SLOT_COUNT && !follows; i++) {
-        slot_lock(&node->slots[i]);
-        follows = node->slots[i].copy.role == COPY_FOLLOWER && node->slots[i].copy.owner;
-        slot_unlock(&node->slots[i]);
+    for (uint32_t i = 0; i < SLOT_COUNT && !follows && slot_lock_or_defer(call, &slots[i]); i++) {
+        follows = slots[i].copy.role == COPY_FOLLOWER && slots[i].copy.owner;
+        slot_unlock(&slots[i]);
     }
     return follows;
 }
@@ -350,7 +357,7 @@ void cluster_failover_command(struct call *call)
     if (call->argc > 3 || (call->argc == 3 && !call_argument_is(call, 2, "force") &&
                            !call_argument_is(call, 2, "takeover"))) {
         call_reply_syntax_error(call);
-    } else if (!follows_something(node)) {
+    } else if (!follows_something(call)) {
         reply_error(call->reply,
                     "ERR You should send CLUSTER FAILOVER to a replica: this node leads "
                     "every slot that it holds");

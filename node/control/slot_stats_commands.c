@@ -4,6 +4,7 @@
 #include "node/commands/handlers.h"
 #include "node/control/cluster_commands.h"
 #include "node/core/node.h"
+#include "node/requests/slot_visit.h"
 #include "node/store/databases.h"
 
 struct slot_stats {
@@ -11,15 +12,18 @@ struct slot_stats {
     uint64_t keys, memory_bytes, commands;
 };
 
-static struct slot_stats read_stats(struct slot *slot)
+/* False: the call is deferred. */
+static bool read_stats(struct call *call, struct slot *slot, struct slot_stats *stats)
 {
-    slot_lock(slot);
-    struct slot_stats stats = {.led = slot->copy.role == COPY_PRIMARY,
-                               .keys = databases_count(slot_keys(slot)),
-                               .memory_bytes = databases_memory(slot_keys(slot)),
-                               .commands = slot->commands};
+    if (!slot_lock_or_defer(call, slot)) {
+        return false;
+    }
+    *stats = (struct slot_stats){.led = slot->copy.role == COPY_PRIMARY,
+                                 .keys = databases_count(slot_keys(slot)),
+                                 .memory_bytes = databases_memory(slot_keys(slot)),
+                                 .commands = slot->commands};
     slot_unlock(slot);
-    return stats;
+    return true;
 }
 
 static void reply_metric(struct reply_writer *writer, struct bytes name, uint64_t value)
@@ -50,8 +54,8 @@ void cluster_slot_stats_command(struct call *call)
     struct buf elements = {0};
     struct reply_writer writer = {.out = &elements, .protocol = call->reply->protocol};
     size_t count = 0;
-    for (unsigned i = first; i <= last; i++) {
-        struct slot_stats stats = read_stats(&node->slots[i]);
+    struct slot_stats stats;
+    for (unsigned i = first; i <= last && read_stats(call, &node->slots[i], &stats); i++) {
         if (!stats.led) {
             continue;
         }

@@ -145,7 +145,6 @@ struct node {
     struct mailbox shared_changes;        /* for the control thread: see shared_change.h */
     _Atomic uint32_t listened_everywhere; /* number of listeners that want to hear of every key */
     _Atomic uint64_t transaction_count;   /* above all that it has heard: see copy_transaction.h */
-    _Atomic bool has_transacted;          /* a transaction over several slots has used one here */
     /* A bit for each slot that may know of such a transaction; the slot's lock. */
     _Atomic uint64_t transacting[SLOT_COUNT / 64];
     _Atomic uint32_t scripts_in_one_slot; /* since the last one that used several, or the most */
@@ -278,14 +277,6 @@ static inline void node_count_task(struct node *node, struct slot *slot, int cha
 static inline bool node_has_busy_slots(const struct node *node)
 {
     return atomic_load_explicit(&node->slot_tasks, memory_order_relaxed) > 0;
-}
-
-/* True if a command that locks one slot after the other may have to wait for one: a helper is to
- * execute it then. */
-static inline bool node_slots_may_wait(const struct node *node)
-{
-    return node_has_busy_slots(node) ||
-           atomic_load_explicit(&node->has_transacted, memory_order_relaxed);
 }
 
 /* Call it when a transaction over several slots may have left something in the slot, under its

@@ -54,18 +54,13 @@ struct slot {
                             it; the next primary must ask this node before it serves. 0 = none */
 };
 
-static inline void slot_lock(struct slot *slot)
-{
-    spin_lock(&slot->lock);
-}
-
 static inline void slot_unlock(struct slot *slot)
 {
     spin_unlock(&slot->lock);
 }
 
-/* For threads that must not wait for a long command: workers, which have other clients, and the
- * control thread, on which the lease depends. False: one holds the slot; look again later. */
+/* False: a long command holds the slot; look again later. Workers and the control thread never wait
+ * for one, since it may be waiting for them. For helpers see requests/slot_visit.h. */
 static inline bool slot_try_lock(struct slot *slot)
 {
     return spin_try_lock(&slot->lock);

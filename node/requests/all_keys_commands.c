@@ -94,6 +94,9 @@ static bool keys_of_slot(struct slot_visit *visit, struct keys_search *search, s
 
 void keys_command(struct call *call)
 {
+    if (call->may_defer && call_defer(call, node_key_count(worker_node(call->worker)))) {
+        return;
+    }
     struct slot *slots = call_slots(call);
     struct buf found = {0};
     struct keys_search search = {.pattern = call->argv[1],
@@ -220,6 +223,11 @@ static void flush(struct call *call, bool all)
     if (call->argc > 2 || (call->argc == 2 && !call_argument_is(call, 1, "async") &&
                            !call_argument_is(call, 1, "sync"))) {
         call_reply_syntax_error(call);
+        return;
+    }
+    /* If it were deferred halfway, it would empty some slots twice. But a node of feature level 0
+     * sends the client's next write at once, which would overtake a helper. */
+    if (node_feature_level(worker_node(call->worker)) >= 1 && call_defer(call, UINT64_MAX)) {
         return;
     }
     struct slot *slots = call_slots(call);

@@ -423,12 +423,7 @@ static bool execute_at_once(struct worker *worker, const struct frame *frame,
                !worker_is_behind(worker, frame->slot) && !request_is_large(frame->payload.size) &&
                execute_in_slot(worker, execution) == EXECUTED;
     }
-    if ((command->flags & COMMAND_LONG) != 0 ||
-        (command_is_node_wide(command) && node_slots_may_wait(worker->node))) {
-        return false;
-    }
-    execute_local(worker, execution);
-    return true;
+    return (command->flags & COMMAND_LONG) == 0 && execute_local(worker, execution) == EXECUTED;
 }
 
 static void count_request(struct worker *worker, const struct command *command)
@@ -666,11 +661,9 @@ static const struct transport_owner bus_owner = {.room = find_room,
 static bool takes_long(const struct operation *operation)
 {
     const struct node *node = operation->worker->node;
-    return operation->answer.acks.count > 0 ||
-           (operation->slot == FRAME_NO_SLOT
-                ? node_slots_may_wait(node)
-                : slot_is_busy(&node->slots[operation->slot]) ||
-                      long_hold_is_marked(&node->slots[operation->slot]));
+    return operation->answer.acks.count > 0 || operation->slot == FRAME_NO_SLOT ||
+           slot_is_busy(&node->slots[operation->slot]) ||
+           long_hold_is_marked(&node->slots[operation->slot]);
 }
 
 /* Tells the peer which of its requests take long, so that it goes on waiting. */

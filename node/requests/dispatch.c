@@ -289,7 +289,8 @@ static void carry_out_blocking(struct connection *connection, struct execution *
         worker->chunk.count--;
         replies_seal(connection); /* what came before does not have to wait too */
         worker->chunk.count = 1;
-        execute_local(worker, execution);
+        const enum executed executed = execute_local(worker, execution);
+        assert(executed == EXECUTED);
         replies_seal_late(connection, worker->wait_ms);
     } else {
         wait_for_keys(connection, execution);
@@ -305,17 +306,13 @@ static bool means_this_node(const struct session *session, const struct executio
            (session->counts_nodes && execution->command->route == ROUTE_ALL_SUM);
 }
 
-/* True if it is a command without keys for this node, and would stall the worker. */
-static bool is_long_here(const struct connection *connection, const struct execution *execution)
+/* True if the reply repeats a large argument, which would stall the worker. A subscriber's PING has
+ * another reply, and a helper knows no subscriptions. */
+static bool echoes_much(const struct connection *connection, const struct execution *execution)
 {
-    const struct session *session = &connection->session;
-    if ((execution->command->flags & COMMAND_ECHOES) != 0) {
-        /* A subscriber's PING has another reply, and a helper knows no subscriptions. */
-        return connection->large_request.size > 0 && !session_is_subscribed(session) &&
-               connection->worker->has_lease;
-    }
-    return is_node_wide(execution->command->route) && means_this_node(session, execution) &&
-           node_slots_may_wait(connection->worker->node);
+    return (execution->command->flags & COMMAND_ECHOES) != 0 &&
+           connection->large_request.size > 0 && !session_is_subscribed(&connection->session) &&
+           connection->worker->has_lease;
 }
 
 /* If an operation was begun behind `last`, the client's next requests wait for it. */
@@ -356,6 +353,22 @@ static bool has_many_keys(const struct connection *connection, const struct exec
 static void carry_out_instead(struct connection *connection, const struct execution *execution);
 static void carry_out_together(struct connection *connection, const struct execution *execution);
 
+/* Carries out a command without keys at this node. */
+static void carry_out_here(struct connection *connection, struct execution *execution)
+{
+    struct worker *worker = connection->worker;
+    if (echoes_much(connection, execution) || execute_local(worker, execution) != EXECUTED) {
+        const struct operation *last = connection->last;
+        execution->slot = FRAME_NO_SLOT;
+        begin_operation(connection, execution, EXECUTE_BY_HELPER);
+        await_begun(connection, last);
+    } else if (TORC_UNLIKELY(worker->late != NULL)) {
+        late_reply_push(connection);
+    } else if (TORC_UNLIKELY(worker->instead != NULL)) {
+        carry_out_instead(connection, execution);
+    }
+}
+
 /* This is always inlined, so that the common commands need no call for it. */
 static inline __attribute__((always_inline)) void carry_out(struct connection *connection,
                                                             struct execution *execution)
@@ -368,21 +381,9 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
                                         : carry_out_blocking(connection, execution);
         return;
     }
-    if (TORC_UNLIKELY(route != ROUTE_SLOT) && is_long_here(connection, execution)) {
-        const struct operation *last = connection->last;
-        execution->slot = FRAME_NO_SLOT;
-        begin_operation(connection, execution, EXECUTE_BY_HELPER);
-        await_begun(connection, last);
-        return;
-    }
     if (route == ROUTE_LOCAL ||
         (is_node_wide(route) && means_this_node(&connection->session, execution))) {
-        execute_local(worker, execution);
-        if (TORC_UNLIKELY(worker->late != NULL)) {
-            late_reply_push(connection);
-        } else if (TORC_UNLIKELY(worker->instead != NULL)) {
-            carry_out_instead(connection, execution);
-        }
+        carry_out_here(connection, execution);
         return;
     }
     if (is_node_wide(route)) {

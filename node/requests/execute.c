@@ -627,8 +627,9 @@ void execute_note_changed(struct worker *worker, struct slot *slot, struct sessi
     }
 }
 
-void execute_local(struct worker *worker, const struct execution *execution)
+enum executed execute_local(struct worker *worker, const struct execution *execution)
 {
+    const unsigned flags = execution->command->flags;
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
     struct call call = {.command = execution->command,
@@ -638,8 +639,8 @@ void execute_local(struct worker *worker, const struct execution *execution)
                         .reply = &writer,
                         .session = execution->session,
                         .worker = worker,
-                        .may_spend =
-                            worker->is_helper && (execution->command->flags & COMMAND_ECHOES) != 0};
+                        .may_defer = !worker->is_helper && (flags & COMMAND_BATCH) == 0,
+                        .may_spend = worker->is_helper && (flags & COMMAND_ECHOES) != 0};
     worker->local_answer = execution->answer;
     worker->local_database = execution->database;
     if (command_is_node_wide(execution->command)) {
@@ -648,5 +649,10 @@ void execute_local(struct worker *worker, const struct execution *execution)
     size_t before = buf_size(&execution->answer->bytes);
     call_handler(worker, &call);
     worker->local_answer = NULL;
+    if (TORC_UNLIKELY(call.deferred) && !worker->is_helper) {
+        drop_reply(execution, before);
+        return EXECUTE_BY_HELPER;
+    }
     count_call(worker, &call, before);
+    return EXECUTED;
 }

@@ -79,7 +79,8 @@ bool execute_answer_again(const struct slot *slot, const struct execution *execu
 /* Tells the listeners that these keys have changed. keys[0] is none, as in argv. Slot lock held. */
 void execute_note_changed(struct worker *worker, struct slot *slot, struct session *session,
                           const struct bytes *keys, size_t count);
-/* Executes a command without a slot, or this node's part of a command that concerns all nodes. */
-void execute_local(struct worker *worker, const struct execution *execution);
+/* Executes a command without a slot, or this node's part of a command that concerns all nodes.
+ * EXECUTED; or on a worker EXECUTE_BY_HELPER, if it would take long or have to wait for a slot. */
+enum executed execute_local(struct worker *worker, const struct execution *execution) TORC_MUST_USE;
 
 #endif

@@ -598,6 +598,22 @@ static uint64_t *node_weights(struct node *node, const struct view *view)
     return weights;
 }
 
+static void start_own_part(struct worker *worker, struct gather *gather,
+                           const struct execution *execution, size_t index)
+{
+    const bool lacks_slots =
+        command_is_node_wide(execution->command) && atomic_load(&worker->node->unserved_slots) > 0;
+    struct answer answer = {0};
+    struct execution own = *execution;
+    own.answer = &answer;
+    if (!lacks_slots && execute_local(worker, &own) == EXECUTED) {
+        take_part(gather, index, &answer);
+    } else {
+        answer_deinit(&answer);
+        start_part(gather, execution, index, FRAME_NO_SLOT, PEER_NONE);
+    }
+}
+
 void gather_nodes(struct connection *connection, const struct execution *execution)
 {
     struct worker *worker = connection->worker;
@@ -631,14 +647,8 @@ void gather_nodes(struct connection *connection, const struct execution *executi
         size_t index = gather->part_count++;
         struct peer *peer = NULL;
         bool self = node_id_equal(&view->nodes[i].id, &node->id);
-        if (self && (!command_is_node_wide(execution->command) ||
-                     (atomic_load(&node->unserved_slots) == 0 && !node_slots_may_wait(node)))) {
-            struct answer answer = {0};
-            one.answer = &answer;
-            execute_local(worker, &one);
-            take_part(gather, index, &answer);
-        } else if (self) {
-            start_part(gather, &one, index, FRAME_NO_SLOT, PEER_NONE);
+        if (self) {
+            start_own_part(worker, gather, &one, index);
         } else if ((peer = peers_get(node->peers, &view->nodes[i].id)) != NULL) {
             start_part(gather, &one, index, FRAME_NO_SLOT, peer->index);
         } else {

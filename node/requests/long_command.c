@@ -71,8 +71,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         return;
     }
     if (operation->slot == FRAME_NO_SLOT) {
-        execute_local(helper, &execution);
-        command->executed = EXECUTED;
+        command->executed = execute_local(helper, &execution);
         return;
     }
     execution.hash = key_hash(argv[operation->command->first_key]);

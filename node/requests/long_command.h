@@ -4,7 +4,7 @@
  * slot: what comes later for the slot waits until it is back.
  *
  * A command takes long if its handler says so (call_defer), or if its request is large. One that
- * looks at all slots does if any of them is busy.
+ * has no keys does if it finds a slot busy: see slot_visit.h.
  */
 #ifndef TORC_NODE_REQUESTS_LONG_COMMAND_H
 #define TORC_NODE_REQUESTS_LONG_COMMAND_H

@@ -429,14 +429,12 @@ static enum executed execute_request(struct operation *operation)
         return execute_place_large(worker, &execution); /* even parsing it may take long */
     }
     if (operation->slot == FRAME_NO_SLOT &&
-        ((command_is_node_wide(operation->command) && node_slots_may_wait(worker->node)) ||
-         (operation->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) != 0)) {
+        (operation->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) != 0) {
         return EXECUTE_BY_HELPER;
     }
     execution.argv = operation_parse(operation, worker, &execution.argc);
     if (operation->slot == FRAME_NO_SLOT) {
-        execute_local(worker, &execution);
-        return EXECUTED;
+        return execute_local(worker, &execution);
     }
     execution.hash = key_hash(execution.argv[operation->command->first_key]);
     if (operation->blocked != NULL) {
@@ -515,7 +513,7 @@ static void attempt(struct operation *operation)
         send_to_peer(operation, peers_at(worker->node->peers, operation->target));
         return;
     }
-    if (operation->slot == FRAME_NO_SLOT && (operation->command->flags & COMMAND_LONG) == 0 &&
+    if (command_is_node_wide(operation->command) &&
         atomic_load(&worker->node->unserved_slots) > 0) {
         hold(operation);
         return;

@@ -31,7 +31,7 @@ struct scan_walk {
     size_t returned; /* keys returned from the present slot */
     struct reply_writer keys;
     struct slot_visit visit;
-    bool failed; /* an error was replied */
+    bool failed; /* the call is deferred, or an error was replied */
 };
 
 static void scan_visit(void *context, const struct object *object)
@@ -87,6 +87,8 @@ static struct scan_position scan_walk(struct call *call, struct scan_walk *walk,
     struct slot *slots = worker_node(call->worker)->slots;
     walk->database = worker_database(call->worker);
     walk->visit.call = call;
+    walk->failed = call->may_defer && node_key_count(worker_node(call->worker)) > CALL_STEPS_MAX &&
+                   call_defer(call, walk->options->count);
     while (position.slot < SLOT_COUNT && walk->visited < walk->options->count && !walk->failed) {
         walk->returned = 0;
         uint32_t slot = position.slot;

@@ -5,33 +5,60 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 
+#include <assert.h>
 #include <time.h>
 
-/* Only a helper may wait: the transaction may need this worker. Workers see a slot that is held
- * only if the first transaction of all has begun during the command. */
-static bool may_wait(struct slot_visit *visit, const struct slot *slot)
+/* The only function that blocks on a slot. */
+static void wait_for_slot(const struct worker *helper, struct slot *slot)
 {
-    const struct worker *worker = visit->call->worker;
+    assert(helper->is_helper);
+    spin_lock(&slot->lock);
+}
+
+bool slot_lock_or_defer(struct call *call, struct slot *slot)
+{
+    if (call->worker->is_helper) {
+        wait_for_slot(call->worker, slot);
+        return true;
+    }
+    /* A task that has not begun yet comes first: it may be a request of the same client. */
+    call->deferred = slot_is_busy(slot) || !slot_try_lock(slot);
+    return !call->deferred;
+}
+
+/* Waits a moment for the transaction that has the slot. False: the command must end. */
+static bool wait_for_transaction(struct slot_visit *visit, const struct slot *slot)
+{
+    struct call *call = visit->call;
+    const struct node *node = call->worker->node;
+    if (!call->worker->is_helper) {
+        call->deferred = true; /* the transaction may need this worker */
+        return false;
+    }
     const uint64_t now_ms = clock_monotonic_ms();
     if (visit->ends_ms == 0 || long_hold_is_marked(slot)) {
-        visit->ends_ms = now_ms + worker->node->config.proxy_timeout_ms;
+        visit->ends_ms = now_ms + node->config.proxy_timeout_ms;
     }
-    return worker->is_helper && now_ms < visit->ends_ms && !atomic_load(&worker->node->stopping);
+    if (now_ms >= visit->ends_ms || atomic_load(&node->stopping)) {
+        reply_error(call->reply,
+                    "TRYAGAIN a transaction still has slot %u; the command has not seen it",
+                    (unsigned)(slot - node->slots));
+        return false;
+    }
+    nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    return true;
 }
 
 bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
 {
-    slot_lock(slot);
-    while (TORC_UNLIKELY(slot_leads(slot) && !slot_serves(slot))) {
-        slot_unlock(slot);
-        if (!may_wait(visit, slot)) {
-            reply_error(visit->call->reply,
-                        "TRYAGAIN a transaction still has slot %u; the command has not seen it",
-                        (unsigned)(slot - visit->call->worker->node->slots));
-            return false;
+    while (slot_lock_or_defer(visit->call, slot)) {
+        if (TORC_LIKELY(!slot_leads(slot) || slot_serves(slot))) {
+            return true;
         }
-        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
-        slot_lock(slot);
+        slot_unlock(slot);
+        if (!wait_for_transaction(visit, slot)) {
+            break;
+        }
     }
-    return true;
+    return false;
 }

@@ -53,12 +53,6 @@ void transactions_hear(struct node *node, uint64_t count)
     }
 }
 
-void transactions_note(struct node *node, const struct slot *slot)
-{
-    node_note_transaction(node, slot);
-    atomic_store_explicit(&node->has_transacted, true, memory_order_relaxed);
-}
-
 /* What executes it is the coordinator: see long_command_begin. */
 void torc_together_command(struct call *call)
 {
@@ -272,7 +266,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
             answer_guard(&self->operation->answer, worker->term);
             slot_release_waiters(worker->node, slot);
         }
-        transactions_note(worker->node, slot);
+        node_note_transaction(worker->node, slot);
     }
     slot_unlock(slot);
     if (result == HOLD_ELSEWHERE || made) {

@@ -42,7 +42,5 @@ void coordinators_destroy(struct worker *worker);
 
 /* Another node counts its transactions so far. */
 void transactions_hear(struct node *node, uint64_t count);
-/* A transaction has taken a slot that this node leads; under the slot's lock. */
-void transactions_note(struct node *node, const struct slot *slot);
 
 #endif

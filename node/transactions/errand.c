@@ -8,6 +8,7 @@
 #include "node/requests/operation.h"
 #include "node/resp/reply.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -101,7 +102,8 @@ static void execute_here(struct operation *operation, const struct transaction_h
                                         .session = &operation->worker->peer_session,
                                         .protocol = operation->protocol,
                                         .answer = &operation->answer};
-    execute_local(operation->worker, &execution);
+    const enum executed executed = execute_local(operation->worker, &execution);
+    assert(executed == EXECUTED); /* a step that would take long says so in its reply */
     free(argv);
     operation_finish(operation);
 }

@@ -111,7 +111,7 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
                                         .answer = worker->local_answer};
     struct buf *out = call->reply->out;
     const size_t before = buf_size(out);
-    transactions_note(worker->node, slot);
+    node_note_transaction(worker->node, slot);
     if (worker->is_helper) {
         long_hold_mark(slot);
     }

@@ -180,7 +180,7 @@ START_TEST(test_junk)
     buf_reset(&reply, SIZE_MAX);
     torc_take_command(&call);
     ck_assert(bytes_equal(buf_bytes(&reply), BYTES_LITERAL(SYNTAX)));
-    slot_lock(&fake->node.slots[SLOT]); /* nobody left it locked */
+    ck_assert(slot_try_lock(&fake->node.slots[SLOT])); /* nobody left it locked */
     slot_unlock(&fake->node.slots[SLOT]);
 }
 END_TEST

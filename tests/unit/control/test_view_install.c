@@ -339,7 +339,7 @@ START_TEST(test_a_long_command)
     ck_assert(install(fake, 5, UP, UP, UP));
     fake_node_settle(fake);
     struct slot *slot = &fake->node.slots[first_led(fake)];
-    slot_lock(slot);
+    ck_assert(slot_try_lock(slot));
     ck_assert(install(fake, 6, UP, DOWN, UP));
     ck_assert_uint_eq(atomic_load(&fake->node.epoch), 6);
     ck_assert_uint_eq(slot->copy.epoch, 5);
@@ -370,7 +370,7 @@ START_TEST(test_a_long_command_and_a_demotion)
     ck_assert(install(fake, 5, UP, UP, UP));
     fake_node_settle(fake);
     struct slot *slot = &fake->node.slots[first_led(fake)];
-    slot_lock(slot);
+    ck_assert(slot_try_lock(slot));
     ck_assert(install(fake, 6, SYNCING, UP, UP));
     ck_assert(install(fake, 7, SYNCING, UP, UP)); /* demotes nobody */
     slot_unlock(slot);

@@ -744,7 +744,7 @@ START_TEST(test_cluster_keys)
     }
     EXPECT("CLUSTER GETKEYSINSLOT 7 -1", "-ERR Invalid slot or number of keys\r\n");
     EXPECT("CLUSTER GETKEYSINSLOT x 1", "-ERR Invalid slot or number of keys\r\n");
-    slot_lock(&fixture->node.slots[7]); /* nobody left it locked */
+    ck_assert(slot_try_lock(&fixture->node.slots[7])); /* nobody left it locked */
     slot_unlock(&fixture->node.slots[7]);
     fixture_destroy(fixture);
 }

@@ -248,7 +248,7 @@ static void ask(uint8_t flags)
 static void change(void)
 {
     struct slot *slot = &fake->node.slots[slot_of_key(words[1])];
-    slot_lock(slot);
+    ck_assert(slot_try_lock(slot));
     tracking_key_gone(worker, slot, slot_keys(slot), words[1], key_hash(words[1]));
     slot_unlock(slot);
     invalidation_collect(worker);
