@@ -45,7 +45,7 @@ struct stream_waits {
     size_t part_count, waiting;
     enum phase phase;
     bool starting; /* parts are being started: look at them afterwards */
-    bool answered; /* a part of PHASE_WAIT has the client's reply */
+    bool answered; /* a part of PHASE_WAIT has entries or an error */
 };
 
 static void begin_phase(struct stream_waits *waits, enum phase phase);
@@ -160,13 +160,15 @@ static void end_empty(struct stream_waits *waits)
 static void end_phase(struct stream_waits *waits)
 {
     const struct blocked *blocked = waits->operation->blocked;
+    const bool one_slot = waits->part_count == 1;
     if (blocked->gone || blocked->reason != UNBLOCK_NONE) {
         operation_start(hand_back(waits));
         return;
     }
+    const bool saw_all = waits->phase == PHASE_LOOK || (waits->phase == PHASE_WAIT && one_slot);
     for (size_t i = 0; i < waits->part_count; i++) {
         struct part *part = &waits->parts[i];
-        if (is_error(&part->reply) || (waits->phase != PHASE_IDS && has_entries(&part->reply))) {
+        if (is_error(&part->reply) || (saw_all && has_entries(&part->reply))) {
             finish(waits, &part->reply);
             return;
         }
@@ -174,11 +176,10 @@ static void end_phase(struct stream_waits *waits)
             note_ids(waits, part);
         }
     }
-    if (waits->phase == PHASE_WAIT) {
+    if (waits->phase == PHASE_WAIT && !waits->answered) {
         end_empty(waits);
     } else {
-        const bool look = waits->phase == PHASE_IDS && waits->part_count > 1;
-        begin_phase(waits, look ? PHASE_LOOK : PHASE_WAIT);
+        begin_phase(waits, waits->phase == PHASE_LOOK || one_slot ? PHASE_WAIT : PHASE_LOOK);
     }
 }
 
@@ -305,6 +306,7 @@ static void begin_part(struct stream_waits *waits, size_t index)
 static void begin_phase(struct stream_waits *waits, enum phase phase)
 {
     waits->phase = phase;
+    waits->answered = false;
     waits->starting = true;
     for (size_t i = 0; i < waits->part_count; i++) {
         buf_reset(&waits->parts[i].reply, 0);

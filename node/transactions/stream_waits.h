@@ -1,12 +1,12 @@
 /*
  * XREAD BLOCK of streams in several slots, or with "$". The client's node first replaces each "$"
  * by an id, so that nothing is missed however often the command is sent again. Then it reads all
- * streams in one transaction. If there is nothing yet it waits in each slot. The first reply from
- * there is the client's: reading takes nothing away.
+ * streams in one transaction. If there is nothing yet it waits in each slot. When one has entries,
+ * it reads all streams again: the same transaction may have added to the others.
  *
- *      last ids (torc.streamids) ──► XREAD of all ──► XREAD BLOCK in each slot ──► timeout
- *                                       │ entries             │ entries
- *                                       └────► the reply ◄────┘
+ *      last ids (torc.streamids) ──► XREAD of all ◄──► XREAD BLOCK in each slot ──► timeout
+ *                                       │ entries
+ *                                       └────► the reply
  */
 #ifndef TORC_NODE_TRANSACTIONS_STREAM_WAITS_H
 #define TORC_NODE_TRANSACTIONS_STREAM_WAITS_H

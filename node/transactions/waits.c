@@ -147,6 +147,25 @@ static void on_recall(struct operation *operation)
 
 /* ---- waiting ---- */
 
+/* XREADGROUP. It reads all streams in one transaction, as Redis does. */
+static bool is_group_read(const struct command *command)
+{
+    return (command->flags & COMMAND_KEY_STREAMS) != 0;
+}
+
+static bool needs_all_keys(const struct command *command)
+{
+    return command_moves_value(command) || is_group_read(command);
+}
+
+/* True if the transaction that has filled a key may also have filled one before it, which is the
+ * one to pop from. */
+static bool may_be_outranked(const struct waits *waits)
+{
+    const struct command *command = waits->operation->command;
+    return !waits->failed && !is_group_read(command) && waits->first != (size_t)command->first_key;
+}
+
 static void look_at_parts(struct waits *waits)
 {
     if (waits->looking) {
@@ -155,7 +174,7 @@ static void look_at_parts(struct waits *waits)
         }
     } else if (waits->first != NO_KEY || waits->failed) { /* no slot may go unwatched */
         abandon_parts(waits);
-        begin_attempt(waits);
+        may_be_outranked(waits) ? begin_parts(waits, true) : begin_attempt(waits);
     } else if (waits->waiting == 0) {
         struct operation *operation = hand_back(waits);
         operation->blocked->reason = UNBLOCK_TIMEOUT;
@@ -237,12 +256,6 @@ static void begin_part(struct waits *waits, size_t index, const struct bytes *ar
     waits->parts[index] = part;
     waits->waiting++;
     operation_start(part);
-}
-
-/* XREADGROUP. It first reads all streams in one transaction, as Redis does. */
-static bool is_group_read(const struct command *command)
-{
-    return (command->flags & COMMAND_KEY_STREAMS) != 0;
 }
 
 /* What the parts wait for: see type_of. Of XREADGROUP with the group's name, written to `out`. */
@@ -365,8 +378,7 @@ static void deliver_attempt(struct operation *attempt)
     if (blocked->gone || blocked->reason != UNBLOCK_NONE) {
         operation_start(hand_back(waits));
     } else {
-        begin_parts(waits, !command_moves_value(waits->operation->command) &&
-                               !is_group_read(waits->operation->command));
+        begin_parts(waits, !needs_all_keys(waits->operation->command));
     }
 }
 
@@ -393,7 +405,7 @@ static void begin_attempt(struct waits *waits)
     char number[NUMBER_INT64_SIZE];
     const struct bytes *argv = operation_parse(operation, worker, &argc);
     const bool in_one_slot =
-        waits->first != NO_KEY && !waits->failed && !command_moves_value(operation->command);
+        waits->first != NO_KEY && !waits->failed && !needs_all_keys(operation->command);
     struct bytes *words = malloc((argc + 2) * sizeof(*words));
     bool failed = attempt == NULL || words == NULL;
     if (!failed) {
@@ -474,7 +486,7 @@ bool waits_begin(struct operation *operation)
     waits->first = NO_KEY;
     size_t argc = 0;
     const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
-    const bool whole = command_moves_value(operation->command) || is_group_read(operation->command);
+    const bool whole = needs_all_keys(operation->command);
     if (!whole && operation->worker->pops_first && is_first_alone(operation, argv, argc)) {
         waits->first = (size_t)operation->command->first_key; /* a queue that others fill */
         waits->chosen = slot_of_key(argv[waits->first]);

@@ -6,12 +6,11 @@
  *
  *      look in each slot (torc.look) ──► pop in one ──► the reply, if the value is still there
  *        ▲  │ nothing                        ▲
- *        │  ▼                                │ a value has come
+ *        │  ▼                                │ a value has come to the first key
  *      wait in each slot (torc.await) ───────┴──► timeout
  *
- * Commands that move a value are transactions, since they need both slots. So is the first look of
- * XREADGROUP, which returns what each stream has. Then it waits in every slot, and reads in that
- * one where something has come.
+ * Commands that move a value are transactions, since they need both slots. So is XREADGROUP, which
+ * returns what each stream has.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WAITS_H
 #define TORC_NODE_TRANSACTIONS_WAITS_H
