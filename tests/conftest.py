@@ -2,6 +2,7 @@
 
 import pathlib
 import shutil
+import subprocess
 import sys
 
 import pytest
@@ -68,9 +69,24 @@ def new_cluster():
         cluster.close()
 
 
+@pytest.fixture(scope="session")
+def control_program():
+    """The redis-server that says what is right: 7.4 or later."""
+    done = subprocess.run([torc_cluster.ROOT / "tools" / "control_redis.sh"], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.rstrip("\n")
+
+
 @pytest.fixture
-def redis_server():
-    """The port of a redis-server of the test's own."""
+def redis_server(control_program):
+    """The port of a redis-server of the test's own, to compare Torc with."""
+    with torc_cluster.running_server(control_program) as port:
+        yield port
+
+
+@pytest.fixture
+def installed_redis():
+    """The port of the machine's own redis-server, of any version: for programs that need some server."""
     program = shutil.which("redis-server")
     assert program, "redis-server is not installed; ./dev test installs it"
     with torc_cluster.running_server(program) as port:

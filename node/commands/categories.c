@@ -64,7 +64,7 @@ static const struct {
     {"asking readonly readwrite torc.view command command|count command|docs command|getkeys "
      "command|getkeysandflags command|help command|info command|list",
      CONNECTION, 0},
-    {"wait waitaof", CONNECTION, KEYSPACE | BLOCKING},
+    {"wait waitaof", CONNECTION | BLOCKING, KEYSPACE},
     {"function|delete function|flush function|load function|restore", WRITE, 0},
     {"eval_ro evalsha_ro fcall_ro cluster|countkeysinslot cluster|getkeysinslot", 0, READ},
     {"debug|object", 0, READ},

@@ -16,13 +16,12 @@ struct access {
     unsigned first, rest; /* rest 0: like the first */
 };
 
-/* As Redis 7.2 has it. Commands that are missing read, or read and update, by their flags. */
+/* As Redis 7.4 has it. Commands that are missing read, or read and update, by their flags. */
 static const struct access accesses[] = {
     {"msetnx setnx", OW | KEY_INSERT, 0},
     {"mset psetex setex restore restore-asking", OW | KEY_UPDATE, 0},
-    {"sdiffstore sunionstore zdiffstore zinterstore zrangestore zunionstore", OW | KEY_UPDATE,
-     RO | KEY_ACCESS},
-    {"sinterstore", RW | KEY_UPDATE, RO | KEY_ACCESS},
+    {"sdiffstore sinterstore sunionstore zdiffstore zinterstore zrangestore zunionstore",
+     OW | KEY_UPDATE, RO | KEY_ACCESS},
     {"del unlink", RM | KEY_DELETE, 0},
     {"memory|usage object|encoding object|freq object|idletime object|refcount strlen llen hexists "
      "hlen hstrlen scard sismember zcard exists touch type watch "

@@ -1,5 +1,6 @@
 /* The table `redis` of scripts. */
 #include "base/sha1.h"
+#include "node/resp/number.h"
 #include "node/scripts/engine_state.h"
 
 #include <stdlib.h>
@@ -33,9 +34,10 @@ static const char *read_arguments(lua_State *lua, struct engine *engine, size_t 
     for (size_t i = 0; i < count; i++) {
         const int type = lua_type(lua, (int)i + 1);
         if (type == LUA_TNUMBER) {
-            const int size = snprintf(engine->numbers[i], sizeof(engine->numbers[i]), "%.17g",
-                                      lua_tonumber(lua, (int)i + 1));
-            engine->argv[i] = (struct bytes){engine->numbers[i], (size_t)size};
+            const lua_Number number = lua_tonumber(lua, (int)i + 1);
+            /* -0 becomes 0, which commands take for an integer. */
+            const size_t size = format_double(engine->numbers[i], number == 0 ? 0 : number);
+            engine->argv[i] = (struct bytes){engine->numbers[i], size};
         } else if (type == LUA_TSTRING) {
             engine->argv[i].data = lua_tolstring(lua, (int)i + 1, &engine->argv[i].size);
         } else {
@@ -131,7 +133,7 @@ static int write_log(lua_State *lua)
     }
     const lua_Number level = lua_tonumber(lua, 1);
     if (!(level >= 0 && level <= 3)) {
-        return raise(lua, "ERR Invalid debug level.");
+        return raise(lua, "ERR Invalid log level.");
     }
     lua_pushliteral(lua, "");
     for (int i = 2; i <= count; i++) {
@@ -166,7 +168,7 @@ static int set_replication(lua_State *lua)
 {
     const lua_Number flags = lua_tonumber(lua, 1);
     if (lua_gettop(lua) != 1) {
-        return raise(lua, "ERR redis.set_repl() requires two arguments.");
+        return raise(lua, "ERR redis.set_repl() requires one argument.");
     }
     if (!(flags >= 0 && flags <= 3)) {
         return raise(lua, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or "

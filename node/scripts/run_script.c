@@ -62,9 +62,10 @@ static const struct command *find_command(const struct execution_of_script *exec
                : command;
 }
 
+/* Blocking commands may be called: as in a transaction, they do not wait. */
 static bool may_be_called(const struct command *command)
 {
-    const unsigned refused = COMMAND_BLOCKING | COMMAND_ADMIN | COMMAND_BATCH | COMMAND_SCRIPT;
+    const unsigned refused = COMMAND_ADMIN | COMMAND_BATCH | COMMAND_SCRIPT;
     const bool has_slot = command->first_key > 0 && command->route != ROUTE_LOCAL;
     return (command->flags & refused) == 0 && command->group != GROUP_TRANSACTIONS &&
            (has_slot || command_is_portable(command));
@@ -80,11 +81,6 @@ static const char *find_fault(const struct execution_of_script *execution,
     if (!command_arity_ok(command, argc) ||
         (command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1)) {
         return "ERR Wrong number of args calling Redis command from script";
-    }
-    if ((command->flags & COMMAND_KEY_STREAMS) != 0 && (command->flags & COMMAND_BLOCKING) != 0) {
-        return strcmp(command->name, "xread") == 0
-                   ? "ERR xread command is not allowed with BLOCK option from scripts"
-                   : "ERR xreadgroup command is not allowed with BLOCK option from scripts";
     }
     if (!may_be_called(command)) {
         return "ERR This Redis command is not allowed from script";
@@ -245,6 +241,7 @@ static void call_elsewhere(struct execution_of_script *execution, const struct c
         return;
     }
     const bool splits = replay->splits && command_moves_value(command) &&
+                        (command->flags & COMMAND_BLOCKING) == 0 &&
                         slot_of_key(argv[1]) != slot_of_key(argv[2]);
     const enum replay_step step =
         splits ? replay_move(replay, &asked, reply->out) : replay_next(replay, &asked, reply->out);

@@ -116,10 +116,10 @@ def knows(port, count):
 class Reader:
     """Whoever copies the examples of one page, into a folder of their own."""
 
-    def __init__(self, folder, new_cluster, redis_server):
+    def __init__(self, folder, new_cluster, installed_redis):
         self.folder = folder
         self.new_cluster = new_cluster
-        self.redis_port = redis_server
+        self.redis_port = installed_redis
         self.cluster = None
         self.base = free_port_base(6)  # of nodes that the examples start
         for name in ("dev", "bench"):
@@ -277,8 +277,8 @@ class Reader:
 
 
 @pytest.fixture
-def reader(tmp_path, new_cluster, redis_server):
-    reader = Reader(tmp_path, new_cluster, redis_server)
+def reader(tmp_path, new_cluster, installed_redis):
+    reader = Reader(tmp_path, new_cluster, installed_redis)
     yield reader
     if (tmp_path / "dev-state").exists():
         reader.run("./dev", "down")

@@ -29,13 +29,13 @@ PROGRAMS = [
 
 
 @pytest.fixture
-def at_redis_server(redis_server):
+def at_redis_server(installed_redis):
     def disconnect():
-        with redis.Redis(port=redis_server) as client:
+        with redis.Redis(port=installed_redis) as client:
             client.client_kill_filter(_type="pubsub")
             client.client_kill_filter(_type="normal")
 
-    return [redis_server] * 2, disconnect
+    return [installed_redis] * 2, disconnect
 
 
 @pytest.fixture

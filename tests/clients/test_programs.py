@@ -36,7 +36,7 @@ PROGRAMS = [
 @pytest.fixture(params=["redis-server", "cluster"])
 def port(request):
     if request.param == "redis-server":
-        yield request.getfixturevalue("redis_server")
+        yield request.getfixturevalue("installed_redis")
     else:
         nodes = request.getfixturevalue("cluster").nodes
         with Forwarder() as forwarder:

@@ -256,9 +256,9 @@ def byte_order(monkeypatch):
 
 
 @pytest.mark.parametrize("family", [Bits, Subsequences, HyperLogLogs, Places, Sorts])
-def test_every_reply_is_that_of_redis(redis_server, cluster, family):
+def test_every_reply_is_that_of_redis(installed_redis, cluster, family):
     commands, where = seeded(family, default=1)
-    with Wire(redis_server, 30) as redis, Wire(cluster.primary("{t}").port, 30) as torc:
+    with Wire(installed_redis, 30) as redis, Wire(cluster.primary("{t}").port, 30) as torc:
         def check():
             compare_batch(commands, redis, torc, [commands.content(key) for key in (*KEYS, FAR_KEY)], where)
 

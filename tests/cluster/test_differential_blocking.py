@@ -147,14 +147,14 @@ def settled(side, before, index, words):
     return side.blocked()
 
 
-def test_every_reply_is_that_of_redis(redis_server, new_cluster):
+def test_every_reply_is_that_of_redis(installed_redis, new_cluster):
     # One seed, until it is known why with some (321304702, 1043886430) redis-server answers a client that the
     # steps so far leave waiting; TORC_SEED has it run with another.
     waits, where = seeded(Waits, default=2986267447)
     rng = waits.rng
     changes = Changes(rng)
     protocols = [rng.choice([2, 3]) for _ in range(WAITERS)]
-    redis = Side(redis_server, protocols)
+    redis = Side(installed_redis, protocols)
     torc = Side(new_cluster(1)[0].port, protocols)
     blocked = []  # in order
     chained = 0

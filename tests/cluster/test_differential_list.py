@@ -89,11 +89,11 @@ def contents(connection):
             for key in KEYS]
 
 
-def test_every_reply_is_that_of_redis(redis_server, new_cluster):
+def test_every_reply_is_that_of_redis(installed_redis, new_cluster):
     commands, where = seeded(ListCommands)
     node = new_cluster(1)[0]
     encodings = set()
-    with Wire(redis_server, 10) as redis, Wire(node.port, 10) as torc:
+    with Wire(installed_redis, 10) as redis, Wire(node.port, 10) as torc:
         def check():
             assert contents(torc) == contents(redis), where
             for key in KEYS:

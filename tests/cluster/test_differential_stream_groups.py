@@ -183,10 +183,10 @@ def pending_of(connection):
     return state
 
 
-def test_every_reply_is_that_of_redis(redis_server, new_cluster):
+def test_every_reply_is_that_of_redis(installed_redis, new_cluster):
     commands, where = seeded(GroupCommands)
     node = new_cluster(1)[0]
-    with Wire(redis_server, 10) as redis, Wire(node.port, 10) as torc:
+    with Wire(installed_redis, 10) as redis, Wire(node.port, 10) as torc:
         def check():
             assert pending_of(torc) == pending_of(redis), where
             for key in KEYS:
