@@ -2,20 +2,14 @@
 
 #include "node/core/node.h"
 
-static void report_refusal(const struct session_filter *const *later, struct connection *connection,
-                           const struct prepared *prepared)
+void filters_refused(const struct node *node, struct session *session,
+                     const struct command *command)
 {
-    for (; *later != NULL; later++) {
-        if ((*later)->refused != NULL) {
-            (*later)->refused(connection, prepared);
+    for (const struct session_filter *const *at = node->filters; *at != NULL; at++) {
+        if ((*at)->refused != NULL) {
+            (*at)->refused(session, command);
         }
     }
-}
-
-void filters_refused(const struct node *node, struct connection *connection,
-                     const struct prepared *prepared)
-{
-    report_refusal(node->filters, connection, prepared);
 }
 
 enum filtered filters_before(const struct node *node, struct connection *connection,
@@ -26,9 +20,6 @@ enum filtered filters_before(const struct node *node, struct connection *connect
         enum filtered one =
             (*at)->before == NULL ? FILTER_PASS : (*at)->before(connection, prepared, writer);
         if (one == FILTER_ANSWERED || one == FILTER_INSTEAD) {
-            if (writer->errors > 0) {
-                report_refusal(at + 1, connection, prepared);
-            }
             return one;
         }
         result = one == FILTER_NOTE_READS ? one : result;

@@ -9,6 +9,7 @@
 
 #include "node/resp/reply.h"
 
+struct command;
 struct connection;
 struct node;
 struct prepared;
@@ -28,8 +29,8 @@ struct session_filter {
     void (*began)(struct worker *worker, struct session *session);
     enum filtered (*before)(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer);
-    /* An earlier filter has answered the command with an error. */
-    void (*refused)(struct connection *connection, const struct prepared *prepared);
+    /* A request was refused, by a filter or otherwise. `command` is NULL if it is not known. */
+    void (*refused)(struct session *session, const struct command *command);
     /* The client's permissions may have changed. False: close the connection. */
     bool (*review)(struct connection *connection);
     /* The session ends, or is reset (RESET). */
@@ -39,9 +40,8 @@ struct session_filter {
 /* Asks the filters in order, until one has answered. */
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer);
-/* The request is refused before any filter has seen it. */
-void filters_refused(const struct node *node, struct connection *connection,
-                     const struct prepared *prepared);
+void filters_refused(const struct node *node, struct session *session,
+                     const struct command *command);
 void filters_began(struct worker *worker, struct session *session);
 bool filters_review(const struct node *node, struct connection *connection);
 void filters_ended(struct node *node, struct session *session);

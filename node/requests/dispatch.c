@@ -105,28 +105,37 @@ static struct operation *make_operation(struct connection *connection,
     return operation;
 }
 
-/* Counts a request that is not executed. Its reply begins at `before` in the worker's chunk. The
- * command is NULL if there is none of that name. */
-static void count_refusal(struct worker *worker, const struct command *command, size_t before)
+void dispatch_refused(struct connection *connection, const struct command *command,
+                      struct bytes error)
 {
-    const struct buf *out = &worker->chunk.bytes;
-    worker_count_errors(worker, (struct bytes){buf_head(out) + before, buf_size(out) - before}, 1);
+    struct worker *worker = connection->worker;
+    filters_refused(worker->node, &connection->session, command);
+    worker_count_errors(worker, error, 1);
     if (command != NULL && command->handler != NULL) {
         command_stats_refused(&worker->command_stats, command);
     }
 }
 
-static void refuse_with(struct worker *worker, const struct execution *execution, const char *error)
+/* The same for an error that begins at `before` in the worker's chunk. */
+static void refused_at(struct connection *connection, const struct command *command, size_t before)
 {
-    struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = execution->protocol};
-    size_t before = buf_size(writer.out);
-    reply_error(&writer, "%s", error);
-    count_refusal(worker, execution->command, before);
+    const struct buf *out = &connection->worker->chunk.bytes;
+    dispatch_refused(connection, command,
+                     (struct bytes){buf_head(out) + before, buf_size(out) - before});
 }
 
-static void refuse_without_memory(struct worker *worker, const struct execution *execution)
+static void refuse_with(struct connection *connection, const struct execution *execution,
+                        const char *error)
 {
-    refuse_with(worker, execution, "ERR out of memory");
+    struct reply_writer writer = {.out = &connection->worker->chunk.bytes,
+                                  .protocol = execution->protocol};
+    reply_error(&writer, "%s", error);
+    dispatch_refused(connection, execution->command, bytes_of(error));
+}
+
+static void refuse_without_memory(struct connection *connection, const struct execution *execution)
+{
+    refuse_with(connection, execution, "ERR out of memory");
 }
 
 /* Begins an operation, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also
@@ -139,12 +148,12 @@ static void begin_operation(struct connection *connection, const struct executio
     size_t before = buf_size(writer.out);
     if (why == EXECUTE_ELSEWHERE && connection->session.access == ACCESS_DIRECT &&
         redirect_moved(worker, execution->slot, connection->session.tls, &writer)) {
-        count_refusal(worker, execution->command, before);
+        refused_at(connection, execution->command, before);
         return;
     }
     struct operation *operation = make_operation(connection, execution);
     if (operation == NULL) {
-        refuse_without_memory(worker, execution);
+        refuse_without_memory(connection, execution);
         return;
     }
     if (TORC_UNLIKELY(connection->large.intake.bytes > 0)) { /* it has the request now */
@@ -167,7 +176,7 @@ static void begin_blocking(struct connection *connection, const struct execution
         if (operation != NULL) {
             operation_destroy(operation);
         }
-        refuse_without_memory(connection->worker, execution);
+        refuse_without_memory(connection, execution);
         return;
     }
     operation->crosses = crosses;
@@ -268,9 +277,9 @@ static void wait_for_keys(struct connection *connection, const struct execution 
     const bool crosses =
         !too_long && !keys_in_one_slot(command, execution->argv, execution->argc, execution->slot);
     if (crosses && !may_cross(connection)) {
-        refuse_with(connection->worker, execution, CROSSSLOT_ERROR);
+        refuse_with(connection, execution, CROSSSLOT_ERROR);
     } else if (too_long || (crosses && keys > WAITED_KEYS_MAX)) {
-        refuse_with(connection->worker, execution,
+        refuse_with(connection, execution,
                     "ERR a blocking command may have 1048576 arguments, and 100000 keys if they "
                     "are in several slots");
     } else {
@@ -336,7 +345,7 @@ static void carry_out_late(struct connection *connection, const struct execution
         if (instead != NULL) {
             instead->release(instead);
         }
-        refuse_without_memory(connection->worker, execution);
+        refuse_without_memory(connection, execution);
     }
 }
 
@@ -436,7 +445,7 @@ static void carry_out_together(struct connection *connection, const struct execu
     struct bytes *argv =
         may_cross(connection) ? malloc((execution->argc + 2) * sizeof(*argv)) : NULL;
     if (argv == NULL) {
-        refuse_with(worker, execution, CROSSSLOT_ERROR);
+        refuse_with(connection, execution, CROSSSLOT_ERROR);
         return;
     }
     argv[0] = together_name(command);
@@ -463,7 +472,6 @@ static void carry_out_instead(struct connection *connection, const struct execut
     next.argc = instead->argc;
     next.asker = instead->asker;
     next.instead = true;
-    next.tracked = execution->tracked && (instead->asker == NULL || instead->is_read);
     if (TORC_UNLIKELY(instead->complete != NULL)) {
         carry_out_late(connection, &next, instead);
         return;
@@ -514,10 +522,10 @@ void dispatch(struct connection *connection, const struct prepared *prepared)
             carry_out_instead(connection, &execution);
         }
         if (filter_errors > 0) {
-            count_refusal(worker, prepared->command, before);
+            refused_at(connection, prepared->command, before);
         }
     } else if (refuse(connection, prepared, &writer)) {
-        count_refusal(worker, prepared->command, before);
+        refused_at(connection, prepared->command, before);
     } else {
         struct execution execution = {.command = prepared->command,
                                       .argv = prepared->argv,

@@ -32,5 +32,9 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared);
 /* Executes or forwards the request. Replies go to the worker's chunk or to the connection's
  * queue. */
 void dispatch(struct connection *connection, const struct prepared *prepared);
+/* Every refusal of a client's request ends here: it is counted, and aborts the client's
+ * transaction. The caller replies with `error`. `command` is NULL if it is not known. */
+void dispatch_refused(struct connection *connection, const struct command *command,
+                      struct bytes error);
 
 #endif

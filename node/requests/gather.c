@@ -8,6 +8,7 @@
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
+#include "node/requests/dispatch.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/late_copy.h"
 #include "node/requests/name_merge.h"
@@ -436,6 +437,7 @@ static struct gather *gather_begin(struct connection *connection, const struct e
 static void gather_no_memory(struct connection *connection)
 {
     buf_append_text(&connection->worker->chunk.bytes, "-ERR out of memory\r\n");
+    dispatch_refused(connection, NULL, BYTES_LITERAL("ERR out of memory"));
 }
 
 /* An operation without its request. NULL: there is no memory, and the part has that reply. */
@@ -455,7 +457,7 @@ static struct operation *create_part(struct gather *gather, size_t index, uint16
     part->database = place->database;
     part->command = place->command;
     part->protocol = place->protocol;
-    part->tracked = place->tracked;
+    part->tracked = place->tracked && slot != FRAME_NO_SLOT;
     part->writer = place->writer;
     part->deadline_ms = place->deadline_ms;
     return part;

@@ -22,8 +22,6 @@ struct instead {
     bool has_scripts;          /* see node_waits_for_scripts */
     bool any_slot;             /* it contains a command with COMMAND_ANY_SLOT */
     bool owns_arguments;       /* nobody else has their bytes, so copying may spend them */
-    bool is_read;              /* the client knows of what it reads, though there is
-                                  an asker: see execution.tracked */
     /* Not NULL if it has so many arguments that a helper has to fill them in: see late_route.h.
      * False: there is no memory. */
     bool (*complete)(struct instead *instead);

@@ -2,7 +2,6 @@
 
 #include "base/limits.h"
 #include "base/list.h"
-#include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
 #include "node/requests/connection.h"
@@ -92,8 +91,7 @@ static void reply_refusal(struct connection *connection, const char *error)
     struct worker *worker = connection->worker;
     struct session *session = &connection->session;
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = session->protocol};
-    worker_count_errors(worker, bytes_of(error), 1);
-    filters_refused(worker->node, connection, &(struct prepared){0});
+    dispatch_refused(connection, NULL, bytes_of(error));
     if (session->reply_mode == REPLY_ON) {
         worker->chunk.count++;
         reply_error(&writer, "%s", error);

@@ -123,11 +123,9 @@ static const char *queue(const struct node *node, struct session *session,
                                     : "ERR out of memory";
 }
 
-static void reply_queued(struct reply_writer *writer, struct transaction *transaction,
-                         const char *fault)
+static void reply_queued(struct reply_writer *writer, const char *fault)
 {
     if (fault != NULL) {
-        transaction->aborted = true;
         reply_error(writer, "%s", fault);
     } else {
         reply_simple(writer, "QUEUED");
@@ -149,13 +147,15 @@ static void deliver_script(struct operation *operation)
         }
         size_t argc = 0;
         const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
-        struct transaction *transaction = operation->connection->session.transaction;
         const char *fault = queue(node, &operation->connection->session,
                                   command_find(node->commands, argv[2]), argv + 2, argc - 2, NULL);
         buf_reset(&operation->answer.bytes, 0);
         struct reply_writer writer = {.out = &operation->answer.bytes,
                                       .protocol = operation->protocol};
-        reply_queued(&writer, transaction, fault);
+        reply_queued(&writer, fault);
+        if (fault != NULL) {
+            dispatch_refused(operation->connection, NULL, bytes_of(fault));
+        }
     }
     client_asker.deliver(operation);
 }
@@ -219,6 +219,11 @@ static const char *queue_request(struct connection *connection, const struct pre
                  postpones ? &worker->arguments : NULL);
 }
 
+static bool is_exec(const struct command *command)
+{
+    return command != NULL && command->handler == exec_command;
+}
+
 static enum filtered before(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer)
 {
@@ -227,11 +232,15 @@ static enum filtered before(struct connection *connection, const struct prepared
     if (!in_multi(session)) {
         return FILTER_PASS;
     }
+    if (is_exec(command) && !prepared_is_lawful(prepared)) {
+        reply_error(writer, "EXECABORT Transaction discarded because of: wrong number of arguments "
+                            "for 'exec' command");
+        return FILTER_ANSWERED;
+    }
     if (!prepared_is_lawful(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
-        session->transaction->aborted = true;
         return FILTER_PASS; /* it gets the error that it always gets */
     }
-    if (command->handler == exec_command) {
+    if (is_exec(command)) {
         replies_withhold(connection); /* +OK and +QUEUED are of no use alone */
     }
     if ((command->flags & COMMAND_IN_MULTI) != 0) {
@@ -248,15 +257,13 @@ static enum filtered before(struct connection *connection, const struct prepared
         note_selection(node, session, prepared);
         fault = queue_request(connection, prepared);
     }
-    reply_queued(writer, session->transaction, fault);
+    reply_queued(writer, fault);
     return FILTER_ANSWERED;
 }
 
-static void refused(struct connection *connection, const struct prepared *prepared)
+static void refused(struct session *session, const struct command *command)
 {
-    struct session *session = &connection->session;
-    if (in_multi(session) && prepared->command != NULL &&
-        prepared->command->handler == exec_command) {
+    if (in_multi(session) && is_exec(command)) {
         transaction_destroy(end_transaction(session));
     } else if (in_multi(session)) {
         session->transaction->aborted = true;
@@ -396,7 +403,6 @@ void exec_command(struct call *call)
     } else if (transaction->selects) {
         call->session->next_database = transaction->database;
         exec->instead.asker = &selecting_asker;
-        exec->instead.is_read = true;
     }
     call->worker->instead = &exec->instead;
 }

@@ -20,7 +20,8 @@ def served(cluster, node, keys, request, writes):
 
 
 @pytest.mark.parametrize("keys", KEYS.values(), ids=KEYS)
-@pytest.mark.parametrize("command, id_", [(["XREAD"], "$"), (["XREAD"], "0"), (["XREADGROUP", "GROUP", "g", "c"], ">")],
+@pytest.mark.parametrize("command, id_",
+                         [(["XREAD"], "$"), (["XREAD"], "0"), (["XREADGROUP", "GROUP", "g", "c"], ">")],
                          ids=["last", "id", "group"])
 def test_a_reader_gets_the_entries_of_all_streams(cluster, keys, command, id_):
     for node in cluster.nodes:
@@ -33,9 +34,10 @@ def test_a_reader_gets_the_entries_of_all_streams(cluster, keys, command, id_):
 
 
 @pytest.mark.parametrize("keys", KEYS.values(), ids=KEYS)
-@pytest.mark.parametrize("pop, push", [("BLPOP", ["RPUSH"]), ("BZPOPMIN", ["ZADD", 1])], ids=["list", "sorted set"])
+@pytest.mark.parametrize("pop, push", [("BLPOP", ["RPUSH"]), ("BZPOPMIN", ["ZADD", 1])], ids=["list", "zset"])
 def test_a_pop_takes_from_the_first_key(cluster, keys, pop, push):
     for node in cluster.nodes:
         node.ask("DEL", *keys)
-        reply = served(cluster, node, keys, [pop, *keys, 0], [(push[0], key, *push[1:], "x") for key in keys[::-1]])
+        pushes = [(push[0], key, *push[1:], "x") for key in keys[::-1]]
+        reply = served(cluster, node, keys, [pop, *keys, 0], pushes)
         assert reply[:2] == [keys[0].encode(), b"x"]
