@@ -137,15 +137,25 @@ static struct bytes trim(struct bytes text)
     return text;
 }
 
-/* A '#' begins a comment at the start of the text or after a space. */
-static struct bytes without_comment(struct bytes text)
+/* Cuts the comment off: a '#' after a space, from `from` on. */
+static struct bytes without_comment(struct bytes text, size_t from)
 {
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] == '#' && (i == 0 || is_space(text.data[i - 1]))) {
+    for (size_t i = from; i < text.size; i++) {
+        if (i > 0 && text.data[i] == '#' && is_space(text.data[i - 1])) {
             text.size = i;
         }
     }
     return trim(text);
+}
+
+static bool has_space(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (is_space(text.data[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int hex_digit(char c)
@@ -171,9 +181,9 @@ static size_t append_escape(struct bytes text, struct buf *out)
     return 1;
 }
 
-/* Reads a value that begins with a quote. False: the quote is not closed. *whole: nothing but a
- * comment follows, so the quotes do not belong to the value. */
-static bool unquote(struct bytes text, struct buf *out, bool *whole)
+/* Reads a value that begins with a quote. Returns its size with both quotes; 0: it is not closed.
+ */
+static size_t unquote(struct bytes text, struct buf *out)
 {
     const char quote = text.data[0];
     size_t at = 1;
@@ -186,23 +196,40 @@ static bool unquote(struct bytes text, struct buf *out, bool *whole)
             buf_append(out, &text.data[at++], 1);
         }
     }
-    bool closed = at < text.size;
-    struct bytes rest = {text.data + at + closed, text.size - at - closed};
-    *whole = closed && without_comment(rest).size == 0;
-    return closed;
+    return at < text.size ? at + 1 : 0;
+}
+
+/* As in Redis, one word is a value even if it begins with '#'. */
+static void read_plain(struct bytes text, struct config_line *line)
+{
+    line->value = without_comment(text, 0);
+    if (has_space(line->value) && line->value.data[0] == '#') {
+        line->value.size = 0;
+        line->doubt = CONFIG_DOUBT_EMPTIED;
+    } else if (line->value.size < text.size) {
+        line->doubt = CONFIG_DOUBT_CUT;
+    }
 }
 
 static int read_value(struct config_reader *reader, struct bytes text, struct config_line *line)
 {
     if (text.size == 0 || (text.data[0] != '"' && text.data[0] != '\'')) {
-        line->value = without_comment(text);
+        read_plain(text, line);
         return 1;
     }
-    bool whole = false;
-    if (!unquote(text, &reader->scratch, &whole)) {
+    const size_t quoted = unquote(text, &reader->scratch);
+    if (quoted == 0) {
         return TORC_EINVAL;
     }
-    line->value = whole ? buf_bytes(&reader->scratch) : without_comment(text);
+    const bool comment_touches = quoted < text.size && text.data[quoted] == '#';
+    line->value = without_comment(text, quoted);
+    const bool whole = line->value.size == quoted; /* else the quotes belong to the value */
+    if (comment_touches || (!whole && line->value.size < text.size)) {
+        line->doubt = CONFIG_DOUBT_CUT;
+    }
+    if (whole || comment_touches) {
+        line->value = buf_bytes(&reader->scratch);
+    }
     return reader->scratch.failed ? TORC_ENOMEM : 1;
 }
 
@@ -229,8 +256,12 @@ int config_file_next(struct config_reader *reader, struct config_line *line)
             size++;
         }
         *line = (struct config_line){.number = reader->number, .name = {text.data, size}};
+        const bool spaced = size < text.size && is_space(text.data[size]);
         text = trim((struct bytes){text.data + size, text.size - size});
         if (text.size > 0 && text.data[0] == '=') {
+            if (spaced && (text.size == 1 || !is_space(text.data[1]))) {
+                line->doubt = CONFIG_DOUBT_EQUALS;
+            }
             text = trim((struct bytes){text.data + 1, text.size - 1});
         }
         return read_value(reader, text, line);

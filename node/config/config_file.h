@@ -14,10 +14,19 @@
 
 #define CONFIG_FILE_SIZE_MAX (1 << 20) /* Debian's redis.conf has 100 KB, most of it comments */
 
+/* Where redis.conf, which has no comments behind a value and no '=', would be read otherwise. */
+enum config_doubt {
+    CONFIG_DOUBT_NONE,
+    CONFIG_DOUBT_EMPTIED, /* "name # text": a comment stands in place of the value */
+    CONFIG_DOUBT_CUT,     /* "name value #text": the comment may be meant as part of the value */
+    CONFIG_DOUBT_EQUALS,  /* "name =value": so may the '=' */
+};
+
 struct config_line {
     unsigned number; /* 1 is the first of the file */
     struct bytes name;
     struct bytes value; /* without its quotes; empty if there is none */
+    enum config_doubt doubt;
 };
 
 /* Replaces the content of *text. 0; TORC_ECORRUPT: it is no text; TORC_ENOMEM. */

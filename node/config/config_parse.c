@@ -81,6 +81,26 @@ static bool leave_out(struct file *file, const struct config_line *line, struct 
     return false;
 }
 
+/* Says so if a line may mean something else than it is taken for. A comment behind a value is
+ * common, but a password may contain anything, and is never shown. False: it would be lost. */
+static bool report_doubt(const struct file *file, const struct config_line *line,
+                         const struct config_option *option, struct buf *out)
+{
+    static const char *const texts[] = {
+        [CONFIG_DOUBT_EMPTIED] = "the text from '#' on is a comment, so the value is empty",
+        [CONFIG_DOUBT_CUT] = "the text from '#' on is a comment, not part of the value",
+        [CONFIG_DOUBT_EQUALS] = "the '=' is not part of the value"};
+    const bool emptied = line->doubt == CONFIG_DOUBT_EMPTIED;
+    if (line->doubt == CONFIG_DOUBT_NONE || (!emptied && !option->hidden)) {
+        return true;
+    }
+    const bool refused = emptied && option->hidden;
+    buf_append_format(out, PROGRAM ": %s%s:%u: %s: %s; write the value in quotes\n",
+                      refused ? "" : "warning: ", file->path, line->number, option->name,
+                      texts[line->doubt]);
+    return !refused;
+}
+
 static bool apply_line(struct config *config, struct file *file, const struct config_line *line,
                        struct buf *out)
 {
@@ -92,6 +112,9 @@ static bool apply_line(struct config *config, struct file *file, const struct co
     if (line->value.size == 0 && (option->min > 0 || option->storage == STORE_U16)) {
         buf_append_format(out, PROGRAM ": %s:%u: %s needs a value\n", file->path, line->number,
                           option->name);
+        return false;
+    }
+    if (!report_doubt(file, line, option, out)) {
         return false;
     }
     if (bytes_equal_nocase(line->name, "tls-ca-cert-file") &&

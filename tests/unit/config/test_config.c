@@ -392,6 +392,37 @@ static void expect_file_refused(const char *content, const char *reason)
     ck_assert_str_eq(parse.text, text);
 }
 
+/* `warning` is a part of what is printed; NULL = nothing is. */
+static void expect_password(const char *line, const char *password, const char *warning)
+{
+    struct parse parse;
+    char path[32];
+    parse_file(&parse, line, "", path);
+    ck_assert_msg(parse.outcome == CONFIG_RUN, "%s", parse.text);
+    ck_assert_str_eq(parse.config.requirepass, password);
+    ck_assert_msg(warning == NULL ? parse.text[0] == '\0' : strstr(parse.text, warning) != NULL,
+                  "%s: %s", line, parse.text);
+    ck_assert_ptr_null(strstr(parse.text, "Zq8"));
+}
+
+START_TEST(test_no_value_is_lost_in_silence)
+{
+    expect_password("requirepass #Zq8xk2Lm", "#Zq8xk2Lm", NULL);
+    expect_password("requirepass Zq8#x", "Zq8#x", NULL);
+    expect_password("requirepass \"Zq8 #x\" # comment", "Zq8 #x", NULL);
+    expect_password("requirepass = Zq8", "Zq8", NULL);
+    expect_password("requirepass \"\"", "", NULL);
+    expect_password("requirepass Zq8 #Zq8", "Zq8", ":1: requirepass: the text from '#' on");
+    expect_password("requirepass 'Zq8'#Zq8", "Zq8", ":1: requirepass: the text from '#' on");
+    expect_password("requirepass =Zq8", "Zq8", ":1: requirepass: the '=' is not part");
+    expect_password("requirepass =", "", ":1: requirepass: the '=' is not part");
+    expect_password("aclfile # none", "", ":1: aclfile: the text from '#' on is a comment, so");
+    expect_file_refused("requirepass #Zq8 xk2Lm",
+                        "1: requirepass: the text from '#' on is a comment, so the value is "
+                        "empty; write the value in quotes");
+}
+END_TEST
+
 START_TEST(test_file_refusals)
 {
     expect_file_refused("port 7001\n\nacks foo\n", "3: acks: 'foo' is not one of in-sync, primary");
@@ -669,6 +700,7 @@ int main(void)
     tcase_add_test(tests, test_weights);
     tcase_add_test(tests, test_texts);
     tcase_add_test(tests, test_file);
+    tcase_add_test(tests, test_no_value_is_lost_in_silence);
     tcase_add_test(tests, test_file_refusals);
     tcase_add_test(tests, test_file_of_redis);
     tcase_add_test(tests, test_warnings);

@@ -91,6 +91,16 @@ START_TEST(names_and_values)
 }
 END_TEST
 
+START_TEST(a_value_may_begin_with_the_sign_of_comments)
+{
+    expect_line("requirepass #Zq8xk2Lm", "1 requirepass|#Zq8xk2Lm");
+    expect_line("requirepass = #Zq8xk2Lm", "1 requirepass|#Zq8xk2Lm");
+    expect_line("requirepass=#Zq8xk2Lm # comment", "1 requirepass|#Zq8xk2Lm");
+    expect_line("requirepass #", "1 requirepass|#");
+    expect_line("requirepass \"a #b\" c # comment", "1 requirepass|\"a #b\" c");
+}
+END_TEST
+
 START_TEST(quotes)
 {
     expect_line("zone \"eu 1\"", "1 zone|eu 1");
@@ -117,6 +127,7 @@ int main(void)
     tcase_add_test(tcase, characters_and_line_ends);
     tcase_add_test(tcase, what_is_no_text);
     tcase_add_test(tcase, names_and_values);
+    tcase_add_test(tcase, a_value_may_begin_with_the_sign_of_comments);
     tcase_add_test(tcase, quotes);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
