@@ -1,5 +1,6 @@
 """Fixtures for tests against real nodes: tests/cluster and tests/clients."""
 
+import fcntl
 import pathlib
 import shutil
 import subprocess
@@ -15,6 +16,30 @@ import torc_cluster  # noqa: E402 (found by the line above)
 def pytest_configure(config):
     if not config.option.collectonly and not torc_cluster.NODE.exists():
         raise pytest.UsageError(f"{torc_cluster.NODE} is not built; ./dev test builds it")
+    config.pluginmanager.register(EarlyFailures(config))
+
+
+class EarlyFailures:
+    """Names a test as soon as it has failed. pytest itself does that at the end, minutes later."""
+
+    def __init__(self, config):
+        self.config = config
+
+    def pytest_runtest_logreport(self, report):
+        terminal = self.config.pluginmanager.get_plugin("terminalreporter")
+        if report.failed and terminal is not None:
+            errors = [line for line in report.longreprtext.splitlines() if line.startswith("E ")]
+            terminal.write("\n".join(["", f"FAILED {report.nodeid}", *errors[:3], ""]), flush=True)
+
+
+@pytest.hookimpl(tryfirst=True)  # before -m looks at the marks
+def pytest_collection_modifyitems(items):
+    """The quick tier has the tests of tests/cluster that run on the shared nodes alone. They start no
+    cluster and wait for no lease. The marks `quick` and `slow` make exceptions."""
+    for item in items:
+        if (item.path.parent.name == "cluster" and "shared" in item.fixturenames
+                and "new_cluster" not in item.fixturenames and not item.get_closest_marker("slow")):
+            item.add_marker("quick")
 
 
 class Shared:
@@ -67,6 +92,14 @@ def new_cluster():
     yield make
     for cluster in made:
         cluster.close()
+
+
+@pytest.fixture
+def build_folder():
+    """For tests that run CMake or Ninja in build/: two of those at one time would damage it."""
+    with open(torc_cluster.ROOT / "CMakePresets.json") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 @pytest.fixture(scope="session")

@@ -277,7 +277,7 @@ class Reader:
 
 
 @pytest.fixture
-def reader(tmp_path, new_cluster, installed_redis):
+def reader(tmp_path, new_cluster, installed_redis, build_folder):
     reader = Reader(tmp_path, new_cluster, installed_redis)
     yield reader
     if (tmp_path / "dev-state").exists():

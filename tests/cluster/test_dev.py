@@ -41,7 +41,7 @@ def runs(pid):
 
 
 @pytest.fixture
-def dev(tmp_path):
+def dev(tmp_path, build_folder):
     runner = Dev(tmp_path / "dev", free_port_base(NODES_MAX + 1))
     yield runner
     runner("down")
@@ -140,31 +140,41 @@ def test_down_leaves_alone_what_is_not_ours(dev):
     (["sim", "--seed", "x"], "--seed"),
     (["fuzz", "--seconds", "x"], "--seconds"),
     (["bench", "everything"], "traces"),
+    (["test", "--quick"], "--all"),
+    (["help", "frobnicate"], "frobnicate"),
 ])
 def test_wrong_arguments_are_named(dev, arguments, said):
     code, text = dev(*arguments)
     assert code != 0 and said in text
 
 
-def test_help_has_a_line_for_each_verb(dev):
+def test_help_fits_a_screen_and_explains_each_verb(dev):
     code, text = dev("help")
     assert code == 0
+    screens = [text]
     for verb in ("up", "down", "test", "lint", "bench", "fuzz", "sim", "package", "clean", "help"):
         assert re.search(rf"^  {verb}\b.{{20,}}$", text, re.MULTILINE)
-    assert all(len(line) <= 80 for line in text.splitlines())
+        code, details = dev("help", verb)
+        assert code == 0 and details.startswith(f"usage: ./dev {verb}")
+        screens.append(details)
+    for lines in map(str.splitlines, screens):
+        assert 1 < len(lines) <= 24 and max(map(len, lines)) <= 80, lines
 
 
 def test_why_npm_failed_is_shown(tmp_path):
-    """In a copy, because `test` replaces the results of the run that this test is a part of."""
+    """In a copy, which has no modules yet and finds every Debian package installed."""
     shutil.copy(ROOT / "dev", tmp_path)
+    shutil.copytree(ROOT / "tools", tmp_path / "tools")
     (tmp_path / "tests" / "clients").mkdir(parents=True)
     (tmp_path / "bin").mkdir()
-    for name, text in (("npm", "echo the registry says no; exit 1"), ("node", "exit 0")):
+    for name, text in (("npm", "echo the registry says no; exit 1"), ("node", "exit 0"),
+                       ("dpkg-query", 'printf "%s installed\\n" "$@"')):
         program = tmp_path / "bin" / name
         program.write_text(f"#!/bin/sh\n{text}\n")
         program.chmod(0o755)
-    done = subprocess.run([tmp_path / "dev", "test"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, check=False, timeout=60 * PATIENCE,
+    done = subprocess.run([tmp_path / "dev", "bench", "jobs"], stdin=subprocess.DEVNULL, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
+                          timeout=60 * PATIENCE,
                           env=dict(os.environ, PATH=f"{tmp_path / 'bin'}:{os.environ['PATH']}"))
     assert done.returncode != 0 and "the registry says no" in done.stdout, done.stdout
 

@@ -29,15 +29,17 @@ BENCH = BUILD / "bench" / "torc-bench"
 SLOT_COUNT = 16384
 # A sanitized or an overloaded build may be slow; every limit is multiplied by this.
 PATIENCE = float(os.environ.get("TORC_TEST_PATIENCE", "1"))
-# --io of the nodes of this build, unless a test names its own.
-IO = os.environ.get("TORC_TEST_IO", "")
+# Options of the nodes of this build, unless a test names its own: "--io poll".
+OPTIONS = os.environ.get("TORC_TEST_OPTIONS", "").split()
 
 # Client, direct, HTTP and bus port of a node, counted from its --port. All stay below the range from
 # which the kernel takes ports for outgoing connections (32768 and up).
 PORT_OFFSETS = (0, 1000, 2000, 10000)
 PORT_FIRST, PORT_LAST = 10100, 18900
-# Two runs at one time keep to every other hundred of ports each; the offsets above are multiples of 200.
-PORT_HALF = os.environ.get("TORC_TEST_HALF", "")
+# Processes that run tests at one time each keep to their share of every thousand ports, which the offsets
+# above do not leave.
+SHARE = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+SHARE_COUNT = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
 SANITIZER_MARKS = re.compile(
     r"(AddressSanitizer|LeakSanitizer|ThreadSanitizer|runtime error:|Assertion `)"
 )
@@ -78,8 +80,7 @@ def free_port_base(count):
     """A base B such that all ports of nodes B+0 .. B+count-1 are free."""
     for candidate in itertools.islice(_port_bases, 2000):
         base = PORT_FIRST + (candidate - PORT_FIRST) % (PORT_LAST - PORT_FIRST)
-        halves = {str(port % 200 // 100) for port in (base, base + count - 1)}
-        if PORT_HALF and halves != {PORT_HALF}:
+        if {port % 1000 * SHARE_COUNT // 1000 for port in range(base, base + count)} != {SHARE}:
             continue
         wanted = [base + i + offset for i in range(count) for offset in PORT_OFFSETS]
         if all(_port_is_free(port) for port in wanted):
@@ -243,7 +244,7 @@ class Node:
         self.expected_to_end = False
         self.state_dir.mkdir(exist_ok=True)
         command = [*self.runner, self.program, "--port", self.port, "--state-dir", self.state_dir,
-                   *(["--io", IO] if IO and self.program == NODE else []), *self.arguments]
+                   *(OPTIONS if self.program == NODE else []), *self.arguments]
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 [str(word) for word in command],

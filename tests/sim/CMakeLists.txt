@@ -1,5 +1,6 @@
 # Simulations: whole clusters in one thread and virtual time, from a seed. Each test_*.c is a Check
 # program; a failing seed is repeated with TORC_SIM_SEED. `./dev sim --seeds 1000` runs many of them.
+# Tests with the label `quick` are in the quick tier: a few seconds each. All others are in the slow one.
 add_library(torc_sim_gossip STATIC gossip_network.c gossip_network_check.c)
 target_link_libraries(torc_sim_gossip PUBLIC torc_ring torc_base)
 
@@ -81,6 +82,7 @@ foreach(name moved_out_of_reach woken_with_the_last_copy moved_to_a_leaving_node
         refill_of_an_earlier_reign answered_and_crashed voter_left_after_a_crash moved_to_one_copy
         confirmed_in_an_older_view vote_went_to_a_dead_node left_before_it_led)
   add_test(NAME sim/cluster_${name} COMMAND sim_cluster --seed ${${name}})
+  set_tests_properties(sim/cluster_${name} PROPERTIES LABELS quick)
 endforeach()
 # Copies that are compared all the time never differ, whatever fails.
 add_test(NAME sim/cluster_compare COMMAND sim_cluster --compare --seeds ${compare_seeds})

@@ -1,0 +1,203 @@
+# shellcheck shell=bash
+# `./dev test`, which reads this file: what each tier installs, builds and runs. Each stage leaves
+# build-results/STAGE.xml, and tools/test_totals.py decides from those whether the run has passed.
+#
+# Nobody lists tests here. The quick tier has the unit tests, the simulations that CMake labels `quick`, and the
+# tests in Python that tests/conftest.py marks `quick`. All others are in the slow tier.
+
+# g++ and make: users' projects that link libtorc. xz and zstd: traces.
+PACKAGES_QUICK=(mold g++ make openssl redis-tools redis-server python3 python3-{pytest,pytest-xdist,redis}
+    python3-{prometheus-client,selenium,yaml} xz-utils zstd libuv1-dev git curl ca-certificates)
+PACKAGES_SLOW=(iproute2 valgrind chromium chromium-driver)
+PACKAGES_RELEASED=(liblua5.1-0-dev) # released commits need these to build, whatever this one needs
+PACKAGES_DEPLOY=("${PACKAGES_DEB[@]}" python3-jsonschema docker-compose systemd zsh fish)
+
+PYTEST_FOLDERS=(tests/clients tests/deploy tests/cluster)
+# Most tests wait much of the time, so one more runs than there are cores. With many more, leases lapse.
+JOBS=${TORC_TEST_JOBS:-$((CORES < 8 ? CORES + 1 : 8))}
+
+# Folders of tests/unit whose code deals with threads, sockets and slots.
+NODE_ROOMS='os|config|core|bus|replicas|memory|requests|tracking|transactions|scripts|observe|control|node'
+CLIENT_THREADS='engine|get_or_load|near_cache|near_table|event_loop|subscribe|consume'
+
+# Files of tests/cluster that also run against nodes with sanitizers, by their names. In the first group
+# threads share most, and requests outlive their clients. In the others clients, peers and replicas come and go.
+SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|message|event|observer|track|block).*'
+SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|review_faults|round_trips|transport|trunks'
+SANITIZED_FAULTS='faults|formation|once|replication'
+
+STAGES=() # that have run
+
+# ---------------------------------------------------------------------------------- stages
+
+# stage NAME COMMAND...: a failure does not end the run, so that one run tells everything.
+stage() {
+    local name=$1 started=$SECONDS
+    shift
+    STAGES+=("$name")
+    say "== $name"
+    "$@" </dev/null || true
+    say "== $name took $((SECONDS - started)) s"
+}
+
+# TSan and ASan of older compilers do not find their shadow memory under much address randomisation.
+with_fixed_addresses() {
+    if setarch "$(uname -m)" -R true 2>/dev/null; then
+        setarch "$(uname -m)" -R "$@"
+    else
+        "$@"
+    fi
+}
+
+# run_ctest PRESET [CTEST ARGUMENTS...]
+run_ctest() {
+    local preset=$1
+    shift
+    # Check's own limit for one test, 4 s, is no measure on a busy machine or under a sanitizer.
+    CK_DEFAULT_TIMEOUT=120 with_fixed_addresses ctest --test-dir "$(build_dir "$preset")" -j "$JOBS" \
+        --timeout 600 --output-on-failure --no-tests=ignore --test-output-size-passed 1000000 \
+        --output-junit "$ROOT/build-results/${STAGES[-1]}.xml" "$@" |
+        grep --line-buffered -vE '^ *[0-9]+/[0-9]+ Test .* Passed|^ *Start +[0-9]+:|^Internal ctest'
+}
+
+# run_pytest PRESET [PYTEST ARGUMENTS...]: the tests of one file run in one process, in their order.
+run_pytest() {
+    local preset=$1
+    shift
+    TORC_BUILD=$ROOT/$(build_dir "$preset") with_fixed_addresses timeout --kill-after=30 2400 \
+        "$PYTHON" -m pytest -q -p no:cacheprovider -n "$JOBS" --dist loadfile --max-worker-restart 0 \
+        --durations 5 --junitxml "build-results/${STAGES[-1]}.xml" "$@"
+}
+
+# cluster_files REGEX: the files tests/cluster/test_NAME.py whose NAME matches. Not the comparisons with Redis
+# and the tests of libtorc's parts: they spend their time outside the node.
+cluster_files() {
+    printf '%s\n' tests/cluster/test_*.py | grep -E "/test_($1)\.py$" | grep -vE '/test_(differential|client)_'
+}
+
+begin_results() {
+    rm -rf build-results
+    mkdir build-results
+}
+
+# ---------------------------------------------------------------------------------- tiers
+
+prepare_quick_tier() {
+    need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_QUICK[@]}"
+    begin_results
+    build release
+}
+
+run_quick_tier() {
+    local started=$SECONDS
+    stage unit run_ctest release -E '^sim/'
+    stage sim-quick run_ctest release -R '^sim/' -L quick
+    stage nodes-quick run_pytest release tests/cluster -m quick
+    say "== the quick tier took $((SECONDS - started)) s"
+}
+
+# when_idle NAME COMMAND...: runs it in the background, on the time that waiting tests leave.
+when_idle() {
+    local name=$1
+    shift
+    (
+        self=$BASHPID
+        chrt --idle --pid 0 "$self" || renice -n 19 -p "$self"
+        "$@"
+    ) >"build-results/$name.log" 2>&1 </dev/null &
+}
+
+build_sanitized() {
+    build debug
+    build tsan torc-node torc-ring torc-bench
+    build_units tsan "client|$NODE_ROOMS"
+    build_units tiny "resp|commands|store_test_zset|$NODE_ROOMS"
+}
+
+run_sanitized_units() {
+    stage unit-asan run_ctest debug
+    # What meets a limit that is smaller; where each allocation fails in turn that makes no difference.
+    stage unit-tiny-limits run_ctest tiny -R "^((resp|commands|$NODE_ROOMS)/|store/test_zset)" -E no_memory
+    stage unit-tsan run_ctest tsan -R "^(($NODE_ROOMS)/|client/test_($CLIENT_THREADS))"
+}
+
+# shellcheck disable=SC2046 # lists of files
+run_sanitized_nodes() {
+    local -x TORC_TEST_PATIENCE=3
+    stage nodes-asan run_pytest debug $(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
+    TORC_TEST_OPTIONS='--io poll' stage nodes-asan-poll run_pytest debug $(cluster_files "$SANITIZED_FAULTS") \
+        tests/cluster/test_giants.py::test_large_values_arrive_whole_and_in_order_in_any_command
+    TORC_TEST_OPTIONS='--threads 3' stage nodes-tsan run_pytest tsan $(cluster_files "$SANITIZED_FEATURES")
+}
+
+# Where hiredis is that old no test so far had RESP3. Another one is Debian's, by Debian's keys.
+run_with_newer_hiredis() {
+    [[ $(pkg-config --modversion hiredis) == 0.* && -e /usr/share/keyrings/debian-archive-keyring.gpg ]] ||
+        return 0
+    tools/newer_hiredis.sh build-hiredis1/package
+    build_units hiredis1 'client_test_(near|reply|no_memory|subscribe)'
+    stage unit-hiredis1 run_ctest hiredis1 -R '^client/test_(near|reply|no_memory|subscribe)'
+}
+
+run_both_tiers() {
+    local released sanitized
+    prepare_quick_tier
+    need_packages "${PACKAGES_RELEASED[@]}"
+    when_idle released tools/build_released.sh
+    released=$!
+    run_quick_tier
+
+    need_packages "${PACKAGES_SLOW[@]}" "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_DEPLOY[@]}"
+    need_node_modules
+    wait $released || true # if it has failed, test_upgrade.py says why
+    when_idle sanitized build_sanitized
+    sanitized=$!
+    stage nodes run_pytest release "${PYTEST_FOLDERS[@]}" -m 'not quick'
+    stage sim run_ctest release -R '^sim/' -LE quick
+    wait $sanitized || die "$(cat build-results/sanitized.log)"
+    run_sanitized_nodes
+    run_sanitized_units
+    run_with_newer_hiredis
+}
+
+# Installs, builds and runs no more than the tests whose names match a pattern, in either tier.
+run_matching() {
+    local pattern=$1 programs pytests preset
+    need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_QUICK[@]}" python3-jsonschema
+    begin_results
+    (build release help) >/dev/null # configures, builds nothing
+    mapfile -t programs < <(tools/test_programs.py build "$pattern")
+    if [ -n "${programs[*]}" ]; then
+        for preset in release debug; do
+            build $preset "${programs[@]}"
+            stage "unit-$preset" run_ctest $preset -R "$pattern"
+        done
+    fi
+    pytests=$($PYTHON -m pytest -q -p no:cacheprovider --collect-only -k "$pattern" "${PYTEST_FOLDERS[@]}" \
+        </dev/null | grep '::' || true)
+    if [ -n "$pytests" ]; then
+        need_packages "${PACKAGES_SLOW[@]}" "${PACKAGES_RELEASED[@]}"
+        build release node/all client/all bench/all tests/programs/all
+        [[ $pytests != *_programs* ]] || need_packages "${PACKAGES_PROGRAMS[@]}"
+        [[ $pytests != *deploy/* ]] || need_packages "${PACKAGES_DEPLOY[@]}"
+        [[ ! $pytests =~ (test_containers|test_ioredis|test_examples|_programs) ]] || need_node_modules
+        [[ $pytests != *test_upgrade* ]] || tools/build_released.sh || true # the test says why
+        stage nodes run_pytest release "${PYTEST_FOLDERS[@]}" -k "$pattern"
+    fi
+    [ ${#STAGES[@]} -gt 0 ] || die "no test has a name that matches '$pattern'"
+}
+
+verb_test() {
+    [ $# -le 1 ] || die "test takes --all or one pattern"
+    [[ $JOBS =~ ^[1-8]$ ]] || die "TORC_TEST_JOBS wants a number from 1 to 8, not '$JOBS'"
+    case ${1:-} in
+    '')
+        prepare_quick_tier
+        run_quick_tier
+        ;;
+    --all) run_both_tiers ;;
+    -*) die "test: unknown argument '$1'; accepted: --all, a pattern" ;;
+    *) run_matching "$1" ;;
+    esac
+    $PYTHON tools/test_totals.py build-results "${STAGES[@]}"
+}
