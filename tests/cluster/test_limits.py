@@ -62,9 +62,7 @@ def test_a_big_value_does_not_hold_up_others(cluster):
 
 
 def test_ten_thousand_connections(new_cluster):
-    available = raise_file_limit()
-    if available < 11_000:
-        pytest.skip(f"only {available} files may be open here; 11 000 are needed")
+    assert raise_file_limit() > 11_000, "this test needs a higher limit of open files: see ulimit -Hn"
     cluster = new_cluster(3)
     node = cluster[0]
     node.client().execute_command("CONFIG SET", "maxclients", 12_000)
