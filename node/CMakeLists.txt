@@ -4,6 +4,14 @@ pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 
+# Lua's static library, with one function exchanged: see scripts/intern.c.
+list(GET LUA_LIBRARIES 0 lua_name)
+find_library(LUA_ARCHIVE lib${lua_name}.a HINTS ${LUA_LIBRARY_DIRS} REQUIRED)
+add_library(Lua STATIC IMPORTED GLOBAL)
+set_target_properties(Lua PROPERTIES IMPORTED_LOCATION ${LUA_ARCHIVE}
+  INTERFACE_INCLUDE_DIRECTORIES "${LUA_INCLUDE_DIRS}" INTERFACE_LINK_LIBRARIES m
+  INTERFACE_LINK_OPTIONS LINKER:--wrap=luaS_newlstr)
+
 # The rooms of the node, each a library that links only rooms before it; see tools/check_layers.py for
 # the same order of includes. add_room(ROOM LIBRARY...): what it links, besides base/.
 function(add_room room)
@@ -30,7 +38,7 @@ add_room(access torc_requests PkgConfig::OPENSSL PkgConfig::XXHASH)
 add_room(tracking torc_access)
 add_room(pubsub torc_access PkgConfig::XXHASH)
 add_room(transactions torc_access)
-add_room(scripts torc_access PkgConfig::LUA PkgConfig::XXHASH m)
+add_room(scripts torc_access Lua PkgConfig::XXHASH m)
 add_room(observe torc_requests)
 add_room(control torc_tracking PkgConfig::JANSSON)
 add_room(admin torc_control torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)

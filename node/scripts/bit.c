@@ -5,6 +5,7 @@
 /* Numbers wrap around; fractions are rounded. */
 static uint32_t bits_of(lua_State *lua, int index)
 {
+    convert_number(lua, index);
     const union {
         double number;
         uint64_t bits;

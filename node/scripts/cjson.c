@@ -150,6 +150,7 @@ static void put_value(struct output *out, const struct json_options *options, in
 {
     lua_State *lua = out->lua;
     struct bytes text;
+    engine_step(lua);
     switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
         text.data = lua_tolstring(lua, -1, &text.size);
@@ -177,7 +178,6 @@ static int encode(lua_State *lua)
     lua_pushvalue(lua, 1);
     put_value(&out, &engine_of(lua)->json, 0);
     output_push(&out);
-    engine_check_bytes(lua, out.size);
     return 1;
 }
 
@@ -454,6 +454,7 @@ static void read_number(struct json_reader *reader)
 
 static void read_value(struct json_reader *reader)
 {
+    engine_work(reader->lua, WORK_OF_STEP);
     skip_space(reader);
     if (at_char(reader, '"')) {
         read_string(reader, "value");
@@ -491,7 +492,7 @@ static int decode(lua_State *lua)
     if (reader.at != reader.end) {
         unexpected(&reader, "the end");
     }
-    engine_check_bytes(lua, text.size);
+    engine_work(lua, text.size);
     return 1;
 }
 

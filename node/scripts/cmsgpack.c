@@ -88,6 +88,7 @@ static void put_value(struct output *out, int depth)
     lua_State *lua = out->lua;
     const int type = lua_type(lua, -1);
     struct bytes text;
+    engine_step(lua);
     luaL_checkstack(lua, 5, "in function mp_encode_lua_table");
     if (type == LUA_TSTRING) {
         text.data = lua_tolstring(lua, -1, &text.size);
@@ -210,6 +211,7 @@ static void push_double(struct unpacker *from)
 static void push_value(struct unpacker *from)
 {
     lua_State *lua = from->lua;
+    engine_step(lua);
     luaL_checkstack(lua, 5,
                     "too many return values at once; use unpack_one or unpack_limit "
                     "instead.");

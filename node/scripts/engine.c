@@ -1,148 +1,40 @@
-#include "base/error.h"
-#include "base/limits.h"
 #include "base/sha1.h"
 #include "node/scripts/engine_state.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
-#define STEPS_BETWEEN_CHECKS 1000          /* of Lua's machine: about 10 us */
 #define SCRIPT_BYTES_MAX (8 * 1024 * 1024) /* compiled scripts that are kept */
 #define SCRIPT_COUNT_MAX 1024
 #define REPLY_KEPT 4096
 #define GARBAGE_MAX (8 * 1024 * 1024)
 #define CHUNK_NAME "@user_script"
-#define SPARE_BYTES_MAX (64 * 1024)
-
-/* ---- memory ---- */
-
-/* Which list has blocks for so many bytes; SPARE_LISTS: none has. */
-static inline size_t list_for(size_t size)
-{
-    const size_t list = (size - 1) / SPARE_STEP; /* also for 0 */
-    return list < SPARE_LISTS ? list : SPARE_LISTS;
-}
-
-/* Scripts ask for many small blocks, which the next script wants again. */
-static void *take_block(struct engine *engine, size_t size)
-{
-    const size_t list = list_for(size);
-    if (list == SPARE_LISTS) {
-        return malloc(size);
-    }
-    struct spare_block *block = engine->spare[list];
-    if (block == NULL) {
-        return malloc((list + 1) * SPARE_STEP);
-    }
-    engine->spare[list] = block->next;
-    engine->spare_bytes -= (list + 1) * SPARE_STEP;
-    return block;
-}
-
-static void leave_block(struct engine *engine, void *at, size_t size)
-{
-    const size_t list = list_for(size);
-    if (list == SPARE_LISTS || engine->spare_bytes >= SPARE_BYTES_MAX) {
-        free(at);
-        return;
-    }
-    struct spare_block *block = at;
-    block->next = engine->spare[list];
-    engine->spare[list] = block;
-    engine->spare_bytes += (list + 1) * SPARE_STEP;
-}
-
-static void free_spare_blocks(struct engine *engine)
-{
-    for (size_t i = 0; i < SPARE_LISTS; i++) {
-        while (engine->spare[i] != NULL) {
-            struct spare_block *block = engine->spare[i];
-            engine->spare[i] = block->next;
-            free(block);
-        }
-    }
-}
-
-static void *resize_block(struct engine *engine, void *block, size_t old_size, size_t size)
-{
-    const size_t list = list_for(size);
-    if (list == list_for(old_size)) {
-        return list == SPARE_LISTS ? realloc(block, size) : block;
-    }
-    void *moved = take_block(engine, size);
-    if (moved == NULL) {
-        return size < old_size ? block : NULL; /* Lua relies on that */
-    }
-    memcpy(moved, block, old_size < size ? old_size : size);
-    leave_block(engine, block, old_size);
-    return moved;
-}
-
-bool engine_make_room(const struct engine *engine, size_t size)
-{
-    const struct engine_host *host = engine->host;
-    return host == NULL || host->make_room == NULL || host->make_room(host->context, size);
-}
-
-static void *allocate(void *context, void *block, size_t old_size, size_t size)
-{
-    struct engine *engine = context;
-    if (size == 0) {
-        engine->used -= old_size;
-        if (block != NULL) {
-            leave_block(engine, block, old_size);
-        }
-        return NULL;
-    }
-    if (size > old_size) {
-        const size_t more = size - old_size;
-        if (more > engine->churn_left || engine->used + more > engine->used_max ||
-            !engine_make_room(engine, more)) {
-            engine->over = true;
-            return NULL;
-        }
-        engine->churn_left -= more;
-    }
-    void *moved =
-        block == NULL ? take_block(engine, size) : resize_block(engine, block, old_size, size);
-    if (moved != NULL) {
-        engine->used += size - old_size;
-    }
-    return moved;
-}
-
-/* ---- ending a script ---- */
-
-static void on_count(lua_State *lua, lua_Debug *activation)
-{
-    (void)activation;
-    engine_check(lua);
-}
-
-void engine_check(lua_State *lua)
-{
-    struct engine *engine = engine_of(lua);
-    if (engine->host != NULL && !engine->stopped) {
-        engine->stopped = engine->over || engine->host->must_stop(engine->host->context);
-    }
-    if (engine->stopped) {
-        /* The script may catch errors: raise it again at each step. */
-        lua_sethook(lua, on_count, LUA_MASKCOUNT, 1);
-        lua_pushnil(lua);
-        (void)lua_error(lua);
-    }
-}
+#define PIECE_SIZE 512 /* of text that is compiled between two checks */
 
 /* ---- life ---- */
 
 static int describe_error(lua_State *lua);
 static int call_guarded(lua_State *lua);
 
+/* Lua makes these texts where nothing catches an error. It would end the process if it had to
+ * allocate them, and the script had used up its memory. */
+static void keep_late_errors(lua_State *lua)
+{
+    lua_createtable(lua, 2, 0);
+    lua_pushliteral(lua, "error in error handling");
+    lua_rawseti(lua, -2, 1);
+    lua_pushliteral(lua, "C stack overflow");
+    lua_rawseti(lua, -2, 2);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, LATE_ERRORS);
+}
+
 static int build(lua_State *lua)
 {
     lua_createtable(lua, 0, 48);
     add_base(lua);
+    add_coroutines(lua);
     add_table_functions(lua);
     add_string_functions(lua);
     add_math_functions(lua);
@@ -166,6 +58,7 @@ static int build(lua_State *lua)
     lua_rawseti(lua, LUA_REGISTRYINDEX, DESCRIBE_ERROR);
     lua_pushcfunction(lua, call_guarded);
     lua_rawseti(lua, LUA_REGISTRYINDEX, CALL_GUARDED);
+    keep_late_errors(lua);
     return 0;
 }
 
@@ -175,9 +68,8 @@ struct engine *engine_create(void)
     if (engine == NULL) {
         return NULL;
     }
-    engine->used_max = SIZE_MAX;
-    engine->churn_left = SIZE_MAX;
-    engine->lua = lua_newstate(allocate, engine);
+    engine->lua = lua_newstate(budget_allocate, engine);
+    assert(engine->lua == NULL || intern_fits(engine->lua));
     if (engine->lua == NULL || lua_cpcall(engine->lua, build, NULL) != 0) {
         engine_destroy(engine);
         return NULL;
@@ -208,7 +100,7 @@ void engine_destroy(struct engine *engine)
         forget_scripts(engine);
         lua_close(engine->lua);
     }
-    free_spare_blocks(engine);
+    budget_deinit(engine);
     buf_deinit(&engine->reply);
     free(engine->argv);
     free(engine->numbers);
@@ -309,6 +201,50 @@ static bool read_shebang(struct bytes text, struct bytes *body, unsigned *flags,
     return true;
 }
 
+struct source {
+    struct bytes rest;
+    bool begun;
+};
+
+/* Lua's compiler counts no steps, and long chains of `or` or `elseif` take quadratic time. This
+ * must run no Lua code: a garbage collection would free the name of the chunk. */
+static const char *read_piece(lua_State *lua, void *context, size_t *size)
+{
+    struct source *source = context;
+    const char *piece = source->rest.data;
+    *size = source->rest.size < PIECE_SIZE ? source->rest.size : PIECE_SIZE;
+    if (*size == 0 || (source->begun && engine_poll(engine_of(lua)))) {
+        return NULL;
+    }
+    source->rest = (struct bytes){piece + *size, source->rest.size - *size};
+    source->begun = true;
+    return piece;
+}
+
+bool engine_compile(lua_State *lua, struct bytes text, const char *name)
+{
+    /* Compiled code could escape the sandbox. */
+    if (text.size > 0 && text.data[0] == LUA_SIGNATURE[0]) {
+        lua_pushliteral(lua, "a script is text, not compiled code");
+        return false;
+    }
+    struct source source = {.rest = text};
+    const int status = lua_load(lua, read_piece, &source, name);
+    if (engine_of(lua)->stopped || engine_of(lua)->over) {
+        engine_check(lua);
+    }
+    return status == 0;
+}
+
+int engine_keep(lua_State *lua)
+{
+    /* A table loses entries if it gets only a part of the memory to grow. */
+    engine_of(lua)->must_allocate = true;
+    const int place = luaL_ref(lua, LUA_REGISTRYINDEX);
+    engine_of(lua)->must_allocate = false;
+    return place;
+}
+
 struct compilation {
     struct bytes body;
     int function;
@@ -319,22 +255,29 @@ static int compile(lua_State *lua)
 {
     struct compilation *compilation = lua_touserdata(lua, 1);
     const struct bytes body = compilation->body;
-    /* Compiled code could escape the sandbox. */
-    if (body.size > 0 && body.data[0] == LUA_SIGNATURE[0]) {
-        lua_pushliteral(lua, "user_script:1: a script is text, not compiled code");
-        compilation->function = LUA_NOREF;
-    } else if (luaL_loadbuffer(lua, body.data, body.size, CHUNK_NAME) == 0) {
-        compilation->function = luaL_ref(lua, LUA_REGISTRYINDEX);
-        return 0;
+    if (engine_compile(lua, body, CHUNK_NAME)) {
+        compilation->function = engine_keep(lua);
+    } else {
+        reply_error(compilation->reply, "ERR Error compiling script (new function): %s%s",
+                    body.data[0] == LUA_SIGNATURE[0] ? "user_script:1: " : "",
+                    lua_tostring(lua, -1));
     }
-    reply_error(compilation->reply, "ERR Error compiling script (new function): %s",
-                lua_tostring(lua, -1));
+    return 0;
+}
+
+/* Faults of the text raise no error. */
+static int reply_no_memory(lua_State *lua)
+{
+    const struct compilation *compilation = lua_touserdata(lua, 1);
+    reply_error(compilation->reply, "ERR out of memory");
     return 0;
 }
 
 const struct script *engine_load(struct engine *engine, struct bytes text,
-                                 struct reply_writer *reply)
+                                 const struct engine_limits *limits, const struct engine_host *host,
+                                 struct reply_writer *reply, enum engine_result *result)
 {
+    *result = ENGINE_REPLIED;
     const uint64_t hash = XXH3_64bits(text.data, text.size);
     struct script **bucket = &engine->scripts[hash % SCRIPT_BUCKETS];
     for (struct script *script = *bucket; script != NULL; script = script->next) {
@@ -350,18 +293,14 @@ const struct script *engine_load(struct engine *engine, struct bytes text,
     if (engine->script_count >= SCRIPT_COUNT_MAX || engine->script_bytes > SCRIPT_BYTES_MAX) {
         forget_scripts(engine);
     }
-    const size_t errors = reply->errors;
-    engine->used_max = engine->used + SCRIPT_MEMORY_MAX;
-    const int failed = lua_cpcall(engine->lua, compile, &compilation);
-    engine->used_max = SIZE_MAX;
-    engine->over = false;
-    lua_settop(engine->lua, 0);
+    const struct engine_task task = {compile, reply_no_memory, &compilation, limits, host, reply};
+    *result = engine_guard(engine, &task);
+    const bool compiled = *result == ENGINE_REPLIED && compilation.function != LUA_NOREF;
     const size_t name_size = SHA1_TEXT_SIZE + 1;
-    struct script *script =
-        compilation.function == LUA_NOREF ? NULL : malloc(sizeof(*script) + name_size + text.size);
+    struct script *script = compiled ? malloc(sizeof(*script) + name_size + text.size) : NULL;
     if (script == NULL) {
-        if (failed != 0 || reply->errors == errors) {
-            luaL_unref(engine->lua, LUA_REGISTRYINDEX, compilation.function);
+        luaL_unref(engine->lua, LUA_REGISTRYINDEX, compilation.function);
+        if (compiled) {
             reply_error(reply, "ERR out of memory");
         }
         return NULL;
@@ -396,6 +335,7 @@ static void push_list(lua_State *lua, const struct bytes *values, size_t count)
 {
     lua_createtable(lua, (int)count, 0);
     for (size_t i = 0; i < count; i++) {
+        engine_work(lua, WORK_OF_STEP);
         lua_pushlstring(lua, values[i].data, values[i].size);
         lua_rawseti(lua, -2, (int)i + 1);
     }
@@ -494,6 +434,17 @@ static int reply_failure(lua_State *lua)
     return 0;
 }
 
+enum engine_result engine_run(struct engine *engine, const struct script *script,
+                              const struct engine_arguments *arguments,
+                              const struct engine_host *host, struct reply_writer *reply)
+{
+    struct run running = {script, arguments, reply, buf_size(reply->out)};
+    const struct engine_task task = {run, reply_failure, &running, &arguments->limits, host, reply};
+    return engine_guard(engine, &task);
+}
+
+/* ---- within limits ---- */
+
 struct guarded {
     lua_CFunction function;
     void *argument;
@@ -503,41 +454,44 @@ struct guarded {
 static int call_guarded(lua_State *lua)
 {
     const struct guarded *guarded = lua_touserdata(lua, 1);
-    lua_settop(lua, 0);
     lua_pushlightuserdata(lua, guarded->argument);
+    lua_replace(lua, 1);
     return guarded->function(lua);
 }
 
-enum engine_result engine_guard(struct engine *engine, const struct engine_limits *limits,
-                                const struct engine_host *host, lua_CFunction function,
-                                void *argument, bool *failed)
+/* Calls function(argument, the value at place 2), and allocates nothing before errors are caught.
+ * False: it has raised one, which is on top of the stack. */
+static bool try_call(lua_State *lua, lua_CFunction function, void *argument)
 {
     struct guarded guarded = {function, argument};
-    lua_State *lua = engine->lua;
-    engine->host = host;
-    engine->stopped = false;
-    engine->over = false;
-    engine->protocol = 2;
-    engine->json = json_defaults;
-    engine->random = 0x1234abcd330e; /* as drand48(3) begins */
-    engine->used_max = engine->used + limits->memory_max;
-    engine->churn_left = limits->churn_max;
-    lua_sethook(lua, on_count, LUA_MASKCOUNT, STEPS_BETWEEN_CHECKS);
-    lua_settop(lua, 0);
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, DESCRIBE_ERROR);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, CALL_GUARDED);
     lua_pushlightuserdata(lua, &guarded);
-    *failed = lua_pcall(lua, 1, 0, 1) != 0;
-    engine->used_max = SIZE_MAX;
-    engine->churn_left = SIZE_MAX;
-    enum engine_result result = engine->over      ? ENGINE_NO_MEMORY
-                                : engine->stopped ? ENGINE_STOPPED
-                                                  : ENGINE_REPLIED;
-    engine->host = NULL;
-    engine->stopped = false;
-    engine->over = false;
-    lua_sethook(lua, NULL, 0, 0);
-    return result;
+    lua_pushvalue(lua, 2);
+    return lua_pcall(lua, 2, 0, 1) == 0;
+}
+
+/* KEYS and ARGV of the last script may be large. */
+static int collect_garbage(lua_State *lua)
+{
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, GLOBALS);
+    lua_pushnil(lua);
+    lua_setfield(lua, -2, "KEYS");
+    lua_pushnil(lua);
+    lua_setfield(lua, -2, "ARGV");
+    engine_of(lua)->has_keys = false;
+    lua_gc(lua, LUA_GCCOLLECT, 0);
+    return 0;
+}
+
+static void tidy(struct engine *engine)
+{
+    lua_settop(engine->lua, 0);
+    buf_reset(&engine->reply, REPLY_KEPT);
+    if (engine->used > 2 * engine->used_after_collection + GARBAGE_MAX) {
+        (void)lua_cpcall(engine->lua, collect_garbage, NULL);
+        lua_settop(engine->lua, 0);
+        engine->used_after_collection = engine->used;
+    }
 }
 
 size_t engine_memory(const struct engine *engine)
@@ -545,49 +499,33 @@ size_t engine_memory(const struct engine *engine)
     return engine->used_after_collection;
 }
 
-/* KEYS and ARGV of the last script may be large. */
-static int forget_arguments(lua_State *lua)
-{
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, GLOBALS);
-    lua_pushnil(lua);
-    lua_setfield(lua, -2, "KEYS");
-    lua_pushnil(lua);
-    lua_setfield(lua, -2, "ARGV");
-    return 0;
-}
-
-void engine_tidy(struct engine *engine)
-{
-    lua_settop(engine->lua, 0);
-    buf_reset(&engine->reply, REPLY_KEPT);
-    if (engine->used > 2 * engine->used_after_collection + GARBAGE_MAX) {
-        engine->has_keys = engine->has_keys && lua_cpcall(engine->lua, forget_arguments, NULL) != 0;
-        lua_settop(engine->lua, 0);
-        lua_gc(engine->lua, LUA_GCCOLLECT, 0);
-        engine->used_after_collection = engine->used;
-    }
-}
-
-enum engine_result engine_run(struct engine *engine, const struct script *script,
-                              const struct engine_arguments *arguments,
-                              const struct engine_host *host, struct reply_writer *reply)
+enum engine_result engine_guard(struct engine *engine, const struct engine_task *task)
 {
     lua_State *lua = engine->lua;
-    struct run running = {script, arguments, reply, buf_size(reply->out)};
-    bool failed;
-    const enum engine_result result =
-        engine_guard(engine, &arguments->limits, host, run, &running, &failed);
-    if (failed || result != ENGINE_REPLIED) {
-        reply->out->end = reply->out->start + running.start;
-    }
-    if (failed && result == ENGINE_REPLIED) {
-        lua_pushcfunction(lua, reply_failure);
-        lua_pushlightuserdata(lua, &running);
-        lua_pushvalue(lua, 2);
-        if (lua_pcall(lua, 2, 0, 0) != 0) {
-            reply_error(reply, "ERR unknown error script: %s", script->name);
+    struct buf *out = task->reply->out;
+    const size_t start = buf_size(out);
+    engine->protocol = 2;
+    engine->json = json_defaults;
+    engine->random = 0x1234abcd330e; /* as drand48(3) begins */
+    assert(lua_gettop(lua) == 0);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, DESCRIBE_ERROR);
+    lua_pushnil(lua);
+    budget_begin(engine, task->limits, task->host);
+    bool done = try_call(lua, task->function, task->argument);
+    /* To read the error may run its metamethods, which may raise another. That one is not read. */
+    for (bool first = true; !done && !engine->stopped && !engine->over; first = false) {
+        out->end = out->start + start;
+        if (!first) {
+            lua_pushnil(lua);
         }
+        lua_replace(lua, 2);
+        lua_settop(lua, 2);
+        done = try_call(lua, task->reply_failure, task->argument);
     }
-    engine_tidy(engine);
+    const enum engine_result result = budget_end(engine);
+    if (result != ENGINE_REPLIED) {
+        out->end = out->start + start;
+    }
+    tidy(engine);
     return result;
 }

@@ -6,7 +6,8 @@
  *
  * A script cannot keep anything for the next one, has no way to files, and is bounded in memory.
  * Functions of libraries (library.h) run in the same way.
- * The host is asked again and again whether the script has to stop.
+ * The host is asked again and again whether the script has to stop, also while it is compiled.
+ * A script that nests calls and values as deeply as Lua allows needs ENGINE_STACK_SIZE.
  */
 #ifndef TORC_NODE_SCRIPTS_ENGINE_H
 #define TORC_NODE_SCRIPTS_ENGINE_H
@@ -17,6 +18,8 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+
+#define ENGINE_STACK_SIZE (2u * 1024 * 1024) /* bytes of the thread's stack */
 
 struct engine;
 
@@ -50,16 +53,12 @@ struct script {
     struct bytes description; /* of a function; data NULL = none */
 };
 
-/* Compiles the script, or finds it among those that were. Borrowed until the next call. NULL: an
- * error was replied. */
-const struct script *engine_load(struct engine *engine, struct bytes text,
-                                 struct reply_writer *reply) TORC_MUST_USE;
-
 struct engine_host {
     void *context;
     /* Executes a command, and writes its reply. */
     void (*call)(void *context, const struct bytes *argv, size_t argc, struct reply_writer *reply);
-    /* Asked every few thousand steps, and after every command: has the script to end now? */
+    /* Has the script to end now? Asked after every command, and after some 10 us of other work.
+     * Also asked from within Lua's allocator, so it must not use the engine. */
     bool (*must_stop)(void *context);
     /* Before the script takes so much more memory. False: it must not. NULL: it always may. */
     bool (*make_room)(void *context, size_t size);
@@ -89,6 +88,14 @@ enum engine_result {
     ENGINE_STOPPED,   /* the host wanted it; there is no reply */
     ENGINE_NO_MEMORY, /* the script wanted more than it may use; there is no reply */
 };
+
+/* Compiles the script, or finds it among those that were. Borrowed until the next call. NULL: it
+ * failed, and *result says how. With ENGINE_REPLIED an error was replied. */
+const struct script *engine_load(struct engine *engine, struct bytes text,
+                                 const struct engine_limits *limits, const struct engine_host *host,
+                                 struct reply_writer *reply,
+                                 enum engine_result *result) TORC_MUST_USE;
+
 enum engine_result engine_run(struct engine *engine, const struct script *script,
                               const struct engine_arguments *arguments,
                               const struct engine_host *host,

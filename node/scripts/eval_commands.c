@@ -12,6 +12,7 @@
  * happened yet, and it begins again in the slot of that key.
  */
 #include "base/error.h"
+#include "base/limits.h"
 #include "node/access/script_access.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
@@ -281,24 +282,39 @@ static void evaluate(struct call *call, const struct script_request *request,
     }
 }
 
+/* Makes the script known to EVALSHA. False: it does not compile, and the error was replied. */
+static bool remember(struct call *call, struct bytes text)
+{
+    char sha[SHA1_TEXT_SIZE];
+    bool takes_long;
+    if (text.size >= REQUEST_LARGE) {
+        return true; /* the helper that compiles it does so */
+    }
+    const struct script *script =
+        script_worker_compile(call->worker, text, SLOT_COUNT, call->reply, &takes_long);
+    if (script != NULL) {
+        memcpy(sha, script->name, sizeof(sha));
+    } else if (takes_long) {
+        sha1_text(text, sha);
+    } else {
+        return false;
+    }
+    if (call->inner) { /* a slot is locked: the other nodes ask when they need it */
+        (void)script_cache_add(call->worker->node->scripts, text, sha, false);
+    } else {
+        known_scripts_add(call->worker, text, sha, false);
+    }
+    return true;
+}
+
 static void eval(struct call *call, bool readonly)
 {
     struct script_request request = {.text = call->argv[1], .readonly = readonly};
     if (!known_scripts_allowed(call) || !read_arguments(call, &request)) {
         return;
     }
-    if (call->inner) {
-        /* A slot is locked: the other nodes ask when they need it. */
-        const struct script *script =
-            script_worker_compile(call->worker, request.text, call->reply);
-        if (script != NULL) {
-            (void)script_cache_add(call->worker->node->scripts, request.text, script->name, false);
-            run_inner(call, &request);
-        }
-        return;
-    }
-    if (known_scripts_add(call->worker, request.text, false, call->reply)) {
-        evaluate(call, &request, NULL);
+    if (remember(call, request.text)) {
+        call->inner ? run_inner(call, &request) : evaluate(call, &request, NULL);
     }
 }
 
@@ -348,8 +364,7 @@ static void deliver_text(struct operation *operation)
 {
     struct worker *worker = operation->worker;
     struct reply_writer reply = {.out = &operation->answer.bytes, .protocol = operation->protocol};
-    struct buf ignored = {0};
-    struct reply_writer nobody = {.out = &ignored, .protocol = 2};
+    char sha[SHA1_TEXT_SIZE];
     size_t argc = 0;
     struct bytes text;
     if (operation->connection == NULL ||
@@ -359,8 +374,8 @@ static void deliver_text(struct operation *operation)
         client_asker.deliver(operation);
         return;
     }
-    (void)known_scripts_add(worker, text, true, &nobody);
-    buf_deinit(&ignored);
+    sha1_text(text, sha);
+    known_scripts_add(worker, text, sha, true);
     const struct bytes *argv = operation_parse(operation, worker, &argc);
     const struct script_request request = {.readonly = bytes_equal(argv[2], bytes_of("1"))};
     const bool has_keys = !bytes_equal(argv[3], bytes_of("0"));

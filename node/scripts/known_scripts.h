@@ -6,7 +6,6 @@
 #define TORC_NODE_SCRIPTS_KNOWN_SCRIPTS_H
 
 #include "node/core/script_cache.h"
-#include "node/resp/reply.h"
 
 struct call;
 struct worker;
@@ -15,10 +14,9 @@ struct worker;
 
 /* False while there are nodes that know no scripts: then the error was replied. */
 bool known_scripts_allowed(struct call *call);
-/* This worker. `loaded`: by SCRIPT LOAD. False: the script does not compile, and the error was
- * replied. */
-bool known_scripts_add(struct worker *worker, struct bytes text, bool loaded,
-                       struct reply_writer *reply);
+/* `loaded`: by SCRIPT LOAD. A helper tells no other node. */
+void known_scripts_add(struct worker *worker, struct bytes text, const char sha[SHA1_TEXT_SIZE],
+                       bool loaded);
 /* Ends the long scripts of this node, or the functions of libraries, that have written nothing;
  * replies. */
 void scripts_kill(struct call *call, bool functions);

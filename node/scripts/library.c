@@ -120,6 +120,7 @@ static const char *read_flags(lua_State *lua, int place, unsigned *flags)
     }
     for (int i = 1;; i++) {
         struct bytes name;
+        engine_work(lua, WORK_OF_STEP);
         lua_rawgeti(lua, place, i);
         if (lua_isnil(lua, -1)) {
             lua_pop(lua, 1);
@@ -167,7 +168,8 @@ static const char *read_table(lua_State *lua, struct registration *out)
     lua_pushnil(lua);
     while (lua_next(lua, 1) != 0) {
         struct bytes name = {"", 0};
-        luaL_checkstack(lua, 4, "too many arguments");
+        engine_step(lua);
+        luaL_checkstack(lua, 8, "too many arguments");
         if (lua_type(lua, -2) == LUA_TSTRING) {
             (void)read_text(lua, -2, &name);
         }
@@ -242,6 +244,10 @@ static int register_function(lua_State *lua)
 {
     struct library *library = engine_of(lua)->loading;
     struct registration found = {0};
+    if (library == NULL) { /* the library has kept this function in a variable */
+        return refuse(lua,
+                      "ERR redis.register_function can only be called on FUNCTION LOAD command");
+    }
     const char *fault = read_registration(lua, &found);
     if (fault != NULL) {
         return refuse(lua, fault);
@@ -253,11 +259,11 @@ static int register_function(lua_State *lua)
     if (!take_name(lua, found.name)) {
         return refuse(lua, "ERR Function already exists in the library");
     }
+    const size_t size = sizeof(struct script) + found.name.size + 1 + found.description.size;
+    engine_charge(lua, size);
     lua_pushvalue(lua, found.callback);
-    const int function = luaL_ref(lua, LUA_REGISTRYINDEX);
-    struct script *script =
-        make_place(library) ? malloc(sizeof(*script) + found.name.size + 1 + found.description.size)
-                            : NULL;
+    const int function = engine_keep(lua);
+    struct script *script = make_place(library) ? malloc(size) : NULL;
     if (script == NULL) {
         luaL_unref(lua, LUA_REGISTRYINDEX, function);
         return refuse(lua, "ERR out of memory");
@@ -320,7 +326,7 @@ void add_libraries(lua_State *lua)
 struct loading {
     struct bytes body;
     struct reply_writer *reply;
-    bool refused; /* it does not compile, and that was replied */
+    bool refused; /* an error was replied */
 };
 
 static int load(lua_State *lua)
@@ -330,12 +336,7 @@ static int load(lua_State *lua)
     show_globals(lua, LOADING_GLOBALS);
     lua_newtable(lua);
     lua_rawseti(lua, LUA_REGISTRYINDEX, LOADING_NAMES);
-    /* The body begins with a line end, so it is text and not compiled code. */
-    const int status = luaL_loadbuffer(lua, body.data, body.size, CHUNK_NAME);
-    if (status == LUA_ERRMEM) {
-        return lua_error(lua);
-    }
-    if (status != 0) {
+    if (!engine_compile(lua, body, CHUNK_NAME)) {
         reply_error(loading->reply, "ERR Error compiling function: %s", lua_tostring(lua, -1));
         loading->refused = true;
         return 0;
@@ -349,8 +350,9 @@ static int load(lua_State *lua)
 /* The error lies at place 2. */
 static int reply_failure(lua_State *lua)
 {
-    const struct loading *loading = lua_touserdata(lua, 1);
+    struct loading *loading = lua_touserdata(lua, 1);
     const char *text = NULL;
+    loading->refused = true;
     if (lua_istable(lua, 2)) {
         lua_getfield(lua, 2, "err");
         text = lua_tostring(lua, -1);
@@ -368,30 +370,22 @@ struct library *library_load(struct engine *engine, struct bytes text,
     const size_t first_line = end == NULL ? 0 : (size_t)(end - text.data);
     struct loading loading = {{end, text.size - first_line}, reply, false};
     struct library *library = end == NULL ? NULL : calloc(1, sizeof(*library));
-    bool failed = false;
     if (library == NULL) {
         reply_error(reply, end == NULL ? "ERR Invalid library metadata" : "ERR out of memory");
         *result = ENGINE_REPLIED;
         return NULL;
     }
+    const struct engine_task task = {load, reply_failure, &loading, limits, host, reply};
     engine->loading = library;
-    *result = engine_guard(engine, limits, host, load, &loading, &failed);
+    *result = engine_guard(engine, &task);
     engine->loading = NULL;
-    if (failed && *result == ENGINE_REPLIED) {
-        lua_pushcfunction(engine->lua, reply_failure);
-        lua_pushlightuserdata(engine->lua, &loading);
-        lua_pushvalue(engine->lua, 2);
-        if (lua_pcall(engine->lua, 2, 0, 0) != 0) {
-            reply_error(reply, "ERR Error registering functions: ERR unknown error");
-        }
-    } else if (*result == ENGINE_REPLIED && !loading.refused && library->count == 0) {
-        reply_error(reply, "ERR No functions registered");
-        failed = true;
-    }
     show_globals(engine->lua, GLOBALS);
     forget_names(engine->lua);
-    engine_tidy(engine);
-    if (failed || loading.refused || *result != ENGINE_REPLIED) {
+    if (*result == ENGINE_REPLIED && !loading.refused && library->count == 0) {
+        reply_error(reply, "ERR No functions registered");
+        loading.refused = true;
+    }
+    if (loading.refused || *result != ENGINE_REPLIED) {
         library_unload(engine, library);
         return NULL;
     }

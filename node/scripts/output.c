@@ -11,7 +11,7 @@ void output_init(struct output *out, lua_State *lua)
     out->place = lua_gettop(lua);
 }
 
-char *output_add(struct output *out, size_t size)
+void output_reserve(struct output *out, size_t size)
 {
     if (size > out->capacity - out->size) {
         const size_t capacity = 2 * out->capacity + size;
@@ -21,6 +21,11 @@ char *output_add(struct output *out, size_t size)
         out->data = data;
         out->capacity = capacity;
     }
+}
+
+char *output_add(struct output *out, size_t size)
+{
+    output_reserve(out, size);
     char *at = out->data + out->size;
     out->size += size;
     return at;

@@ -15,6 +15,8 @@ struct output {
 
 /* Takes a new place on top of the stack. */
 void output_init(struct output *out, lua_State *lua);
+/* Room for `size` more bytes. */
+void output_reserve(struct output *out, size_t size);
 /* Room for `size` more bytes, which count as written. */
 char *output_add(struct output *out, size_t size);
 void output_append(struct output *out, const void *data, size_t size);

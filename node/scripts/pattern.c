@@ -7,7 +7,7 @@
 #include <string.h>
 
 #define ESCAPE '%'
-#define STEPS_BETWEEN_CHECKS 20000
+#define WORK_OF_CHARACTER 4u
 #define DEPTH_MAX 1000
 
 void matcher_init(struct matcher *matcher, lua_State *lua, struct bytes text, struct bytes pattern)
@@ -16,15 +16,15 @@ void matcher_init(struct matcher *matcher, lua_State *lua, struct bytes text, st
     matcher->text = text.data;
     matcher->text_end = text.data + text.size;
     matcher->pattern_end = pattern.data + pattern.size;
-    matcher->steps = 0;
+    matcher->engine = engine_of(lua);
     matcher->depth = 0;
     matcher->count = 0;
 }
 
-static void count_step(struct matcher *matcher)
+/* As engine_work, for so many characters. */
+static inline void count_characters(const struct matcher *matcher, ptrdiff_t count)
 {
-    if (++matcher->steps >= STEPS_BETWEEN_CHECKS) {
-        matcher->steps = 0;
+    if (engine_add_work(matcher->engine, WORK_OF_CHARACTER * (size_t)count)) {
         engine_check(matcher->lua);
     }
 }
@@ -101,7 +101,7 @@ static bool in_set(unsigned char c, const char *at, const char *end)
 
 static bool is_one(struct matcher *matcher, const char *at, const char *item, const char *end)
 {
-    count_step(matcher);
+    count_characters(matcher, end - item);
     if (at >= matcher->text_end) {
         return false;
     }
@@ -185,7 +185,7 @@ static const char *match_balanced(struct matcher *matcher, const char *at, const
     }
     size_t open = 1;
     while (++at < matcher->text_end) {
-        count_step(matcher);
+        count_characters(matcher, 1);
         if (*at == pair[1]) {
             if (--open == 0) {
                 return at + 1;
@@ -206,6 +206,7 @@ static const char *match_capture(struct matcher *matcher, const char *at, char d
     }
     const struct capture *capture = &matcher->captures[index];
     const size_t size = (size_t)capture->size;
+    count_characters(matcher, 1 + (capture->size > 0 ? capture->size / 8 : 0));
     return (size_t)(matcher->text_end - at) >= size && memcmp(at, capture->start, size) == 0
                ? at + size
                : NULL;
@@ -217,6 +218,7 @@ static bool is_frontier(const struct matcher *matcher, const char *at, const cha
 {
     const char before = (char)(at == matcher->text ? '\0' : at[-1]);
     const char after = (char)(at == matcher->text_end ? '\0' : *at);
+    count_characters(matcher, end - set);
     return !in_set((unsigned char)before, set, end) && in_set((unsigned char)after, set, end);
 }
 
@@ -305,6 +307,7 @@ static const char *match(struct matcher *matcher, const char *at, const char *pa
     if (++matcher->depth > DEPTH_MAX) {
         luaL_error(matcher->lua, "pattern too complex");
     }
+    count_characters(matcher, 1);
     const char *found = match_items(matcher, at, pattern);
     matcher->depth--;
     return found;

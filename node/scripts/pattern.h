@@ -1,6 +1,6 @@
 /*
  * Lua's patterns (Lua 5.1 reference manual, section 5.4.1). Lua's own code for them cannot be
- * interrupted, and some patterns take for ever. This one asks engine_check again and again. Used
+ * interrupted, and some patterns take for ever. This one counts its work (engine_state.h). Used
  * within a script: errors are Lua errors.
  */
 #ifndef TORC_NODE_SCRIPTS_PATTERN_H
@@ -23,9 +23,10 @@ struct capture {
 
 struct matcher {
     lua_State *lua;
+    struct engine *engine;
     const char *text, *text_end;
     const char *pattern_end;
-    unsigned steps, depth;
+    unsigned depth;
     int count; /* of captures */
     struct capture captures[PATTERN_CAPTURES_MAX];
 };

@@ -1,4 +1,5 @@
 /* The table `redis` of scripts. */
+#include "base/limits.h"
 #include "base/sha1.h"
 #include "node/resp/number.h"
 #include "node/scripts/engine_state.h"
@@ -31,6 +32,7 @@ static const char *read_arguments(lua_State *lua, struct engine *engine, size_t 
         }
         engine->argv_max = 2 * count;
     }
+    size_t total = 0;
     for (size_t i = 0; i < count; i++) {
         const int type = lua_type(lua, (int)i + 1);
         if (type == LUA_TNUMBER) {
@@ -43,8 +45,14 @@ static const char *read_arguments(lua_State *lua, struct engine *engine, size_t 
         } else {
             return "ERR Lua redis lib command arguments must be strings or integers";
         }
+        total += engine->argv[i].size;
     }
-    return NULL;
+    /* The arguments may all be one long string, which the command then copies each time. */
+    engine->over = engine->over || total > engine->churn_left;
+    if (engine->over || engine->stopped) {
+        engine_check(lua);
+    }
+    return total > CONNECTION_INPUT_MAX ? "ERR the command is too large" : NULL;
 }
 
 #define REPLY_KEPT_RUNNING (64 * 1024) /* of engine->reply, between the commands of a script */
@@ -61,6 +69,7 @@ static int call_command(lua_State *lua, bool raises)
     struct reply_writer reply = {.out = &engine->reply, .protocol = engine->protocol};
     buf_reset(&engine->reply, REPLY_KEPT_RUNNING);
     engine->host->call(engine->host->context, engine->argv, count, &reply);
+    lua_settop(lua, 0); /* the arguments may fill the stack */
     engine_check(lua);
     buf_append(&engine->reply, "", 1); /* so that no line goes on for ever */
     if (engine->reply.failed) {
@@ -117,7 +126,7 @@ static int sha1hex(lua_State *lua)
     text.data = lua_tolstring(lua, 1, &text.size);
     text.size = text.data == NULL ? 0 : text.size;
     sha1_text(text, digits);
-    engine_check_bytes(lua, text.size);
+    engine_work(lua, WORK_OF_ELEMENT * text.size);
     lua_pushlstring(lua, digits, sizeof(digits));
     return 1;
 }
@@ -137,6 +146,7 @@ static int write_log(lua_State *lua)
     }
     lua_pushliteral(lua, "");
     for (int i = 2; i <= count; i++) {
+        engine_step(lua);
         if (lua_isstring(lua, i) != 0) {
             lua_pushstring(lua, i == 2 ? "" : " ");
             lua_pushvalue(lua, i);
@@ -147,6 +157,7 @@ static int write_log(lua_State *lua)
     text.data = lua_tolstring(lua, -1, &text.size);
     const struct engine_host *host = engine_of(lua)->host;
     host->log(host->context, (int)level, text);
+    engine_work(lua, 64 * WORK_OF_STEP); /* a system call */
     return 0;
 }
 
@@ -201,6 +212,7 @@ static int check_access(lua_State *lua)
         return raise(lua, fault);
     }
     lua_pushboolean(lua, engine->host->permits(engine->host->context, engine->argv, count));
+    engine_check(lua);
     return 1;
 }
 

@@ -476,8 +476,8 @@ static bool refuse(const struct execution_of_script *execution)
     return false;
 }
 
-/* The function's library takes long to load, or much memory. */
-static enum script_result end_unloaded(struct call *call)
+/* The script or the function's library takes long to load, or much memory. */
+static enum script_result end_unloaded(struct call *call, bool is_function)
 {
     if (call->may_defer) {
         call->deferred = true;
@@ -489,9 +489,31 @@ static enum script_result end_unloaded(struct call *call)
         }
         return SCRIPT_TOO_LONG;
     }
-    reply_error(call->reply, "ERR the library of the function takes too long to load, or too much "
-                             "memory");
+    reply_error(call->reply, "ERR the %s takes too long to load, or too much memory",
+                is_function ? "library of the function" : "script");
     return SCRIPT_REPLIED;
+}
+
+/* Sets execution->script. False: the request ends with *outcome. */
+static bool load(struct execution_of_script *execution, const struct engine_limits *limits,
+                 enum script_result *outcome)
+{
+    const struct script_request *request = execution->request;
+    struct call *call = execution->call;
+    struct worker *worker = call->worker;
+    bool takes_long;
+    if (request->is_function) {
+        enum engine_result result;
+        execution->script = script_worker_function(worker, request->text, limits,
+                                                   worker->is_helper ? LIBRARY_TIME_US : TIME_US,
+                                                   call->reply, &result);
+        takes_long = result != ENGINE_REPLIED;
+    } else {
+        execution->script =
+            script_worker_compile(worker, request->text, execution->slot, call->reply, &takes_long);
+    }
+    *outcome = takes_long ? end_unloaded(call, request->is_function) : SCRIPT_REPLIED;
+    return execution->script != NULL;
 }
 
 static enum script_result run_as(const struct script_access *access, struct call *call,
@@ -507,19 +529,11 @@ static enum script_result run_as(const struct script_access *access, struct call
     const bool briefly = !call->worker->is_helper;
     const struct engine_limits limits = {briefly ? SCRIPT_MEMORY_SHORT : SCRIPT_MEMORY_MAX,
                                          briefly ? CHURN_SHORT : SIZE_MAX};
-    enum engine_result result = ENGINE_REPLIED;
-    execution.script =
-        request->is_function
-            ? script_worker_function(call->worker, request->text, &limits,
-                                     briefly ? TIME_US : LIBRARY_TIME_US, call->reply, &result)
-            : engine_load(own->engine, request->text, call->reply);
-    if (execution.script == NULL) {
-        return result == ENGINE_REPLIED ? SCRIPT_REPLIED : end_unloaded(call);
-    }
-    if (refuse(&execution)) {
-        return SCRIPT_REPLIED;
-    }
+    enum script_result outcome = SCRIPT_REPLIED;
     execution.slot = slot_of(call);
+    if (!load(&execution, &limits, &outcome) || refuse(&execution)) {
+        return outcome;
+    }
     struct keyspace *keys = call->keys;
     const struct engine_host host = {.context = &execution,
                                      .call = call_command,
@@ -539,8 +553,8 @@ static enum script_result run_as(const struct script_access *access, struct call
     execution.run = begin_run(&execution);
     begin_keys(&execution);
     const size_t messages = buf_size(&call->worker->messages);
-    result = engine_run(own->engine, execution.script, &arguments, &host, call->reply);
-    enum script_result outcome = SCRIPT_REPLIED;
+    const enum engine_result result =
+        engine_run(own->engine, execution.script, &arguments, &host, call->reply);
     if (result != ENGINE_REPLIED) {
         outcome = end_unfinished(&execution, result);
         *key = buf_bytes(&own->wanted);

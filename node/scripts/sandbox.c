@@ -58,7 +58,7 @@ bool push_protected(lua_State *lua, int index)
     return true;
 }
 
-static void check_changeable(lua_State *lua)
+void check_changeable(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
     if (push_protected(lua, 1)) {
@@ -67,22 +67,38 @@ static void check_changeable(lua_State *lua)
     }
 }
 
-/* Calls the function that it stands in front of, unless that would change such a table. */
-static int call_if_changeable(lua_State *lua)
-{
-    check_changeable(lua);
-    lua_pushvalue(lua, lua_upvalueindex(1));
-    lua_insert(lua, 1);
-    lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
-    return lua_gettop(lua);
-}
+/* ---- Lua's own functions, with something before them ---- */
 
-/* Replaces a function in the table on top of the stack. */
-static void guard(lua_State *lua, const char *name)
+void override(lua_State *lua, const char *name, lua_CFunction function)
 {
     lua_getfield(lua, -1, name);
-    lua_pushcclosure(lua, call_if_changeable, 1);
+    lua_pushcclosure(lua, function, 1);
     lua_setfield(lua, -2, name);
+}
+
+void convert_number(lua_State *lua, int index)
+{
+    if (lua_type(lua, index) == LUA_TSTRING) {
+        engine_work(lua, lua_objlen(lua, index));
+        if (lua_isnumber(lua, index)) {
+            lua_pushnumber(lua, lua_tonumber(lua, index));
+            lua_replace(lua, index);
+        }
+    }
+}
+
+int call_with_numbers(lua_State *lua)
+{
+    for (int i = lua_gettop(lua); i > 0; i--) {
+        convert_number(lua, i);
+    }
+    return call_overridden(lua);
+}
+
+static int raw_set(lua_State *lua)
+{
+    check_changeable(lua);
+    return call_overridden(lua);
 }
 
 /* ---- base functions ---- */
@@ -183,15 +199,9 @@ static int protected_call_with_handler(lua_State *lua)
     return lua_gettop(lua);
 }
 
-/* Compiles text. Compiled code could escape the sandbox. */
 static int load_text(lua_State *lua, const char *text, size_t size, const char *name)
 {
-    if (size > 0 && *text == LUA_SIGNATURE[0]) {
-        lua_pushnil(lua);
-        lua_pushliteral(lua, "a script is text, not compiled code");
-        return 2;
-    }
-    if (luaL_loadbuffer(lua, text, size, name) == 0) {
+    if (engine_compile(lua, (struct bytes){text, size}, name)) {
         return 1;
     }
     lua_pushnil(lua);
@@ -215,6 +225,7 @@ static int load_pieces(lua_State *lua)
     lua_settop(lua, 2);
     lua_newtable(lua);
     for (int count = 1;; count++) {
+        engine_step(lua);
         lua_pushvalue(lua, 1);
         lua_call(lua, 0, 1);
         if (lua_isnil(lua, -1) || (lua_isstring(lua, -1) && lua_objlen(lua, -1) == 0)) {
@@ -244,6 +255,7 @@ static int collect_garbage(lua_State *lua)
     }
     if (option == 4) {
         lua_pushboolean(lua, lua_gc(lua, LUA_GCSTEP, 1));
+        engine_check(lua); /* it may have gone through all that there is */
         return 1;
     }
     lua_pushinteger(lua, 0); /* it happens by itself */
@@ -266,7 +278,7 @@ static int find_nothing(lua_State *lua)
 }
 
 /* tonumber(text, base). Most texts are a few digits, and Lua's own function reads them twice, as
- * floating-point numbers. That one is the upvalue. */
+ * floating-point numbers. */
 static int to_number(lua_State *lua)
 {
     const int base = luaL_optint(lua, 2, 10);
@@ -284,15 +296,25 @@ static int to_number(lua_State *lua)
             lua_pushnumber(lua, (lua_Number)number);
             return 1;
         }
-    } else if (base != 10) { /* these errors name the function that the script has called */
-        (void)luaL_checkstring(lua, 1);
-        luaL_argcheck(lua, base >= 2 && base <= 36, 2, "base out of range");
     }
-    lua_settop(lua, 2);
-    lua_pushvalue(lua, lua_upvalueindex(1));
-    lua_insert(lua, 1);
-    lua_call(lua, 2, 1);
-    return 1;
+    return call_overridden(lua);
+}
+
+/* In Lua's own function the count overflows. */
+static int unpack(lua_State *lua)
+{
+    luaL_checktype(lua, 1, LUA_TTABLE);
+    const int64_t first = luaL_optint(lua, 2, 1);
+    const int64_t last = lua_isnoneornil(lua, 3) ? (int)lua_objlen(lua, 1) : luaL_checkint(lua, 3);
+    const int64_t count = last < first ? 0 : last - first + 1;
+    if (count > INT32_MAX || lua_checkstack(lua, (int)count) == 0) {
+        return luaL_error(lua, "too many results to unpack");
+    }
+    for (int64_t i = first; i <= last; i++) {
+        lua_rawgeti(lua, 1, (int)i);
+    }
+    engine_work(lua, (size_t)count * WORK_OF_ELEMENT);
+    return (int)count;
 }
 
 void refuse_unknown_names(lua_State *lua)
@@ -321,9 +343,9 @@ static void open_library(lua_State *lua, lua_CFunction open, const char *name)
 
 void add_base(lua_State *lua)
 {
-    static const char *const names[] = {"_VERSION", "assert",   "coroutine", "error",
-                                        "ipairs",   "rawequal", "select",    "tostring",
-                                        "type",     "unpack",   NULL};
+    static const char *const names[] = {"_VERSION", "assert",   "error",  "getmetatable",
+                                        "ipairs",   "rawequal", "rawset", "select",
+                                        "tonumber", "tostring", "type",   NULL};
     static const luaL_Reg functions[] = {{"collectgarbage", collect_garbage},
                                          {"gcinfo", memory_used},
                                          {"loadstring", load_string},
@@ -331,6 +353,7 @@ void add_base(lua_State *lua)
                                          {"pcall", protected_call},
                                          {"rawget", raw_get},
                                          {"setmetatable", set_metatable},
+                                         {"unpack", unpack},
                                          {"xpcall", protected_call_with_handler},
                                          {NULL, NULL}};
     open_library(lua, luaopen_base, "");
@@ -338,9 +361,8 @@ void add_base(lua_State *lua)
     open_library(lua, luaopen_string, LUA_STRLIBNAME);
     open_library(lua, luaopen_math, LUA_MATHLIBNAME);
     copy(lua, names);
-    lua_getfield(lua, -1, "coroutine");
-    protect_table(lua);
-    lua_setfield(lua, -2, "coroutine");
+    override(lua, "rawset", raw_set);
+    override(lua, "tonumber", to_number);
     luaL_register(lua, NULL, functions);
     lua_getfield(lua, -1, "next");
     lua_pushcclosure(lua, pairs, 1);
@@ -350,48 +372,10 @@ void add_base(lua_State *lua)
     lua_pushcclosure(lua, load_pieces, 1);
     lua_setfield(lua, -3, "load");
     lua_pop(lua, 1);
-    lua_getfield(lua, LUA_GLOBALSINDEX, "tonumber");
-    lua_pushcclosure(lua, to_number, 1);
-    lua_setfield(lua, -2, "tonumber");
-    lua_getfield(lua, LUA_GLOBALSINDEX, "rawset");
-    lua_pushcclosure(lua, call_if_changeable, 1);
-    lua_setfield(lua, -2, "rawset");
-    lua_getfield(lua, LUA_GLOBALSINDEX, "getmetatable");
-    lua_setfield(lua, -2, "getmetatable");
     refuse_unknown_names(lua);
 }
 
-/* ---- table and math ---- */
-
-/* table.insert, which scripts call most. */
-static int insert(lua_State *lua)
-{
-    check_changeable(lua);
-    const int end = (int)lua_objlen(lua, 1) + 1;
-    int place = end;
-    if (lua_gettop(lua) == 3) {
-        place = luaL_checkint(lua, 2);
-        for (int i = end > place ? end : place; i > place; i--) {
-            lua_rawgeti(lua, 1, i - 1);
-            lua_rawseti(lua, 1, i);
-        }
-    } else if (lua_gettop(lua) != 2) {
-        return luaL_error(lua, "wrong number of arguments to 'insert'");
-    }
-    lua_rawseti(lua, 1, place);
-    return 0;
-}
-
-void add_table_functions(lua_State *lua)
-{
-    lua_getfield(lua, LUA_GLOBALSINDEX, "table");
-    guard(lua, "remove");
-    guard(lua, "sort");
-    lua_pushcfunction(lua, insert);
-    lua_setfield(lua, -2, "insert");
-    protect_table(lua);
-    lua_setfield(lua, -2, "table");
-}
+/* ---- math ---- */
 
 /* The same numbers as in Redis, which uses those of drand48(3). */
 static int random_number(lua_State *lua)
@@ -410,7 +394,8 @@ static int random_number(lua_State *lua)
     const int low = both ? luaL_checkint(lua, 1) : 1;
     const int high = luaL_checkint(lua, both ? 2 : 1);
     luaL_argcheck(lua, low <= high, both ? 2 : 1, "interval is empty");
-    lua_pushnumber(lua, floor(part * (high - low + 1)) + low);
+    const int count = (int)((unsigned)high - (unsigned)low + 1); /* wraps around, as in Redis */
+    lua_pushnumber(lua, floor(part * count) + low);
     return 1;
 }
 
@@ -427,6 +412,8 @@ void add_math_functions(lua_State *lua)
     lua_setfield(lua, -2, "random");
     lua_pushcfunction(lua, seed_random);
     lua_setfield(lua, -2, "randomseed");
+    override(lua, "max", call_with_numbers);
+    override(lua, "min", call_with_numbers);
     protect_table(lua);
     lua_setfield(lua, -2, "math");
 }

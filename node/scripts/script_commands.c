@@ -22,19 +22,22 @@ bool known_scripts_allowed(struct call *call)
     return false;
 }
 
-bool known_scripts_add(struct worker *worker, struct bytes text, bool loaded,
-                       struct reply_writer *reply)
+/* A node that misses it can still ask. */
+static void announce(struct worker *worker, struct bytes text, bool loaded)
 {
-    const struct script *script = script_worker_compile(worker, text, reply);
-    if (script == NULL) {
-        return false;
+    const struct bytes argv[] = {BYTES_LITERAL("torc.script.add"), bytes_of(loaded ? "1" : "0"),
+                                 text};
+    if (!worker->is_helper) {
+        tell_others(worker, argv, 3);
     }
-    if (script_cache_add(worker->node->scripts, text, script->name, loaded)) {
-        const struct bytes argv[] = {BYTES_LITERAL("torc.script.add"), bytes_of(loaded ? "1" : "0"),
-                                     text};
-        tell_others(worker, argv, 3); /* a node that misses it can still ask */
+}
+
+void known_scripts_add(struct worker *worker, struct bytes text, const char sha[SHA1_TEXT_SIZE],
+                       bool loaded)
+{
+    if (script_cache_add(worker->node->scripts, text, sha, loaded)) {
+        announce(worker, text, loaded);
     }
-    return true;
 }
 
 void torc_script_add_command(struct call *call)
@@ -61,12 +64,23 @@ void torc_script_find_command(struct call *call)
 
 void script_load_command(struct call *call)
 {
+    const struct bytes text = call->argv[2];
     char sha[SHA1_TEXT_SIZE];
-    if (known_scripts_allowed(call) &&
-        known_scripts_add(call->worker, call->argv[2], true, call->reply)) {
-        sha1_text(call->argv[2], sha);
-        reply_bulk(call->reply, (struct bytes){sha, sizeof(sha)});
+    bool takes_long;
+    if (!known_scripts_allowed(call) ||
+        (script_worker_compile(call->worker, text, SLOT_COUNT, call->reply, &takes_long) == NULL &&
+         !takes_long)) {
+        return;
     }
+    /* If a long text turns out to be faulty, EVALSHA says so where it is known. */
+    if (takes_long && call->may_defer) {
+        announce(call->worker, text, true);
+        call->deferred = true;
+        return;
+    }
+    sha1_text(text, sha);
+    known_scripts_add(call->worker, text, sha, true);
+    reply_bulk(call->reply, (struct bytes){sha, sizeof(sha)});
 }
 
 void script_show_command(struct call *call)

@@ -1,9 +1,16 @@
 #include "node/scripts/script_worker.h"
 
+#include "base/limits.h"
+#include "node/core/replay.h"
+#include "node/core/script_cache.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 
 #include <stdlib.h>
+
+#define SHORT_TEXT_SIZE                                                                            \
+    (16 * 1024)               /* of a script that compiles within milliseconds, whatever it says */
+#define COMPILE_TIME_US 50000 /* that a worker gives a longer one; it keeps the result */
 
 struct script_worker *script_worker_of(struct worker *worker)
 {
@@ -31,22 +38,95 @@ struct library_set *script_worker_libraries(struct worker *worker)
     return own == NULL ? NULL : &own->libraries;
 }
 
-const struct script *script_worker_compile(struct worker *worker, struct bytes text,
-                                           struct reply_writer *reply)
-{
-    struct script_worker *own = script_worker_of(worker);
-    if (own == NULL) {
-        reply_error(reply, "ERR out of memory");
-        return NULL;
-    }
-    return engine_load(own->engine, text, reply);
-}
-
 void script_worker_log(struct worker *worker, int level, struct bytes text)
 {
     static const enum log_level levels[] = {LOG_DEBUG, LOG_INFO, LOG_INFO, LOG_WARNING};
     log_write(&worker->node->log, levels[level], "script: %.*s",
               (int)(text.size < 1024 ? text.size : 1024), text.data);
+}
+
+/* ---- compiling ---- */
+
+struct compiler {
+    struct worker *worker;
+    uint16_t slot;
+    uint64_t ends_us;       /* of a worker; monotonic clock; 0 = not begun */
+    struct script_run *run; /* of a helper; NULL = not begun */
+};
+
+static bool never(void *context)
+{
+    (void)context;
+    return false;
+}
+
+static bool is_late(void *context)
+{
+    struct compiler *compiler = context;
+    const uint64_t now_us = clock_monotonic_us();
+    compiler->ends_us = compiler->ends_us == 0 ? now_us + COMPILE_TIME_US : compiler->ends_us;
+    return now_us >= compiler->ends_us;
+}
+
+static bool is_killed(void *context)
+{
+    struct compiler *compiler = context;
+    struct node *node = compiler->worker->node;
+    if (compiler->run == NULL) {
+        compiler->run = &node->script_runs[compiler->worker->index - node->worker_count];
+        script_run_begin(compiler->run, &(struct script_command){.slot = compiler->slot});
+    }
+    return atomic_load(&compiler->run->kill) || atomic_load(&node->stopping);
+}
+
+static void reply_unfinished(struct worker *worker, enum engine_result result,
+                             struct reply_writer *reply)
+{
+    if (result == ENGINE_NO_MEMORY) {
+        reply_error(reply, "ERR the script needs more than %u MiB of memory to compile",
+                    SCRIPT_MEMORY_MAX >> 20);
+    } else if (atomic_load(&worker->node->stopping)) {
+        reply_error(reply, "CLUSTERDOWN the node is stopping");
+    } else {
+        reply_error(reply, "ERR Script killed by user with SCRIPT KILL...");
+    }
+    if (worker->replay != NULL) {
+        worker->replay->killed = true;
+    }
+}
+
+const struct script *script_worker_compile(struct worker *worker, struct bytes text, uint16_t slot,
+                                           struct reply_writer *reply, bool *takes_long)
+{
+    static const struct engine_limits limits = {SCRIPT_MEMORY_MAX, SIZE_MAX};
+    struct script_worker *own = script_worker_of(worker);
+    *takes_long = !worker->is_helper && text.size >= REQUEST_LARGE;
+    if (*takes_long) {
+        return NULL;
+    }
+    if (own == NULL) {
+        reply_error(reply, "ERR out of memory");
+        return NULL;
+    }
+    const bool is_short = text.size <= SHORT_TEXT_SIZE;
+    struct compiler compiler = {.worker = worker, .slot = slot};
+    const struct engine_host host = {.context = &compiler,
+                                     .must_stop = is_short            ? never
+                                                  : worker->is_helper ? is_killed
+                                                                      : is_late};
+    enum engine_result result;
+    const struct script *script = engine_load(own->engine, text, &limits, &host, reply, &result);
+    if (compiler.run != NULL) {
+        script_run_end(compiler.run);
+    }
+    *takes_long = result == ENGINE_STOPPED && !worker->is_helper;
+    if (result != ENGINE_REPLIED && !*takes_long) {
+        reply_unfinished(worker, result, reply);
+    }
+    if (script != NULL && text.size >= REQUEST_LARGE) {
+        (void)script_cache_add(worker->node->scripts, text, script->name, false);
+    }
+    return script;
 }
 
 /* ---- libraries ---- */

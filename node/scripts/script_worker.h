@@ -22,9 +22,12 @@ struct script_worker {
 struct script_worker *script_worker_of(struct worker *worker);
 /* As the settings of the cluster have them now. Borrowed until the next call. */
 struct library_set *script_worker_libraries(struct worker *worker);
-/* See engine_load. */
-const struct script *script_worker_compile(struct worker *worker, struct bytes text,
-                                           struct reply_writer *reply) TORC_MUST_USE;
+/* See engine_load. With *takes_long there is no reply, and a helper has to compile it. SCRIPT KILL
+ * ends that, and clients of `slot` get BUSY if it lasts. A text of REQUEST_LARGE and more always
+ * takes long; the helper makes it known to its node. */
+const struct script *script_worker_compile(struct worker *worker, struct bytes text, uint16_t slot,
+                                           struct reply_writer *reply,
+                                           bool *takes_long) TORC_MUST_USE;
 
 /* Loads the text of a library, for at most so long: see library_load. */
 struct library *script_worker_load(struct worker *worker, struct bytes text,

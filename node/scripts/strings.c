@@ -1,6 +1,7 @@
 /* The functions of Lua's string library that look for patterns or make long strings. */
 #include "base/limits.h"
 #include "node/scripts/engine_state.h"
+#include "node/scripts/output.h"
 #include "node/scripts/pattern.h"
 
 #include <string.h>
@@ -32,11 +33,12 @@ static int find_or_match(lua_State *lua, bool find)
     from = from < 1 ? 0 : from - 1;
     from = (size_t)from > text.size ? (ptrdiff_t)text.size : from;
     const char *at = text.data + from;
+    engine_work(lua, pattern.size);
     if (find && (lua_toboolean(lua, 4) != 0 || !has_specials(pattern))) {
         const char *found = pattern.size == 0
                                 ? at
                                 : memmem(at, text.size - (size_t)from, pattern.data, pattern.size);
-        engine_check_bytes(lua, text.size);
+        engine_work(lua, (size_t)((found == NULL ? text.data + text.size : found) - at));
         if (found == NULL) {
             lua_pushnil(lua);
             return 1;
@@ -104,29 +106,39 @@ static int find_all(lua_State *lua)
     return 1;
 }
 
+/* Moves the string or number on top of the stack to the output. */
+static void add_value(struct output *out)
+{
+    size_t size;
+    const char *text = lua_tolstring(out->lua, -1, &size);
+    output_append(out, text, size);
+    lua_pop(out->lua, 1);
+}
+
 /* Adds the replacement text, in which %1 stands for a capture. */
-static void add_text(struct matcher *matcher, luaL_Buffer *out, const char *from, const char *to)
+static void add_text(struct matcher *matcher, struct output *out, const char *from, const char *to)
 {
     size_t size;
     const char *text = lua_tolstring(matcher->lua, 3, &size);
     for (size_t i = 0; i < size; i++) {
         if (text[i] != '%') {
-            luaL_addchar(out, text[i]);
+            *output_add(out, 1) = text[i];
             continue;
         }
+        engine_work(matcher->lua, WORK_OF_STEP);
         const char kind = (char)(++i < size ? text[i] : '\0');
         if (kind == '0') {
-            luaL_addlstring(out, from, (size_t)(to - from));
+            output_append(out, from, (size_t)(to - from));
         } else if (kind > '0' && kind <= '9') {
             matcher_push(matcher, kind - '1', from, to);
-            luaL_addvalue(out);
+            add_value(out);
         } else {
-            luaL_addchar(out, kind);
+            *output_add(out, 1) = kind;
         }
     }
 }
 
-static void add_replacement(struct matcher *matcher, luaL_Buffer *out, const char *from,
+static void add_replacement(struct matcher *matcher, struct output *out, const char *from,
                             const char *to)
 {
     lua_State *lua = matcher->lua;
@@ -135,6 +147,7 @@ static void add_replacement(struct matcher *matcher, luaL_Buffer *out, const cha
         add_text(matcher, out, from, to);
         return;
     }
+    engine_step(lua);
     if (type == LUA_TTABLE) {
         matcher_push(matcher, 0, from, to);
         lua_gettable(lua, 3);
@@ -148,7 +161,7 @@ static void add_replacement(struct matcher *matcher, luaL_Buffer *out, const cha
     } else if (lua_isstring(lua, -1) == 0) {
         luaL_error(lua, "invalid replacement value (a %s)", luaL_typename(lua, -1));
     }
-    luaL_addvalue(out);
+    add_value(out);
 }
 
 static int replace(lua_State *lua)
@@ -165,9 +178,10 @@ static int replace(lua_State *lua)
     const char *at = text.data;
     ptrdiff_t count = 0;
     struct matcher matcher;
-    luaL_Buffer out;
+    struct output out; /* a luaL_Buffer takes 8 KiB of stack, and replacements may call us again */
     matcher_init(&matcher, lua, text, pattern);
-    luaL_buffinit(lua, &out);
+    output_init(&out, lua);
+    output_reserve(&out, text.size);
     while (count < most) {
         const char *end = matcher_try(&matcher, at, pattern.data + anchored);
         if (end != NULL) {
@@ -177,7 +191,7 @@ static int replace(lua_State *lua)
         if (end != NULL && end > at) {
             at = end;
         } else if (at < matcher.text_end) {
-            luaL_addchar(&out, *at++);
+            *output_add(&out, 1) = *at++;
         } else {
             break;
         }
@@ -185,8 +199,8 @@ static int replace(lua_State *lua)
             break;
         }
     }
-    luaL_addlstring(&out, at, (size_t)(matcher.text_end - at));
-    luaL_pushresult(&out);
+    output_append(&out, at, (size_t)(matcher.text_end - at));
+    output_push(&out);
     lua_pushinteger(lua, count);
     return 2;
 }
@@ -212,6 +226,26 @@ static int repeat(lua_State *lua)
     return 1;
 }
 
+/* string.format */
+static int format(lua_State *lua)
+{
+    const struct bytes text = check_text(lua, 1);
+    const char *end = text.data + text.size;
+    const char *at = text.data;
+    int index = 2;
+    while (index <= lua_gettop(lua) && (at = memchr(at, '%', (size_t)(end - at))) != NULL) {
+        at += 1 + strspn(at + 1, "-+ #.0123456789");
+        if (at == end) {
+            break;
+        }
+        if (*at != '%' && *at != 's' && *at != 'q') {
+            convert_number(lua, index);
+        }
+        index += *at++ != '%';
+    }
+    return call_overridden(lua);
+}
+
 void add_string_functions(lua_State *lua)
 {
     static const luaL_Reg functions[] = {
@@ -219,6 +253,8 @@ void add_string_functions(lua_State *lua)
         {"gsub", replace}, {"rep", repeat},  {NULL, NULL}};
     lua_getfield(lua, LUA_GLOBALSINDEX, "string");
     luaL_register(lua, NULL, functions);
+    override(lua, "char", call_with_numbers);
+    override(lua, "format", format);
     protect_table(lua);
     /* ("text"):method() */
     lua_pushliteral(lua, "");

@@ -22,21 +22,26 @@ struct layout {
 static const struct layout native = {.little = __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,
                                      .align = 1};
 
-static size_t read_number(const char **at, size_t otherwise)
+static size_t read_number(lua_State *lua, const char **at, size_t otherwise)
 {
     if (isdigit((unsigned char)**at) == 0) {
         return otherwise;
     }
-    size_t number = 0;
+    int64_t number = 0;
     while (isdigit((unsigned char)**at) != 0) {
-        number = number > INT32_MAX / 10 ? INT32_MAX : 10 * number + (size_t)(*(*at)++ - '0');
+        number = 10 * number + (*(*at)++ - '0');
+        if (number > INT32_MAX) {
+            luaL_error(lua, "integral size overflow");
+        }
     }
-    return number;
+    return (size_t)number;
 }
 
+/* Reads the size of an option. Each loop over a format calls this, so it counts their work. */
 static size_t size_of(lua_State *lua, char option, const char **at)
 {
     size_t size;
+    engine_step(lua);
     switch (option) {
     case 'B':
     case 'b': return 1;
@@ -48,10 +53,10 @@ static size_t size_of(lua_State *lua, char option, const char **at)
     case 'f': return sizeof(float);
     case 'd': return sizeof(double);
     case 'x': return 1;
-    case 'c': return read_number(at, 1);
+    case 'c': return read_number(lua, at, 1);
     case 'i':
     case 'I':
-        size = read_number(at, sizeof(int));
+        size = read_number(lua, at, sizeof(int));
         if (size > INTEGER_SIZE_MAX) {
             luaL_error(lua, "integral size %d is larger than limit of %d", (int)size,
                        INTEGER_SIZE_MAX);
@@ -76,7 +81,7 @@ static void control(lua_State *lua, char option, const char **at, struct layout 
     case '>': layout->little = false; break;
     case '<': layout->little = true; break;
     case '!':
-        layout->align = read_number(at, ALIGN_DEFAULT);
+        layout->align = read_number(lua, at, ALIGN_DEFAULT);
         if (layout->align == 0 || (layout->align & (layout->align - 1)) != 0) {
             luaL_error(lua, "alignment %d is not a power of 2", (int)layout->align);
         }
@@ -87,10 +92,18 @@ static void control(lua_State *lua, char option, const char **at, struct layout 
     }
 }
 
+/* C leaves numbers that do not fit undefined. These are the results of Redis on x86-64. */
+static uint64_t bits_of(lua_Number number)
+{
+    if (number >= 0) {
+        return number < 0x1p64 ? (uint64_t)number : 0;
+    }
+    return (uint64_t)(number >= -0x1p63 ? (int64_t)number : INT64_MIN);
+}
+
 static void put_integer(lua_State *lua, struct output *out, int index, size_t size, bool little)
 {
-    const lua_Number number = luaL_checknumber(lua, index);
-    uint64_t value = number < 0 ? (uint64_t)(int64_t)number : (uint64_t)number;
+    uint64_t value = bits_of(luaL_checknumber(lua, index));
     char *at = output_add(out, size);
     for (size_t i = 0; i < size; i++) {
         at[little ? i : size - 1 - i] = (char)value;

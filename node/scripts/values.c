@@ -89,6 +89,7 @@ static const char *push_verbatim(lua_State *lua, const char *at)
 
 const char *push_reply(lua_State *lua, const char *at)
 {
+    engine_work(lua, WORK_OF_STEP);
     luaL_checkstack(lua, 8, "reply is nested too deeply");
     switch (*at++) {
     case ':': lua_pushnumber(lua, (lua_Number)read_line_number(&at)); return at;
@@ -166,7 +167,7 @@ static void write_pairs(lua_State *lua, struct reply_writer *reply, bool is_set)
     }
     is_set ? reply_set(reply, count) : reply_map(reply, count);
     lua_pushnil(lua);
-    while (lua_next(lua, -2) != 0) {
+    for (; lua_next(lua, -2) != 0; count--) {
         lua_pushvalue(lua, -2);
         write_value(lua, reply);
         if (is_set) {
@@ -174,6 +175,10 @@ static void write_pairs(lua_State *lua, struct reply_writer *reply, bool is_set)
         } else {
             write_value(lua, reply);
         }
+    }
+    /* The garbage collector may have taken entries from a weak table since they were counted. */
+    for (size_t missing = is_set ? count : 2 * count; missing > 0; missing--) {
+        reply_null(reply);
     }
 }
 
@@ -263,6 +268,7 @@ void write_value(lua_State *lua, struct reply_writer *reply)
         engine_of(lua)->over = true;
         engine_check(lua);
     }
+    engine_step(lua);
     if (lua_checkstack(lua, 8) == 0) {
         reply_error(reply, "ERR reached lua stack limit");
         lua_pop(lua, 1);

@@ -1,114 +1,11 @@
 #include "node/scripts/engine.h"
 
-#include "base/limits.h"
+#include "tests/unit/scripts/support/fake_host.h"
 
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* A host whose commands return their arguments; one fails. */
-struct fake {
-    struct engine_host host;
-    unsigned calls;
-    unsigned checks;
-    unsigned checks_max; /* then the script has to end; 0 = never */
-    char logged[64];
-};
-
-static void call(void *context, const struct bytes *argv, size_t argc, struct reply_writer *reply)
-{
-    struct fake *fake = context;
-    fake->calls++;
-    if (bytes_equal(argv[0], bytes_of("fail"))) {
-        reply_error(reply, "ERR it has failed");
-        return;
-    }
-    reply_array(reply, argc);
-    for (size_t i = 0; i < argc; i++) {
-        reply_bulk(reply, argv[i]);
-    }
-}
-
-static bool must_stop(void *context)
-{
-    struct fake *fake = context;
-    return ++fake->checks > fake->checks_max && fake->checks_max > 0;
-}
-
-static void write_log(void *context, int level, struct bytes text)
-{
-    struct fake *fake = context;
-    snprintf(fake->logged, sizeof(fake->logged), "%d %.*s", level, (int)text.size, text.data);
-}
-
-static bool knows(void *context, const struct bytes *argv, size_t argc)
-{
-    (void)context;
-    return argc > 0 && bytes_equal(argv[0], bytes_of("known"));
-}
-
-static struct engine *engine;
-static struct fake fake;
-static struct buf out;
-static enum engine_result result;
-
-static void setup(void)
-{
-    engine = engine_create();
-    ck_assert_ptr_nonnull(engine);
-    fake = (struct fake){0};
-    fake.host = (struct engine_host){.context = &fake,
-                                     .call = call,
-                                     .must_stop = must_stop,
-                                     .log = write_log,
-                                     .knows = knows,
-                                     .permits = knows};
-    buf_init(&out);
-}
-
-static void teardown(void)
-{
-    engine_destroy(engine);
-    buf_deinit(&out);
-}
-
-/* The reply. Without `memory_max` the script has what scripts usually have. */
-static const char *run_within(const char *text, int protocol, size_t memory_max, size_t churn_max)
-{
-    static const struct bytes words[] = {BYTES_LITERAL("key"), BYTES_LITERAL("one"),
-                                         BYTES_LITERAL("two")};
-    const struct engine_arguments arguments = {
-        .keys = words,
-        .key_count = 1,
-        .values = words + 1,
-        .value_count = 2,
-        .limits = {memory_max == 0 ? SCRIPT_MEMORY_MAX : memory_max, churn_max}};
-    struct reply_writer reply = {.out = &out, .protocol = protocol};
-    buf_reset(&out, 0);
-    const struct script *script = engine_load(engine, bytes_of(text), &reply);
-    result = ENGINE_REPLIED;
-    if (script != NULL) {
-        result = engine_run(engine, script, &arguments, &fake.host, &reply);
-    }
-    buf_append(&out, "", 1);
-    return buf_head(&out);
-}
-
-static const char *run(const char *text)
-{
-    return run_within(text, 2, 0, SIZE_MAX);
-}
-
-static const char *run3(const char *text)
-{
-    return run_within(text, 3, 0, SIZE_MAX);
-}
-
-static void expect_contains(const char *reply, const char *part)
-{
-    ck_assert_msg(strstr(reply, part) != NULL, "%s\n    lacks %s", reply, part);
-}
 
 START_TEST(values_become_replies)
 {
@@ -214,28 +111,13 @@ START_TEST(nothing_is_left_for_the_next_script)
 }
 END_TEST
 
-static const char *const deep[][2] = {
-    {"return string.find(string.rep('a', 1e5), string.rep('a?', 1e5))", "pattern too complex"},
-    {"return cjson.decode(string.rep('[', 1e5))", "too many nested"},
-    {"return cmsgpack.unpack(string.rep('\\145', 1e5))", "-ERR"},
-    {"local t = {} for i = 1, 1e5 do t = {t} end return cjson.encode(t)", "excessive nesting"},
-    {"local function f() return f() + 1 end return f()", "stack overflow"},
-    {"local t = {} t[1] = t return t", "lua stack limit"}};
-
-START_TEST(depth_is_bounded)
-{
-    expect_contains(run(deep[_i][0]), deep[_i][1]);
-}
-END_TEST
-
 START_TEST(a_script_is_compiled_once)
 {
-    struct reply_writer reply = {.out = &out, .protocol = 2};
-    const struct script *script = engine_load(engine, bytes_of("return 1"), &reply);
-    ck_assert_ptr_eq(engine_load(engine, bytes_of("return 1"), &reply), script);
+    const struct script *script = compile("return 1");
+    ck_assert_ptr_eq(compile("return 1"), script);
     ck_assert_str_eq(script->name, "e0e1f9fabfc9d4800c877a703b823ac0578ff8db");
     ck_assert_uint_eq(script->flags, 0);
-    script = engine_load(engine, bytes_of("#!lua flags=no-writes,allow-oom\nreturn 1"), &reply);
+    script = compile("#!lua flags=no-writes,allow-oom\nreturn 1");
     ck_assert_uint_eq(script->flags, SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES | SCRIPT_ALLOW_OOM);
     for (unsigned i = 0; i < 3000; i++) { /* more than are kept */
         char text[64];
@@ -246,8 +128,6 @@ START_TEST(a_script_is_compiled_once)
     }
 }
 END_TEST
-
-#define COUNT(list) ((int)(sizeof(list) / sizeof((list)[0])))
 
 int main(void)
 {
@@ -261,7 +141,6 @@ int main(void)
     tcase_add_loop_test(tests, memory_is_bounded, 0, COUNT(greedy));
     tcase_add_loop_test(tests, nothing_shared_can_be_changed, 0, COUNT(intruders));
     tcase_add_test(tests, nothing_is_left_for_the_next_script);
-    tcase_add_loop_test(tests, depth_is_bounded, 0, COUNT(deep));
     tcase_add_test(tests, a_script_is_compiled_once);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -56,6 +56,16 @@ static struct library *load(const char *text)
     return library;
 }
 
+static const struct script *compile(const char *text)
+{
+    struct reply_writer reply = {.out = &out, .protocol = 2};
+    enum engine_result result;
+    const struct script *script =
+        engine_load(engine, bytes_of(text), &limits, &host, &reply, &result);
+    ck_assert_ptr_nonnull(script);
+    return script;
+}
+
 static const char *call(struct library *library, const char *function)
 {
     static const struct bytes words[] = {BYTES_LITERAL("key"), BYTES_LITERAL("one")};
@@ -83,8 +93,7 @@ START_TEST(functions_get_their_keys_and_see_no_others)
     ck_assert_ptr_nonnull(library);
     ck_assert_uint_eq(library->count, 2);
     /* A script that ran before leaves its keys to nobody. */
-    ck_assert_int_eq(engine_run(engine, engine_load(engine, bytes_of("return #KEYS"), &reply),
-                                &none, &host, &reply),
+    ck_assert_int_eq(engine_run(engine, compile("return #KEYS"), &none, &host, &reply),
                      ENGINE_REPLIED);
     ck_assert_str_eq(call(library, "BOTH"), "$6\r\nkeyone\r\n");
     ck_assert_ptr_nonnull(strstr(call(library, "keys"), "nonexistent global variable 'KEYS'"));
@@ -114,7 +123,7 @@ START_TEST(scripts_stay_as_they_were)
     for (int round = 0; round < 2; round++) {
         buf_reset(&out, 0);
         for (size_t i = 0; i < 3; i++) {
-            const struct script *script = engine_load(engine, bytes_of(texts[i]), &reply);
+            const struct script *script = compile(texts[i]);
             ck_assert_int_eq(engine_run(engine, script, &none, &host, &reply), ENGINE_REPLIED);
         }
         buf_append(&out, "", 1);
@@ -140,6 +149,47 @@ START_TEST(loading_ends_when_the_host_says_so)
                                     &reply, &result));
     ck_assert_int_eq(result, ENGINE_STOPPED);
     ck_assert_uint_eq(buf_size(&out), 0);
+}
+END_TEST
+
+START_TEST(functions_are_registered_only_while_loading)
+{
+    struct library *library =
+        load(LIBRARY "local register = redis.register_function "
+                     "register('late', function() register('more', function() end) end)");
+    ck_assert_ptr_nonnull(strstr(call(library, "late"), "can only be called on FUNCTION LOAD"));
+    ck_assert_uint_eq(library->count, 1);
+    library_unload(engine, library);
+}
+END_TEST
+
+START_TEST(descriptions_count_as_memory)
+{
+    struct reply_writer reply = {.out = &out, .protocol = 2};
+    const struct engine_limits small = {4 << 20, SIZE_MAX};
+    enum engine_result result;
+    const char *text = LIBRARY "local long = ('x'):rep(1e6) for i = 1, 100 do "
+                               "redis.register_function{function_name = 'f' .. i, "
+                               "description = long, callback = function() end} end";
+    ck_assert_ptr_null(library_load(engine, bytes_of(text), &small, &host, &reply, &result));
+    ck_assert_int_eq(result, ENGINE_NO_MEMORY);
+}
+END_TEST
+
+/* Its thread is the library's from one call to the next, and its count of steps too. */
+START_TEST(a_kept_coroutine_is_stopped_in_a_later_call)
+{
+    struct reply_writer reply = {.out = &out, .protocol = 2};
+    const struct engine_arguments none = {.limits = limits};
+    struct library *library =
+        load(LIBRARY "local kept redis.register_function('f', function() kept = kept or "
+                     "coroutine.wrap(function() coroutine.yield(1) while true do end end) "
+                     "return kept() end)");
+    ck_assert_str_eq(call(library, "f"), ":1\r\n");
+    ck_assert_int_eq(engine_run(engine, library->functions[0], &none, &host, &reply),
+                     ENGINE_STOPPED);
+    ck_assert_ptr_nonnull(strstr(call(library, "f"), "cannot resume dead coroutine"));
+    library_unload(engine, library);
 }
 END_TEST
 
@@ -290,6 +340,9 @@ int main(void)
     tcase_add_test(tests, scripts_stay_as_they_were);
     tcase_add_loop_test(tests, what_is_no_library_is_refused, 0, COUNT(refused));
     tcase_add_test(tests, loading_ends_when_the_host_says_so);
+    tcase_add_test(tests, functions_are_registered_only_while_loading);
+    tcase_add_test(tests, descriptions_count_as_memory);
+    tcase_add_test(tests, a_kept_coroutine_is_stopped_in_a_later_call);
     tcase_add_loop_test(tests, the_first_line_has_the_name, 0, COUNT(heads));
     tcase_add_test(tests, a_thread_follows_the_libraries_of_the_cluster);
     tcase_add_test(tests, a_damaged_setting_is_no_library);

@@ -1,0 +1,124 @@
+/*
+ * Lua keeps one copy of each string, in a hash table, and its hash looks at 32 bytes at most. Texts
+ * that differ in a few bytes, as JSON records do, share one chain and take quadratic time.
+ *
+ * Lua has no interface to change that. So the linker sends the library's calls of luaS_newlstr here
+ * (--wrap), and this file alone knows how Lua 5.1.5 lays out its strings. That release, of 2012, is
+ * the last of Lua 5.1; the build accepts no other.
+ */
+#include "node/scripts/engine_state.h"
+
+#include <limits.h>
+#include <string.h>
+#include <xxhash.h>
+
+#define BYTEWISE_SIZE_MAX 1024
+#define WHITES 3 /* the collector's two marks for "not reached": of this cycle, and of the last */
+
+/* Lua's TString. */
+struct interned {
+    struct interned *next;
+    unsigned char type, marks, keyword;
+    unsigned hash;
+    size_t size;
+    char text[]; /* with a zero byte behind it */
+};
+
+/* The beginning of Lua's global_State. */
+struct shared_state {
+    struct interned **chains;
+    uint32_t string_count;
+    int chain_count; /* a power of two */
+    lua_Alloc allocate;
+    struct engine *engine;
+    unsigned char white; /* the mark of new objects */
+};
+
+/* The beginning of lua_State. */
+struct thread_state {
+    void *next;
+    unsigned char type, marks, status;
+    void *top, *base;
+    struct shared_state *shared;
+};
+
+/* NOLINTBEGIN(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming): not ours */
+void *luaM_realloc_(lua_State *lua, void *block, size_t old_size, size_t size);
+void luaS_resize(lua_State *lua, int chain_count);
+struct interned *__wrap_luaS_newlstr(lua_State *lua, const char *text, size_t size);
+/* NOLINTEND(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming) */
+
+static struct shared_state *shared_state_of(lua_State *lua)
+{
+    return ((struct thread_state *)lua)->shared;
+}
+
+bool intern_fits(lua_State *lua)
+{
+    const struct shared_state *shared = shared_state_of(lua);
+    return shared->allocate == budget_allocate && shared->engine == engine_of(lua);
+}
+
+/* The hash decides the order of `pairs` and of cjson.encode. Up to any usual size of a key it is
+ * that of Redis 7: Lua's, over all bytes. */
+static unsigned hash_of(const char *text, size_t size)
+{
+    if (size > BYTEWISE_SIZE_MAX) {
+        return (unsigned)XXH3_64bits(text, size);
+    }
+    unsigned hash = (unsigned)size;
+    while (size > 0) {
+        hash ^= (hash << 5) + (hash >> 2) + (unsigned char)text[--size];
+    }
+    return hash;
+}
+
+static struct interned **chain_of(const struct shared_state *shared, unsigned hash)
+{
+    return &shared->chains[hash & (unsigned)(shared->chain_count - 1)];
+}
+
+static struct interned *add(lua_State *lua, struct bytes text, unsigned hash)
+{
+    struct shared_state *shared = shared_state_of(lua);
+    struct interned *string = luaM_realloc_(lua, NULL, 0, sizeof(*string) + text.size + 1);
+    struct interned **chain = chain_of(shared, hash);
+    *string = (struct interned){.next = *chain,
+                                .type = LUA_TSTRING,
+                                .marks = shared->white & WHITES,
+                                .hash = hash,
+                                .size = text.size};
+    if (text.size > 0) {
+        memcpy(string->text, text.data, text.size);
+    }
+    string->text[text.size] = '\0';
+    *chain = string;
+    if (++shared->string_count > (uint32_t)shared->chain_count &&
+        shared->chain_count <= INT_MAX / 2) {
+        luaS_resize(lua, 2 * shared->chain_count);
+    }
+    return string;
+}
+
+struct interned *__wrap_luaS_newlstr(lua_State *lua, const char *text, size_t size)
+{
+    struct shared_state *shared = shared_state_of(lua);
+    const struct bytes wanted = {text, size};
+    const unsigned hash = hash_of(text, size);
+    size_t work = size;
+    struct interned *string = *chain_of(shared, hash);
+    while (string != NULL && (string->hash != hash ||
+                              !bytes_equal((struct bytes){string->text, string->size}, wanted))) {
+        work += WORK_OF_ELEMENT;
+        string = string->next;
+    }
+    /* The allocator does not see the work of making a string that is there already. */
+    (void)engine_add_work(shared->engine, work);
+    if (string == NULL) {
+        return add(lua, wanted, hash);
+    }
+    if ((string->marks & ~shared->white & WHITES) != 0) {
+        string->marks ^= WHITES; /* it was garbage, which the collector has not swept yet */
+    }
+    return string;
+}

@@ -1,0 +1,76 @@
+"""Scripts that would end or hang a node, at real nodes. tests/unit/scripts/test_sandbox.c has many more."""
+
+import hashlib
+import json
+
+import pytest
+
+from test_scripts import Running, error_of, impatient, is_busy, key_of  # noqa: F401
+from torc_cluster import wait_until
+
+
+def slow_to_compile(chains):
+    """Returns 1. The time to compile a chain of `or` grows with the square of its length."""
+    return "local a = 1 " + ("a = a" + " or a" * 10000 + " ") * chains + "return a"
+
+
+def test_a_function_cannot_register_functions(cluster):
+    client = cluster[0].client()
+    client.function_load("#!lua name=late\nlocal register = redis.register_function\n"
+                         "register('late', function() register('more', function() end) end)")
+    for node in cluster.nodes:
+        assert "only be called on FUNCTION LOAD" in error_of(client.fcall, "late", 1, key_of(cluster, node))
+    client.function_delete("late")
+
+
+def test_the_metamethods_of_an_error_are_part_of_the_script(cluster):
+    script = ("error(setmetatable({}, {__index = function(_, name) "
+              "return name == 'err' and 'COUNT ' .. redis.call('incr', KEYS[1]) or nil end}))")
+    for node in cluster.nodes:
+        key = key_of(cluster, node, "raised")
+        assert "COUNT 1 " in error_of(cluster[0].client().eval, script, 1, key)
+        assert node.client().get(key) == b"1"
+
+
+@pytest.mark.parametrize("script", [
+    "error(setmetatable({}, {__index = function() while true do end end}))",
+    "table.insert({}, -2 ^ 31, 1)",
+    "local function f(n) for i = 1, n do coroutine.wrap(f)(n - 1) end end f(20)",
+    "local a = ('a'):rep(1e7) local b = a .. 'b' while a < b do end",
+    slow_to_compile(400),
+], ids=["error", "table", "coroutines", "comparisons", "compiling"])
+def test_work_without_instructions_can_be_killed(impatient, script):  # noqa: F811
+    key = key_of(impatient, impatient[1], "loop")
+    client = impatient[0].client()
+    running = Running(impatient[2], script, 1, key)
+    wait_until(lambda: is_busy(client, key))
+    assert client.set(key_of(impatient, impatient[1], "free"), 1)
+    assert client.script_kill()
+    assert "Script killed by user" in str(running.wait())
+    assert client.get(key) is None
+
+
+@pytest.mark.parametrize("text", [slow_to_compile(1), "--" + "x" * 600000 + "\nreturn 1"],
+                         ids=["slow", "large"])
+def test_a_script_that_a_helper_compiles_works_as_any_other(cluster, text):
+    sha = hashlib.sha1(text.encode()).hexdigest()
+    client, other = cluster[0].client(), cluster[2].client()
+    keys = [key_of(cluster, node) for node in cluster.nodes]
+    client.script_flush()
+    assert client.eval(text, 1, keys[1]) == 1
+    assert other.evalsha(sha, 0) == 1
+    client.script_flush()
+    assert client.script_load(text) == sha
+    assert other.evalsha(sha, 2, keys[0], keys[1]) == 1
+    assert client.pipeline().eval(text, 1, keys[1]).incr(keys[1] + "n").execute()[0] == 1
+    assert "Error compiling script" in error_of(client.eval, text + " +", 0)
+    assert "Error compiling script" in error_of(client.script_load, text + " +")
+
+
+def test_many_similar_texts_are_read(cluster):
+    client = cluster[0].client()
+    texts = [json.dumps({"id": 100000 + number, "text": "x" * 400}) for number in range(20000)]
+    client.rpush("similar", *texts)
+    script = ("local seen, count = {}, 0 for _, text in ipairs(redis.call('lrange', KEYS[1], 0, -1)) do "
+              "count = count + (seen[text] and 0 or 1) seen[text] = true end return count")
+    assert client.eval(script, 1, "similar") == 20000
