@@ -118,7 +118,9 @@ def test_all_copies_with_the_last_writes_are_lost(new_cluster, choice, left):
                if cluster[0].kept_raw().command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key)) == 0)
     cluster[0].client().set(key, "old")
     cluster[2].pause()
-    wait_until(lambda: cluster.info(cluster[0])["cluster_nodes_down"] == "1", 20, "node 2 is down")
+    # Until node 1 knows it too, it sends its writes to node 2, which finds them in its socket when it wakes.
+    wait_until(lambda: all(cluster.info(node)["cluster_nodes_down"] == "1" for node in cluster.nodes[:2]), 20,
+               "both others know that node 2 is down")
     cluster[0].client().set(key, "new")
     cluster[1].kill()
     cluster[2].resume()
