@@ -12,7 +12,8 @@ struct hold {
     struct transaction_name name;
     struct transaction_age age;
     uint64_t number;
-    bool fixed; /* see copy_fix_hold */
+    uint64_t clock; /* see copy_set_hold_clock; 0 = none yet */
+    bool fixed;     /* see copy_fix_hold */
     size_t key_count;
     struct buf keys; /* that it may have changed; bytes32 each */
     struct buf effects;

@@ -94,6 +94,28 @@ bool copy_is_held(const struct copy *copy, const struct transaction_name *name, 
            transaction_name_equal(&copy->hold->name, name);
 }
 
+void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
+                         const struct transaction_name *name, uint64_t clock)
+{
+    struct hold *hold = copy->hold;
+    if (hold == NULL || !transaction_name_equal(&hold->name, name)) {
+        return;
+    }
+    const bool is_outdated = hold->clock != 0 && hold->clock != clock;
+    hold->clock = clock;
+    if (!is_outdated) {
+        return;
+    }
+    host->data_journal_end(host->context, copy->index, true);
+    buf_reset(&hold->keys, 0);
+    buf_reset(&hold->effects, 0);
+    hold->key_count = 0;
+    if (!host->data_journal_begin(host->context, copy->index)) {
+        copy_free_hold(copy);
+        open_again(copy);
+    }
+}
+
 void copy_note_effects(struct copy *copy, const struct effects *effects, const struct bytes *keys,
                        size_t key_count)
 {

@@ -37,6 +37,10 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
                            uint64_t *hold) TORC_MUST_USE;
 /* True if the transaction still has the slot, and may execute commands there. */
 bool copy_is_held(const struct copy *copy, const struct transaction_name *name, uint64_t hold);
+/* Says at which clock the transaction executes, if it has the slot. What it has done here at
+ * another clock is undone, and it keeps the slot; without memory it loses it. */
+void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
+                         const struct transaction_name *name, uint64_t clock);
 /* Notes what a command of the transaction has changed, after it was executed. The text is spent
  * (base/spend.h). */
 void copy_note_effects(struct copy *copy, const struct effects *effects, const struct bytes *keys,

@@ -4,6 +4,7 @@
 #include "node/config/version.h"
 #include "node/core/node.h"
 #include "node/core/session.h"
+#include "node/os/clock.h"
 #include "node/requests/slot_visit.h"
 #include "node/resp/number.h"
 #include "ring/slot.h"
@@ -17,11 +18,10 @@
 /* Replies with the seconds as a string, then the microseconds within the second. */
 void time_command(struct call *call)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
+    const uint64_t now_us = call->inner ? call_time_us(call) : clock_wall_us();
     reply_array(call->reply, 2);
-    reply_bulk_integer(call->reply, now.tv_sec);
-    reply_bulk_integer(call->reply, now.tv_nsec / 1000);
+    reply_bulk_integer(call->reply, (int64_t)(now_us / 1000000));
+    reply_bulk_integer(call->reply, (int64_t)(now_us % 1000000));
 }
 
 /* For tests: blocks the worker that executes it, with all its connections, as if the node did not

@@ -17,6 +17,7 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
         return expired ? NULL : object; /* gone for the client; the primary deletes it */
     }
     if (!expired) {
+        call_depends_on_time(call, (call->now_ms + 1) * 1000); /* more fields may follow at once */
         return expired_fields_remove(call, key, hash);
     }
     bool deleted = keyspace_delete(call->keys, key, hash);
@@ -31,7 +32,7 @@ struct object *call_find(struct call *call, struct bytes key, uint64_t hash)
 {
     uint64_t due_ms;
     struct object *object = keyspace_find_with_due(call->keys, key, hash, &due_ms);
-    if (TORC_LIKELY(!object_expired_at(due_ms, call->now_ms)) || call->applying) {
+    if (TORC_LIKELY(!call_has_expired(call, due_ms)) || call->applying) {
         return object;
     }
     return expire(call, object, key, hash);

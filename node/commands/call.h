@@ -52,12 +52,23 @@ struct large_value {
     bool (*make_room)(struct call *call, uint64_t size);
 };
 
+/*
+ * The clock of a transaction over several slots, in microseconds of wall time. Its commands run at
+ * `now_us`, wherever and whenever they are executed. They would have done the same at any time
+ * before `same_until_us`: see transactions/coordinator.h for who asks.
+ */
+struct transaction_clock {
+    uint64_t now_us;
+    uint64_t same_until_us;
+};
+
 /* Fields that are usually zero stand together, so that few instructions clear them. */
 struct call {
     const struct command *command; /* the subcommand, if there is one */
     const struct bytes *argv;      /* borrowed: copy what must last; argv[0] is the name as sent */
     size_t argc;
-    uint64_t now_ms;       /* wall clock, the same for the whole batch */
+    uint64_t now_ms;       /* wall clock; replies and effects get it from call_time_ms */
+    uint64_t now_us;       /* the same, for call_time_us */
     struct keyspace *keys; /* of the command's slot in its database, locked; NULL for ROUTE_LOCAL
                               and ROUTE_ALL */
     uint64_t hash;         /* key_hash of the first key */
@@ -77,15 +88,52 @@ struct call {
     bool no_touch;     /* CLIENT NO-TOUCH: reads do not count for eviction */
     bool may_defer;    /* see call_defer */
     bool deferred;
-    bool inner;                 /* part of another command: see requests/inner_command.h */
-    bool may_cross;             /* that command is undone if worker->crosses is set */
-    bool changes_databases;     /* keys of other databases may have changed too */
-    bool no_memory;             /* for COMMAND_SCRIPT: the node is over --memory */
-    bool may_spend;             /* nobody needs its arguments again: see base/spend.h */
-    struct call_wait *wait;     /* for blocking commands; otherwise NULL */
-    struct key_list *more_keys; /* that were read or changed and are no arguments; or NULL */
-    struct large_value *large;  /* NULL on a worker */
+    bool inner;                      /* part of another command: see requests/inner_command.h */
+    bool may_cross;                  /* that command is undone if worker->crosses is set */
+    bool changes_databases;          /* keys of other databases may have changed too */
+    bool no_memory;                  /* for COMMAND_SCRIPT: the node is over --memory */
+    bool may_spend;                  /* nobody needs its arguments again: see base/spend.h */
+    struct call_wait *wait;          /* for blocking commands; otherwise NULL */
+    struct key_list *more_keys;      /* that were read or changed and are no arguments; or NULL */
+    struct large_value *large;       /* NULL on a worker */
+    struct transaction_clock *clock; /* NULL outside of a transaction over several slots */
 };
+
+/* Makes the call a part of that transaction. */
+static inline void call_set_clock(struct call *call, struct transaction_clock *clock)
+{
+    call->clock = clock;
+    call->now_us = clock->now_us;
+    call->now_ms = clock->now_us / 1000;
+}
+/* The result of the call may be another from that time on. */
+static inline void call_depends_on_time(const struct call *call, uint64_t changes_at_us)
+{
+    if (TORC_UNLIKELY(call->clock != NULL) && changes_at_us < call->clock->same_until_us) {
+        call->clock->same_until_us = changes_at_us;
+    }
+}
+/* The time, for a handler whose reply or effect depends on it. It stands still during a script or a
+ * transaction. */
+static inline uint64_t call_time_ms(const struct call *call)
+{
+    call_depends_on_time(call, (call->now_ms + 1) * 1000);
+    return call->now_ms;
+}
+static inline uint64_t call_time_us(const struct call *call)
+{
+    call_depends_on_time(call, call->now_us + 1);
+    return call->now_us;
+}
+/* True if that expiry time has come; 0 = never. */
+static inline bool call_has_expired(const struct call *call, uint64_t expire_at_ms)
+{
+    if (TORC_UNLIKELY(call->clock != NULL) && expire_at_ms > call->now_ms &&
+        expire_at_ms < UINT64_MAX / 1000) {
+        call_depends_on_time(call, expire_at_ms * 1000);
+    }
+    return object_expired_at(expire_at_ms, call->now_ms);
+}
 
 /*
  * Finds a live key of call->keys. An expired key is first deleted, which is an effect.

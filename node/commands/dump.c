@@ -146,7 +146,7 @@ static void restore_value(struct call *call, struct bytes value, uint64_t expire
         refuse_dump(call, converted && error == TORC_ECORRUPT ? TORC_EINVAL : error);
         return;
     }
-    if (!call->applying && object_expired_at(expire_at_ms, call->now_ms)) {
+    if (!call->applying && call_has_expired(call, expire_at_ms)) {
         /* It was wanted and is over at once: only what it replaced is gone. */
         bool deleted = keyspace_delete(call->keys, key, call->hash);
         assert(deleted);
@@ -183,7 +183,7 @@ void restore_command(struct call *call)
                         call->command->name);
             return;
         }
-        expire_at_ms += call->now_ms;
+        expire_at_ms += call_time_ms(call);
     }
     /* Replicas get the portable form, which every release knows. */
     struct buf converted = {0};

@@ -49,7 +49,7 @@ static bool expire_time(struct call *call, bool seconds, bool relative, int64_t 
     if (!call_argument_int64(call, 2, &time)) {
         return false;
     }
-    int64_t base = relative ? (int64_t)call->now_ms : 0;
+    int64_t base = relative ? (int64_t)call_time_ms(call) : 0;
     if ((seconds && __builtin_mul_overflow(time, 1000, &time)) ||
         __builtin_add_overflow(time, base, &time)) {
         reply_error(call->reply, "ERR invalid expire time in '%s' command", call->command->name);
@@ -73,7 +73,7 @@ static void expire_generic(struct call *call, bool seconds, bool relative)
         reply_integer(call->reply, 0);
         return;
     }
-    if (time <= 0 || (!call->applying && object_expired_at((uint64_t)time, call->now_ms))) {
+    if (time <= 0 || (!call->applying && call_has_expired(call, (uint64_t)time))) {
         bool deleted = keyspace_delete(call->keys, key, call->hash);
         assert(deleted);
         call_effect_delete(call, key);
@@ -140,7 +140,8 @@ static void reply_expiry(struct call *call, bool seconds, bool relative)
     }
     int64_t time = (int64_t)expire_at_ms;
     if (relative) {
-        time = expire_at_ms > call->now_ms ? (int64_t)(expire_at_ms - call->now_ms) : 0;
+        const uint64_t now_ms = call_time_ms(call);
+        time = expire_at_ms > now_ms ? (int64_t)(expire_at_ms - now_ms) : 0;
     }
     reply_integer(call->reply, seconds ? to_seconds(time) : time);
 }

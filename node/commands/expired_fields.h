@@ -35,7 +35,7 @@ static inline bool find_live_field(const struct call *call, const struct object 
                                    struct bytes name, struct hash_field *out)
 {
     return object != NULL && hash_find(object, name, out) &&
-           !object_expired_at(out->expire_at_ms, call->now_ms);
+           !call_has_expired(call, out->expire_at_ms);
 }
 
 #endif

@@ -104,8 +104,8 @@ static enum action action_of(const struct call *call, const struct field_options
         return options->expiry == STRING_REMOVE_EXPIRY ? ACTION_PERSIST : ACTION_NONE;
     }
     /* A replica's own clock decides nothing. */
-    return options->expire_at_ms <= (call->applying ? 0 : call->now_ms) ? ACTION_DELETE
-                                                                        : ACTION_EXPIRE;
+    return options->expire_at_ms <= (call->applying ? 0 : call_time_ms(call)) ? ACTION_DELETE
+                                                                              : ACTION_EXPIRE;
 }
 
 static enum field_status decide(enum action action, const struct field_options *options,
@@ -292,7 +292,7 @@ void hsetex_command(struct call *call)
 
 static void reply_times(struct call *call, unsigned unit)
 {
-    const uint64_t base_ms = (unit & STRING_EXPIRY_RELATIVE) != 0 ? call->now_ms : 0;
+    const uint64_t base_ms = (unit & STRING_EXPIRY_RELATIVE) != 0 ? call_time_ms(call) : 0;
     const uint64_t unit_ms = (unit & (STRING_EX | STRING_EXAT)) != 0 ? 1000 : 1;
     struct field_arguments fields;
     struct object *object;

@@ -139,7 +139,7 @@ static bool store_sum(struct call *call, const struct increx *increx, struct obj
     const uint64_t before_ms = object == NULL ? 0 : keyspace_expire_at_ms(call->keys, object);
     const bool keeps = increx->expiry == 0 || (increx->keeps_expiry && before_ms != 0);
     const uint64_t expire_at_ms = keeps ? before_ms : increx->expire_at_ms;
-    if (object_expired_at(expire_at_ms, call->now_ms)) {
+    if (call_has_expired(call, expire_at_ms)) {
         if (keyspace_delete(call->keys, key, call->hash)) {
             call_effect_delete(call, key);
         }

@@ -59,7 +59,7 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     uint64_t expire_at_ms;
     struct object *object =
         keyspace_find_with_expiry(call->keys, key, key_hash(key), &expire_at_ms);
-    if (object == NULL || object_expired_at(expire_at_ms, call->now_ms)) {
+    if (object == NULL || call_has_expired(call, expire_at_ms)) {
         call->misses++;
         return none;
     }

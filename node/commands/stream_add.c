@@ -81,7 +81,7 @@ static bool choose_id(struct call *call, const struct object *object, struct add
         return false;
     }
     if (addition->form == ID_CHOSEN) {
-        addition->id = (struct stream_id){call->now_ms, 0};
+        addition->id = (struct stream_id){call_time_ms(call), 0};
         if (stream_id_compare(addition->id, last) <= 0) {
             addition->id = next;
         }

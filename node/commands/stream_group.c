@@ -156,7 +156,7 @@ static void effect_deliver(struct call *call, const struct group_place *place,
     }
     const struct stream_group *group = place->group;
     struct buf state = {0};
-    write_u64(&state, call->now_ms);
+    write_u64(&state, call_time_ms(call));
     write_u64(&state, delivery->delivered_ms);
     write_u64(&state, group->last_id.ms);
     write_u64(&state, group->last_id.seq);
@@ -220,7 +220,7 @@ static bool is_only_seen(struct call *call, const struct stream_group *group,
             ? NULL
             : group_find_consumer(group, delivery->consumer);
     if (consumer != NULL) {
-        consumer->asked_ms = call->now_ms;
+        consumer->asked_ms = call_time_ms(call);
     }
     return consumer != NULL;
 }
@@ -235,7 +235,7 @@ bool group_deliver(struct call *call, const struct group_place *place, struct de
     const size_t wanted = delivery->count;
     const uint32_t consumers = group->consumer_count;
     struct stream *stream = keyspace_stream_change(call->keys, place->key, place->hash);
-    const bool delivered = deliver(group, delivery, call->now_ms);
+    const bool delivered = deliver(group, delivery, call_time_ms(call));
     if (delivered) {
         if (group->consumer_count > consumers) {
             call_event(call, EVENT_STREAM, "xgroup-createconsumer", place->key);

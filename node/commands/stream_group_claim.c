@@ -22,7 +22,7 @@ struct claim {
 static void claim_init(struct claim *claim, struct call *call)
 {
     *claim = (struct claim){.delivery = {.consumer = call->argv[3],
-                                         .delivered_ms = call->now_ms,
+                                         .delivered_ms = call_time_ms(call),
                                          .deliveries = 1,
                                          .counts_on = true}};
     id_list_init(&claim->taken);
@@ -62,7 +62,7 @@ static bool consider(struct call *call, struct claim *claim, struct stream_id id
     }
     if (pending == NULL
             ? !claim->force
-            : claim->idle_ms > 0 && call->now_ms < pending->delivered_ms + claim->idle_ms) {
+            : claim->idle_ms > 0 && call_time_ms(call) < pending->delivered_ms + claim->idle_ms) {
         return true;
     }
     if (!id_list_add(&claim->taken, id)) {
@@ -102,10 +102,10 @@ static bool read_number(struct call *call, size_t index, const char *name, int64
 /* A time that has not come yet, or never was, counts as now: clients compute it by their clocks. */
 static void set_time(const struct call *call, struct claim *claim, int64_t time_ms)
 {
-    if (time_ms >= 0 && time_ms <= (int64_t)call->now_ms) {
+    if (time_ms >= 0 && time_ms <= (int64_t)call_time_ms(call)) {
         claim->delivery.delivered_ms = (uint64_t)time_ms;
     } else {
-        claim->delivery.delivered_ms = call->now_ms;
+        claim->delivery.delivered_ms = call_time_ms(call);
     }
 }
 
@@ -117,7 +117,7 @@ static bool read_valued(struct call *call, size_t at, struct claim *claim)
         if (!read_number(call, at + 1, "IDLE", &number)) {
             return false;
         }
-        set_time(call, claim, number < 0 ? -1 : (int64_t)call->now_ms - number);
+        set_time(call, claim, number < 0 ? -1 : (int64_t)call_time_ms(call) - number);
     } else if (call_argument_is(call, at, "time")) {
         if (!read_number(call, at + 1, "TIME", &number)) {
             return false;
@@ -186,7 +186,7 @@ static bool drop_repeated(struct id_list *ids)
 static void claim_these(struct call *call, struct claim *claim, struct id_list *ids)
 {
     const size_t mark = reply_mark(call);
-    if (ids->count > 1 && call->now_ms < claim->delivery.delivered_ms + claim->idle_ms &&
+    if (ids->count > 1 && call_time_ms(call) < claim->delivery.delivered_ms + claim->idle_ms &&
         !drop_repeated(ids)) {
         call_reply_no_memory(call);
         return;

@@ -140,7 +140,8 @@ void xinfo_groups_command(struct call *call)
 /* Milliseconds since then. */
 static int64_t elapsed(const struct call *call, uint64_t since_ms)
 {
-    return call->now_ms > since_ms ? (int64_t)(call->now_ms - since_ms) : 0;
+    const uint64_t now_ms = call_time_ms(call);
+    return now_ms > since_ms ? (int64_t)(now_ms - since_ms) : 0;
 }
 
 void xinfo_consumers_command(struct call *call)

@@ -100,8 +100,8 @@ static void reply_summary(struct call *call, const struct stream_group *group)
 /* Milliseconds since the last delivery. */
 static int64_t idle_time(const struct call *call, const struct group_pending *pending)
 {
-    return call->now_ms > pending->delivered_ms ? (int64_t)(call->now_ms - pending->delivered_ms)
-                                                : 0;
+    const uint64_t now_ms = call_time_ms(call);
+    return now_ms > pending->delivered_ms ? (int64_t)(now_ms - pending->delivered_ms) : 0;
 }
 
 static void reply_pending(struct call *call, const struct stream_group *group,
@@ -109,9 +109,9 @@ static void reply_pending(struct call *call, const struct stream_group *group,
 {
     /* Delivered at that time or before. A time of idleness of 0 takes all, whatever clocks say. */
     const uint64_t latest_ms = range->idle_ms <= 0 ? UINT64_MAX
-                               : (uint64_t)range->idle_ms > call->now_ms
+                               : (uint64_t)range->idle_ms > call_time_ms(call)
                                    ? 0
-                                   : call->now_ms - (uint64_t)range->idle_ms;
+                                   : call_time_ms(call) - (uint64_t)range->idle_ms;
     struct group_cursor cursor = group_idle_from(group, consumer, range->first, latest_ms);
     struct group_pending pending;
     size_t mark = reply_mark(call);

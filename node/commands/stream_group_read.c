@@ -130,7 +130,7 @@ static bool serve(struct call *call, const struct group_read *read, const struct
         struct delivery delivery = {.consumer = read->options.consumer,
                                     .ids = ids.items,
                                     .count = ids.count,
-                                    .delivered_ms = call->now_ms,
+                                    .delivered_ms = call_time_ms(call),
                                     .deliveries = 1,
                                     .counts_on = !source->is_new,
                                     .again = !source->is_new,

@@ -69,8 +69,7 @@ static bool getex_apply(struct call *call, const struct object *object, unsigned
                         uint64_t expire_at_ms)
 {
     struct bytes key = call->argv[1];
-    if ((flags & STRING_EXPIRY) != 0 && !call->applying &&
-        object_expired_at(expire_at_ms, call->now_ms)) {
+    if ((flags & STRING_EXPIRY) != 0 && !call->applying && call_has_expired(call, expire_at_ms)) {
         bool deleted = keyspace_delete(call->keys, key, call->hash);
         assert(deleted);
         call_effect_delete(call, key);

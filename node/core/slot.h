@@ -38,6 +38,7 @@ struct slot {
      * comes first, up to copy.sequence. */
     _Atomic(struct keyspace *) keys;
     uint64_t commands; /* executed here since the node started */
+    uint64_t clock_us; /* wall time at which it was last used: see slot_advance_clock */
     struct copy copy;
     struct keyspace *incoming; /* built by a refill; replaces `keys` at its end */
     struct waiters *waiters;   /* blocked commands; NULL = none: see blocking.h */
@@ -87,6 +88,13 @@ static inline bool slot_is_busy(const struct slot *slot)
 static inline struct keyspace *slot_keys(const struct slot *slot)
 {
     return atomic_load_explicit(&slot->keys, memory_order_relaxed);
+}
+
+/* Slot lock held. Somebody may have seen the slot as it is at that time. So no transaction may use
+ * it at an earlier time, if that makes a difference: see transactions/coordinator.h. */
+static inline void slot_advance_clock(struct slot *slot, uint64_t now_us)
+{
+    slot->clock_us = now_us > slot->clock_us ? now_us : slot->clock_us;
 }
 
 /* Slot lock held. True if commands may be executed here. The lease is checked later, before the

@@ -37,9 +37,15 @@ void workers_look_again(struct node *node)
     }
 }
 
+void worker_read_clock(struct worker *worker)
+{
+    worker->now_wall_us = clock_wall_us();
+    worker->now_wall_ms = worker->now_wall_us / 1000;
+}
+
 void worker_begin(struct worker *worker)
 {
-    worker->now_wall_ms = clock_wall_ms();
+    worker_read_clock(worker);
     worker->term = atomic_load_explicit(&worker->node->term, memory_order_acquire);
     worker->has_lease = worker_may_answer(worker, worker->term);
     worker->may_execute = worker->has_lease;

@@ -149,7 +149,7 @@ struct worker {
     struct copy_adapter *adapter;
     struct refills *refills;
     struct copy_audit_walk *audit_walk;     /* its part in checking copies */
-    uint64_t now_wall_ms;                   /* when the present batch began */
+    uint64_t now_wall_us, now_wall_ms;      /* when the present batch began */
     struct session peer_session;            /* the session under which effects are applied */
     struct connection *connections;         /* the oldest first */
     struct refused_client *refused_clients; /* the same; and how many */
@@ -220,6 +220,8 @@ void worker_count_errors(struct worker *worker, struct bytes error, uint64_t cou
 
 /* This worker. Call it before executing anything: it reads the clock, the lease and the term. */
 void worker_begin(struct worker *worker);
+/* This worker. Reads only the wall clock anew. */
+void worker_read_clock(struct worker *worker);
 /* Frees what requests of very many arguments have left in its lists. None of them may be in use. */
 void worker_trim_arguments(struct worker *worker);
 /* True if the node has the settings of the cluster that count: see enum forwarding. Without them it

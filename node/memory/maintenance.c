@@ -119,6 +119,7 @@ static bool sweep_slot(struct sweep *sweep, bool *expires)
         }
         if (soonest_ms != 0 && soonest_ms <= now_ms) {
             sweep->worker->sweep_idle = 0;
+            slot_advance_clock(sweep->slot, sweep->worker->now_wall_us);
             found +=
                 keyspace_expired(keys, now_ms, SWEEP_KEYS_PER_SLOT - found, sweep_object, sweep);
         }

@@ -9,6 +9,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/os/clock.h"
 #include "node/replicas/piece_effect.h"
 #include "node/replicas/refills.h"
 #include "node/resp/number.h"
@@ -625,6 +626,7 @@ static void on_stopped(void *context, uint16_t slot)
 static void on_resolved(void *context, uint16_t slot)
 {
     const struct copy_adapter *adapter = context;
+    slot_advance_clock(slot_of(adapter, slot), clock_wall_us()); /* another node has served it */
     refills_mark(adapter->node, slot);
 }
 

@@ -276,6 +276,23 @@ static bool may_read_replica(const struct slot *slot, const struct execution *ex
            slot->copy.owner && slot->copy.attached && slot->copy.transactions == NULL;
 }
 
+/* A script or a transaction reads the clock for itself: scripts make unique names of TIME. */
+static inline bool has_own_clock(const struct command *command)
+{
+    return (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) != 0;
+}
+
+/* Before a command is executed in the slot. Another thread may have used the slot since this one
+ * has read the clock, and time must not go back there. Slot lock held. */
+static inline void update_clocks(struct worker *worker, struct slot *slot,
+                                 const struct command *command)
+{
+    if (TORC_UNLIKELY(slot->clock_us > worker->now_wall_us || has_own_clock(command))) {
+        worker_read_clock(worker);
+    }
+    slot->clock_us = worker->now_wall_us;
+}
+
 /* Slot lock held. */
 static inline __attribute__((always_inline)) struct call
 call_in_slot(struct worker *worker, struct slot *slot, const struct execution *execution,
@@ -285,6 +302,7 @@ call_in_slot(struct worker *worker, struct slot *slot, const struct execution *e
                          .argv = execution->argv,
                          .argc = execution->argc,
                          .now_ms = worker->now_wall_ms,
+                         .now_us = worker->now_wall_us,
                          .keys = slot_keys(slot),
                          .hash = execution->hash,
                          .reply = writer,
@@ -475,6 +493,7 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
     }
     answer_guard(execution->answer, worker->term);
     slot->commands++;
+    update_clocks(worker, slot, execution->command);
     struct call call = call_in_slot(worker, slot, execution, &writer);
     struct call_wait wait = {0};
     struct large_value large = {0};
@@ -544,6 +563,7 @@ bool execute_waiting(struct worker *worker, struct slot *slot, const struct exec
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
     struct call_wait wait = {0};
+    update_clocks(worker, slot, execution->command);
     struct call call = call_in_slot(worker, slot, execution, &writer);
     call.wait = &wait;
     size_t before = buf_size(&execution->answer->bytes);
@@ -592,11 +612,13 @@ static void note_effects(struct worker *worker, struct slot *slot,
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
-bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution)
+bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution,
+                  struct transaction_clock *clock)
 {
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
     struct call call = call_in_slot(worker, slot, execution, &writer);
+    call_set_clock(&call, clock);
     call.effects = &worker->effects; /* also without members: the slot may have some later */
     call.events = NULL;              /* they follow when the transaction is decided */
     call.may_defer = !worker->is_helper;
@@ -630,12 +652,16 @@ void execute_note_changed(struct worker *worker, struct slot *slot, struct sessi
 enum executed execute_local(struct worker *worker, const struct execution *execution)
 {
     const unsigned flags = execution->command->flags;
+    if (has_own_clock(execution->command)) {
+        worker_read_clock(worker);
+    }
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
     struct call call = {.command = execution->command,
                         .argv = execution->argv,
                         .argc = execution->argc,
                         .now_ms = worker->now_wall_ms,
+                        .now_us = worker->now_wall_us,
                         .reply = &writer,
                         .session = execution->session,
                         .worker = worker,

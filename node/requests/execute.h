@@ -71,8 +71,8 @@ bool execute_waiting(struct worker *worker, struct slot *slot,
 /* Executes a command for the transaction that holds the slot (replication/copy_transaction.h). Its
  * effects are noted there, and not published. Slot lock held. False: it takes too long for a
  * worker. A part may have been executed, so give up the hold. */
-bool execute_held(struct worker *worker, struct slot *slot,
-                  const struct execution *execution) TORC_MUST_USE;
+bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution,
+                  struct transaction_clock *clock) TORC_MUST_USE;
 /* True if a named write was made before, or has no room for its name: then it has replied. Slot
  * lock held. */
 bool execute_answer_again(const struct slot *slot, const struct execution *execution);

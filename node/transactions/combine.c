@@ -52,9 +52,9 @@ struct combine {
     int protocol;
     enum kind kind;
     unsigned round;
-    uint64_t began_ms; /* wall clock */
-    size_t chosen;     /* KIND_FIRST: index of the key's argument */
-    struct buf value;  /* KIND_MOVE, KIND_COPY: that is moved or copied */
+    struct transaction_clock *clock;
+    size_t chosen;    /* KIND_FIRST: index of the key's argument */
+    struct buf value; /* KIND_MOVE, KIND_COPY: that is moved or copied */
     struct copy_options copy;
     struct combined_sort sort;
     struct brought *keys;
@@ -79,17 +79,17 @@ static enum kind kind_of(const struct command *command)
                                                          : KIND_BRING;
 }
 
-struct combine *combine_create(struct worker *worker, const struct command *command,
-                               const struct bytes *argv, size_t argc, int protocol)
+struct combine *combine_create(const struct plan_origin *origin, const struct command *command,
+                               const struct bytes *argv, size_t argc)
 {
     struct combine *combine = calloc(1, sizeof(*combine));
     if (combine != NULL) {
-        *combine = (struct combine){.worker = worker,
+        *combine = (struct combine){.worker = origin->worker,
                                     .command = command,
                                     .argv = argv,
                                     .argc = argc,
-                                    .protocol = protocol,
-                                    .began_ms = worker->now_wall_ms,
+                                    .protocol = origin->protocol,
+                                    .clock = origin->clock,
                                     .kind = kind_of(command)};
     }
     return combine;
@@ -335,9 +335,9 @@ static enum plan_state next_of_msetex(const struct combine *combine, struct plan
     struct call call = {.command = combine->command,
                         .argv = combine->argv,
                         .argc = combine->argc,
-                        .now_ms = combine->began_ms,
                         .reply = &writer,
                         .worker = combine->worker};
+    call_set_clock(&call, combine->clock);
     const int result = combine_msetex_next(&call, combine->round, plan);
     return result == TORC_OK && plan_steps(plan) == NULL ? PLAN_DONE
                                                          : steps_or_failure(result, reply);
@@ -380,8 +380,8 @@ static enum plan_state next_of_move_member(struct combine *combine, struct plan 
 static void run_here(const struct combine *combine, const struct command *command,
                      const struct bytes *argv, size_t argc, struct buf *reply)
 {
-    (void)scratch_run(combine->worker, combine->scratch, command, argv, argc, combine->protocol,
-                      reply, false);
+    (void)scratch_run(combine->worker, combine->scratch, combine->clock, command, argv, argc,
+                      combine->protocol, reply, false);
 }
 
 /* ---- the first key that has values ---- */
@@ -562,9 +562,10 @@ static bool execute_here(struct combine *combine, struct plan *plan)
             remember(combine, &combine->keys[i]);
         }
     }
-    combine->takes_long = came && !scratch_run(combine->worker, combine->scratch, combine->command,
-                                               combine->argv, combine->argc, combine->protocol,
-                                               &combine->answer, !combine->worker->is_helper);
+    combine->takes_long =
+        came && !scratch_run(combine->worker, combine->scratch, combine->clock, combine->command,
+                             combine->argv, combine->argc, combine->protocol, &combine->answer,
+                             !combine->worker->is_helper);
     return came && !combine->takes_long;
 }
 

@@ -18,8 +18,8 @@
 struct combine;
 
 /* `argv` is borrowed. NULL without memory. */
-struct combine *combine_create(struct worker *worker, const struct command *command,
-                               const struct bytes *argv, size_t argc, int protocol) TORC_MUST_USE;
+struct combine *combine_create(const struct plan_origin *origin, const struct command *command,
+                               const struct bytes *argv, size_t argc) TORC_MUST_USE;
 void combine_destroy(struct combine *combine); /* NULL is allowed */
 /* Takes the replies of the last round, and adds the steps of the next one to the plan. PLAN_DONE:
  * the command's reply was appended. PLAN_FAILED: the whole transaction has to end, with this

@@ -108,7 +108,8 @@ static void make_plan(struct coordinator *self)
     const struct plan_origin origin = {.worker = self->worker,
                                        .home = operation->slot,
                                        .database = operation->database,
-                                       .protocol = operation->protocol};
+                                       .protocol = operation->protocol,
+                                       .clock = &self->clock};
     if (request_parse_whole(buf_head(request), buf_size(request), &self->arguments)) {
         self->plan =
             plan_create(&origin, self->arguments.items + first, self->arguments.count - first);
@@ -218,9 +219,6 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     }
     self->head.name.number = ++self->worker->last_transaction * WORKERS_MAX + self->worker->index;
     self->long_attempts += self->is_long || self->plans_on_helper;
-    self->plans_on_helper = false;
-    self->reply_bytes = 0;
-    self->checked_bytes = 0;
     self->is_cautious = self->is_cautious || self->votes_early;
     self->votes_early = false;
     self->lost = false;
@@ -237,6 +235,18 @@ static void end(struct coordinator *self, bool executed)
     if (executed && (!self->decided || buf_size(&self->prepared) == 0)) {
         operations_retry_slot(self->worker, self->head.slot); /* else settling.c does */
     }
+}
+
+/* Before each execution of the plan. Slots know the next execution by its other clock. */
+static void begin_execution(struct coordinator *self, bool shares_clock)
+{
+    const uint64_t wall_us = clock_wall_us();
+    const uint64_t now_us = wall_us == self->clock.now_us ? wall_us + 1 : wall_us;
+    self->clock = (struct transaction_clock){.now_us = now_us, .same_until_us = UINT64_MAX};
+    self->head.clock_us = self->head.latest_us = shares_clock ? now_us : 0;
+    self->plans_on_helper = false;
+    self->reply_bytes = 0;
+    self->checked_bytes = 0;
 }
 
 static void take_home(struct coordinator *self, uint64_t now_ms)
@@ -274,6 +284,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     } else if (result == HOLD_GRANTED) {
         self->next_ms = 0;
         self->stage = STAGE_STEPS;
+        begin_execution(self, node_feature_level(worker->node) >= LEVEL_ONE_CLOCK);
     }
 }
 
@@ -297,6 +308,25 @@ static void take_refusal(struct coordinator *self, struct step *step, int64_t wh
     self->next_ms = self->answer_ms + AGAIN_MS;
 }
 
+/* Takes the times from the end of a step's reply. */
+static void take_times(struct coordinator *self, struct buf *reply)
+{
+    struct step_times times;
+    if (step_times_take(reply, &times) != TORC_OK) {
+        self->lost = true;
+        return;
+    }
+    /* The slot's node may be ahead. The next execution would not reach its time either. */
+    const uint64_t now_us = clock_wall_us();
+    const uint64_t slot_us = times.slot_us < now_us ? times.slot_us : now_us;
+    if (slot_us > self->head.latest_us) {
+        self->head.latest_us = slot_us;
+    }
+    if (times.same_until_us < self->clock.same_until_us) {
+        self->clock.same_until_us = times.same_until_us;
+    }
+}
+
 static void take_step_answer(struct errand *errand, struct bytes reply)
 {
     struct coordinator *self = errand->owner;
@@ -313,6 +343,9 @@ static void take_step_answer(struct errand *errand, struct bytes reply)
     step->reply = *errand->reply;
     buf_init(errand->reply);
     buf_consume(&step->reply, buf_size(&step->reply) - body.size);
+    if (self->head.clock_us != 0) {
+        take_times(self, &step->reply);
+    }
     step->replied = true;
     self->reply_bytes += body.size;
     self->plans_on_helper = self->plans_on_helper || self->reply_bytes > WORKER_BYTES_MAX;
@@ -474,7 +507,7 @@ static void announce(struct coordinator *self)
     stat_add(&worker->stats.transactions_committed, 1);
     messages_move(plan_messages(self->plan), 0, &worker->messages);
     if (buf_size(&self->prepared) > 0) {
-        settling_tell(worker->coordinators->settling, &self->head.name, buf_bytes(&self->prepared),
+        settling_tell(worker->coordinators->settling, &self->head, buf_bytes(&self->prepared),
                       &self->decision);
     }
     answer_join(&self->operation->answer, &self->decision);
@@ -492,8 +525,32 @@ static void begin_round(struct coordinator *self)
     }
 }
 
+/* True if a slot was used at a time when the transaction would have done something else. */
+static bool is_outdated(const struct coordinator *self)
+{
+    return self->head.latest_us >= self->clock.same_until_us;
+}
+
+/* Executes everything again, at the present time. It keeps its slots, so that their clocks cannot
+ * overtake it again. Slots that have voted take no more steps. */
+static void execute_again(struct coordinator *self)
+{
+    self->worker->coordinators->cautious_left = CAUTIOUS_AFTER_CONFLICT;
+    if (self->votes_early) {
+        self->lost = true;
+        return;
+    }
+    self->is_cautious = true;
+    plan_restart(self->plan);
+    begin_execution(self, true);
+}
+
 static void follow_plan(struct coordinator *self, enum plan_state state, uint64_t now_ms)
 {
+    if (state == PLAN_DONE && is_outdated(self)) {
+        execute_again(self);
+        return;
+    }
     switch (state) {
     case PLAN_STEPS: begin_round(self); break;
     case PLAN_LONG: self->plans_on_helper = true; break;

@@ -10,6 +10,12 @@
  * If a slot is lost before the decision, the transaction begins again. After the decision the
  * client gets its reply, and the other slots are told.
  *
+ * A transaction has one clock, which is read when it has its home slot. Others may use its other
+ * slots at later times before it takes them, and so come before it. Hence each step reports its
+ * slot's clock, and until when it would have done the same: until a key that it has seen expires,
+ * or only now if it has used the time. If a slot's clock is past that, everything is executed
+ * again.
+ *
  * A transaction is *long* if its request or its replies are large, or if a step would keep a worker
  * for more than about a millisecond; in the last case it begins again. Helpers then plan, execute,
  * prepare, decide and settle it, and the workers only pass messages.

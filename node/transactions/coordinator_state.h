@@ -4,6 +4,7 @@
 #ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
 #define TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
 
+#include "node/commands/call.h"
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -37,7 +38,8 @@ struct coordinator {
     struct operation *operation;    /* the request; ours until operation_returned */
     struct argument_list arguments; /* of the request */
     struct plan *plan;
-    struct transaction_head head; /* slot and hold: the home slot */
+    struct transaction_head head;   /* slot and hold: the home slot */
+    struct transaction_clock clock; /* of this execution of the plan */
     struct ballot ballot;
     struct errand *errands; /* messages without an answer yet */
     enum stage stage;

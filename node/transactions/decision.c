@@ -59,8 +59,8 @@ static bool ask_node(struct coordinator *self, const char *command, size_t first
                                 : errand_create(self->worker, &self->errands, take_votes);
     if (errand != NULL) {
         for (size_t i = 0; i < count; i++) {
-            more[i] =
-                (struct bytes){buf_head(&heads) + i * TRANSACTION_HEAD_SIZE, TRANSACTION_HEAD_SIZE};
+            const size_t size = buf_size(&heads) / count;
+            more[i] = (struct bytes){buf_head(&heads) + i * size, size};
         }
         head.slot = ballot->parts[first].slot;
         head.hold = ballot->parts[first].hold;

@@ -18,8 +18,18 @@ struct transaction_head {
     struct transaction_age age;
     uint16_t slot; /* that is asked */
     uint64_t hold; /* see copy_hold; 0 = take the slot first */
+    /* Wall clock. Both are 0 below LEVEL_ONE_CLOCK, where each step takes its node's clock. */
+    uint64_t clock_us;  /* at which the commands are executed */
+    uint64_t latest_us; /* of that, and of the clocks of the slots that it has taken so far */
 };
-#define TRANSACTION_HEAD_SIZE (TRANSACTION_NAME_SIZE + 26)
+
+#define LEVEL_ONE_CLOCK 2 /* feature level */
+
+/* What a step replies about time, if its head has a clock. */
+struct step_times {
+    uint64_t slot_us;       /* the slot's clock when the step took it; 0: it had it before */
+    uint64_t same_until_us; /* see transaction_clock */
+};
 
 /* Why torc.txn.run has executed nothing. */
 enum step_refusal {
@@ -33,5 +43,10 @@ enum step_refusal {
 void transaction_head_encode(struct buf *out, const struct transaction_head *head);
 /* 0 or TORC_ECORRUPT. */
 int transaction_head_decode(struct bytes encoded, struct transaction_head *out) TORC_MUST_USE;
+
+/* Appends them as a bulk string. */
+void step_times_append(struct buf *reply, const struct step_times *times);
+/* Takes them from the end of a reply. 0 or TORC_ECORRUPT. */
+int step_times_take(struct buf *reply, struct step_times *out) TORC_MUST_USE;
 
 #endif

@@ -464,10 +464,10 @@ static void execute_keyless(struct plan *plan, const struct item *item)
                         .argv = item->argv,
                         .argc = item->argc,
                         .reply = &writer,
-                        .now_ms = worker->now_wall_ms,
                         .session = &worker->peer_session,
                         .worker = worker,
                         .inner = true};
+    call_set_clock(&call, plan->origin.clock);
     const size_t before = buf_size(&worker->messages);
     item->command->handler(&call);
     messages_move(&worker->messages, before, &plan->messages);
@@ -497,8 +497,7 @@ static bool begin_combining(struct plan *plan, const struct item *item)
         origin.messages = &plan->messages;
         plan->script = script_steps_create(&origin, item->argv, item->argc);
     } else {
-        plan->combine = combine_create(plan->origin.worker, item->command, item->argv, item->argc,
-                                       plan->origin.protocol);
+        plan->combine = combine_create(&plan->origin, item->command, item->argv, item->argc);
     }
     return plan->combine != NULL || plan->script != NULL;
 }

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 struct command;
+struct transaction_clock;
 struct worker;
 
 struct step {
@@ -38,11 +39,12 @@ struct plan;
 /* Of a transaction. */
 struct plan_origin {
     struct worker *worker;
-    uint16_t home;        /* its home slot */
-    uint16_t database;    /* in which it begins */
-    int protocol;         /* of the replies */
-    struct buf *messages; /* where a script puts its own: see plan_messages */
-    unsigned misled;      /* so often a script was, by guesses: after two it makes none */
+    uint16_t home;                   /* its home slot */
+    uint16_t database;               /* in which it begins */
+    int protocol;                    /* of the replies */
+    struct transaction_clock *clock; /* for what the plan executes itself; borrowed */
+    struct buf *messages;            /* where a script puts its own: see plan_messages */
+    unsigned misled; /* so often a script was, by guesses: after two it makes none */
 };
 /* `argv` is a command, or a batch of them; borrowed until plan_destroy. NULL without memory. */
 struct plan *plan_create(const struct plan_origin *origin, const struct bytes *argv,

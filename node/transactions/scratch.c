@@ -31,18 +31,18 @@ void scratch_destroy(struct worker *worker)
     worker->scratch = NULL;
 }
 
-bool scratch_run(struct worker *worker, struct keyspace *keys, const struct command *command,
-                 const struct bytes *argv, size_t argc, int protocol, struct buf *reply,
-                 bool may_defer)
+bool scratch_run(struct worker *worker, struct keyspace *keys, struct transaction_clock *clock,
+                 const struct command *command, const struct bytes *argv, size_t argc, int protocol,
+                 struct buf *reply, bool may_defer)
 {
     static const struct copy copy = {.level = UINT16_MAX};
     struct reply_writer writer = {.out = reply, .protocol = protocol};
-    struct call call = {.now_ms = worker->now_wall_ms,
-                        .keys = keys,
+    struct call call = {.keys = keys,
                         .session = &worker->peer_session,
                         .worker = worker,
                         .prng = &worker->prng,
                         .copy = &copy};
+    call_set_clock(&call, clock);
     inner_command_run(&call, command, argv, argc, &writer, may_defer);
     return !call.deferred;
 }

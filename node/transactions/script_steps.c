@@ -126,21 +126,22 @@ uint16_t script_steps_database(const struct script_steps *script)
 
 /* ---- executing the script ---- */
 
-static void execute(struct worker *worker, const struct bytes *argv, size_t argc,
-                    struct replay *replay, struct buf *reply, int protocol)
+static void execute(struct script_steps *script, struct buf *reply)
 {
-    const struct command *command = command_find(worker->node->commands, *argv);
-    struct reply_writer writer = {.out = reply, .protocol = protocol};
+    struct worker *worker = script->origin.worker;
+    struct replay *replay = &script->replay;
+    const struct command *command = command_find(worker->node->commands, *script->argv);
+    struct reply_writer writer = {.out = reply, .protocol = script->origin.protocol};
     struct call call = {.command = command,
-                        .argv = argv,
-                        .argc = argc,
-                        .now_ms = worker->now_wall_ms,
+                        .argv = script->argv,
+                        .argc = script->argc,
                         .reply = &writer,
                         .session = &worker->peer_session,
                         .worker = worker,
                         .prng = &worker->prng,
                         .inner = true};
     const size_t messages_before = buf_size(&worker->messages);
+    call_set_clock(&call, script->origin.clock);
     replay_begin(replay);
     buf_reset(reply, SIZE_MAX);
     worker->replay = replay;
@@ -192,8 +193,7 @@ static void learn(struct script_steps *script)
 {
     struct buf ignored = {0};
     if (replay_learn(&script->replay)) {
-        execute(script->origin.worker, script->argv, script->argc, &script->replay, &ignored,
-                script->origin.protocol);
+        execute(script, &ignored);
         replay_judge(&script->replay);
     }
     buf_deinit(&ignored);
@@ -237,8 +237,7 @@ enum plan_state script_steps_next(struct script_steps *script, struct worker *th
             script->inner = NULL;
             buf_reset(&script->wanted, WORKER_BUFFER_KEPT);
         }
-        execute(thread, script->argv, script->argc, &script->replay, &script->reply,
-                script->origin.protocol);
+        execute(script, &script->reply);
         if (thread->headroom.refused) {
             return fail(reply, HEADROOM_ERROR);
         }

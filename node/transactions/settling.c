@@ -22,7 +22,7 @@
 /* A decision that slots are told. */
 struct telling {
     struct settling *all;
-    struct transaction_name name;
+    struct transaction_head head;
     size_t unsettled;   /* slots */
     size_t unanswered;  /* errands under way */
     struct bytes slots; /* u16 each; owned */
@@ -71,9 +71,9 @@ void settling_destroy(struct settling *settling)
 static void forget(const struct telling *telling)
 {
     struct worker *worker = telling->all->worker;
-    struct slot *slot = &worker->node->slots[telling->name.home];
+    struct slot *slot = &worker->node->slots[telling->head.name.home];
     if (slot_try_lock(slot)) { /* else at the next look */
-        copy_forget(&slot->copy, &worker->adapter->copies, &telling->name);
+        copy_forget(&slot->copy, &worker->adapter->copies, &telling->head.name);
         slot_unlock(slot);
     }
 }
@@ -104,7 +104,8 @@ static void tell(struct telling *telling)
     reader_init(&reader, telling->slots);
     telling->unanswered++; /* until all are sent */
     while (reader_left(&reader) > 0) {
-        const struct transaction_head head = {.name = telling->name, .slot = read_u16(&reader)};
+        struct transaction_head head = telling->head;
+        head.slot = read_u16(&reader);
         const struct bytes counts = BYTES_LITERAL("1");
         struct errand *errand = errand_create(telling->all->worker, NULL, take_settled);
         if (errand != NULL) {
@@ -122,7 +123,7 @@ static void take_safe(struct errand *errand, struct bytes reply)
 {
     struct telling *telling = errand->owner;
     /* Not earlier: the next transaction would find the other slots still taken. */
-    operations_retry_slot(errand->worker, telling->name.home);
+    operations_retry_slot(errand->worker, telling->head.name.home);
     if (reply.size > 0) {
         tell(telling);
     } else {
@@ -131,7 +132,7 @@ static void take_safe(struct errand *errand, struct bytes reply)
     }
 }
 
-void settling_tell(struct settling *settling, const struct transaction_name *name,
+void settling_tell(struct settling *settling, const struct transaction_head *head,
                    struct bytes slots, const struct answer *decision)
 {
     struct telling *telling = calloc(1, sizeof(*telling));
@@ -145,7 +146,7 @@ void settling_tell(struct settling *settling, const struct transaction_name *nam
     }
     memcpy(copied, slots.data, slots.size);
     *telling = (struct telling){.all = settling,
-                                .name = *name,
+                                .head = {.name = head->name, .latest_us = head->latest_us},
                                 .unsettled = slots.size / sizeof(uint16_t),
                                 .slots = {copied, slots.size}};
     errand->owner = telling;
@@ -198,6 +199,7 @@ static void take_state(struct errand *errand, struct bytes reply)
     }
     if (state != TRANSACTION_RUNNING && slot_try_lock(slot)) {
         if (state != TRANSACTION_ELSEWHERE) {
+            slot_advance_clock(slot, clock_wall_us());
             (void)slot_settle(worker, slot, &about->name, state == TRANSACTION_DECIDED);
         } else if (reply.size > 0) {
             copy_release(&slot->copy, &worker->adapter->copies, &about->name);
@@ -244,10 +246,16 @@ static void look_at_decided(void *context, const struct decided *decided)
 
 static void tell_untold(struct looking *looking, const struct answer *answer)
 {
+    const struct worker *worker = looking->settling->worker;
     struct decided decided;
     struct bytes list = buf_bytes(&looking->untold);
     while (!looking->untold.failed && decided_decode(&list, &decided) == TORC_OK) {
-        settling_tell(looking->settling, &decided.name, decided.slots, answer);
+        /* Its clock is not known any more. The present time is no earlier. */
+        const struct transaction_head head = {
+            .name = decided.name,
+            .latest_us =
+                node_feature_level(worker->node) >= LEVEL_ONE_CLOCK ? worker->now_wall_us : 0};
+        settling_tell(looking->settling, &head, decided.slots, answer);
     }
     buf_deinit(&looking->untold);
 }

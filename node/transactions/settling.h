@@ -7,7 +7,7 @@
 #define TORC_NODE_TRANSACTIONS_SETTLING_H
 
 #include "base/bytes.h"
-#include "replication/transactions.h"
+#include "node/transactions/messages.h"
 
 #include <stdint.h>
 
@@ -18,8 +18,8 @@ struct worker;
 struct settling *settling_create(struct worker *worker); /* NULL without memory */
 void settling_destroy(struct settling *settling);
 /* The transaction is decided here. Tells the slots (u16 each), once what `decision` waits for has
- * come: only then is the decision safe. */
-void settling_tell(struct settling *settling, const struct transaction_name *name,
+ * come: only then is the decision safe. `head` has its name and its latest clock. */
+void settling_tell(struct settling *settling, const struct transaction_head *head,
                    struct bytes slots, const struct answer *decision);
 /* Regularly: looks at the slots of this worker for what was left behind. */
 void settling_tick(struct settling *settling, uint64_t now_ms);

@@ -10,6 +10,7 @@
 #include "node/core/long_hold.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
+#include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execute.h"
@@ -73,6 +74,23 @@ static struct slot *begin(struct call *call, struct transaction_head *head, int6
     return slot;
 }
 
+/* The transaction comes before whatever uses the slot next. A node whose clock is far ahead must
+ * not leave its time here. */
+static void advance_to(struct slot *slot, const struct transaction_head *head)
+{
+    const uint64_t now_us = clock_wall_us();
+    slot_advance_clock(slot, head->latest_us);
+    slot->clock_us = slot->clock_us < now_us ? slot->clock_us : now_us;
+}
+
+/* Before a transaction executes, votes or decides in the slot. */
+static void follow_clock(struct worker *thread, struct slot *slot,
+                         const struct transaction_head *head)
+{
+    copy_set_hold_clock(&slot->copy, &thread->adapter->copies, &head->name, head->clock_us);
+    advance_to(slot, head);
+}
+
 /* The reply rests on all that the slot's members were sent, and on the lease. */
 static void end_guarded(struct call *call, struct slot *slot)
 {
@@ -96,8 +114,9 @@ static const struct command *find_command(const struct call *call, uint16_t slot
     return lawful ? command : NULL;
 }
 
+/* `slot_us`: see step_times. */
 static void run(struct call *call, struct slot *slot, const struct transaction_head *head,
-                const struct command *command, bool has_room)
+                const struct command *command, bool has_room, uint64_t slot_us)
 {
     struct worker *worker = call->worker;
     const struct execution execution = {.command = command,
@@ -115,17 +134,18 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     if (worker->is_helper) {
         long_hold_mark(slot);
     }
-    reply_array(call->reply, 2);
+    const bool has_clock = head->clock_us != 0;
+    struct transaction_clock clock = {.now_us = has_clock ? head->clock_us : worker->now_wall_us,
+                                      .same_until_us = UINT64_MAX};
+    reply_array(call->reply, has_clock ? 3 : 2);
     reply_integer(call->reply, (int64_t)head->hold);
-    if (!has_room) {
-        call_reply_no_memory(call);
-        return;
-    }
     const size_t reply_at = buf_size(out);
     worker->headroom.can_undo = true;
-    const bool executed = execute_held(worker, slot, &execution);
+    const bool executed = has_room && execute_held(worker, slot, &execution, &clock);
     worker->headroom.can_undo = false;
-    if (worker->headroom.refused) {
+    if (!has_room) {
+        call_reply_no_memory(call);
+    } else if (worker->headroom.refused) {
         out->end = out->start + reply_at; /* the error of a whole step ends the transaction */
         reply_error(call->reply, HEADROOM_ERROR);
     } else if (!executed) {
@@ -133,6 +153,10 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
         slot_release_waiters(worker->node, slot);
         out->end = out->start + before;
         reply_integer(call->reply, STEP_IS_LONG);
+        return;
+    }
+    if (has_clock) {
+        step_times_append(out, &(struct step_times){slot_us, clock.same_until_us});
     }
 }
 
@@ -159,16 +183,16 @@ void torc_transaction_run_command(struct call *call)
         reply_integer(call->reply, waits);
         return;
     }
+    const uint64_t slot_us = head.hold == 0 ? slot->clock_us : 0;
     if (call->worker->has_lease) {
-        result = HOLD_GRANTED;
-        if (head.hold == 0) {
-            result = copy_hold(&slot->copy, host, &head.name, &head.age, &head.hold);
-        } else if (!copy_is_held(&slot->copy, &head.name, head.hold)) {
-            head.hold = 0; /* it was lost */
-        }
+        result = head.hold == 0 ? copy_hold(&slot->copy, host, &head.name, &head.age, &head.hold)
+                                : HOLD_GRANTED;
     }
-    if (result == HOLD_GRANTED && head.hold != 0) {
-        run(call, slot, &head, command, has_room);
+    if (result == HOLD_GRANTED) {
+        follow_clock(call->worker, slot, &head);
+    }
+    if (result == HOLD_GRANTED && copy_is_held(&slot->copy, &head.name, head.hold)) {
+        run(call, slot, &head, command, has_room, slot_us);
     } else {
         reply_integer(call->reply, result == HOLD_WAITS ? waits : result);
     }
@@ -196,6 +220,7 @@ static void reply_votes(struct call *call, bool early)
             head.slot = 0;
         } else if (slot_enter(call->worker, slot = &worker_node(call->worker)->slots[head.slot])) {
             transactions_hear(worker_node(call->worker), head.age.count);
+            follow_clock(call->worker, slot, &head);
             vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold,
                                 early);
             end_guarded(call, slot);
@@ -300,6 +325,7 @@ bool slot_settle(struct worker *worker, struct slot *slot, const struct transact
 bool slot_decide(struct worker *worker, struct slot *slot, const struct transaction_head *head,
                  const struct decision *decision)
 {
+    follow_clock(worker, slot, head);
     struct buf text = {0};
     size_t count = 0;
     struct bytes *keys =
@@ -327,6 +353,7 @@ void torc_transaction_settle_command(struct call *call)
     struct slot *slot = begin(call, &head, 0);
     if (slot != NULL) {
         const bool counts = bytes_equal(call->argv[2], BYTES_LITERAL("1"));
+        advance_to(slot, &head);
         reply_integer(call->reply, slot_settle(call->worker, slot, &head.name, counts));
         call->worker->local_answer->patient = true;
         end_guarded(call, slot);

@@ -455,8 +455,9 @@ static bool refuse(struct operation *operation)
         operation_fail(operation, "ERR out of memory");
         return true;
     }
-    (void)scratch_run(worker, keys, operation->command, argv, argc, operation->protocol, &reply,
-                      false);
+    struct transaction_clock clock = {.now_us = worker->now_wall_us};
+    (void)scratch_run(worker, keys, &clock, operation->command, argv, argc, operation->protocol,
+                      &reply, false);
     const bool refused = is_refusal(buf_bytes(&reply));
     if (refused) {
         buf_deinit(&operation->answer.bytes);

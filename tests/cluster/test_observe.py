@@ -8,9 +8,10 @@ import redis
 
 from torc_cluster import PATIENCE, Raw, encode, key_for, pairs, wait_until
 
+# Takes at least so many microseconds. os.clock also counts what other threads do meanwhile.
 LONG_SCRIPT = """
-local function now() local t = redis.call('TIME') return t[1] * 1e6 + t[2] end
-local stop = now() + ARGV[1]
+local function now() return os.clock() * 1e6 end
+local stop = now() + 2 * ARGV[1]
 while now() < stop do end
 """
 
