@@ -131,10 +131,6 @@ static const char *event_of(const struct call *call, const struct bytes *effect)
     if (is(effect[0], "hpexpireat")) {
         return "hexpire";
     }
-    if (strstr(name, "zpop") != NULL || strstr(name, "zmpop") != NULL) {
-        const bool takes_last = strstr(name, "max") != NULL || has_word(call, 3, "max");
-        return takes_last ? "zpopmax" : "zpopmin";
-    }
     if (strcmp(name, "zadd") == 0 && has_word(call, 2, "incr")) {
         return "zincr";
     }

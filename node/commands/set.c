@@ -114,9 +114,17 @@ void smove_command(struct call *call)
         return;
     }
     keyspace_touch(call->keys, from, call->now_ms);
+    const bool empties = set_count(from) == 1;
     bool removed = keyspace_set_remove(call->keys, source, call->hash, member);
     assert(removed);
-    call_effect_verbatim(call);
+    call_effect_without_event(call, call->argc, call->argv);
+    call_event(call, EVENT_SET, "srem", source);
+    if (empties) {
+        call_event(call, EVENT_GENERIC, "del", source);
+    }
+    if (added) {
+        call_event(call, EVENT_SET, "sadd", target);
+    }
     reply_integer(call->reply, 1);
 }
 
@@ -154,10 +162,11 @@ static void remove_popped(struct call *call, const struct popped *popped)
         assert(removed);
         effect[2 + told++] = member;
         if (told == EFFECT_MEMBERS_MAX || i + 1 == popped->count) {
-            call_effect(call, 2 + told, effect);
+            call_effect_without_event(call, 2 + told, effect);
             told = 0;
         }
     }
+    call_event(call, EVENT_SET, "spop", call->argv[1]);
 }
 
 static void reply_member(void *context, struct bytes member, struct bytes value)

@@ -105,7 +105,7 @@ bool stream_read_options(struct call *call, bool of_group, struct stream_read_op
         }
     }
     /* Without keys: an option was repeated more often than the command table allows for. */
-    if (out->first == 0 || call->keys == NULL) {
+    if (out->first == 0 || call->command->first_key == 0) {
         call_reply_syntax_error(call);
         return false;
     }

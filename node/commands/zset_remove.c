@@ -97,9 +97,21 @@ static void effect_remove(struct call *call, struct bytes key, const struct obje
         assert(found);
         argv[argc++] = entry.member;
         if (argc == 2 + EFFECT_MEMBERS_MAX || i + 1 == span.count) {
-            call_effect(call, argc, argv);
+            call_effect_without_event(call, argc, argv);
             argc = 2;
         }
+    }
+}
+
+static void remove_popped(struct call *call, struct bytes key, uint64_t hash, struct object *zset,
+                          struct zset_span span, bool greatest)
+{
+    const bool empties = span.count == zset_count(zset);
+    effect_remove(call, key, zset, span);
+    zset_remove_span(call, key, hash, zset, span);
+    call_event(call, EVENT_SORTED_SET, greatest ? "zpopmax" : "zpopmin", key);
+    if (empties) {
+        call_event(call, EVENT_GENERIC, "del", key);
     }
 }
 
@@ -110,8 +122,7 @@ static void pop_entries(struct call *call, struct bytes key, uint64_t hash, stru
     size_t all = zset_count(zset);
     struct zset_span span = {greatest ? all - count : 0, count};
     zset_reply_entries(call, zset, greatest ? all - 1 : 0, count, greatest, how);
-    effect_remove(call, key, zset, span);
-    zset_remove_span(call, key, hash, zset, span);
+    remove_popped(call, key, hash, zset, span, greatest);
 }
 
 static size_t at_most(uint64_t limit, size_t count)
@@ -217,8 +228,7 @@ static void pop_with_key(struct call *call, struct bytes key, uint64_t hash, str
     reply_array(call->reply, 3);
     reply_bulk(call->reply, key);
     zset_reply_entry(call, entry, ZSET_REPLY_FLAT);
-    effect_remove(call, key, zset, span);
-    zset_remove_span(call, key, hash, zset, span);
+    remove_popped(call, key, hash, zset, span, greatest);
 }
 
 static void pop_or_wait(struct call *call, bool greatest)

@@ -50,5 +50,8 @@ bool command_is_portable(const struct command *command)
 {
     static const char *const names[] = {"echo",     "ping", "publish", "select",
                                         "spublish", "time", "unwatch", NULL};
-    return is_one_of(command, names);
+    /* An XREAD whose keys were not found only replies what is wrong with its options. */
+    const bool lacks_streams =
+        (command->flags & COMMAND_KEY_STREAMS) != 0 && command->first_key == 0;
+    return lacks_streams || is_one_of(command, names);
 }

@@ -65,9 +65,10 @@ static const struct command *find_command(const struct execution_of_script *exec
 /* Blocking commands may be called: as in a transaction, they do not wait. */
 static bool may_be_called(const struct command *command)
 {
-    const unsigned refused = COMMAND_ADMIN | COMMAND_BATCH | COMMAND_SCRIPT;
+    const unsigned refused = COMMAND_BATCH | COMMAND_SCRIPT;
+    const bool is_debug = (command->flags & COMMAND_ADMIN) != 0 && command->group == GROUP_SERVER;
     const bool has_slot = command->first_key > 0 && command->route != ROUTE_LOCAL;
-    return (command->flags & refused) == 0 && command->group != GROUP_TRANSACTIONS &&
+    return (command->flags & refused) == 0 && !is_debug && command->group != GROUP_TRANSACTIONS &&
            (has_slot || command_is_portable(command));
 }
 

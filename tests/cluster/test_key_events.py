@@ -89,6 +89,9 @@ zremrangebyscore {t}p 3 3
 zpopmin {t}p
 zpopmax {t}p
 bzpopmin {t}p 1
+zadd {t}last 1 a | zpopmin {t}last
+zadd {t}last 1 a | bzpopmax {t}last 1
+sadd {t}from a b | sadd {t}to a | smove {t}from {t}to a
 zmpop 1 {t}p max
 zunionstore {t}q 1 {t}p
 zinterstore {t}q 1 {t}p
