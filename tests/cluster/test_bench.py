@@ -34,6 +34,7 @@ def test_load_without_errors(cluster, tmp_path, mode):
     assert cluster[0].client().dbsize() == 1000
 
 
+@pytest.mark.slow
 def test_replay_of_a_trace_with_room_for_everything_misses_each_key_once(cluster, tmp_path):
     with lzma.open(TRACE, "rt") as trace:
         keys = trace.read().split()

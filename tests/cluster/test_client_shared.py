@@ -103,6 +103,7 @@ def test_keys_of_a_redis_server_and_a_redis_cluster(tmp_path):
         run_keys(ports[0])
 
 
+@pytest.mark.slow  # under valgrind
 def test_a_program_leaks_nothing(cluster):
     """Blocking calls, pipelines, futures, threads. A build with a sanitizer finds leaks by itself."""
     libraries = subprocess.run(["ldd", EXAMPLES / "futures"], stdout=subprocess.PIPE, text=True, check=True)

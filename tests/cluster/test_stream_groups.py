@@ -261,6 +261,7 @@ def test_a_group_survives_the_nodes_that_lead_it():
         assert all(client.xpending(key, "g")["pending"] == 0 for key in keys)
 
 
+@pytest.mark.slow
 def test_others_are_served_while_a_group_reads_much(cluster):
     """Also if it would have waited."""
     key = led_by(cluster, cluster[0], "much")
