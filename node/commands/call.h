@@ -202,7 +202,9 @@ void call_wait(struct call *call, size_t first, size_t count, enum object_type t
  * handler returns at once, without a change, and is called again on another thread. What it has
  * replied so far is dropped.
  */
+#ifndef CALL_STEPS_MAX      /* the simulator gives helpers more to do */
 #define CALL_STEPS_MAX 8192 /* about a millisecond */
+#endif
 #define CALL_STEP_BYTES 128
 static inline bool call_defer(struct call *call, uint64_t steps)
 {

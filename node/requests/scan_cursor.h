@@ -19,15 +19,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SCAN_SLOT_BITS 14
 #define SCAN_PLACE_BITS 48     /* of keyspace_scan's cursors */
 #define SCAN_PLACE_CUT_BITS 10 /* lowest bits of a place, which a cursor has no room for */
 #define SCAN_CURSOR_BITS 53    /* integers that a double holds exactly */
-#define SCAN_WITHIN_SLOT ((uint64_t)1 << SCAN_SLOT_BITS)
+#define SCAN_WITHIN_SLOT ((uint64_t)1 << SLOT_BITS)
 
-static_assert(SLOT_COUNT >> SCAN_SLOT_BITS == 1, "a slot needs all of its bits");
-static_assert((SLOT_COUNT - 1) >> SCAN_SLOT_BITS == 0, "a slot fits its bits");
-static_assert(SCAN_SLOT_BITS + 1 + SCAN_PLACE_BITS - SCAN_PLACE_CUT_BITS == SCAN_CURSOR_BITS,
+static_assert(SLOT_BITS + 1 + SCAN_PLACE_BITS - SCAN_PLACE_CUT_BITS <= SCAN_CURSOR_BITS,
               "a cursor holds a slot, the mark and the rest of a place");
 
 struct scan_position {
@@ -59,7 +56,7 @@ static inline uint64_t scan_cursor_encode(struct scan_position position)
         return 0;
     }
     return place == 0 ? position.slot
-                      : place << (SCAN_SLOT_BITS + 1) | SCAN_WITHIN_SLOT | position.slot;
+                      : place << (SLOT_BITS + 1) | SCAN_WITHIN_SLOT | position.slot;
 }
 
 /* Also reads the cursors of release 0.1, which clients may hold during an upgrade: they have the
@@ -68,9 +65,9 @@ static inline uint64_t scan_cursor_encode(struct scan_position position)
  * slot. */
 static inline struct scan_position scan_cursor_decode(uint64_t cursor)
 {
-    struct scan_position position = {cursor >> SCAN_SLOT_BITS, (uint32_t)(cursor % SLOT_COUNT)};
+    struct scan_position position = {cursor >> SLOT_BITS, (uint32_t)(cursor % SLOT_COUNT)};
     if (cursor >> SCAN_CURSOR_BITS == 0 && (cursor & SCAN_WITHIN_SLOT) != 0) {
-        position.place = cursor >> (SCAN_SLOT_BITS + 1) << SCAN_PLACE_CUT_BITS;
+        position.place = cursor >> (SLOT_BITS + 1) << SCAN_PLACE_CUT_BITS;
     }
     if (!scan_position_lawful(position)) {
         position.place = 0;
