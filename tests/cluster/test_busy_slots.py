@@ -1,7 +1,8 @@
 """Commands without keys lock slots too. A worker must never wait for one that a helper holds: the helper
 may be waiting for that worker."""
 
-import threading
+import itertools
+import select
 
 import pytest
 
@@ -22,24 +23,17 @@ def test_commands_that_visit_slots_run_beside_large_writes(new_cluster):
     cluster = new_cluster(2, ["--threads", "1"])
     table = cluster.primaries()
     key = key_for(lambda slot: table[slot] is cluster[0])
+    epoch = cluster.info(cluster[0])["cluster_current_epoch"]
     request = encode("SET", key, b"x" * (30 << 20))
-    written = []
-
-    def write():
-        with cluster[0].raw(limit=30) as writer:
-            for _ in range(6):
-                writer.send(request)
-                written.append(writer.reply())
-
-    writer = threading.Thread(target=write)
-    with cluster[0].raw() as near, cluster[0].raw(direct=True) as direct, cluster[1].raw() as far:
-        writer.start()
-        while writer.is_alive():
-            for words in visits(key):
-                for connection in (near, direct, far):
-                    reply = connection.command(*words)
-                    assert not isinstance(reply, Exception), words
-    assert written == [b"OK"] * 6
+    with cluster[0].raw() as writer, cluster[0].raw() as near, cluster[0].raw(direct=True) as direct, \
+            cluster[1].raw() as far:
+        for words, connection in zip(visits(key), itertools.cycle((near, direct, far))):
+            writer.send(request)
+            while not select.select([writer.socket], [], [], 0)[0]:
+                assert not isinstance(connection.command(*words), Exception), words
+            assert writer.reply() == b"OK"
+            # A deadlock also ends when the replica, whose stream stands still, is taken out.
+            assert cluster.info(cluster[0])["cluster_current_epoch"] == epoch, words
 
 
 @pytest.mark.parametrize("direct", [False, True])
