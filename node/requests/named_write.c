@@ -53,6 +53,10 @@ void named_write_unwrap(const struct command_table *commands, struct prepared *p
         return;
     }
     const struct command *command = command_find(commands, prepared->argv[NAMED_WRITE_ARGUMENTS]);
+    const size_t argc = prepared->request.count - NAMED_WRITE_ARGUMENTS;
+    if (command != NULL && command->handler == NULL) { /* XGROUP CREATE */
+        command = command_resolve(command, prepared->argv + NAMED_WRITE_ARGUMENTS, argc);
+    }
     if (command != NULL && may_be_named(command)) {
         prepared->named = true;
         prepared->command = command;

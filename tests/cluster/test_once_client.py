@@ -56,6 +56,12 @@ def test_a_name_counts_once_at_any_node_and_port(cluster, writer):
                                                        1, 1, 0, "INCR", key))
 
 
+def test_a_subcommand_may_have_a_name(cluster, writer):
+    create = writer.name("XGROUP", "CREATE", "once:stream", "group", "$", "MKSTREAM")
+    assert [node.ask(*create) for node in cluster.nodes] == [b"OK"] * len(cluster.nodes)
+    assert "is no write" in text(cluster[0].ask(*writer.name("XGROUP", "HELP")))
+
+
 def test_what_is_no_lawful_name_is_refused(cluster, writer):
     node = cluster[0]
     origin = writer.origin
