@@ -13,6 +13,7 @@
 #include "node/observe/observe.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
+#include "node/os/signals.h"
 #include "node/os/thread.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/pubsub_hooks.h"
@@ -299,6 +300,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
 {
     (void)events;
     struct worker *worker = watcher->data;
+    activity_advance(&worker->activity);
     transports_receive(&worker->transports);
     if (worker->turns != NULL) {
         client_batch_take_turns(worker);
@@ -557,7 +559,9 @@ void *worker_run(void *context)
     struct worker *worker = context;
     thread_set_name("torc-worker");
     thread_set_punctual();
+    void *signal_stack = signals_stack_create();
     ev_run(worker->loop, 0);
+    signals_stack_destroy(signal_stack);
     return NULL;
 }
 

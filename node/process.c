@@ -23,6 +23,7 @@
 #include "node/os/clock.h"
 #include "node/os/file_limit.h"
 #include "node/os/net.h"
+#include "node/os/signals.h"
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
@@ -34,7 +35,6 @@
 #include "node/transactions/watched_keys.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -260,39 +260,68 @@ static int run_control(struct node *node, const struct node_state *remembered)
     return result;
 }
 
-/* A thread that waits for signals, and ends the node in an orderly way. */
-static void *wait_for_signal(void *context)
+/* ---- the signal thread ---- */
+
+struct signal_thread {
+    struct node *node;
+    pthread_t thread;
+    _Atomic bool ends;
+    bool told_to_stop;
+    uint64_t leave_until_ms; /* monotonic clock; 0 = the node is not leaving */
+};
+
+static void take_signal(struct signal_thread *self, enum signal_event event)
 {
-    struct node *node = context;
-    sigset_t signals;
-    sigemptyset(&signals);
-    sigaddset(&signals, SIGTERM);
-    sigaddset(&signals, SIGINT);
-    int signal_number = 0;
-    sigwait(&signals, &signal_number);
-    if (!atomic_load(&node->stopping)) {
+    struct node *node = self->node;
+    if (event == SIGNAL_STOP && self->told_to_stop) {
+        node_stop(node);
+    } else if (event == SIGNAL_STOP && !atomic_load(&node->stopping)) {
+        self->told_to_stop = true;
         log_info(&node->log, "stopping; send the signal again to stop at once");
         node_leave(node);
-        sigwait(&signals, &signal_number);
-        node_stop(node);
+    } else if (event == SIGNAL_RELOAD) {
+        log_info(&node->log,
+                 "SIGHUP: reloading the cluster secret and the certificate, if there "
+                 "are any. Options change with CONFIG SET or a restart, users with ACL LOAD");
+        credentials_reload(node->credentials);
+    } else if (event == SIGNAL_UNUSED) {
+        log_info(&node->log, "ignoring SIGUSR1 or SIGUSR2");
+    }
+}
+
+/* A stuck node can neither hand its slots over nor join its threads. It may come back within
+ * --leave-timeout. */
+static void end_if_stuck(struct signal_thread *self)
+{
+    const struct node *node = self->node;
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (self->leave_until_ms == 0 && atomic_load(&node->leaving)) {
+        self->leave_until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
+    }
+    const bool overdue = self->leave_until_ms != 0 && now_ms >= self->leave_until_ms;
+    if (watchdog_complaint(node) != NULL && (overdue || atomic_load(&node->stopping))) {
+        log_error(&node->log, "a thread is still stuck: exiting without it");
+        signals_exit(EXIT_RUNTIME_FAILURE);
+    }
+}
+
+static void *watch_signals(void *context)
+{
+    struct signal_thread *self = context;
+    while (!atomic_load(&self->ends)) {
+        take_signal(self, signals_wait(WATCHDOG_CONTROL_PERIOD_MS));
+        watchdog_watch_control(self->node->control);
+        end_if_stuck(self);
     }
     return NULL;
 }
 
-static int block_signals(void)
-{
-    sigset_t signals;
-    sigemptyset(&signals);
-    sigaddset(&signals, SIGTERM);
-    sigaddset(&signals, SIGINT);
-    signal(SIGPIPE, SIG_IGN);
-    return pthread_sigmask(SIG_BLOCK, &signals, NULL);
-}
+/* ---- the whole ---- */
 
 static int run_node(struct node *node)
 {
     struct node_state state = {0};
-    pthread_t signal_thread;
+    struct signal_thread signals = {.node = node};
     int result = identify(node, &state);
     if (result == TORC_OK) {
         result =
@@ -313,14 +342,15 @@ static int run_node(struct node *node)
         node_state_deinit(&state);
         return result;
     }
-    if (pthread_create(&signal_thread, NULL, wait_for_signal, node) != 0) {
+    if (pthread_create(&signals.thread, NULL, watch_signals, &signals) != 0) {
         log_error(&node->log, "cannot start a thread");
         result = TORC_EIO;
     } else {
         result = run_control(node, &state);
         node_stop(node);
-        pthread_kill(signal_thread, SIGTERM);
-        pthread_join(signal_thread, NULL);
+        atomic_store(&signals.ends, true);
+        signals_wake(signals.thread);
+        pthread_join(signals.thread, NULL);
     }
     node_stop(node);
     http_stop(http);
@@ -383,9 +413,7 @@ int process_run(struct node *node, int argc, char **argv)
     char name[32];
     snprintf(name, sizeof(name), "torc-node %u", config_main_port(&node->config));
     log_init(&node->log, STDERR_FILENO, (enum log_level)node->config.log_level, name);
-    if (block_signals() != 0) {
-        return EXIT_RUNTIME_FAILURE;
-    }
+    signals_block();
     pthread_mutex_init(&node->view_lock, NULL);
     pthread_mutex_init(&node->gossip_lock, NULL);
     pthread_mutex_init(&node->totals_base.lock, NULL);
@@ -396,7 +424,12 @@ int process_run(struct node *node, int argc, char **argv)
     raise_file_limit(node);
     int result = create_parts(node);
     if (result == TORC_OK) {
+        const struct signal_hooks hooks = crash_notice_hooks(node);
+        void *signal_stack = signals_stack_create();
+        signals_catch_crashes(&hooks);
         result = choose_io(node) == TORC_OK ? run_node(node) : TORC_EIO;
+        signals_release_crashes();
+        signals_stack_destroy(signal_stack);
     } else {
         log_error(&node->log, "cannot start: %s", torc_strerror(result));
     }

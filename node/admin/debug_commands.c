@@ -1,8 +1,8 @@
-/* The subcommands of DEBUG that change nothing. Tools and the tests of client libraries use them.
- */
+/* The subcommands of DEBUG that change no data. Tools and tests use them. */
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
+#include "node/os/signals.h"
 #include "node/rdb/rdb.h"
 #include "node/resp/escape.h"
 
@@ -35,6 +35,35 @@ void debug_log_command(struct call *call)
         reply_ok(call->reply);
     }
     buf_deinit(&text);
+}
+
+void debug_segfault_command(struct call *call)
+{
+    (void)call;
+    signals_crash(CRASH_SEGFAULT);
+}
+
+/* DEBUG CRASH key [ABORT | OVERFLOW] [HELPER]: travels like a write, and crashes where that would
+ * be executed. */
+void debug_crash_command(struct call *call)
+{
+    enum crash_kind kind = CRASH_SEGFAULT;
+    bool on_helper = false;
+    for (size_t i = 3; i < call->argc; i++) {
+        if (call_argument_is(call, i, "abort")) {
+            kind = CRASH_ABORT;
+        } else if (call_argument_is(call, i, "overflow")) {
+            kind = CRASH_STACK_OVERFLOW;
+        } else if (call_argument_is(call, i, "helper")) {
+            on_helper = true;
+        } else {
+            call_reply_syntax_error(call);
+            return;
+        }
+    }
+    if (!on_helper || !call_defer(call, UINT64_MAX)) {
+        signals_crash(kind);
+    }
 }
 
 /* The address of the value is not given away. The idle time is -1 if the policy keeps none. */

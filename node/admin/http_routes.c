@@ -3,6 +3,7 @@
 #include "node/admin/metrics.h"
 #include "node/admin/view_json.h"
 #include "node/control/readiness.h"
+#include "node/control/watchdog.h"
 #include "node/core/node.h"
 
 #include <microhttpd.h>
@@ -23,8 +24,12 @@ static void unavailable(struct http_reply *reply, const char *why)
 
 static void answer_health(struct http_routes *routes, struct http_reply *reply)
 {
-    (void)routes;
-    buf_append_text(&reply->body, "ok\n");
+    const char *complaint = watchdog_complaint(routes->node);
+    if (complaint == NULL) {
+        buf_append_text(&reply->body, "ok\n");
+    } else {
+        unavailable(reply, complaint);
+    }
 }
 
 static void answer_ready(struct http_routes *routes, struct http_reply *reply)

@@ -440,12 +440,14 @@ static void write_torc(struct buf *out, struct node *node, const struct call *ca
                       "threads:%u\r\n"
                       "acks:%s\r\n"
                       "lease_ms:%u\r\n"
-                      "lease_ms_left:%llu\r\n",
+                      "lease_ms_left:%llu\r\n"
+                      "times_stuck:%llu\r\n",
                       config->port, config->direct_port, config->http_port, config->bus_port,
                       config->announce_port, config->announce_direct_port,
                       config->announce_bus_port, config->zone, node->worker_count,
                       config->acks == ACKS_PRIMARY ? "primary" : "in-sync", config->lease_ms,
-                      (unsigned long long)lease_left_ms(node));
+                      (unsigned long long)lease_left_ms(node),
+                      (unsigned long long)atomic_load(&node->control->watchdog.times_stuck));
     buf_append_format(out,
                       "commands_proxied:%llu\r\n"
                       "commands_from_peers:%llu\r\n"

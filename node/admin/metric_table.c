@@ -126,6 +126,8 @@ const struct plain_metric plain_metrics[] = {
     {"lease_ms", "torc_lease_duration_seconds", GAUGE, "Length of a lease.", MILLI},
     {"lease_ms_left", "torc_lease_remaining_seconds", GAUGE,
      "Time left of the lease; at 0 the node serves nothing.", MILLI},
+    {"times_stuck", "torc_stuck_total", COUNTER,
+     "Times that a thread made no progress for --stuck-after-ms."},
     {"slots_primary", "torc_slots_primary", GAUGE, "Slots that the node leads."},
     {"slots_replica", "torc_slots_replica", GAUGE, "Slots that the node replicates."},
     {"slots_held", "torc_slots_held", GAUGE,

@@ -46,9 +46,11 @@ static int table_grow(struct link *link)
         return TORC_ENOMEM;
     }
     link->unused = unused;
+    /* The ids of two workers differ, so that a peer that crashes can name a request by its id. */
+    const uint32_t first_generation = (link->trunks->worker + 1u) << 24;
     for (uint32_t i = size; i > link->table_size; i--) {
         table[i - 1] = NULL;
-        generations[i - 1] = 0;
+        generations[i - 1] = first_generation;
         unused[link->unused_count++] = i - 1;
     }
     link->table_size = size;
@@ -470,6 +472,11 @@ static bool is_moving(const struct link *link, struct link_request *request, uin
     return true;
 }
 
+bool link_crashed_peer(const struct link *link, const struct link_request *request)
+{
+    return request->id == atomic_load(&link->peer->crashed_request);
+}
+
 void link_expire(struct link *link, uint64_t now_ms)
 {
     if (link->state == LINK_OPEN && is_outdated(link)) {
@@ -493,7 +500,10 @@ void link_expire(struct link *link, uint64_t now_ms)
     struct link_request *request = link->first;
     bool expired = false;
     while (request != NULL) {
-        if (request->deadline_ms <= now_ms && !is_moving(link, request, now_ms)) {
+        if (link_crashed_peer(link, request)) { /* a core dump may keep the connection open */
+            finish(link, request, TORC_ECLOSED, NULL);
+            request = link->first;
+        } else if (request->deadline_ms <= now_ms && !is_moving(link, request, now_ms)) {
             expired = true;
             finish(link, request, TORC_ETIMEOUT, NULL);
             request = link->first;

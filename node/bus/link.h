@@ -94,6 +94,8 @@ void link_cancel(struct link *link, const struct link_request *request);
  * ignored. */
 void link_give_up(struct link *link,
                   bool (*gone)(void *context, const struct link_request *request), void *context);
+/* True if the peer has said that it crashed while it executed this request; also in `done`. */
+bool link_crashed_peer(const struct link *link, const struct link_request *request);
 /* Ends the requests that are past their deadline, and the connection if a later run of the node has
  * taken the place of the process at its end. */
 void link_expire(struct link *link, uint64_t now_ms);

@@ -41,6 +41,7 @@ enum command_flag {
     COMMAND_LEVEL_ONE = 1 << 20,   /* nodes of feature level 0 do not know it */
     COMMAND_KEY_STREAMS = 1 << 21, /* the keys follow the word STREAMS, and are half of what does */
     COMMAND_ECHOES = 1 << 22,      /* without a slot: a helper executes it if it is large */
+    COMMAND_LEVEL_TWO = 1 << 26,   /* nodes of feature levels 0 and 1 do not know it */
 
     /* See key_options.h. */
     COMMAND_KEY_STORE = 1 << 23,    /* a second key may follow the word STORE */
@@ -146,6 +147,12 @@ static inline bool command_is_node_wide(const struct command *command)
 {
     return (command->flags & COMMAND_NODE_PART) != 0 ||
            (command->route >= ROUTE_ALL_SUM && command->route <= ROUTE_ALL_SCAN);
+}
+/* The feature level from which on the command may be sent to other nodes. */
+static inline unsigned command_level(const struct command *command)
+{
+    return (command->flags & COMMAND_LEVEL_TWO) != 0 ? 2
+                                                     : (command->flags & COMMAND_LEVEL_ONE) != 0;
 }
 /* True if the command accepts so many arguments. */
 static inline bool command_arity_ok(const struct command *command, size_t argc)

@@ -291,11 +291,13 @@
     X(config_resetstat)                                                                            \
     X(config_rewrite)                                                                              \
     X(config_set)                                                                                  \
+    X(debug_crash)                                                                                 \
     X(debug_damage)                                                                                \
     X(debug_error)                                                                                 \
     X(debug_log)                                                                                   \
     X(debug_object)                                                                                \
     X(debug_protocol)                                                                              \
+    X(debug_segfault)                                                                              \
     X(debug_sleep)                                                                                 \
     X(discard)                                                                                     \
     X(echo)                                                                                        \
@@ -403,6 +405,7 @@
     X(torc_seed)                                                                                   \
     X(torc_once)                                                                                   \
     X(torc_quorum)                                                                                 \
+    X(torc_crashed)                                                                                \
     X(torc_room)                                                                                   \
     X(torc_ring_cancel)                                                                            \
     X(torc_ring_change)                                                                            \

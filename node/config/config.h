@@ -99,8 +99,9 @@ struct config {
     _Atomic uint64_t tracking_keys_max;       /* see tracking.h; 0 = no limit */
     _Atomic uint32_t tcp_keepalive_s;         /* of clients; default 300; 0 = none */
     _Atomic int info_scope;                   /* enum info_scope */
-    _Atomic int latency_tracking;   /* keep the times of commands for INFO latencystats; 0 = no */
-    _Atomic uint32_t event_classes; /* notify-keyspace-events: see event_classes.h; default 0 */
+    _Atomic int latency_tracking;    /* keep the times of commands for INFO latencystats; 0 = no */
+    _Atomic uint32_t event_classes;  /* notify-keyspace-events: see event_classes.h; default 0 */
+    _Atomic uint64_t stuck_after_ms; /* see control/watchdog.h; default 2000; CONFIG_OFF = never */
     _Atomic uint64_t slowlog_threshold_us; /* default 10000; CONFIG_OFF = no slow log */
     _Atomic uint64_t slowlog_count_max;    /* default 128 */
     _Atomic uint64_t spike_threshold_ms;   /* latency-monitor-threshold; default 0 = off */

@@ -143,6 +143,9 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     if (control->quorum == NULL) {
         return; /* it is still joining */
     }
+    if (crash_notice_send(control)) {
+        return;
+    }
     alert(control);
     if (atomic_exchange(&control->name_answered, false)) {
         control->introduce_at_ms = 0;
@@ -343,6 +346,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)loop;
     (void)events;
     struct control *control = watcher->data;
+    watchdog_watch_workers(control);
     uint64_t now_ms = clock_monotonic_ms();
     twins_tick(control, now_ms);
     gossip_driver_tick(control, now_ms);
@@ -404,6 +408,7 @@ struct control *control_create(struct node *node)
         return NULL;
     }
     control->node = node;
+    control->thread = pthread_self();
     control->udp_fd = -1;
     control->state_file.lock_fd = -1;
     control->inbox_tail = &control->inbox;

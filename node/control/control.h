@@ -10,6 +10,7 @@
 #include "base/prng.h"
 #include "node/bus/links.h"
 #include "node/control/clock_watch.h"
+#include "node/control/crash_notice.h"
 #include "node/control/old_members.h"
 #include "node/control/peer_figures.h"
 #include "node/control/seed_calls.h"
@@ -17,6 +18,7 @@
 #include "node/control/twins.h"
 #include "node/control/voter_report.h"
 #include "node/control/wait_log.h"
+#include "node/control/watchdog.h"
 #include "node/replicas/copy_adapter.h"
 #include "ring/farewell.h"
 #include "ring/gossip.h"
@@ -55,6 +57,8 @@ struct control {
 
     struct twins twins; /* see there */
     struct peer_figures figures;
+    struct watchdog watchdog;
+    struct crash_notice crash_notice;
 
     /* any thread */
     _Atomic bool name_answered; /* the resolver knows more than when last asked */
@@ -111,6 +115,7 @@ struct control {
     int exit_code;
 };
 
+/* The calling thread will be the control thread. */
 struct control *control_create(struct node *node);
 void control_destroy(struct control *control);
 /* Opens the gossip port. TORC_EIO, logged. */

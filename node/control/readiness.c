@@ -34,7 +34,7 @@ void readiness_update(struct control *control, bool complete)
 
 bool readiness_look(const struct node *node)
 {
-    return atomic_load(&node->control->ready) &&
+    return atomic_load(&node->control->ready) && watchdog_complaint(node) == NULL &&
            clock_lease_ms() < atomic_load(&node->lease_until_ms);
 }
 

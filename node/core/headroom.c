@@ -265,9 +265,16 @@ static void call_on_helper(struct call *call)
 
 void headroom_call(struct call *call)
 {
-    if (TORC_UNLIKELY(call->worker != NULL && call->worker->is_helper)) {
+    struct worker *thread = call->worker;
+    if (thread == NULL) {
+        call->command->handler(call);
+        return;
+    }
+    const struct command *outer = activity_enter(&thread->activity, call->command, NULL);
+    if (TORC_UNLIKELY(thread->is_helper)) {
         call_on_helper(call);
     } else {
         call->command->handler(call);
     }
+    activity_leave(&thread->activity, outer);
 }

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/os/signals.h"
 #include "node/os/thread.h"
 
 #include <stdlib.h>
@@ -97,6 +98,7 @@ static void *help(void *context)
     }
     thread_set_name("torc-helper");
     thread_set_background();
+    void *signal_stack = signals_stack_create();
     pthread_mutex_lock(&helpers->lock);
     for (;;) {
         struct task *task = take(helpers);
@@ -133,6 +135,7 @@ static void *help(void *context)
         pthread_cond_broadcast(&helpers->posted); /* others may wait for the slot */
     }
     pthread_mutex_unlock(&helpers->lock);
+    signals_stack_destroy(signal_stack);
     return NULL;
 }
 

@@ -152,6 +152,7 @@ struct node {
     _Atomic bool pause_writes_only;
     _Atomic uint64_t http_warning_due_ms; /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes; /* times it learned of new users or limits late */
+    _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/fingerprint.h */
     _Atomic bool stopping;
     _Atomic unsigned quiet_seconds; /* see rest.h */
     _Atomic uint32_t blocked_clients;

@@ -57,6 +57,7 @@ struct peer {
     _Atomic uint64_t incarnation; /* by the view; the control thread writes it */
     _Atomic uint64_t asked_epoch; /* epoch of the newest view under which it has asked this node to
                                      hand over its slots */
+    _Atomic uint64_t crashed_request; /* id of the request of this node that has crashed it; or 0 */
 
     struct replica_room room;
 

@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "node/commands/key_events.h"
+#include "node/core/activity.h"
 #include "node/core/answer.h"
 #include "node/core/command_stats.h"
 #include "node/core/headroom.h"
@@ -106,6 +107,7 @@ struct worker {
     struct mailbox invalidations; /* for its clients */
 
     /* this worker */
+    struct activity activity; /* others read a part: see there */
     struct worker_stats stats;
     struct command_stats command_stats;
     struct listener listeners[LISTENER_COUNT];

@@ -501,6 +501,17 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
     return true;
 }
 
+/* The same; a crash meanwhile is blamed on this request. */
+static bool take_request(struct bus_connection *bus, const struct frame *frame)
+{
+    struct activity *activity = &bus->worker->activity;
+    const struct request_origin outer =
+        activity_serve(activity, (struct request_origin){bus->peer, frame->id});
+    const bool lawful = frame->kind == FRAME_REQUEST && serve_request(bus, frame);
+    activity_serve(activity, outer);
+    return lawful;
+}
+
 /* False: the peer has sent something invalid. */
 static bool take_frame(struct bus_connection *bus, const struct frame *frame)
 {
@@ -514,7 +525,7 @@ static bool take_frame(struct bus_connection *bus, const struct frame *frame)
         return true;
     }
     if (frame->kind != FRAME_PART) {
-        return frame->kind == FRAME_REQUEST && serve_request(bus, frame);
+        return take_request(bus, frame);
     }
     struct frame whole;
     peer_intake_note_part(bus, frame->id);
@@ -522,7 +533,7 @@ static bool take_frame(struct bus_connection *bus, const struct frame *frame)
     if (result != TORC_OK) {
         return result == TORC_EAGAIN;
     }
-    bool lawful = whole.kind == FRAME_REQUEST && serve_request(bus, &whole);
+    bool lawful = take_request(bus, &whole);
     parts_drop(&bus->parts, frame->id);
     return lawful;
 }

@@ -10,6 +10,7 @@
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/replicas/publish.h"
+#include "node/requests/fingerprint.h"
 #include "node/store/databases.h"
 #include "replication/copy_transaction.h"
 
@@ -146,11 +147,22 @@ static bool replicas_overloaded(const struct slot *slot)
     return false;
 }
 
+/* True if it has refused a request that has crashed another node. */
+static inline bool is_banned(struct call *call, const struct execution *execution)
+{
+    struct node *node = call->worker->node;
+    return TORC_UNLIKELY(fingerprint_any_banned(node)) &&
+           fingerprint_refuse(node, execution, call->reply);
+}
+
 /* Replies without the handler, if the write was made before or cannot be made now. True if it has.
  * Slot lock held. */
 static inline bool answer_unexecuted(const struct slot *slot, const struct execution *execution,
                                      struct call *call, bool no_memory)
 {
+    if (is_banned(call, execution)) {
+        return true;
+    }
     if (TORC_UNLIKELY(execution->write_name != NULL) &&
         answer_again(slot, execution, call->reply)) {
         return true;
@@ -342,7 +354,8 @@ static enum executed read_replica(struct worker *worker, struct slot *slot,
     call.effects = NULL; /* a read has no effects */
     call.from_replica = true;
     call.may_defer = may_defer;
-    if (execution->database != 0 && !enter_database(&call, execution->database)) {
+    if ((execution->database != 0 && !enter_database(&call, execution->database)) ||
+        is_banned(&call, execution)) {
         return EXECUTED;
     }
     call_handler(worker, &call);
@@ -543,19 +556,28 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
 
 enum executed execute_in_slot(struct worker *worker, const struct execution *execution)
 {
-    return run(worker, execution, NULL, false);
+    const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
+    const enum executed executed = run(worker, execution, NULL, false);
+    activity_leave(&worker->activity, outer);
+    return executed;
 }
 
 enum executed execute_long(struct worker *helper, const struct execution *execution)
 {
-    return run(helper, execution, NULL, true);
+    const struct command *outer = activity_enter(&helper->activity, execution->command, execution);
+    const enum executed executed = run(helper, execution, NULL, true);
+    activity_leave(&helper->activity, outer);
+    return executed;
 }
 
 enum executed execute_blocking(struct worker *worker, const struct execution *execution,
                                struct value_waiter *waiter)
 {
     assert(waiter != NULL);
-    return run(worker, execution, waiter, false);
+    const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
+    const enum executed executed = run(worker, execution, waiter, false);
+    activity_leave(&worker->activity, outer);
+    return executed;
 }
 
 bool execute_waiting(struct worker *worker, struct slot *slot, const struct execution *execution)
@@ -583,11 +605,14 @@ bool execute_waiting(struct worker *worker, struct slot *slot, const struct exec
     return !waits;
 }
 
-bool execute_answer_again(const struct slot *slot, const struct execution *execution)
+bool execute_answer_again(struct node *node, const struct slot *slot,
+                          const struct execution *execution)
 {
     struct reply_writer writer = {.out = &execution->answer->bytes,
                                   .protocol = execution->protocol};
-    return execution->write_name != NULL && answer_again(slot, execution, &writer);
+    return execution->write_name != NULL &&
+           ((fingerprint_any_banned(node) && fingerprint_refuse(node, execution, &writer)) ||
+            answer_again(slot, execution, &writer));
 }
 
 /* Notes in the slot what the call has changed. */
@@ -673,7 +698,9 @@ enum executed execute_local(struct worker *worker, const struct execution *execu
         answer_guard(execution->answer, worker->term);
     }
     size_t before = buf_size(&execution->answer->bytes);
+    const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
     call_handler(worker, &call);
+    activity_leave(&worker->activity, outer);
     worker->local_answer = NULL;
     if (TORC_UNLIKELY(call.deferred) && !worker->is_helper) {
         drop_reply(execution, before);

@@ -16,6 +16,7 @@
 
 struct asker;
 struct intake_share;
+struct node;
 struct worker;
 
 /* What to execute, for whom, and where the reply goes. */
@@ -73,9 +74,10 @@ bool execute_waiting(struct worker *worker, struct slot *slot,
  * worker. A part may have been executed, so give up the hold. */
 bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution,
                   struct transaction_clock *clock) TORC_MUST_USE;
-/* True if a named write was made before, or has no room for its name: then it has replied. Slot
- * lock held. */
-bool execute_answer_again(const struct slot *slot, const struct execution *execution);
+/* True if a named write was made before, has crashed a node, or has no room for its name: then it
+ * has replied. Slot lock held. */
+bool execute_answer_again(struct node *node, const struct slot *slot,
+                          const struct execution *execution);
 /* Tells the listeners that these keys have changed. keys[0] is none, as in argv. Slot lock held. */
 void execute_note_changed(struct worker *worker, struct slot *slot, struct session *session,
                           const struct bytes *keys, size_t count);

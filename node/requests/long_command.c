@@ -38,14 +38,10 @@ static bool outlast_scripts(struct node *node)
     return true;
 }
 
-static void run(struct task *task, struct worker *helper, bool stopping)
+static void execute(struct long_command *command, struct worker *helper)
 {
-    struct long_command *command = (struct long_command *)task;
+    struct task *task = &command->task;
     struct operation *operation = command->operation;
-    command->executed = EXECUTE_ELSEWHERE;
-    if (stopping) {
-        return;
-    }
     size_t argc = 0;
     const struct bytes *argv = operation_parse(operation, helper, &argc);
     if (argv == NULL) {
@@ -82,6 +78,18 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         answer_reset(&operation->answer, 0);
         operation->answer.count = 1;
         command->executed = EXECUTE_ELSEWHERE;
+    }
+}
+
+static void run(struct task *task, struct worker *helper, bool stopping)
+{
+    struct long_command *command = (struct long_command *)task;
+    command->executed = EXECUTE_ELSEWHERE;
+    if (!stopping) {
+        const struct request_origin outer =
+            activity_serve(&helper->activity, command->operation->origin);
+        execute(command, helper);
+        activity_serve(&helper->activity, outer);
     }
 }
 

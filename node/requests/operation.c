@@ -13,6 +13,7 @@
 #include "node/requests/blocking.h"
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
+#include "node/requests/fingerprint.h"
 #include "node/requests/gather.h"
 #include "node/requests/long_command.h"
 #include "node/requests/operation_finish.h"
@@ -30,6 +31,7 @@ struct operation *operation_create(struct worker *worker, const struct asker *as
     if (operation != NULL) {
         operation->worker = worker;
         operation->asker = asker;
+        operation->origin = worker->activity.origin;
         operation->sequence = ++worker->last_sequence;
         operation->missed_user_changes = worker->missed_user_changes;
         operation->slot = FRAME_NO_SLOT;
@@ -265,6 +267,11 @@ static void on_response(struct link_request *request, int result, const struct f
         operation_finish(operation);
         return;
     }
+    if (link_crashed_peer(operation->worker->links->by_peer[operation->target_sent], request)) {
+        operation->uncertain = false; /* the asker must see this error, and not try again */
+        operation_fail(operation, CRASHED_ERROR);
+        return;
+    }
     uint64_t now_ms = clock_monotonic_ms();
     bool unknown = result == TORC_ETIMEOUT || result == TORC_ECLOSED ||
                    (result == TORC_OK && frame->flags == RESPONSE_UNCERTAIN);
@@ -333,8 +340,7 @@ static void send_to_peer(struct operation *operation, struct peer *peer)
     struct worker *worker = operation->worker;
     struct link *link = peer == NULL ? NULL : links_get(worker->links, peer->index);
     struct buf *before = &worker->frame_head;
-    if (TORC_UNLIKELY((operation->command->flags & COMMAND_LEVEL_ONE) != 0) &&
-        node_feature_level(worker->node) < 1) {
+    if (TORC_UNLIKELY(command_level(operation->command) > node_feature_level(worker->node))) {
         operation_fail(operation, "ERR this command can be used once all nodes of the cluster run "
                                   "this release");
         return;
@@ -461,7 +467,11 @@ static const struct script_run *waits_for_script(const struct node *node, uint16
 static bool attempt_here(struct operation *operation)
 {
     const struct script_run *run = NULL;
-    switch (execute_request(operation)) {
+    struct activity *activity = &operation->worker->activity;
+    const struct request_origin outer = activity_serve(activity, operation->origin);
+    const enum executed executed = execute_request(operation);
+    activity_serve(activity, outer);
+    switch (executed) {
     case EXECUTED:
         if (operation->blocked != NULL && operation->blocked->waiting) {
             blocking_begin_wait(operation);

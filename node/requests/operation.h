@@ -43,6 +43,7 @@ struct operation {
     void *context;                 /* for other askers */
     struct bus_connection *bus;    /* asked by a peer; NULL once the connection is gone */
     uint64_t peer_request_id;      /* asked by a peer: the id of its request */
+    struct request_origin origin;  /* what a crash is blamed on while it is executed */
     size_t part;                   /* asked by a gather: number of the part */
     uint64_t sequence;          /* its place in the order in which the worker created operations */
     struct operation *next;     /* in the asker's queue */

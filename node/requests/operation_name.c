@@ -4,6 +4,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
+#include "node/requests/fingerprint.h"
 #include "node/requests/operation.h"
 
 #include <string.h>
@@ -59,6 +60,7 @@ void operation_set_name(struct operation *operation, const struct write_name *wr
 {
     const uint64_t now_ms = clock_monotonic_ms();
     operation->write_name = *write_name;
+    operation->origin = (struct request_origin){.id = fingerprint_of_name(write_name)};
     operation->named_ms = now_ms > age_ms ? now_ms - age_ms : 0;
 }
 

@@ -135,8 +135,32 @@ static void on_poll(struct ev_loop *loop, ev_timer *timer, int events)
     ev_timer_again(loop, timer);
 }
 
+static void on_reload(struct ev_loop *loop, ev_async *watcher, int events)
+{
+    (void)loop;
+    (void)events;
+    struct credentials *credentials = watcher->data;
+    if (credentials_have_secret(credentials)) {
+        watched_files_start(&credentials->secret_file);
+        log_reload(credentials, "cluster secret", load_secrets(credentials));
+    }
+    if (credentials->config->tls_port != 0) {
+        watched_files_start(&credentials->tls_files);
+        log_reload(credentials, "certificate", load_certificate(credentials));
+    }
+}
+
+void credentials_reload(struct credentials *credentials)
+{
+    ev_async_send(credentials->loop, &credentials->reload);
+}
+
 void credentials_watch(struct credentials *credentials, struct ev_loop *loop)
 {
+    credentials->loop = loop;
+    ev_async_init(&credentials->reload, on_reload);
+    credentials->reload.data = credentials;
+    ev_async_start(loop, &credentials->reload);
     if (credentials_have_secret(credentials) || credentials->config->tls_port != 0) {
         ev_timer_init(&credentials->poll, on_poll, 0, POLL_SECONDS);
         credentials->poll.data = credentials;

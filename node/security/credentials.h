@@ -19,6 +19,7 @@ struct credentials {
     const struct log *log;
     const char *host;        /* by which clients reach this node */
     SSL_CTX *secret_context; /* NULL = the node has no secret */
+    struct ev_loop *loop;    /* of credentials_watch */
     int udp_fd;              /* borrowed: see datagrams.h */
 
     /* lock */
@@ -37,6 +38,7 @@ struct credentials {
     /* control thread */
     struct watched_files secret_file, tls_files;
     ev_timer poll;
+    ev_async reload;
     int64_t expiry_warning_due_s;
     uint8_t strikes[1024]; /* refused datagrams in a row, by a hash of their source */
 };
@@ -49,6 +51,8 @@ struct credentials *credentials_create(const struct config *config, const struct
 void credentials_destroy(struct credentials *credentials);
 /* Control thread. Reloads changed files from now on; a bad file leaves the old contents in use. */
 void credentials_watch(struct credentials *credentials, struct ev_loop *loop);
+/* After credentials_watch. Has the files reloaded now, changed or not. */
+void credentials_reload(struct credentials *credentials);
 
 static inline bool credentials_have_secret(const struct credentials *credentials)
 {

@@ -40,6 +40,8 @@ static const struct command config_subcommands[] = {
 };
 
 static const struct command debug_subcommands[] = {
+    {"debug|crash", -3, WRITE | ADMIN | COMMAND_LEVEL_TWO, ROUTE_SLOT, SECOND_IS_KEY, GROUP_SERVER,
+     debug_crash_command, "Crashes the node that leads the slot of a key.", "1.0.0", "O(1)", NULL},
     {"debug|damage", 3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, debug_damage_command,
      "Deletes a key from the node's copy of a slot that another node leads.", "1.0.0", "O(1)",
      NULL},
@@ -54,6 +56,8 @@ static const struct command debug_subcommands[] = {
      "O(N) where N is the size of the value.", NULL},
     {"debug|protocol", 3, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
      debug_protocol_command, "Replies with a sample of a RESP type.", "6.0.0", "O(1)", NULL},
+    {"debug|segfault", 2, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
+     debug_segfault_command, "Crashes the node.", "1.0.0", "O(1)", NULL},
     {"debug|sleep", 3, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, debug_sleep_command,
      "Stops a worker for a time.", "1.0.0", "O(1)", NULL},
     {0},

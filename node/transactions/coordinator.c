@@ -14,6 +14,7 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execute.h"
+#include "node/requests/fingerprint.h"
 #include "node/requests/long_command.h"
 #include "node/requests/operation.h"
 #include "node/resp/element.h"
@@ -143,6 +144,14 @@ bool transaction_coordinate(struct operation *operation)
 
 /* ---- long work ---- */
 
+static void help(struct task *task, struct worker *helper, bool stopping)
+{
+    struct coordinator *self = (struct coordinator *)task;
+    const struct outer_activity outer = coordinator_enter(helper, self);
+    self->long_work(task, helper, stopping);
+    coordinator_leave(helper, outer);
+}
+
 static void help_done(struct task *task)
 {
     struct coordinator *self = (struct coordinator *)task;
@@ -157,7 +166,8 @@ static void ask_helper(struct coordinator *self,
         long_hold_mark(home_of(self));
     }
     self->task = (struct task){
-        .slot = SLOT_COUNT, .endless = self->stage == STAGE_STEPS, .run = run, .done = help_done};
+        .slot = SLOT_COUNT, .endless = self->stage == STAGE_STEPS, .run = help, .done = help_done};
+    self->long_work = run;
     self->help = HELP_RUNS;
     node_count_task(self->worker->node, home_of(self), 1);
     helpers_post(self->worker, &self->task);
@@ -269,7 +279,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     if (result == HOLD_GRANTED) {
         /* The request may have come before, and have been carried out meanwhile. */
         const struct execution execution = execution_of(self);
-        made = execute_answer_again(slot, &execution);
+        made = execute_answer_again(worker->node, slot, &execution);
         if (made) {
             copy_release(&slot->copy, &worker->adapter->copies, &self->head.name);
             slot_collect_all_acks(slot, &self->operation->answer.acks);
@@ -654,7 +664,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     }
     /* Long errands need no watch: they time out when their node stops working on them. */
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
-        (self->is_long && self->errands != NULL && !self->lost)) {
+        (self->is_long && self->errands != NULL && !self->lost && !self->crashed)) {
         return;
     }
     if (self->stage == STAGE_RELEASE) {
@@ -663,10 +673,13 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         }
         return;
     }
-    if (now_ms > self->give_up_ms) {
+    if (self->crashed || now_ms > self->give_up_ms) {
         struct buf reply = {0};
-        buf_append_text(&reply, "-TRYAGAIN the slots of these keys were not free in time; nothing "
-                                "was executed\r\n");
+        buf_append_text(&reply,
+                        self->crashed
+                            ? "-" CRASHED_ERROR "\r\n"
+                            : "-TRYAGAIN the slots of these keys were not free in time; nothing "
+                              "was executed\r\n");
         fail(self, &reply);
         return;
     }
@@ -704,7 +717,9 @@ void coordinators_go_on(struct worker *worker)
     uint64_t next_ms = UINT64_MAX;
     struct coordinator *self = all->first;
     while (self != NULL) {
+        const struct outer_activity outer = coordinator_enter(worker, self);
         go_on(self, now_ms);
+        coordinator_leave(worker, outer);
         struct coordinator *next = self->next;
         if (self->stage == STAGE_OVER) {
             destroy(self);
@@ -718,6 +733,16 @@ void coordinators_go_on(struct worker *worker)
     if (next_ms != UINT64_MAX) {
         ev_timer_set(&all->timer, (double)(next_ms - now_ms) / 1000, 0);
         ev_timer_start(worker->loop, &all->timer);
+    }
+}
+
+void coordinators_note_crash(struct worker *worker, const struct transaction_age *age)
+{
+    struct coordinator *self = worker->coordinators == NULL ? NULL : worker->coordinators->first;
+    for (; self != NULL; self = self->next) {
+        if (self->head.age.count == age->count && self->head.age.run == age->run) {
+            self->crashed = true;
+        }
     }
 }
 

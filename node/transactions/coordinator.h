@@ -43,6 +43,9 @@ void coordinators_go_on(struct worker *worker);
 bool coordinators_are_busy(const struct worker *worker);
 /* Regularly: settles what other nodes have left behind, after a failure. */
 void coordinators_tick(struct worker *worker, uint64_t now_ms);
+struct transaction_age;
+/* A message of that transaction has crashed its receiver: it ends with an error. */
+void coordinators_note_crash(struct worker *worker, const struct transaction_age *age);
 /* When the worker ends. */
 void coordinators_destroy(struct worker *worker);
 

@@ -44,6 +44,7 @@ struct coordinator {
     struct errand *errands; /* messages without an answer yet */
     enum stage stage;
     bool lost;          /* a slot was lost, or an answer: begin again */
+    bool crashed;       /* a step has crashed its node: do not begin again */
     bool votes_early;   /* votes were asked for with the last steps: it must not wait for a slot */
     bool is_cautious;   /* it asks for votes only after the last steps have replied */
     bool ends;          /* after STAGE_RELEASE, with the reply of the plan */
@@ -56,6 +57,7 @@ struct coordinator {
     bool is_long;         /* helpers do the work in the slots too */
     unsigned long_attempts;
     enum help help;
+    void (*long_work)(struct task *task, struct worker *helper, bool stopping);
     enum plan_state state;
     bool decided;
     struct buf prepared;    /* the slots that wait for the decision */
@@ -89,6 +91,26 @@ static inline struct execution execution_of(const struct coordinator *self)
                               .write_name =
                                   operation->write_name.id != 0 ? &operation->write_name : NULL,
                               .answer = &operation->answer};
+}
+
+struct outer_activity {
+    const struct command *command;
+    struct request_origin origin;
+};
+
+/* Until coordinator_leave, a crash of the thread is blamed on the transaction's request. */
+static inline struct outer_activity coordinator_enter(struct worker *thread,
+                                                      const struct coordinator *self)
+{
+    return (struct outer_activity){
+        activity_enter(&thread->activity, self->operation->command, NULL),
+        activity_serve(&thread->activity, self->operation->origin)};
+}
+
+static inline void coordinator_leave(struct worker *thread, struct outer_activity outer)
+{
+    activity_serve(&thread->activity, outer.origin);
+    activity_leave(&thread->activity, outer.command);
 }
 
 /* Fixes the hold of the home slot, or sets `lost`. False: the slot is busy. */

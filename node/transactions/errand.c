@@ -5,8 +5,10 @@
 #include "node/core/worker.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
+#include "node/requests/fingerprint.h"
 #include "node/requests/operation.h"
 #include "node/resp/reply.h"
+#include "node/transactions/coordinator.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -35,6 +37,9 @@ static void deliver(struct operation *operation)
     struct errand *errand = operation->context;
     const struct bytes none = {NULL, 0};
     errand->reply = &operation->answer.bytes;
+    if (bytes_equal(buf_bytes(errand->reply), BYTES_LITERAL("-" CRASHED_ERROR "\r\n"))) {
+        coordinators_note_crash(errand->worker, &errand->age); /* also if it was abandoned */
+    }
     finish(errand, operation->uncertain ? none : buf_bytes(&operation->answer.bytes));
     operation_destroy(operation);
 }
@@ -133,6 +138,7 @@ void errand_send(struct errand *errand, const char *name, const struct transacti
     const bool possible = (here || peer != PEER_NONE) && !atomic_load(&worker->node->stopping);
     struct operation *operation = possible ? operation_create(worker, &errand_asker) : NULL;
     errand->slot = head->slot;
+    errand->age = head->age;
     if (operation == NULL) {
         finish(errand, (struct bytes){NULL, 0});
         return;

@@ -19,11 +19,12 @@ struct errand {
     /* The reply has come, and rests on nothing any more. Size 0: none will come. The errand is
      * freed afterwards. */
     void (*done)(struct errand *errand, struct bytes reply);
-    void *owner, *context; /* for `done` */
-    uint16_t slot;         /* that was asked */
-    uint16_t database;     /* of the commands that are sent */
-    struct buf request;    /* optional: from errand_encode, for errand_send; owned */
-    struct buf *reply;     /* in `done`: has the reply, and may be taken */
+    void *owner, *context;      /* for `done` */
+    struct transaction_age age; /* of its transaction: the same in each attempt */
+    uint16_t slot;              /* that was asked */
+    uint16_t database;          /* of the commands that are sent */
+    struct buf request;         /* optional: from errand_encode, for errand_send; owned */
+    struct buf *reply;          /* in `done`: has the reply, and may be taken */
     /* for errand.c alone */
     struct worker *worker;
     struct errand **list; /* in which it is; NULL = none */

@@ -1,0 +1,43 @@
+/*
+ * Notices threads that are stuck, by the rule of core/stall.h, and logs where they stand.
+ *
+ *      signal thread ── watches ──► control thread ── watches ──► workers and helpers
+ *
+ * While a worker is stuck, the control thread stands still too. To the other nodes that is a
+ * stopped process: its lease ends, they take over, and it returns as after any pause. A helper may
+ * rightly take long, so it is only reported.
+ */
+#ifndef TORC_NODE_CONTROL_WATCHDOG_H
+#define TORC_NODE_CONTROL_WATCHDOG_H
+
+#include "base/limits.h"
+#include "node/core/helpers.h"
+#include "node/core/stall.h"
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define WATCHDOG_CONTROL_PERIOD_MS 1000
+
+struct control;
+struct node;
+
+struct watchdog {
+    /* any thread */
+    _Atomic uint64_t progress; /* of the control thread */
+    _Atomic bool worker_stuck, control_stuck;
+    _Atomic uint64_t times_stuck;
+
+    struct stall threads[WORKERS_MAX + HELPERS]; /* control thread */
+    struct stall control;                        /* signal thread */
+};
+
+/* Control thread, in each tick. Does not return while a worker is stuck. */
+void watchdog_watch_workers(struct control *control);
+/* Signal thread, every WATCHDOG_CONTROL_PERIOD_MS. It takes no lock. */
+void watchdog_watch_control(struct control *control);
+/* Any thread. Which thread is stuck, in words; NULL = none. */
+const char *watchdog_complaint(const struct node *node);
+
+#endif

@@ -1,0 +1,71 @@
+/*
+ * All that a node does with signals: those of an operator, those of a crash, and the one that makes
+ * a thread log its backtrace. Handlers belong to the process, so signals.c has the node's only
+ * global state. The simulator replaces that file.
+ */
+#ifndef TORC_NODE_OS_SIGNALS_H
+#define TORC_NODE_OS_SIGNALS_H
+
+#include "base/log.h"
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* ---- an operator's signals ---- */
+
+enum signal_event {
+    SIGNAL_NONE,   /* the time is over, or signals_wake was called */
+    SIGNAL_STOP,   /* SIGTERM, SIGINT */
+    SIGNAL_RELOAD, /* SIGHUP */
+    SIGNAL_UNUSED, /* SIGUSR1, SIGUSR2 */
+};
+
+/* Call it before any thread starts. From now on these signals wait for signals_wait, and a write
+ * that fails raises none. */
+void signals_block(void);
+enum signal_event signals_wait(uint32_t limit_ms);
+/* Ends the present or next signals_wait of that thread. */
+void signals_wake(pthread_t thread);
+
+/* ---- crashes and backtraces ---- */
+
+/* What the thread that a handler has interrupted was doing. The texts are constant. */
+struct thread_report {
+    const char *thread;  /* "a worker" */
+    const char *command; /* NULL = none */
+};
+
+/* Both functions run in a signal handler, on the interrupted thread. They may make only
+ * async-signal-safe calls. */
+struct signal_hooks {
+    const struct log *log;
+    void *context;
+    struct thread_report (*describe)(void *context);
+    /* The process dies when this returns. `own_fault`: no other process has sent the signal. */
+    void (*crashed)(void *context, bool own_fault);
+};
+
+/* From now on a crash logs a backtrace and calls the hook. Then a sanitizer reports it, if there is
+ * one, and the process dies by the signal. The hooks are copied. */
+void signals_catch_crashes(const struct signal_hooks *hooks);
+/* Before what the hooks use is freed. */
+void signals_release_crashes(void);
+
+/* Gives the calling thread a stack on which an overflow of its own can be reported. The thread
+ * passes the result, which may be NULL, to signals_stack_destroy before it ends. */
+void *signals_stack_create(void);
+void signals_stack_destroy(void *stack);
+
+/* Makes the thread log its backtrace and go on. Waits a moment for that, so that two backtraces do
+ * not mix. */
+void signals_log_backtrace(pthread_t thread);
+
+/* Ends the process with this exit code, whatever its threads do. */
+_Noreturn void signals_exit(int code);
+
+/* For DEBUG: crashes the calling thread. */
+enum crash_kind { CRASH_SEGFAULT, CRASH_ABORT, CRASH_STACK_OVERFLOW };
+_Noreturn void signals_crash(enum crash_kind kind);
+
+#endif
