@@ -38,8 +38,8 @@ PORT_OFFSETS = (0, 1000, 2000, 10000)
 PORT_FIRST, PORT_LAST = 10100, 18900
 # Processes that run tests at one time each keep to their share of every thousand ports, which the offsets
 # above do not leave.
-SHARE = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 SHARE_COUNT = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
+SHARE = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw")) % SHARE_COUNT
 SANITIZER_MARKS = re.compile(
     r"(AddressSanitizer|LeakSanitizer|ThreadSanitizer|runtime error:|Assertion `)"
 )
