@@ -26,6 +26,18 @@
 #define KEYS_KEPT (64 * 1024)          /* bytes of the list of keys */
 #define QUICK_COMMANDS_MAX 16          /* before the clock is read again */
 
+/* What the commands of one script may add to the node's memory. Nothing else ends a loop that
+ * writes, since SCRIPT KILL must not. */
+#define FOOTPRINT_MAX (2ull * 1024 * 1024 * 1024)
+#define FOOTPRINT_ERROR "OOM the commands of the script need more than 2 GiB of memory"
+#define SMALL_WRITE_SIZE 4096 /* commands ask for room by themselves before they copy more */
+
+/* The memory that grows with a script's commands, in bytes. */
+struct footprint {
+    uint64_t writes; /* the slot's keys, their journal, and the effects */
+    uint64_t lists;  /* of messages and of keys */
+};
+
 /* A script that is being executed. */
 struct execution_of_script {
     struct call *call;
@@ -46,7 +58,8 @@ struct execution_of_script {
     bool wants_key;   /* there is no slot, and own->wanted is asked for */
     bool wants_reply; /* see worker->replay */
     bool crosses;     /* it wants a key of another slot, and may have it */
-    bool killed, stopping, too_long;
+    bool killed, stopping, too_long, too_large;
+    struct footprint first, last; /* of a helper: at the start, and after the last command */
 };
 
 /* ---- commands of a script ---- */
@@ -292,6 +305,50 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         (command->flags & COMMAND_FAST) != 0 && execution->quick_commands++ < QUICK_COMMANDS_MAX;
 }
 
+static struct footprint measure(const struct execution_of_script *execution)
+{
+    const struct call *call = execution->call;
+    const struct script_worker *own = execution->own;
+    struct footprint footprint = {.writes = call->effects == NULL ? 0 : buf_size(call->effects),
+                                  .lists = buf_size(&call->worker->messages) +
+                                           buf_size(&own->key_bytes) + buf_size(&own->key_items)};
+    struct keyspace *keys = call->keys == NULL ? NULL : keyspace_find_in(call->keys, 0);
+    for (; keys != NULL; keys = keyspace_next(keys)) {
+        footprint.writes += keyspace_memory(keys) + keyspace_journal_memory(keys);
+    }
+    return footprint;
+}
+
+static uint64_t growth(uint64_t before, uint64_t now)
+{
+    return now > before ? now - before : 0;
+}
+
+/* A helper's script may go on for ever. If it has taken too much, it fails as a whole. */
+static void call_and_measure(void *context, const struct bytes *argv, size_t argc,
+                             struct reply_writer *reply)
+{
+    struct execution_of_script *execution = context;
+    struct worker *helper = execution->call->worker;
+    const struct replay *replay = helper->replay;
+    call_command(execution, argv, argc, reply);
+    const struct footprint now = measure(execution);
+    uint64_t total =
+        growth(execution->first.writes + execution->first.lists, now.writes + now.lists);
+    if (replay != NULL) {
+        total +=
+            buf_size(&replay->replies) + buf_size(&replay->wanted) + buf_size(&replay->messages);
+    }
+    if (total > FOOTPRINT_MAX) {
+        execution->too_large = helper->headroom.refused = true;
+        return;
+    }
+    const uint64_t written = growth(execution->last.writes, now.writes);
+    (void)make_room(execution, growth(execution->last.lists, now.lists) +
+                                   (written < SMALL_WRITE_SIZE ? written : SMALL_WRITE_SIZE));
+    execution->last = now;
+}
+
 static bool knows_command(void *context, const struct bytes *argv, size_t argc)
 {
     return find_command(context, argv, argc) != NULL;
@@ -409,7 +466,7 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
     const char *name = execution->script->name;
     if (call->worker->headroom.refused) {
         go_back(execution);
-        reply_error(call->reply, HEADROOM_ERROR);
+        reply_error(call->reply, "%s", execution->too_large ? FOOTPRINT_ERROR : HEADROOM_ERROR);
         return SCRIPT_REPLIED;
     }
     if (execution->wants_key) {
@@ -537,7 +594,7 @@ static enum script_result run_as(const struct script_access *access, struct call
     }
     struct keyspace *keys = call->keys;
     const struct engine_host host = {.context = &execution,
-                                     .call = call_command,
+                                     .call = briefly ? call_command : call_and_measure,
                                      .must_stop = must_stop,
                                      .make_room = briefly ? NULL : make_room,
                                      .log = write_log,
@@ -553,6 +610,9 @@ static enum script_result run_as(const struct script_access *access, struct call
     execution.ends_us = briefly ? clock_monotonic_us() + TIME_US : 0;
     execution.run = begin_run(&execution);
     begin_keys(&execution);
+    if (!briefly) {
+        execution.first = execution.last = measure(&execution);
+    }
     const size_t messages = buf_size(&call->worker->messages);
     const enum engine_result result =
         engine_run(own->engine, execution.script, &arguments, &host, call->reply);

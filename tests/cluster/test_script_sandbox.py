@@ -74,3 +74,17 @@ def test_many_similar_texts_are_read(cluster):
     script = ("local seen, count = {}, 0 for _, text in ipairs(redis.call('lrange', KEYS[1], 0, -1)) do "
               "count = count + (seen[text] and 0 or 1) seen[text] = true end return count")
     assert client.eval(script, 1, "similar") == 20000
+
+
+@pytest.mark.parametrize("commands", [
+    "redis.call('publish', 'channel', long)",
+    "redis.call('get', '{a}1' .. long) redis.call('get', '{a}2' .. long)",
+    "redis.call('rpush', '{a}list', long) redis.call('lpop', '{a}list')",
+    "redis.call('get', '{b}other') while true do redis.call('echo', long) end",
+], ids=["messages", "keys", "effects", "replies"])
+def test_a_loop_of_commands_ends_when_memory_is_full(new_cluster, commands):
+    cluster = new_cluster(2, ["--memory", "64mb"])
+    script = f"local long = ('x'):rep(1e5) redis.call('set', KEYS[1], 1) while true do {commands} end"
+    client = cluster[0].client(socket_timeout=60)
+    assert "not allowed when used memory" in error_of(client.eval, script, 1, "{a}")
+    assert client.exists("{a}", "{a}list") == 0
