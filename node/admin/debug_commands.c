@@ -7,6 +7,7 @@
 #include "node/resp/escape.h"
 
 #include <stdio.h>
+#include <time.h>
 
 #define TEXT_SIZE_MAX 200  /* of a client's text in the log or in an error */
 #define DUMP_FRAME_SIZE 11 /* type, version and checksum around the value in a dump of Redis */
@@ -43,17 +44,20 @@ void debug_segfault_command(struct call *call)
     signals_crash(CRASH_SEGFAULT);
 }
 
-/* DEBUG CRASH key [ABORT | OVERFLOW] [HELPER]: travels like a write, and crashes where that would
- * be executed. */
+/* DEBUG CRASH key [ABORT | OVERFLOW | HANG] [HELPER]: travels like a write, and crashes where that
+ * would be executed. */
 void debug_crash_command(struct call *call)
 {
     enum crash_kind kind = CRASH_SEGFAULT;
+    bool hangs = false;
     bool on_helper = false;
     for (size_t i = 3; i < call->argc; i++) {
         if (call_argument_is(call, i, "abort")) {
             kind = CRASH_ABORT;
         } else if (call_argument_is(call, i, "overflow")) {
             kind = CRASH_STACK_OVERFLOW;
+        } else if (call_argument_is(call, i, "hang")) {
+            hangs = true;
         } else if (call_argument_is(call, i, "helper")) {
             on_helper = true;
         } else {
@@ -61,9 +65,15 @@ void debug_crash_command(struct call *call)
             return;
         }
     }
-    if (!on_helper || !call_defer(call, UINT64_MAX)) {
-        signals_crash(kind);
+    if (on_helper && call_defer(call, UINT64_MAX)) {
+        return;
     }
+    if (hangs) {
+        for (;;) {
+            nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+        }
+    }
+    signals_crash(kind);
 }
 
 /* The address of the value is not given away. The idle time is -1 if the policy keeps none. */

@@ -52,17 +52,34 @@ static struct request_origin origin_of(const struct activity *activity)
     return origin;
 }
 
+static bool is_worth_naming(const struct node *node, struct request_origin origin)
+{
+    return (origin.peer != NULL || origin.id != 0) &&
+           node_feature_level(node) >= LEVEL_CRASH_NOTICE;
+}
+
+static void on_traced(void *context)
+{
+    const struct node *node = context;
+    struct crash_notice *notice = &node->control->crash_notice;
+    const struct worker *worker = own_worker(node);
+    if (worker != NULL && !worker->is_helper && !atomic_load(&notice->has_stuck_origin)) {
+        notice->stuck_origin = origin_of(&worker->activity);
+        atomic_store(&notice->has_stuck_origin, true);
+    }
+}
+
 static void on_crash(void *context, bool own_fault)
 {
     struct node *node = context;
     struct crash_notice *notice = &node->control->crash_notice;
     const struct worker *worker = own_worker(node);
     atomic_store(&node->lease_until_ms, 0); /* the other threads must not answer any more */
-    if (!own_fault || worker == NULL || node_feature_level(node) < LEVEL_CRASH_NOTICE) {
+    if (!own_fault || worker == NULL) {
         return;
     }
     notice->origin = origin_of(&worker->activity);
-    if (notice->origin.peer == NULL && notice->origin.id == 0) {
+    if (!is_worth_naming(node, notice->origin)) {
         return;
     }
     atomic_store(&notice->stage, CRASH_POSTED);
@@ -75,8 +92,11 @@ static void on_crash(void *context, bool own_fault)
 
 struct signal_hooks crash_notice_hooks(struct node *node)
 {
-    return (struct signal_hooks){
-        .log = &node->log, .context = node, .describe = describe, .crashed = on_crash};
+    return (struct signal_hooks){.log = &node->log,
+                                 .context = node,
+                                 .describe = describe,
+                                 .traced = on_traced,
+                                 .crashed = on_crash};
 }
 
 /* ---- on the control thread ---- */
@@ -84,14 +104,14 @@ struct signal_hooks crash_notice_hooks(struct node *node)
 static void on_reply(struct control *control, struct bytes bulk)
 {
     (void)bulk;
-    if (--control->crash_notice.awaited == 0) {
-        atomic_store(&control->crash_notice.stage, CRASH_TOLD);
+    struct crash_notice *notice = &control->crash_notice;
+    if (--notice->awaited == 0 && atomic_load(&notice->stage) == CRASH_SENDING) {
+        atomic_store(&notice->stage, CRASH_TOLD);
     }
 }
 
-static void tell(struct control *control, struct peer *peer)
+static void tell(struct control *control, struct peer *peer, const struct request_origin *origin)
 {
-    const struct request_origin *origin = &control->crash_notice.origin;
     char number[NUMBER_INT64_SIZE];
     char self[NODE_ID_TEXT_SIZE];
     node_id_format(&control->node->id, self);
@@ -103,15 +123,19 @@ static void tell(struct control *control, struct peer *peer)
     control_request_send(control, peer, sizeof(argv) / sizeof(argv[0]), argv, on_reply);
 }
 
-static void tell_all(struct control *control)
+static void name_request(struct control *control, const struct request_origin *origin)
 {
+    if (origin->peer != NULL) {
+        tell(control, origin->peer, origin);
+        return;
+    }
     struct node *node = control->node;
     const struct view *view = node_view(node);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *member = &view->nodes[i];
         struct peer *peer = peers_find(node->peers, &member->id);
         if (peer != NULL && member->status != NODE_DOWN && !node_id_equal(&member->id, &node->id)) {
-            tell(control, peer);
+            tell(control, peer, origin);
         }
     }
     view_release(view);
@@ -128,14 +152,21 @@ bool crash_notice_send(struct control *control)
     ev_timer_stop(control->loop, &control->tick);
     ev_io_stop(control->loop, &control->udp_reader);
     atomic_store(&control->node->lease_until_ms, 0); /* it may have been renewed since the crash */
-    notice->awaited = 1;                             /* until all are sent */
-    if (notice->origin.peer != NULL) {
-        tell(control, notice->origin.peer);
-    } else {
-        tell_all(control);
-    }
+    notice->awaited++;                               /* until all are sent */
+    name_request(control, &notice->origin);
     on_reply(control, (struct bytes){NULL, 0});
     return true;
+}
+
+void crash_notice_send_stuck(struct control *control)
+{
+    struct crash_notice *notice = &control->crash_notice;
+    if (atomic_load(&notice->has_stuck_origin)) {
+        if (is_worth_naming(control->node, notice->stuck_origin)) {
+            name_request(control, &notice->stuck_origin);
+        }
+        atomic_store(&notice->has_stuck_origin, false);
+    }
 }
 
 /* ---- at the other nodes ---- */
@@ -159,8 +190,8 @@ void torc_crashed_command(struct call *call)
     } else {
         fingerprint_ban(node, number);
     }
-    log_warning(&node->log, "node %02x%02x%02x%02x has crashed in a request, which is not %s again",
-                id.bytes[0], id.bytes[1], id.bytes[2], id.bytes[3],
-                is_request ? "sent" : "executed");
+    log_warning(
+        &node->log, "node %02x%02x%02x%02x crashed or is stuck in a request, which is not %s again",
+        id.bytes[0], id.bytes[1], id.bytes[2], id.bytes[3], is_request ? "sent" : "executed");
     reply_ok(call->reply);
 }

@@ -5,6 +5,8 @@
  *
  *      a peer's request      to that peer, which does not send it again
  *      a client's request    to all peers, which refuse it once: see requests/fingerprint.h
+ *
+ * The same goes for a request in which a worker is stuck.
  */
 #ifndef TORC_NODE_CONTROL_CRASH_NOTICE_H
 #define TORC_NODE_CONTROL_CRASH_NOTICE_H
@@ -28,7 +30,10 @@ enum crash_stage {
 struct crash_notice {
     _Atomic int stage;            /* any thread; enum crash_stage */
     struct request_origin origin; /* the crashed thread, then the control thread */
-    unsigned awaited;             /* control thread; replies */
+    _Atomic bool has_stuck_origin;
+    struct request_origin
+        stuck_origin; /* the worker while that is false, else the control thread */
+    unsigned awaited; /* control thread; replies */
 };
 
 /* For signals_catch_crashes. The node's workers and its control exist. */
@@ -36,5 +41,8 @@ struct signal_hooks crash_notice_hooks(struct node *node);
 /* Control thread, when it is woken. True: the process has crashed, and this thread must do nothing
  * else any more. */
 bool crash_notice_send(struct control *control);
+/* Control thread, after signals_log_backtrace of a stuck worker. Names its request, if it has one.
+ */
+void crash_notice_send_stuck(struct control *control);
 
 #endif

@@ -9,6 +9,7 @@
 
 #define WORKER_PERIOD_MS 300 /* a control thread that rests ticks every 260 ms */
 #define STUCK_PERIOD_MS 20   /* between two looks while a worker is stuck */
+#define NOTICE_LIMIT_MS 200
 #define HELPER_LIMIT_MS 60000
 
 static uint64_t limit_ms(const struct node *node)
@@ -46,8 +47,7 @@ static void look_at_worker(const struct worker *worker, struct stall *stall, uin
                                     .limit_ms = limit_ms(node)};
     const enum stall_change change = stall_judge(stall, &look);
     if (change == STALL_BEGAN) {
-        atomic_store(&node->lease_until_ms, 0);
-        atomic_store(&node->control->watchdog.worker_stuck, true);
+        atomic_store(&node->control->watchdog.worker_stuck, true); /* the log may block */
         atomic_fetch_add(&node->control->watchdog.times_stuck, 1);
         const struct command *command = atomic_load(&worker->activity.command);
         log_error(&node->log,
@@ -56,6 +56,8 @@ static void look_at_worker(const struct worker *worker, struct stall *stall, uin
                   worker->index, command == NULL ? "" : " in ",
                   command == NULL ? "" : command->name, (unsigned long long)stall->still_ms);
         signals_log_backtrace(worker->thread);
+        crash_notice_send_stuck(node->control);
+        node->control->watchdog.stand_still_ms = clock_monotonic_ms() + NOTICE_LIMIT_MS;
     } else if (change == STALL_ENDED) {
         log_warning(&node->log, "worker %u makes progress again", worker->index);
     }
@@ -82,14 +84,20 @@ static bool look_at_threads(struct control *control)
 
 void watchdog_watch_workers(struct control *control)
 {
-    if (!look_at_threads(control)) {
+    struct watchdog *watchdog = &control->watchdog;
+    bool stuck = look_at_threads(control);
+    if (stuck && control->crash_notice.awaited > 0 &&
+        clock_monotonic_ms() < watchdog->stand_still_ms) {
+        node_wake_control(control->node); /* ends its rest, so that the next tick comes soon */
         return;
     }
-    do {
+    while (stuck) {
+        atomic_store(&control->node->lease_until_ms, 0);
         nanosleep(&(struct timespec){.tv_nsec = STUCK_PERIOD_MS * 1000000L}, NULL);
-    } while (look_at_threads(control));
-    ev_now_update(control->loop);
-    atomic_store(&control->watchdog.worker_stuck, false);
+        ev_now_update(control->loop);
+        stuck = look_at_threads(control);
+    }
+    atomic_store(&watchdog->worker_stuck, false);
 }
 
 void watchdog_watch_control(struct control *control)

@@ -30,10 +30,12 @@ struct watchdog {
     _Atomic uint64_t times_stuck;
 
     struct stall threads[WORKERS_MAX + HELPERS]; /* control thread */
-    struct stall control;                        /* signal thread */
+    uint64_t stand_still_ms; /* control thread; when it stops waiting for crash_notice_send_stuck */
+    struct stall control;    /* signal thread */
 };
 
-/* Control thread, in each tick. Does not return while a worker is stuck. */
+/* Control thread, in each tick. While a worker is stuck, it returns only until the peers know
+ * of the request in which that is. */
 void watchdog_watch_workers(struct control *control);
 /* Signal thread, every WATCHDOG_CONTROL_PERIOD_MS. It takes no lock. */
 void watchdog_watch_control(struct control *control);

@@ -91,6 +91,7 @@ static void on_backtrace(int number)
 {
     (void)number;
     const int saved = errno;
+    handlers.hooks.traced(handlers.hooks.context);
     log_thread("no progress", "");
     atomic_fetch_add(&handlers.backtraces, 1);
     errno = saved;

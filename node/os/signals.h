@@ -36,12 +36,14 @@ struct thread_report {
     const char *command; /* NULL = none */
 };
 
-/* Both functions run in a signal handler, on the interrupted thread. They may make only
+/* The functions run in a signal handler, on the interrupted thread. They may make only
  * async-signal-safe calls. */
 struct signal_hooks {
     const struct log *log;
     void *context;
     struct thread_report (*describe)(void *context);
+    /* signals_log_backtrace has interrupted it. */
+    void (*traced)(void *context);
     /* The process dies when this returns. `own_fault`: no other process has sent the signal. */
     void (*crashed)(void *context, bool own_fault);
 };

@@ -14,8 +14,9 @@
 #include <stdint.h>
 
 #define CRASHED_ERROR                                                                              \
-    "CRASHED a node crashed while it executed this request. It is not executed again, and may or " \
-    "may not have taken effect"
+    "CRASHED a node crashed or got stuck in this request. It is not executed again, and may or "   \
+    "may "                                                                                         \
+    "not have taken effect"
 
 /* True for named writes, and for what comes through the direct port. */
 bool fingerprint_is_wanted(const struct execution *execution);

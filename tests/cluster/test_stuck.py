@@ -49,6 +49,19 @@ def test_others_take_over_from_a_stuck_worker_and_the_node_comes_back(new_cluste
     assert ") debug_sleep_command\n" in log
 
 
+def test_the_request_in_which_a_worker_is_stuck_is_not_sent_to_the_next_node(new_cluster):
+    cluster = new_cluster(3, [*fast_arguments(), *WATCHFUL])
+    sender, victim, third = cluster.nodes
+    table = cluster.primaries()
+    key = key_for(lambda slot: table[slot] is victim)
+    with sender.raw() as raw:
+        raw.send(encode("DEBUG", "CRASH", key, "HANG") + encode("INCR", key))
+        replies = raw.reply(), raw.reply()
+    victim.kill()
+    assert str(replies[0]).startswith("CRASHED ") and replies[1] == 1
+    assert times_stuck(sender) == times_stuck(third) == 0
+
+
 def test_a_node_that_rests_is_busy_or_was_stopped_is_not_stuck(new_cluster):
     node = new_cluster(1, ["--threads", 1, *WATCHFUL, "--busy-reply-threshold", 0])[0]
     with node.raw() as script, node.raw() as busy:
