@@ -108,3 +108,5 @@ if(NOT TORC_SANITIZE)
   add_test(NAME sim/cluster_variants
            COMMAND sim_cluster --table 1500 ${CMAKE_CURRENT_SOURCE_DIR}/variants.txt)
 endif()
+
+add_subdirectory(real)

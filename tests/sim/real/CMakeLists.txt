@@ -1,0 +1,28 @@
+# The simulator of real nodes: docs/simulator.md. The node's sources are built a second time, with 64
+# slots, so that a view costs little, and with helpers that take over after little work.
+set(top ${PROJECT_SOURCE_DIR})
+file(GLOB node_sources CONFIGURE_DEPENDS ${top}/ring/*.c ${top}/replication/*.c ${top}/node/*.c
+     ${top}/node/*/*.c)
+list(REMOVE_ITEM node_sources ${top}/node/main.c)
+add_library(torc_sim_node STATIC ${node_sources})
+target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER_UNIT=32
+                           CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u)
+target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)
+# All that the node links but libev, which event_loop.c replaces.
+pkg_check_modules(NODE_LIBRARIES REQUIRED IMPORTED_TARGET liburing libmicrohttpd)
+target_link_libraries(torc_sim_node PUBLIC torc_base PkgConfig::NODE_LIBRARIES Lua
+                      PkgConfig::HIREDIS PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::XXHASH m)
+
+file(GLOB sources CONFIGURE_DEPENDS *.c)
+add_executable(sim_real ${sources})
+target_link_libraries(sim_real PRIVATE torc_sim_node)
+target_compile_options(sim_real PRIVATE -O1)
+target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
+
+# The linker sends calls of each function that is defined with REPLACE to that definition.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS host.c network.c system.c threads.c)
+foreach(source host.c network.c system.c threads.c)
+  file(STRINGS ${source} lines REGEX "^REPLACE\\(")
+  list(TRANSFORM lines REPLACE "^REPLACE\\([^,]+, ([A-Za-z0-9_]+),.*" "-Wl,--wrap=\\1")
+  target_link_options(sim_real PRIVATE ${lines})
+endforeach()

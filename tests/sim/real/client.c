@@ -1,0 +1,356 @@
+#include "tests/sim/real/client.h"
+
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/scenario.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define REPLY_LIMIT (15 * SECOND) /* longer than all faults of a run and the healing after them */
+#define CONNECT_LIMIT (100 * MS)
+#define REQUEST_SIZE_MAX 4096
+#define READ_SIZE (64u * 1024)
+#define TRACED_SIZE_MAX 300
+
+/* ---- requests ---- */
+
+static void append_argument(struct buf *out, const char *text, size_t size)
+{
+    const size_t padding = size > 0 && text[0] == '#' ? strtoul(text + 1, NULL, 10) : 0;
+    buf_append_format(out, "$%zu\r\n", padding > 0 ? padding : size);
+    if (padding > 0 && buf_reserve(out, padding) == 0) {
+        memset(buf_tail(out), 'x', padding);
+        buf_commit(out, padding);
+    } else {
+        buf_append(out, text, size);
+    }
+    buf_append_text(out, "\r\n");
+}
+
+void client_queue(struct client *client, const char *format, ...)
+{
+    char line[REQUEST_SIZE_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    const int size = vsnprintf(line, sizeof(line), format, arguments);
+    va_end(arguments);
+    assert(size > 0 && (size_t)size < sizeof(line));
+
+    struct buf body = {0};
+    char shown[REQUEST_SIZE_MAX] = "";
+    unsigned count = 0;
+    for (const char *at = line; *at != '\0'; at += strspn(at, " "), count++) {
+        const bool quoted = *at == '`';
+        const size_t length = strcspn(at + quoted, quoted ? "`" : " ");
+        append_argument(&body, at + quoted, length);
+        if (world_is_tracing()) {
+            APPEND(shown, " %.*s", quoted ? 24 : (int)length, at);
+        }
+        at += length + (quoted ? 2 : 0);
+    }
+    trace("%s -> %s:%s", client->name, client->host->name, shown);
+    buf_append_format(&client->out, "*%u\r\n", count);
+    buf_append(&client->out, buf_head(&body), buf_size(&body));
+    buf_deinit(&body);
+}
+
+/* ---- replies ---- */
+
+static void set_text(struct reply *reply, const char *text, size_t size)
+{
+    char *copy = world_allocate(size + 1);
+    memcpy(copy, text, size);
+    reply->text = copy;
+    reply->number = strtoll(copy, NULL, 10);
+}
+
+/* Returns where the reply ends; NULL if it is not complete. With `reply` NULL it only looks. */
+static const char *parse(const char *at, const char *end, struct reply *reply)
+{
+    const char *line_end = at == end ? NULL : memchr(at, '\n', (size_t)(end - at));
+    if (line_end == NULL) {
+        return NULL;
+    }
+    if (*at == '\0' || strchr("+-:,#_$=*%~>", *at) == NULL || line_end[-1] != '\r') {
+        fail("protocol", "a reply begins with '%.*s'", (int)(line_end - at), at);
+    }
+    const char *next = line_end + 1;
+    const bool is_bulk = *at == '$' || *at == '=';
+    const bool is_list = strchr("*%~>", *at) != NULL;
+    const long size = is_bulk || is_list ? strtol(at + 1, NULL, 10) * (*at == '%' ? 2 : 1) : 0;
+    if (reply != NULL) {
+        *reply = (struct reply){.type = *at == '_' || size < 0 ? REPLY_NIL
+                                        : *at == '>'           ? REPLY_PUSH
+                                        : is_list              ? REPLY_LIST
+                                        : *at == ':'           ? REPLY_NUMBER
+                                        : *at == '-'           ? REPLY_FAILURE
+                                                               : REPLY_TEXT,
+                                .text = ""};
+        if (is_list && size > 0) {
+            reply->count = (size_t)size;
+            reply->items = world_allocate(reply->count * sizeof(*reply));
+        } else if (!is_list && size >= 0) {
+            set_text(reply, is_bulk ? next : at + 1, (size_t)(is_bulk ? size : line_end - at - 2));
+        }
+    }
+    if (is_bulk && size >= 0) {
+        return end - next < size + 2 ? NULL : next + size + 2;
+    }
+    for (long i = 0; i < size && next != NULL; i++) {
+        next = parse(next, end, reply == NULL ? NULL : &reply->items[i]);
+    }
+    return next;
+}
+
+static void trace_reply(const struct client *client, size_t size)
+{
+    char shown[TRACED_SIZE_MAX] = "";
+    for (size_t i = 0, used = 0; i < size && used + 1 < sizeof(shown); i++) {
+        const char byte = buf_head(&client->in)[i];
+        if (byte != '\r') {
+            shown[used++] = byte < ' ' ? ' ' : byte;
+        }
+    }
+    trace("%s <- %s", client->name, shown);
+}
+
+/* The next reply that has arrived, after the pushes before it; or NULL. */
+static const struct reply *take_reply(struct client *client)
+{
+    struct buf *in = &client->in;
+    while (parse(buf_head(in), buf_tail(in), NULL) != NULL) {
+        struct reply *reply = world_allocate(sizeof(*reply));
+        const size_t size = (size_t)(parse(buf_head(in), buf_tail(in), reply) - buf_head(in));
+        if (world_is_tracing()) {
+            trace_reply(client, size);
+        }
+        buf_consume(in, size);
+        if (reply->type != REPLY_PUSH) {
+            return reply;
+        }
+        if (client->on_push == NULL) {
+            fail("protocol", "%s gets a push that it has not asked for", client->name);
+        }
+        client->on_push(client, reply);
+    }
+    return NULL;
+}
+
+/* Sends and receives what it can. Otherwise it waits, at most until `deadline`. */
+static void exchange(struct client *client, uint64_t deadline)
+{
+    if (buf_size(&client->out) > 0) {
+        const ssize_t sent =
+            socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+        buf_consume(&client->out, sent < 0 ? 0 : (size_t)sent);
+    }
+    char data[READ_SIZE];
+    const ssize_t got = socket_receive(client->fd, data, sizeof(data));
+    if (got > 0) {
+        buf_append(&client->in, data, (size_t)got);
+    } else if (got < 0 && errno == EAGAIN) {
+        fiber_wait(deadline - world_now());
+    } else {
+        trace("%s has lost its connection", client->name);
+        if (scenario.is_calm) {
+            fail("errors", "%s loses its connection, with no fault", client->name);
+        }
+        client_close(client);
+    }
+}
+
+/* As a program that is killed: with its request under way, or half sent. */
+static void vanish(struct client *client)
+{
+    trace("%s vanishes", client->name);
+    const size_t size = buf_size(&client->out);
+    (void)socket_send(client->fd, buf_head(&client->out), chance(0.8) ? size : draw(1, size));
+    fiber_sleep(draw(0, 2 * MS));
+    client_close(client);
+}
+
+const struct reply *client_read(struct client *client)
+{
+    const uint64_t began = world_now();
+    if (client->fd != 0 && buf_size(&client->out) > 0 && !client->is_steady &&
+        scenario.phase == PHASE_LOAD && chance(scenario.vanishing)) {
+        vanish(client);
+    }
+    while (client->fd != 0) {
+        const struct reply *reply = take_reply(client);
+        if (reply != NULL) {
+            return reply;
+        }
+        if (world_now() >= began + REPLY_LIMIT) {
+            fail("requests end", "%s has waited for %s since %.3f ms", client->name,
+                 client->host->name, (double)began / MS);
+        }
+        exchange(client, began + REPLY_LIMIT);
+    }
+    buf_reset(&client->out, 0);
+    return NULL;
+}
+
+void client_listen(struct client *client, uint64_t time)
+{
+    const uint64_t deadline = world_now() + time;
+    while (client->fd != 0) {
+        if (take_reply(client) != NULL) {
+            fail("protocol", "%s gets a reply to nothing", client->name);
+        }
+        if (world_now() >= deadline) {
+            return;
+        }
+        exchange(client, deadline);
+    }
+}
+
+/* ---- connections ---- */
+
+void client_close(struct client *client)
+{
+    if (client->fd != 0) {
+        socket_close(client->fd);
+    }
+    client->fd = 0;
+    buf_reset(&client->in, 0);
+    buf_reset(&client->out, 0);
+}
+
+bool client_connect_to(struct client *client, struct host *host)
+{
+    static unsigned connections;
+    if (client->fd != 0 && client->host == host) {
+        return true;
+    }
+    client_close(client);
+    client->fiber = fiber_self();
+    client->host = host;
+    client->connection = ++connections;
+    client->fd = socket_create(false);
+    socket_wakes(client->fd, &client->fiber);
+    socket_connect(client->fd, host, CLIENT_PORT);
+    for (uint64_t deadline = world_now() + CONNECT_LIMIT;
+         !socket_is_writable(client->fd) && world_now() < deadline;) {
+        fiber_wait(deadline - world_now());
+    }
+    if (!socket_is_writable(client->fd) || socket_is_readable(client->fd)) {
+        client_close(client);
+        return false;
+    }
+    bool greeted = true;
+    if (client->needs_resp3 || chance(0.5)) {
+        greeted = outcome_of(client, client_call(client, "HELLO 3")) == OUTCOME_DONE;
+    }
+    if (greeted && scenario.database != 0) {
+        const struct reply *reply = client_call(client, "SELECT %u", scenario.database);
+        greeted = outcome_of(client, reply) == OUTCOME_DONE;
+    }
+    if (!greeted) {
+        client_close(client);
+    }
+    return greeted;
+}
+
+bool client_connect(struct client *client)
+{
+    if (client->fd != 0) {
+        return false;
+    }
+    const uint64_t began = world_now();
+    while (!client_connect_to(client, scenario_any_host())) {
+        if (world_now() > began + REPLY_LIMIT) {
+            fail("healing", "%s finds no node", client->name);
+        }
+        fiber_sleep(draw(MS, 20 * MS));
+    }
+    return true;
+}
+
+/* ---- outcomes ---- */
+
+static bool begins(const struct reply *reply, const char *prefix)
+{
+    return strncmp(reply->text, prefix, strlen(prefix)) == 0;
+}
+
+static bool an_allocation_may_have_failed(const struct reply *reply)
+{
+    return scenario.allocations_fail &&
+           (begins(reply, "OOM") || strstr(reply->text, "memory") != NULL);
+}
+
+enum outcome outcome_of(const struct client *client, const struct reply *reply)
+{
+    if (reply == NULL) {
+        return OUTCOME_UNKNOWN;
+    }
+    for (size_t i = 0; i < reply->count; i++) {
+        if (an_allocation_may_have_failed(&reply->items[i])) {
+            return OUTCOME_PARTIAL;
+        }
+        if (reply->items[i].type == REPLY_FAILURE) {
+            fail("errors", "%s gets, within a reply: %s", client->name, reply->items[i].text);
+        }
+    }
+    if (reply->type != REPLY_FAILURE) {
+        return OUTCOME_DONE;
+    }
+    if (an_allocation_may_have_failed(reply)) {
+        return OUTCOME_PARTIAL;
+    }
+    if (begins(reply, "EXECABORT") || (begins(reply, "OOM") && scenario.memory_is_limited)) {
+        return OUTCOME_REFUSED;
+    }
+    if (!scenario.is_calm && begins(reply, "UNCERTAIN")) {
+        return OUTCOME_UNKNOWN;
+    }
+    if (scenario.is_calm ||
+        !(begins(reply, "CLUSTERDOWN") || begins(reply, "TRYAGAIN") || begins(reply, "BUSY"))) {
+        fail("errors", "%s gets: %s", client->name, reply->text);
+    }
+    return OUTCOME_REFUSED;
+}
+
+const struct reply *client_read_exec(struct client *client, size_t count)
+{
+    bool refused = false;
+    for (size_t i = 0; i <= count; i++) {
+        const struct reply *reply = client_read(client);
+        if (reply != NULL && reply->type == REPLY_FAILURE && i == 0) {
+            (void)outcome_of(client, reply);
+            client_close(client); /* the commands run one by one */
+            static const struct reply partial = {.type = REPLY_FAILURE, .text = "OOM in MULTI"};
+            return &partial;
+        }
+        refused = refused || (reply != NULL && reply->type == REPLY_FAILURE);
+    }
+    const struct reply *reply = client_read(client);
+    if (refused && reply != NULL && reply->type != REPLY_FAILURE) {
+        fail("transactions", "%s: a command was refused in MULTI, and EXEC is not", client->name);
+    }
+    return reply;
+}
+
+struct span span_begin(void)
+{
+    return (struct span){.began = world_now(), .ended = NEVER};
+}
+
+bool span_end(struct span *span, const struct client *client, const struct reply *reply)
+{
+    span->outcome = outcome_of(client, reply);
+    if (span->outcome == OUTCOME_DONE || span->outcome == OUTCOME_REFUSED) {
+        span->ended = world_now();
+    }
+    return span->outcome == OUTCOME_DONE;
+}
+
+bool span_precedes(const struct span *a, const struct span *b)
+{
+    return a->outcome == OUTCOME_DONE && a->ended <= b->began;
+}

@@ -1,0 +1,112 @@
+/* Keys that expire while transactions look at them. A transaction has one clock: whatever it waits
+ * for, a key lives through all of it or not at all, as its TIME says. */
+#include "tests/sim/real/lists.h"
+
+#define LOOKS 6
+
+/* Looks at two keys that expire, and in between at a list that others often lock. If the first key
+ * lives, it is counted up, as by a rate limiter. */
+#define SCRIPT                                                                                     \
+    "`local began, first = redis.call('time'), redis.call('pttl', ARGV[1]) "                       \
+    "local length = redis.call('llen', ARGV[3]) "                                                  \
+    "if first >= 0 and length >= 0 then redis.call('incr', ARGV[1]) end "                          \
+    "return {began, first, length, redis.call('pttl', ARGV[2]), redis.call('pttl', ARGV[1]), "     \
+    "redis.call('time')}`"
+
+struct timed_key {
+    unsigned number;
+    int64_t expires_ms;
+};
+
+static int64_t true_ms(uint64_t time)
+{
+    return (int64_t)(WALL_CLOCK_START_MS + time / MS);
+}
+
+static int64_t time_ms(const struct reply *time)
+{
+    return time->items[0].number * 1000 + time->items[1].number / 1000;
+}
+
+static void check_ttl(const struct timed_key *key, int64_t ttl, int64_t now_ms)
+{
+    const bool may_be_evicted = scenario.memory_is_limited;
+    const int64_t latest_ms = true_ms(world_now() + scenario.wall_skew_max);
+    if (ttl == -2 ? key->expires_ms > latest_ms && !may_be_evicted
+                  : ttl != key->expires_ms - now_ms) {
+        fail("expiry", "timed:%u expires at %lld, and its PTTL at %lld is %lld", key->number,
+             (long long)key->expires_ms, (long long)now_ms, (long long)ttl);
+    }
+}
+
+static void check_looks(const struct timed_key *keys, const struct span *span,
+                        const struct reply *looks)
+{
+    const int64_t now_ms = time_ms(&looks[0]);
+    if (now_ms != time_ms(&looks[5]) || looks[1].number != looks[4].number) {
+        fail("expiry", "time passes within a transaction on timed:%u", keys[0].number);
+    }
+    if (now_ms > true_ms(span->ended + scenario.wall_skew_max)) {
+        fail("expiry", "TIME is ahead in a transaction on timed:%u", keys[0].number);
+    }
+    check_ttl(&keys[0], looks[1].number, now_ms);
+    check_ttl(&keys[1], looks[3].number, now_ms);
+    for (size_t i = 0; i < 2; i++) {
+        if (looks[1 + 2 * i].number >= 0 && keys[i].expires_ms < true_ms(span->began)) {
+            fail("expiry", "timed:%u is read after it has expired", keys[i].number);
+        }
+    }
+}
+
+static const struct reply *look(struct client *client, const struct timed_key *keys)
+{
+    const char *list = list_key(draw_index(3));
+    const unsigned first = keys[0].number;
+    const unsigned second = keys[1].number;
+    if (chance(0.6)) {
+        return client_call(client, "EVAL " SCRIPT " 1 timed:%u timed:%u timed:%u %s", first, first,
+                           second, list);
+    }
+    client_queue(client, "MULTI");
+    client_queue(client, "TIME");
+    client_queue(client, "PTTL timed:%u", first);
+    client_queue(client, "LLEN %s", list);
+    client_queue(client, "PTTL timed:%u", second);
+    client_queue(client, "PTTL timed:%u", first);
+    client_queue(client, "TIME");
+    client_queue(client, "EXEC");
+    return client_read_exec(client, LOOKS);
+}
+
+static void step(struct client *client)
+{
+    static unsigned key_count;
+    struct timed_key keys[2];
+    const int64_t expires_ms = true_ms(world_now()) + (int64_t)draw(1, chance(0.7) ? 8 : 200);
+    for (size_t i = 0; i < COUNT_OF(keys); i++) {
+        keys[i] = (struct timed_key){++key_count, expires_ms + (int64_t)draw(0, 2)};
+        const struct reply *reply = client_call(client, "SET timed:%u 5 PXAT %lld", keys[i].number,
+                                                (long long)keys[i].expires_ms);
+        if (outcome_of(client, reply) != OUTCOME_DONE) {
+            return;
+        }
+    }
+    for (uint64_t count = draw(1, 2); count > 0; count--) {
+        struct span span = span_begin();
+        const struct reply *reply = look(client, keys);
+        if (span_end(&span, client, reply)) {
+            if (reply->count != LOOKS) {
+                fail("protocol", "%s gets %zu replies", client->name, reply->count);
+            }
+            check_looks(keys, &span, reply->items);
+        }
+    }
+}
+
+static void start(struct client *client)
+{
+    (void)client;
+    scenario_add_client("limiter", step);
+}
+
+const struct workload expiry_workload = {"expiry", 0.3, start, NULL};

@@ -1,0 +1,236 @@
+#include "tests/sim/real/faults.h"
+
+#include "node/core/node.h"
+#include "ring/view.h"
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/scenario.h"
+
+#include <string.h>
+
+#define FAULTS_MAX 5
+#define LEAVE_LIMIT (40 * SECOND) /* more than --leave-timeout */
+
+static unsigned under_way;
+static uint64_t last_ended;
+
+/* Often shorter than a lease, often long enough for a failover. */
+static uint64_t duration(void)
+{
+    return chance(0.4) ? draw(MS, LEASE) : draw(LEASE, 3 * LEASE);
+}
+
+static struct host *other_than(const struct host *host)
+{
+    return host_at((host->index + 1 + draw_index(scenario.node_count - 1)) % scenario.node_count);
+}
+
+/* True if this is the only fault, and all nodes agree that all are up. */
+static bool may_lose_a_node(void)
+{
+    bool whole = under_way == 1 && (last_ended == 0 || world_now() > last_ended + LEASE);
+    for (unsigned i = 0; i < scenario.node_count && whole; i++) {
+        const struct view *view = host_runs(host_at(i)) ? host_at(i)->node->view : NULL;
+        whole = view != NULL && view->node_count == scenario.node_count && !view->changing &&
+                view->epoch == host_at(0)->node->view->epoch;
+        for (size_t j = 0; whole && j < view->node_count; j++) {
+            whole = view->nodes[j].status == NODE_UP;
+        }
+        whole = whole && view->nodes[view_find(view, &host_at(i)->node->id)].incarnation ==
+                             host_at(i)->node->incarnation;
+    }
+    return whole;
+}
+
+/* ---- processes ---- */
+
+static void crash(struct host *host)
+{
+    const bool power_lost = chance(0.4);
+    trace("fault: %s %s", host->name, power_lost ? "loses power" : "is killed");
+    host_kill(host, power_lost);
+    fiber_sleep(duration());
+    scenario_start_node(host);
+}
+
+static void stop_in_order(struct host *host)
+{
+    host_ask_to_stop(host);
+    for (uint64_t began = world_now(); host_runs(host); fiber_sleep(10 * MS)) {
+        if (world_now() > began + LEAVE_LIMIT) {
+            fail("healing", "%s does not leave", host->name);
+        }
+    }
+    fiber_sleep(draw(MS, LEASE));
+    scenario_start_node(host);
+}
+
+static void join(struct host *host)
+{
+    (void)host;
+    if (scenario.node_count < NODE_HOSTS) {
+        scenario_start_node(host_at(scenario.node_count++));
+    }
+}
+
+static void pause_process(struct host *host)
+{
+    const uint64_t time = duration();
+    for (struct fiber *at = host->process->threads; at != NULL; at = at->next_thread) {
+        fiber_freeze(at, time);
+    }
+    fiber_sleep(time);
+}
+
+static void stall_thread(struct host *host)
+{
+    struct fiber *chosen = NULL;
+    unsigned count = 0;
+    for (struct fiber *at = host->process->threads; at != NULL; at = at->next_thread) {
+        chosen = draw_index(++count) == 0 ? at : chosen;
+    }
+    const uint64_t time = duration();
+    trace("fault: it is %s, for %.0f ms", chosen->name, (double)time / MS);
+    fiber_freeze(chosen, time);
+    fiber_sleep(time);
+}
+
+/* A node may stop for lack of memory, so this counts as the loss of one. */
+static void fail_allocation(struct host *host)
+{
+    struct process *process = host->process;
+    for (unsigned i = 0; i < 4 && scenario.allocations_fail; i++) {
+        process->failing_allocation = (unsigned)draw(1, 60);
+        fiber_sleep(LEASE / 2);
+    }
+    process->failing_allocation = 0;
+    if (!host_runs(host)) {
+        scenario_start_node(host);
+    }
+}
+
+static void fill_disk(struct host *host)
+{
+    if (host->node->view != NULL) { /* a node does not start on a full disk */
+        host->disk_full = true;
+        fiber_sleep(duration());
+        host->disk_full = false;
+    }
+}
+
+static void take_over(struct host *host)
+{
+    struct client client = {.name = "operator", .is_steady = true};
+    if (client_connect_to(&client, host)) {
+        (void)client_call(&client, "CLUSTER FAILOVER");
+    }
+    client_close(&client);
+}
+
+/* ---- the network ---- */
+
+static void cut_for_a_while(struct route **routes, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        routes[i]->cuts++;
+    }
+    fiber_sleep(duration());
+    for (size_t i = 0; i < count; i++) {
+        routes[i]->cuts--;
+    }
+}
+
+static void isolate(struct host *host)
+{
+    struct route *routes[2 * NODE_HOSTS];
+    size_t count = 0;
+    for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        if (i != host->index) {
+            routes[count++] = network_route(host, host_at(i));
+            routes[count++] = network_route(host_at(i), host);
+        }
+    }
+    cut_for_a_while(routes, count);
+}
+
+static void cut_link(struct host *host)
+{
+    const struct host *other = other_than(host);
+    struct route *routes[] = {network_route(host, other), network_route(other, host)};
+    trace("fault: the link leads to %s", other->name);
+    cut_for_a_while(routes, draw(1, 2));
+}
+
+static void degrade_link(struct host *host)
+{
+    struct route *route = network_route(host, other_than(host));
+    route->delay = chance(0.5) ? draw(MS, 60 * MS) : 0;
+    route->loss = route->delay == 0 ? 0.3 : 0;
+    fiber_sleep(duration());
+    route->delay = 0;
+    route->loss = 0;
+}
+
+static void reset_connections(struct host *host)
+{
+    for (uint64_t left = draw(1, 8); left > 0; left--) {
+        network_reset_one(host, other_than(host));
+        fiber_sleep(draw(0, 50 * MS));
+    }
+}
+
+/* ---- choosing ---- */
+
+static const struct fault {
+    const char *name;
+    void (*happen)(struct host *host); /* returns when it has ended */
+    unsigned weight;
+    bool loses_memory;
+} faults[] = {{"crash", crash, 8, true},
+              {"orderly stop", stop_in_order, 2, true},
+              {"allocations fail", fail_allocation, 12, true},
+              {"a node joins", join, 1, false},
+              {"pause", pause_process, 3, false},
+              {"a thread stalls", stall_thread, 3, false},
+              {"full disk", fill_disk, 1, false},
+              {"CLUSTER FAILOVER", take_over, 2, false},
+              {"isolation", isolate, 3, false},
+              {"cut link", cut_link, 2, false},
+              {"bad link", degrade_link, 2, false},
+              {"connections are reset", reset_connections, 3, false}};
+
+static void *let_one_happen(void *argument)
+{
+    (void)argument;
+    const struct fault *chosen = NULL;
+    unsigned weights = 0;
+    for (const struct fault *at = faults; at < faults + COUNT_OF(faults); at++) {
+        if ((!at->loses_memory || may_lose_a_node()) &&
+            (at->happen != fail_allocation || scenario.allocations_fail)) {
+            weights += at->weight;
+            chosen = draw_index(weights) < at->weight ? at : chosen;
+        }
+    }
+    struct host *host = scenario_any_host();
+    trace("fault: %s, at %s", chosen->name, host->name);
+    chosen->happen(host);
+    trace("fault ends: %s, at %s", chosen->name, host->name);
+    under_way--;
+    last_ended = world_now();
+    return NULL;
+}
+
+void faults_happen(void)
+{
+    struct fiber *fibers[FAULTS_MAX];
+    const size_t count = draw(1, FAULTS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        fiber_sleep(i == 0 ? draw(5 * MS, 100 * MS) : draw(0, 3 * LEASE));
+        scenario_await_burst();
+        under_way++;
+        fibers[i] = fiber_start(NULL, "fault", let_one_happen, NULL);
+    }
+    for (size_t i = 0; i < count; i++) {
+        fiber_join(fibers[i]);
+    }
+    fiber_sleep(draw(0, LEASE));
+}

@@ -1,0 +1,200 @@
+#include "tests/sim/real/fiber.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <sys/mman.h>
+
+#define STACK_BYTES (2u * 1024 * 1024)
+#define GUARD_BYTES (64u * 1024)
+#define WAKE_DELAY_MAX 40 /* the order of threads that wake together follows from it */
+
+/* AddressSanitizer must know which stack is in use. Without it both are NULL. */
+extern void __sanitizer_start_switch_fiber(void **saved, const void *stack, size_t size)
+    __attribute__((weak));
+extern void __sanitizer_finish_switch_fiber(void *saved, const void **left, size_t *left_size)
+    __attribute__((weak));
+
+static struct {
+    struct fiber *running;
+    ucontext_t scheduler;
+    const void *scheduler_stack;
+    size_t scheduler_stack_size;
+    unsigned preempt_every, until_preemption;
+    bool showing; /* the running fiber is only to print its stack */
+} fibers;
+
+void fibers_init(unsigned every)
+{
+    fibers.preempt_every = fibers.until_preemption = every;
+}
+
+struct fiber *fiber_self(void)
+{
+    return fibers.running;
+}
+
+struct process *process_self(void)
+{
+    return fibers.running == NULL ? NULL : fibers.running->process;
+}
+
+/* ---- switching ---- */
+
+static void switch_stacks(ucontext_t *from, const ucontext_t *to, const void *stack, size_t size)
+{
+    const int error = errno; /* each thread has its own */
+    void *saved = NULL;
+    if (__sanitizer_start_switch_fiber != NULL) {
+        __sanitizer_start_switch_fiber(&saved, stack, size);
+    }
+    swapcontext(from, to);
+    if (__sanitizer_finish_switch_fiber != NULL) {
+        __sanitizer_finish_switch_fiber(saved, NULL, NULL);
+    }
+    errno = error;
+}
+
+static void enter(struct fiber *fiber)
+{
+    assert(fibers.running == NULL);
+    fibers.running = fiber;
+    switch_stacks(&fibers.scheduler, &fiber->context, fiber->stack, STACK_BYTES);
+    fibers.running = NULL;
+}
+
+static void leave(void)
+{
+    for (;;) {
+        switch_stacks(&fibers.running->context, &fibers.scheduler, fibers.scheduler_stack,
+                      fibers.scheduler_stack_size);
+        if (!fibers.showing) {
+            return;
+        }
+        print_stack();
+    }
+}
+
+static void resume(void *context, uint64_t turn)
+{
+    struct fiber *fiber = context;
+    if (turn != fiber->turn || (fiber->process != NULL && fiber->process->ended)) {
+        return;
+    }
+    if (fiber->frozen_until > world_now()) {
+        world_after(fiber->frozen_until - world_now() + draw(1, WAKE_DELAY_MAX), resume, fiber,
+                    turn);
+        return;
+    }
+    fiber->turn++;
+    fiber->is_wakeable = false;
+    enter(fiber);
+}
+
+void fiber_show(struct fiber *fiber)
+{
+    fibers.showing = true;
+    enter(fiber);
+    fibers.showing = false;
+}
+
+/* ---- life ---- */
+
+static void begin(void)
+{
+    struct fiber *self = fibers.running;
+    if (__sanitizer_finish_switch_fiber != NULL) {
+        __sanitizer_finish_switch_fiber(NULL, &fibers.scheduler_stack,
+                                        &fibers.scheduler_stack_size);
+    }
+    if (fibers.showing) {
+        leave();
+    }
+    self->run(self->argument);
+    self->finished = true;
+    fiber_wake(self->joiner);
+    leave();
+    assert(!"a fiber that has finished runs again");
+}
+
+struct fiber *fiber_start(struct process *process, const char *name, void *(*run)(void *argument),
+                          void *argument)
+{
+    struct fiber *fiber = world_allocate(sizeof(*fiber));
+    char *memory = mmap(NULL, GUARD_BYTES + STACK_BYTES, PROT_READ | PROT_WRITE,
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
+    assert(memory != MAP_FAILED);
+    mprotect(memory, GUARD_BYTES, PROT_NONE);
+    *fiber = (struct fiber){.name = name,
+                            .process = process,
+                            .run = run,
+                            .argument = argument,
+                            .stack = memory + GUARD_BYTES};
+    getcontext(&fiber->context);
+    fiber->context.uc_stack = (stack_t){.ss_sp = fiber->stack, .ss_size = STACK_BYTES};
+    makecontext(&fiber->context, begin, 0);
+    fiber->context.uc_stack = (stack_t){0}; /* or AddressSanitizer wipes it at each switch */
+    if (process != NULL) {
+        fiber->next_thread = process->threads;
+        process->threads = fiber;
+    }
+    world_after(draw(1, WAKE_DELAY_MAX), resume, fiber, 0);
+    return fiber;
+}
+
+void fiber_join(struct fiber *fiber)
+{
+    fiber->joiner = fibers.running;
+    while (!fiber->finished) {
+        fiber_wait(NEVER);
+    }
+}
+
+/* ---- waiting ---- */
+
+void fiber_wait(uint64_t timeout)
+{
+    struct fiber *self = fibers.running;
+    self->is_wakeable = true;
+    self->polls_since = 0;
+    if (timeout != NEVER) {
+        world_after(timeout, resume, self, self->turn);
+    }
+    leave();
+}
+
+void fiber_wake(struct fiber *fiber)
+{
+    if (fiber != NULL && fiber->is_wakeable) {
+        fiber->is_wakeable = false;
+        world_after(draw(1, WAKE_DELAY_MAX), resume, fiber, fiber->turn);
+    }
+}
+
+void fiber_sleep(uint64_t time)
+{
+    world_after(time, resume, fibers.running, fibers.running->turn);
+    leave();
+}
+
+void fiber_preempt(void)
+{
+    if (fibers.preempt_every == 0 || process_self() == NULL || --fibers.until_preemption > 0) {
+        return;
+    }
+    fibers.until_preemption = (unsigned)draw(1, 2 * fibers.preempt_every);
+    /* Long ones take the same share of the time, however frequent preemption is. */
+    const double is_long = fibers.preempt_every / 1000.0;
+    if (fibers.running->is_background && chance(5 * is_long)) {
+        fiber_sleep(draw(1, 20 * MS));
+    } else {
+        fiber_sleep(draw(1, chance(is_long) ? 2 * MS : WAKE_DELAY_MAX));
+    }
+}
+
+void fiber_freeze(struct fiber *fiber, uint64_t time)
+{
+    const uint64_t until = world_now() + time;
+    struct process *process = fiber->process;
+    fiber->frozen_until = until > fiber->frozen_until ? until : fiber->frozen_until;
+    process->frozen_until = until > process->frozen_until ? until : process->frozen_until;
+}

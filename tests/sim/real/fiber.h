@@ -1,0 +1,73 @@
+/*
+ * Threads as fibers: one runs at a time, until it waits or the seed preempts it. The threads of a
+ * node belong to a process on a host. Clients and the scenario are fibers without a process.
+ */
+#ifndef TORC_TESTS_SIM_REAL_FIBER_H
+#define TORC_TESTS_SIM_REAL_FIBER_H
+
+#include "tests/sim/real/world.h"
+
+#include <ucontext.h>
+
+struct host;
+
+/* One run of torc-node. */
+struct process {
+    struct host *host;
+    struct fiber *threads; /* the newest first */
+    bool ended;
+    uint64_t frozen_until; /* the latest of its threads' */
+    int signal;            /* that waits for sigwait; 0 = none */
+    struct fiber *signal_waiter;
+    unsigned failing_allocation; /* so many from now, one fails; 0 = none does */
+    bool lacked_memory;          /* one has failed */
+};
+
+struct fiber {
+    const char *name;
+    struct process *process; /* NULL: it is part of the simulator */
+    struct fiber *next_thread;
+    void *(*run)(void *argument);
+    void *argument;
+    bool finished;
+    bool is_background; /* it is often preempted for long, as helpers are */
+    bool is_wakeable;
+    uint64_t turn; /* counts its waits; events for an earlier one are stale */
+    uint64_t frozen_until;
+    uint64_t polls_since; /* it has waited in no other way than by sleeps since; 0 = it has */
+
+    /* While it waits for a lock. */
+    const char *lock_kind;
+    const void *lock;
+    uint64_t lock_wanted_at;
+
+    struct fiber *next_waiter; /* of a mutex or condition */
+    struct fiber *joiner;
+    ucontext_t context;
+    char *stack;
+};
+
+/* `every`: one in about so many locks, mailboxes and looks at the clock preempts; 0 = none does. */
+void fibers_init(unsigned every);
+
+struct fiber *fiber_start(struct process *process, const char *name, void *(*run)(void *argument),
+                          void *argument);
+/* NULL between fibers. */
+struct fiber *fiber_self(void);
+/* That of the running fiber, or NULL. */
+struct process *process_self(void);
+
+/* Until fiber_wake, or for at most so long, which may be NEVER. The caller looks why it woke. */
+void fiber_wait(uint64_t timeout);
+/* Nothing happens if the fiber is NULL or not in fiber_wait. */
+void fiber_wake(struct fiber *fiber);
+void fiber_sleep(uint64_t time);
+void fiber_join(struct fiber *fiber);
+/* A place where the seed may let other threads run first. */
+void fiber_preempt(void);
+/* The thread does not run for so long. */
+void fiber_freeze(struct fiber *fiber, uint64_t time);
+/* Has a fiber that waits print its stack. */
+void fiber_show(struct fiber *fiber);
+
+#endif

@@ -1,0 +1,111 @@
+#include "tests/sim/real/healing.h"
+
+#include "ring/slot.h"
+#include "tests/sim/real/scenario.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HEALING_LIMIT (15 * SECOND)
+#define LOOK_EVERY (50 * MS)
+
+static long field(const struct reply *info, const char *name)
+{
+    const char *at = strstr(info->text, name);
+    return at == NULL ? -1 : strtol(at + strlen(name), NULL, 10);
+}
+
+/* The epoch of the node's view; -1 if that is not whole. */
+static long whole_epoch(struct client *client, struct host *host)
+{
+    const struct reply *info =
+        client_connect_to(client, host) ? client_call(client, "CLUSTER INFO") : NULL;
+    const bool whole = info != NULL && strstr(info->text, "cluster_state:ok") != NULL &&
+                       field(info, "cluster_slots_ok:") == SLOT_COUNT &&
+                       field(info, "cluster_known_nodes:") == scenario.node_count &&
+                       field(info, "cluster_size:") == scenario.node_count &&
+                       field(info, "cluster_ring_changing:") == 0 &&
+                       field(info, "cluster_nodes_syncing:") == 0;
+    return whole ? field(info, "cluster_current_epoch:") : -1;
+}
+
+void healing_await(struct client *client)
+{
+    const uint64_t began = world_now();
+    long before = -1; /* two looks must agree: a view may be under way */
+    for (;; fiber_sleep(LOOK_EVERY)) {
+        long epoch = -1;
+        for (unsigned i = 0; i < scenario.node_count && (i == 0 || epoch >= 0); i++) {
+            if (!host_runs(host_at(i))) {
+                scenario_start_node(host_at(i)); /* it has ended by itself, as it was told */
+            }
+            const long own = whole_epoch(client, host_at(i));
+            epoch = i == 0 || own == epoch ? own : -1;
+        }
+        if (epoch >= 0 && epoch == before) {
+            return;
+        }
+        before = epoch;
+        if (world_now() > began + HEALING_LIMIT) {
+            fail("healing", "the cluster is not whole");
+        }
+    }
+}
+
+static void use_every_slot(struct client *client)
+{
+    char request[16 * SLOT_COUNT] = "DEL";
+    bool has[SLOT_COUNT] = {0};
+    for (unsigned i = 0, count = 0; count < SLOT_COUNT; i++) {
+        char key[16];
+        snprintf(key, sizeof(key), "probe:%u", i);
+        if (!has[slot_of_key(bytes_of(key))]) {
+            has[slot_of_key(bytes_of(key))] = true;
+            count++;
+            APPEND(request, " %s", key);
+        }
+    }
+    must(client, client_call(client, "%s", request));
+}
+
+static int64_t check_figure(struct client *client, const char *name)
+{
+    const struct reply *status = must(client, client_call(client, "TORC.CHECK STATUS"));
+    for (size_t i = 0; i < status->count; i += 2) {
+        if (strcmp(status->items[i].text, name) == 0) {
+            return status->items[i + 1].number;
+        }
+    }
+    fail("copies", "TORC.CHECK STATUS has no %s", name);
+}
+
+static int64_t sum_of_figure(struct client *client, const char *name)
+{
+    int64_t sum = 0;
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        client_connect_to(client, host_at(i));
+        sum += check_figure(client, name);
+    }
+    return sum;
+}
+
+void healing_check(struct client *client)
+{
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        if (!client_connect_to(client, host_at(i))) {
+            fail("healing", "%s takes no client", host_at(i)->name);
+        }
+        use_every_slot(client);
+        must(client, client_call(client, "TORC.CHECK START"));
+    }
+    for (uint64_t began = world_now(); sum_of_figure(client, "running") > 0;) {
+        if (world_now() > began + HEALING_LIMIT) {
+            fail("copies", "their comparison does not end");
+        }
+        fiber_sleep(LOOK_EVERY);
+    }
+    if (sum_of_figure(client, "ranges-differing") > 0) {
+        fail("copies", "they differ");
+    }
+}

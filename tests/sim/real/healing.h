@@ -1,0 +1,12 @@
+/* When the faults have ended, the cluster must become whole by itself. */
+#ifndef TORC_TESTS_SIM_REAL_HEALING_H
+#define TORC_TESTS_SIM_REAL_HEALING_H
+
+#include "tests/sim/real/client.h"
+
+/* Waits until every node says that all nodes are up and all slots are served. */
+void healing_await(struct client *client);
+/* Checks that no slot is left locked, and that the digests of all copies are equal. */
+void healing_check(struct client *client);
+
+#endif

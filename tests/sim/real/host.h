@@ -1,0 +1,49 @@
+/*
+ * A simulated machine: its clocks, its disk, and the torc-node that runs on it. One more host has
+ * all clients.
+ */
+#ifndef TORC_TESTS_SIM_REAL_HOST_H
+#define TORC_TESTS_SIM_REAL_HOST_H
+
+#include "tests/sim/real/fiber.h"
+
+#define NODE_HOSTS 5
+#define CLIENT_HOST NODE_HOSTS
+#define HOSTS (NODE_HOSTS + 1)
+#define CLIENT_PORT 7001
+#define WALL_CLOCK_START_MS UINT64_C(1700000000000)
+
+struct file;
+struct node;
+
+struct host {
+    unsigned index;
+    char name[16];
+    char address[16];
+    double clock_rate;   /* of the monotonic clock */
+    uint64_t booted;     /* what that clock showed when the run began */
+    uint64_t wall_ahead; /* of the true time */
+    struct file *files;
+    bool disk_full;
+    bool is_off;             /* without power: nothing answers */
+    struct process *process; /* the last one; NULL = none yet */
+    struct node *node;       /* of that process. Faults may look at it, checkers must not */
+    bool may_end;            /* its process was told to stop */
+};
+
+void hosts_init(uint64_t wall_skew_max);
+struct host *host_at(unsigned index);
+/* That of the running fiber. */
+struct host *host_self(void);
+uint64_t host_monotonic_ns(const struct host *host);
+uint64_t host_wall_ns(const struct host *host);
+
+/* Starts torc-node. `options` are words with a blank between them. */
+void host_start(struct host *host, const char *options);
+bool host_runs(const struct host *host);
+/* Ends the process at once. If `power_lost`, its peers are told nothing. */
+void host_kill(struct host *host, bool power_lost);
+/* As SIGTERM does. */
+void host_ask_to_stop(struct host *host);
+
+#endif

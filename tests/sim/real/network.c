@@ -1,0 +1,513 @@
+#include "tests/sim/real/network.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#define FIRST_FD 1000 /* a real system call on one of these fails */
+#define SOCKETS_MAX 20000
+#define RETRANSMIT_MIN (20 * MS)
+#define RETRANSMIT_MAX (200 * MS)
+#define KEEPALIVE (2 * SECOND) /* after which a client notices that a host has lost power */
+
+enum state { STATE_NEW, STATE_LISTENING, STATE_CONNECTING, STATE_CONNECTED };
+
+struct socket {
+    int fd;
+    const struct host *host, *peer_host;
+    uint16_t port, peer_port;
+    enum state state;
+    bool is_datagram;
+    bool closed;
+    struct fiber **thread;
+
+    /* TCP. Bytes go from the peer's send to `wire`, and arrive in `in`. */
+    struct socket *peer;
+    struct buf wire, in;
+    bool delivery_due;
+    bool end_on_wire, end_arrived; /* the peer sends no more */
+    int error;
+    struct socket *next_accepted; /* from a listener on, those that wait for accept */
+
+    struct datagram *datagrams; /* UDP; the oldest first */
+};
+
+struct datagram {
+    struct datagram *next;
+    const struct host *from, *to;
+    uint16_t from_port, to_port;
+    size_t size;
+    char data[];
+};
+
+static struct {
+    struct socket *sockets[SOCKETS_MAX];
+    size_t count;
+    struct route routes[HOSTS][HOSTS];
+    uint64_t latency_max;
+    size_t window;
+    double split; /* how often only a part of the bytes arrives */
+} network;
+
+void network_init(void)
+{
+    network.latency_max = chance(0.7) ? 200 : 2 * MS;
+    network.window = chance(0.5) ? 64 * 1024 : 1024 * 1024;
+    network.split = chance(0.5) ? 0 : 0.15;
+}
+
+struct route *network_route(const struct host *from, const struct host *to)
+{
+    return &network.routes[from->index][to->index];
+}
+
+static bool passes(const struct host *from, const struct host *to)
+{
+    const struct route *route = network_route(from, to);
+    return route->cuts == 0 && !to->is_off && (route->loss == 0 || !chance(route->loss));
+}
+
+static uint64_t latency(const struct host *from, const struct host *to)
+{
+    return draw(20, network.latency_max) + network_route(from, to)->delay;
+}
+
+/* ---- sockets ---- */
+
+static struct socket *socket_at(int fd)
+{
+    assert(fd >= FIRST_FD && (size_t)(fd - FIRST_FD) < network.count);
+    struct socket *socket = network.sockets[fd - FIRST_FD];
+    assert(!socket->closed); /* numbers are not used again, so every use after close shows */
+    return socket;
+}
+
+static struct socket *new_socket(const struct host *host)
+{
+    assert(network.count < SOCKETS_MAX);
+    struct socket *socket = world_allocate(sizeof(*socket));
+    socket->fd = FIRST_FD + (int)network.count;
+    socket->host = host;
+    socket->port = (uint16_t)(30000 + network.count);
+    network.sockets[network.count++] = socket;
+    return socket;
+}
+
+int socket_create(bool is_datagram)
+{
+    struct socket *socket = new_socket(host_self());
+    socket->is_datagram = is_datagram;
+    return socket->fd;
+}
+
+static void wake(const struct socket *socket)
+{
+    if (socket->thread != NULL && !socket->closed) {
+        fiber_wake(*socket->thread);
+    }
+}
+
+void socket_wakes(int fd, struct fiber **thread)
+{
+    socket_at(fd)->thread = thread;
+}
+
+bool socket_is_readable(int fd)
+{
+    const struct socket *socket = socket_at(fd);
+    if (socket->state == STATE_LISTENING) {
+        return socket->next_accepted != NULL;
+    }
+    return buf_size(&socket->in) > 0 || socket->end_arrived || socket->error != 0 ||
+           socket->datagrams != NULL;
+}
+
+static size_t room(const struct socket *socket)
+{
+    return socket->state != STATE_CONNECTED
+               ? 0
+               : network.window - buf_size(&socket->peer->wire) - buf_size(&socket->peer->in);
+}
+
+bool socket_is_writable(int fd)
+{
+    return socket_at(fd)->error != 0 || room(socket_at(fd)) > 0;
+}
+
+/* One of the sockets on the port, as with SO_REUSEPORT; NULL = none. */
+static struct socket *find_bound(const struct host *host, uint16_t port, bool is_datagram)
+{
+    struct socket *found = NULL;
+    unsigned count = 0;
+    for (size_t i = 0; i < network.count; i++) {
+        struct socket *socket = network.sockets[i];
+        if (socket->port == port && socket->host == host && !socket->closed &&
+            (is_datagram ? socket->is_datagram : socket->state == STATE_LISTENING) &&
+            draw_index(++count) == 0) {
+            found = socket;
+        }
+    }
+    return found;
+}
+
+/* ---- TCP ---- */
+
+static void reset(void *context, uint64_t error)
+{
+    struct socket *socket = context;
+    if (socket->error == 0) {
+        socket->error = (int)error;
+        buf_deinit(&socket->wire);
+        socket->end_on_wire = false;
+        wake(socket);
+    }
+}
+
+static void deliver(void *context, uint64_t tag)
+{
+    struct socket *socket = context;
+    const size_t waiting = buf_size(&socket->wire);
+    if (!passes(socket->peer_host, socket->host) ||
+        network_route(socket->host, socket->peer_host)->cuts > 0) {
+        world_after(draw(RETRANSMIT_MIN, RETRANSMIT_MAX), deliver, socket, tag);
+        return;
+    }
+    socket->delivery_due = false;
+    if (socket->closed || socket->error != 0) {
+        if (waiting > 0) {
+            world_after(latency(socket->host, socket->peer_host), reset, socket->peer, ECONNRESET);
+        }
+        return;
+    }
+    const size_t size = waiting > 1 && chance(network.split) ? draw(1, waiting) : waiting;
+    world_append(&socket->in, buf_head(&socket->wire), size);
+    buf_consume(&socket->wire, size);
+    if (size < waiting) {
+        socket->delivery_due = true;
+        world_after(draw(1, network.latency_max), deliver, socket, tag);
+    } else {
+        socket->end_arrived = socket->end_on_wire;
+    }
+    wake(socket);
+}
+
+static void deliver_soon(struct socket *socket)
+{
+    if (!socket->delivery_due) {
+        socket->delivery_due = true;
+        world_after(latency(socket->peer_host, socket->host), deliver, socket, 0);
+    }
+}
+
+static void arrive_at_listener(void *context, uint64_t tag)
+{
+    struct socket *caller = context;
+    if (caller->closed) {
+        return;
+    }
+    if (!passes(caller->host, caller->peer_host) || !passes(caller->peer_host, caller->host)) {
+        world_after(draw(RETRANSMIT_MIN, RETRANSMIT_MAX), arrive_at_listener, caller, tag);
+        return;
+    }
+    struct socket *last = find_bound(caller->peer_host, caller->peer_port, false);
+    if (last == NULL) {
+        reset(caller, ECONNREFUSED);
+        return;
+    }
+    wake(last);
+    struct socket *accepted = new_socket(caller->peer_host);
+    accepted->port = caller->peer_port;
+    accepted->peer_host = caller->host;
+    accepted->peer_port = caller->port;
+    accepted->peer = caller;
+    caller->peer = accepted;
+    caller->state = accepted->state = STATE_CONNECTED;
+    while (last->next_accepted != NULL) {
+        last = last->next_accepted;
+    }
+    last->next_accepted = accepted;
+    wake(caller);
+}
+
+void socket_connect(int fd, const struct host *to, uint16_t port)
+{
+    struct socket *socket = socket_at(fd);
+    socket->state = STATE_CONNECTING;
+    socket->peer_host = to;
+    socket->peer_port = port;
+    world_after(latency(socket->host, to), arrive_at_listener, socket, 0);
+}
+
+static ssize_t refuse(int error)
+{
+    errno = error;
+    return -1;
+}
+
+ssize_t socket_send(int fd, const void *data, size_t size)
+{
+    struct socket *socket = socket_at(fd);
+    if (socket->error != 0 || (socket->peer != NULL && socket->peer->end_on_wire)) {
+        return refuse(socket->error != 0 ? socket->error : EPIPE);
+    }
+    size = size < room(socket) ? size : room(socket);
+    if (size == 0) {
+        return refuse(EAGAIN);
+    }
+    world_append(&socket->peer->wire, data, size);
+    deliver_soon(socket->peer);
+    return (ssize_t)size;
+}
+
+ssize_t socket_receive(int fd, void *data, size_t size)
+{
+    struct socket *socket = socket_at(fd);
+    size = size < buf_size(&socket->in) ? size : buf_size(&socket->in);
+    if (size == 0) {
+        return socket->end_arrived ? 0 : refuse(socket->error != 0 ? socket->error : EAGAIN);
+    }
+    if (room(socket->peer) == 0) {
+        wake(socket->peer);
+    }
+    memcpy(data, buf_head(&socket->in), size);
+    buf_consume(&socket->in, size);
+    return (ssize_t)size;
+}
+
+static void send_end(struct socket *socket)
+{
+    if (socket->peer != NULL && socket->error == 0) {
+        socket->peer->end_on_wire = true;
+        deliver_soon(socket->peer);
+    }
+}
+
+static void close_socket(struct socket *socket)
+{
+    socket->closed = true;
+    if (socket->state == STATE_LISTENING) {
+        for (struct socket *at = socket->next_accepted; at != NULL; at = at->next_accepted) {
+            close_socket(at);
+        }
+    } else if (buf_size(&socket->in) > 0) { /* as Linux does when input is unread */
+        world_after(latency(socket->host, socket->peer_host), reset, socket->peer, ECONNRESET);
+    } else {
+        send_end(socket);
+    }
+}
+
+void socket_close(int fd)
+{
+    close_socket(socket_at(fd));
+}
+
+void network_close_all(const struct host *host, bool silently)
+{
+    for (size_t i = 0; i < network.count; i++) {
+        struct socket *socket = network.sockets[i];
+        if (socket->host != host || socket->closed) {
+            continue;
+        }
+        if (!silently || socket->peer == NULL) {
+            close_socket(socket);
+            continue;
+        }
+        socket->closed = true;
+        buf_deinit(&socket->in);
+        buf_deinit(&socket->peer->wire);
+        wake(socket->peer);
+        if (socket->peer_host->index == CLIENT_HOST) {
+            world_after(KEEPALIVE, reset, socket->peer, ETIMEDOUT);
+        }
+    }
+}
+
+void network_reset_one(const struct host *host, const struct host *other)
+{
+    struct socket *chosen = NULL;
+    unsigned count = 0;
+    for (size_t i = 0; i < network.count; i++) {
+        struct socket *socket = network.sockets[i];
+        if (socket->host == host && socket->peer_host == other && socket->peer != NULL &&
+            !socket->closed && draw_index(++count) == 0) {
+            chosen = socket;
+        }
+    }
+    if (chosen != NULL) {
+        reset(chosen, ECONNRESET);
+        world_after(draw(0, 50 * MS), reset, chosen->peer, ECONNRESET);
+    }
+}
+
+/* ---- UDP ---- */
+
+static void deliver_datagram(void *context, uint64_t tag)
+{
+    (void)tag;
+    struct datagram *datagram = context;
+    struct socket *socket = find_bound(datagram->to, datagram->to_port, true);
+    if (socket != NULL && passes(datagram->from, datagram->to)) {
+        struct datagram **end = &socket->datagrams;
+        while (*end != NULL) {
+            end = &(*end)->next;
+        }
+        *end = datagram;
+        wake(socket);
+    }
+}
+
+/* ---- the C library's names ---- */
+
+static const struct host *host_of(const struct sockaddr *address, uint16_t *port)
+{
+    const struct sockaddr_in *in = (const struct sockaddr_in *)address;
+    assert(in->sin_family == AF_INET);
+    *port = ntohs(in->sin_port);
+    return host_at(ntohl(in->sin_addr.s_addr) - INADDR_LOOPBACK);
+}
+
+static int name_host(const struct host *host, uint16_t port, struct sockaddr *out, socklen_t *size)
+{
+    const struct sockaddr_in in = {.sin_family = AF_INET,
+                                   .sin_port = htons(port),
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK + host->index)};
+    memcpy(out, &in, sizeof(in));
+    *size = sizeof(in);
+    return 0;
+}
+
+REPLACE(int, socket, int family, int type, int protocol)
+{
+    (void)protocol;
+    return family != AF_INET
+               ? (int)refuse(EAFNOSUPPORT)
+               : socket_create((type & ~(SOCK_NONBLOCK | SOCK_CLOEXEC)) == SOCK_DGRAM);
+}
+
+REPLACE(int, setsockopt, int fd, int level, int name, const void *value, socklen_t size)
+{
+    (void)level;
+    (void)name;
+    (void)value;
+    (void)size;
+    (void)socket_at(fd);
+    return 0;
+}
+
+REPLACE(int, bind, int fd, const struct sockaddr *address, socklen_t size)
+{
+    (void)size;
+    return host_of(address, &socket_at(fd)->port) == host_self() ? 0 : (int)refuse(EADDRNOTAVAIL);
+}
+
+REPLACE(int, listen, int fd, int backlog)
+{
+    (void)backlog;
+    socket_at(fd)->state = STATE_LISTENING;
+    return 0;
+}
+
+REPLACE(int, accept4, int fd, const struct sockaddr *address, const socklen_t *size, int flags)
+{
+    (void)flags;
+    assert(address == NULL && size == NULL);
+    struct socket *listener = socket_at(fd);
+    const struct socket *accepted = listener->next_accepted;
+    if (accepted == NULL) {
+        return (int)refuse(EAGAIN);
+    }
+    listener->next_accepted = accepted->next_accepted;
+    return accepted->fd;
+}
+
+REPLACE(int, connect, int fd, const struct sockaddr *address, socklen_t size)
+{
+    (void)size;
+    uint16_t port;
+    const struct host *to = host_of(address, &port);
+    socket_connect(fd, to, port);
+    return (int)refuse(EINPROGRESS);
+}
+
+REPLACE(int, getpeername, int fd, struct sockaddr *out, socklen_t *size)
+{
+    const struct socket *socket = socket_at(fd);
+    return socket->state != STATE_CONNECTED || socket->error != 0
+               ? (int)refuse(ENOTCONN)
+               : name_host(socket->peer_host, socket->peer_port, out, size);
+}
+
+REPLACE(int, getsockname, int fd, struct sockaddr *out, socklen_t *size)
+{
+    return name_host(socket_at(fd)->host, socket_at(fd)->port, out, size);
+}
+
+REPLACE(ssize_t, send, int fd, const void *data, size_t size, int flags)
+{
+    (void)flags;
+    fiber_preempt();
+    return socket_send(fd, data, size);
+}
+
+REPLACE(ssize_t, recv, int fd, void *data, size_t size, int flags)
+{
+    (void)flags;
+    return socket_receive(fd, data, size);
+}
+
+REPLACE(int, shutdown, int fd, int how)
+{
+    struct socket *socket = socket_at(fd);
+    if (socket->state != STATE_CONNECTED) {
+        reset(socket, ECONNRESET);
+        return 0;
+    }
+    send_end(socket);
+    if (how == SHUT_RDWR) {
+        socket->end_on_wire = socket->end_arrived = true;
+        wake(socket);
+    }
+    return 0;
+}
+
+REPLACE(int, close, int fd)
+{
+    socket_close(fd);
+    return 0;
+}
+
+REPLACE(ssize_t, sendto, int fd, const void *data, size_t size, int flags,
+        const struct sockaddr *address, socklen_t address_size)
+{
+    (void)flags;
+    (void)address_size;
+    const struct socket *socket = socket_at(fd);
+    for (unsigned copies = chance(0.01) ? 2 : 1; copies > 0; copies--) {
+        struct datagram *datagram = world_allocate(sizeof(*datagram) + size);
+        datagram->from = socket->host;
+        datagram->from_port = socket->port;
+        datagram->to = host_of(address, &datagram->to_port);
+        datagram->size = size;
+        memcpy(datagram->data, data, size);
+        world_after(latency(datagram->from, datagram->to), deliver_datagram, datagram, 0);
+    }
+    return (ssize_t)size;
+}
+
+REPLACE(ssize_t, recvfrom, int fd, void *data, size_t size, int flags, struct sockaddr *address,
+        socklen_t *address_size)
+{
+    (void)flags;
+    struct socket *socket = socket_at(fd);
+    const struct datagram *datagram = socket->datagrams;
+    if (datagram == NULL) {
+        return refuse(EAGAIN);
+    }
+    assert(datagram->size <= size);
+    socket->datagrams = datagram->next;
+    memcpy(data, datagram->data, datagram->size);
+    name_host(datagram->from, datagram->from_port, address, address_size);
+    return (ssize_t)datagram->size;
+}

@@ -1,0 +1,39 @@
+/*
+ * TCP and UDP between hosts. Nodes use them through the C library's names, clients through the
+ * functions here. TCP delivers late and in pieces, waits out a cut, and has a window. UDP loses,
+ * repeats and reorders.
+ */
+#ifndef TORC_TESTS_SIM_REAL_NETWORK_H
+#define TORC_TESTS_SIM_REAL_NETWORK_H
+
+#include "tests/sim/real/host.h"
+
+#include <sys/types.h>
+
+/* From one host to another. */
+struct route {
+    unsigned cuts;  /* nothing passes while there are any */
+    uint64_t delay; /* on top of the usual latency */
+    double loss;    /* of datagrams; a segment that is lost comes later */
+};
+
+void network_init(void);
+struct route *network_route(const struct host *from, const struct host *to);
+/* Resets one connection of the host's, chosen by the seed, as a firewall might. */
+void network_reset_one(const struct host *host, const struct host *other);
+/* The host's process has ended. */
+void network_close_all(const struct host *host, bool silently);
+
+/* These behave as the system calls do on sockets that do not block. */
+int socket_create(bool is_datagram);
+void socket_connect(int fd, const struct host *to, uint16_t port);
+ssize_t socket_send(int fd, const void *data, size_t size);
+ssize_t socket_receive(int fd, void *data, size_t size);
+void socket_close(int fd);
+
+bool socket_is_readable(int fd);
+bool socket_is_writable(int fd);
+/* When the socket gets ready, the fiber that *thread names then is woken. */
+void socket_wakes(int fd, struct fiber **thread);
+
+#endif

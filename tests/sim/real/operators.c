@@ -1,0 +1,93 @@
+/* What else reaches a node in production: the commands of operators and tools, large values, and
+ * clients that do not read. They must end, and must not disturb what the other checkers see. */
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/scenario.h"
+
+#include <string.h>
+
+#define OTHER_DATABASE 7
+#define LARGE_WRITES_MAX 6 /* in a run: they take most of its time */
+
+static void operate(struct client *client)
+{
+    static const char *const commands[] = {"CLUSTER SLOT-STATS SLOTSRANGE 0 63",
+                                           "CLUSTER COUNTKEYSINSLOT 3",
+                                           "CLUSTER GETKEYSINSLOT 3 10",
+                                           "CLUSTER NODES",
+                                           "DBSIZE",
+                                           "KEYS list:*",
+                                           "SCAN 0 COUNT 20",
+                                           "RANDOMKEY",
+                                           "INFO keyspace stats clients",
+                                           "CLIENT LIST",
+                                           "CLIENT PAUSE 5 WRITE",
+                                           "CONFIG SET slowlog-max-len 100",
+                                           "SCRIPT FLUSH",
+                                           "SCRIPT LOAD `return 1`",
+                                           "PUBSUB NUMSUB news",
+                                           "MGET padding:0 queue:0 set:0",
+                                           "WAIT 1 10"};
+    (void)outcome_of(client, client_call(client, "%s", commands[draw_index(COUNT_OF(commands))]));
+}
+
+static void use_other_database(struct client *client)
+{
+    if (outcome_of(client, client_call(client, "SELECT %d", OTHER_DATABASE)) == OUTCOME_DONE) {
+        (void)outcome_of(client, client_call(client, "MSET list:{a}0 1 queue:0 1 set:0 1"));
+        (void)outcome_of(client, client_call(client, chance(0.5) ? "FLUSHDB" : "DEL list:{a}0"));
+    }
+    client_close(client);
+}
+
+static void step(struct client *client)
+{
+    (chance(0.9) ? operate : use_other_database)(client);
+}
+
+static void start_operators(struct client *client)
+{
+    (void)client;
+    scenario_add_client("operator", step);
+}
+
+const struct workload operators_workload = {"operators", 0.3, start_operators, NULL};
+
+/* ---- large values ---- */
+
+static void read_late(struct client *client, unsigned key)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        client_queue(client, "GET padding:%u", key);
+    }
+    const ssize_t sent = socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+    buf_consume(&client->out, sent < 0 ? 0 : (size_t)sent);
+    fiber_sleep(draw(0, 50 * MS));
+    for (unsigned i = 0; i < 3; i++) {
+        (void)outcome_of(client, client_read(client));
+    }
+}
+
+static void write_large(struct client *client)
+{
+    static unsigned count;
+    const unsigned key = draw_index(4);
+    if (++count > LARGE_WRITES_MAX) {
+        (void)outcome_of(client, client_call(client, "DEL padding:%u", key));
+    } else if (chance(0.2)) {
+        read_late(client, key);
+    } else {
+        (void)outcome_of(client, client_call(client, "SET padding:%u #%u EX 1000", key,
+                                             (unsigned)draw(600000, 1200000)));
+    }
+}
+
+static void start_large(struct client *client)
+{
+    (void)client;
+    if (scenario.has_large_values) {
+        scenario_add_client("uploader", write_large);
+        scenario_add_client("operator", operate);
+    }
+}
+
+const struct workload large_workload = {"large values", 1, start_large, NULL};

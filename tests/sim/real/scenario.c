@@ -1,0 +1,243 @@
+#include "tests/sim/real/scenario.h"
+
+#include "tests/sim/real/faults.h"
+#include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/scripted.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#define CLIENTS_MAX 48
+#define STEPS_MAX 400 /* of a client; the histories have room for so many */
+#define STOP_LIMIT (10 * SECOND)
+
+struct scenario scenario;
+
+static const struct workload *const workloads[] = {
+    &lists_workload,  &messages_workload, &caches_workload,    &queues_workload, &streams_workload,
+    &expiry_workload, &moves_workload,    &operators_workload, &large_workload};
+
+static struct actor {
+    struct client client;
+    struct fiber *fiber;
+    void (*run)(struct client *client);
+    bool listens;
+} actors[CLIENTS_MAX];
+static size_t actor_count;
+
+/* ---- clients ---- */
+
+static void *act(void *argument)
+{
+    struct actor *actor = argument;
+    if (actor->listens) {
+        actor->run(&actor->client);
+    }
+    for (unsigned i = 0; !actor->listens && i < STEPS_MAX && scenario.phase == PHASE_LOAD; i++) {
+        client_connect(&actor->client);
+        actor->run(&actor->client);
+        /* In bursts, so that requests meet although there are few. */
+        if (chance(0.7)) {
+            fiber_sleep(draw(0, 300));
+        } else {
+            fiber_wait(draw(0, scenario.pause_max));
+        }
+        if (chance(0.02)) {
+            client_close(&actor->client);
+        }
+    }
+    client_close(&actor->client);
+    return NULL;
+}
+
+static struct client *add_actor(const char *name, void (*run)(struct client *client), bool listens)
+{
+    assert(actor_count < CLIENTS_MAX);
+    struct actor *actor = &actors[actor_count];
+    *actor = (struct actor){.run = run, .listens = listens};
+    snprintf(actor->client.name, sizeof(actor->client.name), "%s %zu", name, actor_count++);
+    actor->fiber = fiber_start(NULL, name, act, actor);
+    return &actor->client;
+}
+
+struct client *scenario_add_client(const char *name, void (*step)(struct client *client))
+{
+    return add_actor(name, step, false);
+}
+
+struct client *scenario_add_listener(const char *name, void (*listen)(struct client *client))
+{
+    return add_actor(name, listen, true);
+}
+
+void scenario_await_burst(void)
+{
+    for (size_t i = 0; i < actor_count; i++) {
+        fiber_wake(actors[i].fiber);
+    }
+    fiber_sleep(draw(0, 3 * MS));
+}
+
+static void join_actors(bool listeners)
+{
+    for (size_t i = 0; i < actor_count; i++) {
+        if (actors[i].listens == listeners) {
+            fiber_join(actors[i].fiber);
+        }
+    }
+}
+
+const struct reply *must(const struct client *client, const struct reply *reply)
+{
+    if (outcome_of(client, reply) != OUTCOME_DONE) {
+        fail("healing", "a cluster that is well answers: %s",
+             reply == NULL ? "nothing" : reply->text);
+    }
+    return reply;
+}
+
+/* ---- nodes ---- */
+
+struct host *scenario_any_host(void)
+{
+    const unsigned first = draw_index(scenario.node_count);
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        struct host *host = host_at((first + i) % scenario.node_count);
+        if (host_runs(host)) {
+            return host;
+        }
+    }
+    return host_at(first);
+}
+
+void scenario_start_node(struct host *host)
+{
+    char options[sizeof(scenario.options) + 128] = "";
+    APPEND(options, "%s --threads %u", scenario.options, scenario.threads);
+    for (unsigned i = 0; i < host->index; i++) {
+        APPEND(options, "%s%s:%d", i == 0 ? " --join " : ",", host_at(i)->address, CLIENT_PORT);
+    }
+    host_start(host, options);
+}
+
+static void stop_nodes(struct client *client)
+{
+    scenario.is_calm = false; /* connections end now */
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        struct host *host = host_at(i);
+        host->may_end = true;
+        if (client_connect_to(client, host)) {
+            (void)client_call(client, "SHUTDOWN NOW");
+        }
+        for (uint64_t began = world_now(); host_runs(host); fiber_sleep(MS)) {
+            if (world_now() > began + STOP_LIMIT) {
+                fail("healing", "%s does not stop", host->name);
+            }
+        }
+    }
+}
+
+/* ---- the run ---- */
+
+static void choose(void)
+{
+    static const unsigned node_counts[] = {1, 2, 3, 3, 3, 3, 3, 4};
+    static const unsigned preemptions[] = {0, 10, 40, 150};
+    scenario.node_count = node_counts[draw_index(COUNT_OF(node_counts))];
+    scenario.is_calm = scenario.node_count < 3 || chance(0.25);
+    scenario.copies = scenario.is_calm && chance(0.2) ? 1 : chance(0.8) ? 2 : 3;
+    scenario.threads = chance(0.75) ? 2 : 1;
+    scenario.database = chance(0.8) ? 0 : 3;
+    scenario.wall_skew_max = chance(0.8) ? 0 : 50 * MS;
+    scenario.pause_max = scenario.is_calm ? draw(2 * MS, 60 * MS) : draw(200 * MS, 600 * MS);
+    scenario.memory_is_limited = chance(0.1);
+    scenario.allocations_fail = !scenario.is_calm && chance(0.15);
+    scenario.has_large_values = scenario.memory_is_limited || chance(0.1);
+    scenario.has_events = chance(0.4);
+    scenario.vanishing = !scenario.is_calm && chance(0.3) ? 0.02 : 0;
+    fibers_init(preemptions[draw_index(COUNT_OF(preemptions))]);
+}
+
+static void form_cluster(struct client *client)
+{
+    APPEND(scenario.options, "--copies %u --lease-ms %u --proxy-timeout-ms %u", scenario.copies,
+           (unsigned)(LEASE / MS), (unsigned)(PROXY_TIMEOUT / MS));
+    if (scenario.memory_is_limited) {
+        APPEND(scenario.options, " --memory 4mb --eviction %s", chance(0.5) ? "none" : "ttl");
+    }
+    if (scenario.has_events) {
+        APPEND(scenario.options, " --notify-keyspace-events E$");
+    }
+    hosts_init(scenario.wall_skew_max);
+    network_init();
+    const bool is_calm = scenario.is_calm;
+    scenario.is_calm = false; /* a node that has not joined yet says so */
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        scenario_start_node(host_at(i));
+        fiber_sleep(draw(5 * MS, 10 * MS));
+    }
+    healing_await(client);
+    scenario.is_calm = is_calm;
+}
+
+static void work(struct client *client)
+{
+    bool chosen[COUNT_OF(workloads)];
+    for (size_t i = 0; i < COUNT_OF(workloads); i++) {
+        chosen[i] = chance(workloads[i]->share);
+        if (chosen[i]) {
+            trace("workload: %s", workloads[i]->name);
+            workloads[i]->start(client);
+        }
+    }
+    if (scenario.is_calm) {
+        fiber_sleep(scenario.pause_max * 8);
+    } else {
+        faults_happen();
+    }
+    scenario.phase = PHASE_SETTLING;
+    trace("faults and load have ended");
+    scenario_await_burst();
+    join_actors(false);
+    healing_await(client);
+    fiber_sleep(scenario.is_calm ? 100 * MS : LEASE); /* for messages that are under way */
+    scenario.phase = PHASE_CHECKING;
+    join_actors(true);
+    trace("checking");
+    client_connect(client);
+    for (size_t i = 0; i < COUNT_OF(workloads); i++) {
+        if (chosen[i] && workloads[i]->check != NULL) {
+            workloads[i]->check(client);
+        }
+    }
+}
+
+static void *direct(void *argument)
+{
+    const struct script *script = argument;
+    struct client client = {.name = "checker", .needs_resp3 = true, .is_steady = true};
+    choose();
+    if (script != NULL) {
+        scenario = script->scenario;
+    }
+    trace("%u nodes%s%s%s", scenario.node_count, scenario.is_calm ? ", no faults" : "",
+          scenario.allocations_fail ? ", allocations fail" : "",
+          scenario.vanishing > 0 ? ", clients vanish" : "");
+    form_cluster(&client);
+    scenario.phase = PHASE_LOAD;
+    (script != NULL ? script->play : work)(&client);
+    healing_check(&client);
+    stop_nodes(&client);
+    return NULL;
+}
+
+void scenario_run(const struct script *script)
+{
+    const struct fiber *director = fiber_start(NULL, "scenario", direct, (void *)(uintptr_t)script);
+    while (!director->finished) {
+        const bool stepped = world_step();
+        assert(stepped);
+    }
+}

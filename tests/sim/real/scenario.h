@@ -1,0 +1,64 @@
+/*
+ * One run: a cluster forms, clients work while faults happen, the cluster heals, the checkers look
+ * at what the clients saw, and the nodes stop. The seed chooses the cluster, the workloads and the
+ * faults.
+ */
+#ifndef TORC_TESTS_SIM_REAL_SCENARIO_H
+#define TORC_TESTS_SIM_REAL_SCENARIO_H
+
+#include "tests/sim/real/client.h"
+
+#define LEASE (300 * MS)
+#define PROXY_TIMEOUT (1500 * MS)
+
+enum phase {
+    PHASE_FORMING,
+    PHASE_LOAD,
+    PHASE_SETTLING, /* faults have ended; clients finish their requests, listeners go on */
+    PHASE_CHECKING, /* listeners finish too */
+};
+
+struct scenario {
+    enum phase phase;
+    unsigned node_count; /* hosts on which a node has been started */
+    unsigned copies, threads;
+    unsigned database; /* of all clients */
+    uint64_t wall_skew_max;
+    uint64_t pause_max; /* of a client between two requests */
+    bool is_calm;       /* no faults: every error is a failure */
+    bool memory_is_limited, allocations_fail, has_large_values, has_events;
+    double vanishing; /* chance that a client drops its connection in a request */
+    char options[512];
+};
+
+extern struct scenario scenario;
+
+struct workload {
+    const char *name;
+    double share; /* of the runs */
+    /* Starts its clients. `client` is for what must be there before. */
+    void (*start)(struct client *client);
+    /* On the healed cluster; NULL = its clients check all that there is. */
+    void (*check)(struct client *client);
+};
+
+extern const struct workload lists_workload, messages_workload, caches_workload, queues_workload,
+    streams_workload, expiry_workload, moves_workload, operators_workload, large_workload;
+
+struct script;
+/* Runs the seed, and returns only if all is well. `script`: see scripted.h; NULL = none. */
+void scenario_run(const struct script *script);
+
+/* Starts a client that calls `step` again and again, connected, while the load lasts. */
+struct client *scenario_add_client(const char *name, void (*step)(struct client *client));
+/* Starts one that runs `listen`, which must return soon after PHASE_CHECKING has begun. */
+struct client *scenario_add_listener(const char *name, void (*listen)(struct client *client));
+/* Ends the pauses of all clients, and returns in the middle of their requests. */
+void scenario_await_burst(void);
+/* One whose node runs, if there is any. */
+struct host *scenario_any_host(void);
+void scenario_start_node(struct host *host);
+/* For checkers and set-up: the reply of a request that must succeed. */
+const struct reply *must(const struct client *client, const struct reply *reply);
+
+#endif

@@ -1,0 +1,3 @@
+#include "tests/sim/real/scripted.h"
+
+const struct script scripts[] = {{NULL}};

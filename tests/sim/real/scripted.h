@@ -1,0 +1,18 @@
+/*
+ * Scenarios that once failed, written down: a seed stops reaching its scenario as soon as anything
+ * else is drawn. The seed still chooses the order of threads and the delays.
+ */
+#ifndef TORC_TESTS_SIM_REAL_SCRIPTED_H
+#define TORC_TESTS_SIM_REAL_SCRIPTED_H
+
+#include "tests/sim/real/scenario.h"
+
+struct script {
+    const char *name; /* NULL ends the list */
+    struct scenario scenario;
+    void (*play)(struct client *client); /* on the cluster that has formed */
+};
+
+extern const struct script scripts[];
+
+#endif

@@ -1,0 +1,217 @@
+/* What else a node asks of its machine: clocks, random numbers, memory, files and its log. */
+#include "base/error.h"
+#include "node/os/cgroup.h"
+#include "tests/sim/real/host.h"
+#include "tests/sim/real/network.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#define LOG_PREFIX_SIZE 25 /* the date, which the trace has in its own form */
+
+/* ---- clocks and random numbers ---- */
+
+REPLACE(int, clock_gettime, clockid_t id, struct timespec *out)
+{
+    const uint64_t ns =
+        id == CLOCK_REALTIME ? host_wall_ns(host_self()) : host_monotonic_ns(host_self());
+    *out = (struct timespec){(time_t)(ns / 1000000000), (long)(ns % 1000000000)};
+    fiber_preempt(); /* so a time may be old when it is used */
+    return 0;
+}
+
+REPLACE(time_t, time, const time_t *out)
+{
+    assert(out == NULL);
+    return (time_t)(host_wall_ns(host_self()) / 1000000000);
+}
+
+REPLACE(ssize_t, getrandom, void *out, size_t size, unsigned flags)
+{
+    (void)flags;
+    for (size_t i = 0; i < size; i++) {
+        ((unsigned char *)out)[i] = (unsigned char)draw(0, 255);
+    }
+    return (ssize_t)size;
+}
+
+REPLACE(int, RAND_bytes, unsigned char *out, int size)
+{
+    return __wrap_getrandom(out, (size_t)size, 0) == size;
+}
+
+/* ---- memory ---- */
+
+static bool allocation_fails(void)
+{
+    struct process *process = process_self();
+    if (process == NULL || process->failing_allocation == 0 || world_is_allocating() ||
+        --process->failing_allocation > 0) {
+        return false;
+    }
+    process->lacked_memory = true;
+    trace("%s: an allocation fails", process->host->name);
+    if (world_is_tracing()) {
+        print_stack();
+    }
+    errno = ENOMEM;
+    return true;
+}
+
+void *__real_malloc(size_t size);
+REPLACE(void *, malloc, size_t size)
+{
+    return allocation_fails() ? NULL : __real_malloc(size);
+}
+
+void *__real_calloc(size_t count, size_t size);
+REPLACE(void *, calloc, size_t count, size_t size)
+{
+    return allocation_fails() ? NULL : __real_calloc(count, size);
+}
+
+void *__real_realloc(void *block, size_t size);
+REPLACE(void *, realloc, void *block, size_t size)
+{
+    return allocation_fails() ? NULL : __real_realloc(block, size);
+}
+
+/* A node that has no memory to keep its copies equal stops on purpose. */
+REPLACE(void, abort, void)
+{
+    struct process *process = process_self();
+    if (process == NULL || !process->lacked_memory) {
+        print_stack();
+        fail("crash", "abort");
+    }
+    trace("%s aborts", process->host->name);
+    host_kill(process->host, false);
+    fiber_wait(NEVER);
+}
+
+REPLACE(void, __assert_fail, const char *condition, const char *file, unsigned line,
+        const char *function)
+{
+    print_stack();
+    fail("crash", "%s:%u: %s: assertion %s", strrchr(file, '/') + 1, line, function, condition);
+}
+
+REPLACE(void *, allocator_huge_table, size_t size)
+{
+    return world_allocate(size);
+}
+
+/* As without /proc: the process has many nodes. */
+REPLACE(uint64_t, allocator_resident_bytes, void)
+{
+    return 0;
+}
+
+REPLACE(void, cgroup_limits_read, const char *root, struct cgroup_limits *out)
+{
+    (void)root;
+    *out = (struct cgroup_limits){0};
+}
+
+/* ---- files ---- */
+
+struct file {
+    struct file *next;
+    char path[128];
+    struct buf content;
+};
+
+static struct file *find_file(const char *path)
+{
+    struct file *file = host_self()->files;
+    while (file != NULL && strcmp(file->path, path) != 0) {
+        file = file->next;
+    }
+    return file;
+}
+
+REPLACE(int, whole_file_replace, const char *path, struct bytes data)
+{
+    struct host *host = host_self();
+    fiber_sleep(draw(50, 2 * MS));
+    if (host->disk_full) {
+        errno = ENOSPC;
+        return TORC_EIO;
+    }
+    struct file *file = find_file(path);
+    if (file == NULL) {
+        file = world_allocate(sizeof(*file));
+        snprintf(file->path, sizeof(file->path), "%s", path);
+        file->next = host->files;
+        host->files = file;
+    }
+    buf_reset(&file->content, 0);
+    world_append(&file->content, data.data, data.size);
+    fiber_sleep(draw(50, 2 * MS)); /* a crash may come before or after the rename */
+    return TORC_OK;
+}
+
+REPLACE(int, whole_file_read, const char *path, size_t size_max, struct buf *out)
+{
+    const struct file *file = find_file(path);
+    if (file == NULL) {
+        errno = ENOENT;
+        return TORC_ENOTFOUND;
+    }
+    assert(buf_size(&file->content) <= size_max);
+    world_append(out, buf_head(&file->content), buf_size(&file->content));
+    return TORC_OK;
+}
+
+/* These make and lock the state directory. */
+REPLACE(int, mkdir, const char *path, mode_t mode)
+{
+    (void)path;
+    (void)mode;
+    return 0;
+}
+
+REPLACE(int, open, const char *path, int flags, ...)
+{
+    (void)flags;
+    assert(strstr(path, "/lock") != NULL);
+    return socket_create(false); /* any descriptor that can be closed */
+}
+
+REPLACE(int, open64, const char *path, int flags, ...)
+{
+    return __wrap_open(path, flags);
+}
+
+REPLACE(int, flock, int fd, int operation)
+{
+    (void)fd;
+    (void)operation;
+    return 0;
+}
+
+/* Only the log is written so. */
+REPLACE(ssize_t, write, int fd, const void *data, size_t size)
+{
+    assert(fd == STDERR_FILENO && size > LOG_PREFIX_SIZE);
+    trace("%s logs %.*s", host_self()->name, (int)(size - LOG_PREFIX_SIZE - 1),
+          (const char *)data + LOG_PREFIX_SIZE);
+    return (ssize_t)size;
+}
+
+/* ---- HTTP is not simulated: libmicrohttpd has threads and sockets of its own ---- */
+
+REPLACE(void *, http_start, void *node)
+{
+    return node;
+}
+
+REPLACE(void, http_stop, void *http)
+{
+    (void)http;
+}
