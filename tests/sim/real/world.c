@@ -23,7 +23,8 @@ struct event {
 static struct {
     uint64_t seed, now_ns, order, digest;
     struct prng prng;
-    bool tracing, allocating;
+    bool tracing;
+    volatile bool allocating; /* the compiler takes it that calloc does not look */
     size_t count;
     struct event events[EVENTS_MAX]; /* a binary heap, the earliest first */
 } world;
