@@ -3,7 +3,7 @@
 set(top ${PROJECT_SOURCE_DIR})
 file(GLOB node_sources CONFIGURE_DEPENDS ${top}/ring/*.c ${top}/replication/*.c ${top}/node/*.c
      ${top}/node/*/*.c)
-list(REMOVE_ITEM node_sources ${top}/node/main.c)
+list(REMOVE_ITEM node_sources ${top}/node/main.c ${top}/node/os/signals.c)
 add_library(torc_sim_node STATIC ${node_sources})
 target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER_UNIT=32
                            CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u)
@@ -20,8 +20,8 @@ target_compile_options(sim_real PRIVATE -O1)
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS host.c network.c system.c threads.c)
-foreach(source host.c network.c system.c threads.c)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS network.c signals.c system.c threads.c)
+foreach(source network.c signals.c system.c threads.c)
   file(STRINGS ${source} lines REGEX "^REPLACE\\(")
   list(TRANSFORM lines REPLACE "^REPLACE\\([^,]+, ([A-Za-z0-9_]+),.*" "-Wl,--wrap=\\1")
   target_link_options(sim_real PRIVATE ${lines})

@@ -306,7 +306,7 @@ enum outcome outcome_of(const struct client *client, const struct reply *reply)
     if (begins(reply, "EXECABORT") || (begins(reply, "OOM") && scenario.memory_is_limited)) {
         return OUTCOME_REFUSED;
     }
-    if (!scenario.is_calm && begins(reply, "UNCERTAIN")) {
+    if (!scenario.is_calm && (begins(reply, "UNCERTAIN") || begins(reply, "CRASHED"))) {
         return OUTCOME_UNKNOWN;
     }
     if (scenario.is_calm ||

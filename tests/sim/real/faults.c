@@ -88,7 +88,7 @@ static void stall_thread(struct host *host)
     for (struct fiber *at = host->process->threads; at != NULL; at = at->next_thread) {
         chosen = draw_index(++count) == 0 ? at : chosen;
     }
-    const uint64_t time = duration();
+    const uint64_t time = duration() + (chance(0.3) ? STUCK_AFTER : 0);
     trace("fault: it is %s, for %.0f ms", chosen->name, (double)time / MS);
     fiber_freeze(chosen, time);
     fiber_sleep(time);
@@ -106,6 +106,18 @@ static void fail_allocation(struct host *host)
     if (!host_runs(host)) {
         scenario_start_node(host);
     }
+}
+
+/* In the middle of whatever a thread does, which is usually a request. */
+static void crash_in_thread(struct host *host)
+{
+    host->process->crashes = true;
+    host->process->failing_allocation = (unsigned)draw(1, 40);
+    while (host_runs(host)) {
+        fiber_sleep(10 * MS);
+    }
+    fiber_sleep(duration());
+    scenario_start_node(host);
 }
 
 static void fill_disk(struct host *host)
@@ -186,6 +198,7 @@ static const struct fault {
     unsigned weight;
     bool loses_memory;
 } faults[] = {{"crash", crash, 8, true},
+              {"a thread crashes", crash_in_thread, 4, true},
               {"orderly stop", stop_in_order, 2, true},
               {"allocations fail", fail_allocation, 12, true},
               {"a node joins", join, 1, false},

@@ -16,10 +16,9 @@ struct process {
     struct host *host;
     struct fiber *threads; /* the newest first */
     bool ended;
-    uint64_t frozen_until; /* the latest of its threads' */
-    int signal;            /* that waits for sigwait; 0 = none */
-    struct fiber *signal_waiter;
+    uint64_t frozen_until;       /* the latest of its threads' */
     unsigned failing_allocation; /* so many from now, one fails; 0 = none does */
+    bool crashes;                /* at that allocation, instead */
     bool lacked_memory;          /* one has failed */
 };
 

@@ -24,7 +24,7 @@ static long whole_epoch(struct client *client, struct host *host)
     const bool whole = info != NULL && strstr(info->text, "cluster_state:ok") != NULL &&
                        field(info, "cluster_slots_ok:") == SLOT_COUNT &&
                        field(info, "cluster_known_nodes:") == scenario.node_count &&
-                       field(info, "cluster_size:") == scenario.node_count &&
+                       field(info, "cluster_nodes_down:") == 0 &&
                        field(info, "cluster_ring_changing:") == 0 &&
                        field(info, "cluster_nodes_syncing:") == 0;
     return whole ? field(info, "cluster_current_epoch:") : -1;

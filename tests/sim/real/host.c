@@ -5,7 +5,6 @@
 #include "tests/sim/real/network.h"
 
 #include <assert.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -94,46 +93,4 @@ void host_kill(struct host *host, bool power_lost)
     host->process->ended = true;
     host->is_off = power_lost;
     network_close_all(host, power_lost);
-}
-
-/* ---- signals ---- */
-
-static void send_signal(struct process *process, int number)
-{
-    process->signal = number;
-    fiber_wake(process->signal_waiter);
-}
-
-void host_ask_to_stop(struct host *host)
-{
-    host->may_end = true;
-    send_signal(host->process, SIGTERM);
-}
-
-REPLACE(int, pthread_kill, pthread_t thread, int number)
-{
-    (void)thread; /* only the one in sigwait is sent any */
-    send_signal(process_self(), number);
-    return 0;
-}
-
-REPLACE(int, sigwait, const sigset_t *signals, int *number)
-{
-    (void)signals;
-    struct process *process = process_self();
-    process->signal_waiter = fiber_self();
-    while (process->signal == 0) {
-        fiber_wait(NEVER);
-    }
-    *number = process->signal;
-    process->signal = 0;
-    return 0;
-}
-
-REPLACE(int, pthread_sigmask, int how, const sigset_t *signals, sigset_t *before)
-{
-    (void)how;
-    (void)signals;
-    (void)before;
-    return 0;
 }

@@ -43,6 +43,8 @@ void host_start(struct host *host, const char *options);
 bool host_runs(const struct host *host);
 /* Ends the process at once. If `power_lost`, its peers are told nothing. */
 void host_kill(struct host *host, bool power_lost);
+/* The running thread crashes: the node's handler runs, and the process ends. */
+_Noreturn void host_crash_here(void);
 /* As SIGTERM does. */
 void host_ask_to_stop(struct host *host);
 

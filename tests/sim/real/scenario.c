@@ -164,6 +164,7 @@ static void form_cluster(struct client *client)
 {
     APPEND(scenario.options, "--copies %u --lease-ms %u --proxy-timeout-ms %u", scenario.copies,
            (unsigned)(LEASE / MS), (unsigned)(PROXY_TIMEOUT / MS));
+    APPEND(scenario.options, " --stuck-after-ms %u", (unsigned)(STUCK_AFTER / MS));
     if (scenario.memory_is_limited) {
         APPEND(scenario.options, " --memory 4mb --eviction %s", chance(0.5) ? "none" : "ttl");
     }

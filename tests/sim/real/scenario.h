@@ -9,6 +9,7 @@
 #include "tests/sim/real/client.h"
 
 #define LEASE (300 * MS)
+#define STUCK_AFTER SECOND
 #define PROXY_TIMEOUT (1500 * MS)
 
 enum phase {

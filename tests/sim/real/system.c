@@ -54,6 +54,9 @@ static bool allocation_fails(void)
         --process->failing_allocation > 0) {
         return false;
     }
+    if (process->crashes) {
+        host_crash_here();
+    }
     process->lacked_memory = true;
     trace("%s: an allocation fails", process->host->name);
     if (world_is_tracing()) {
@@ -89,9 +92,7 @@ REPLACE(void, abort, void)
         print_stack();
         fail("crash", "abort");
     }
-    trace("%s aborts", process->host->name);
-    host_kill(process->host, false);
-    fiber_wait(NEVER);
+    host_crash_here();
 }
 
 REPLACE(void, __assert_fail, const char *condition, const char *file, unsigned line,

@@ -226,6 +226,11 @@ REPLACE(int, pthread_join, pthread_t thread, void **result)
     return 0;
 }
 
+REPLACE(pthread_t, pthread_self, void)
+{
+    return (pthread_t)fiber_self();
+}
+
 REPLACE(int, pthread_detach, pthread_t thread)
 {
     (void)thread;
