@@ -60,7 +60,8 @@ if [ $# -eq 0 ]; then
 fi
 mkdir -p build-released
 exec {lock}>build-released/lock
-flock "$lock" # two test runs at one time may both need the programs
 for commit; do
+    [ ! -d "build-released/$commit" ] || continue
+    flock "$lock" # two tests at one time may both need the programs
     build "$commit"
 done

@@ -4,10 +4,14 @@ tools/build_released.sh builds them; tools/released_commits.txt lists the commit
 
 import subprocess
 
+import pytest
+
 from torc_cluster import BUILD, PATIENCE, ROOT
 
 COMMITS = [line for line in (ROOT / "tools" / "released_commits.txt").read_text().split("\n")
            if line and not line.startswith("#")]
+# The first release has no transactions, scripts, messages or settings of the whole cluster.
+FIRST, LATER = COMMITS[:1], COMMITS[1:]
 
 
 class Programs:
@@ -45,3 +49,8 @@ def released(commit):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     assert done.returncode == 0, done.stdout
     return Programs("released", ROOT / "build-released" / commit)
+
+
+def each_of(commits):
+    """Runs a test for each of the commits; its fixture `old` is the programs of one."""
+    return pytest.mark.parametrize("old", commits, indirect=True, ids=lambda commit: commit[:12])

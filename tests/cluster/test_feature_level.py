@@ -3,19 +3,19 @@
 import pytest
 
 from recovery import fast_arguments
-from released import COMMITS, NEW, released
-from torc_cluster import encode, parse_info, wait_until
+from released import COMMITS, FIRST, LATER, NEW, each_of, released
+from torc_cluster import PATIENCE, Node, encode, parse_info, wait_until
 
 EXIT_SECONDS = 8
 
 
-@pytest.fixture(params=COMMITS, ids=lambda commit: commit[:12])
+@pytest.fixture
 def old(request):
     return released(request.param)
 
 
 def level(node):
-    """0 of a released node, which does not know of levels."""
+    """0 of a node of the first release, which does not know of levels."""
     return int(parse_info(node.ask("INFO", "torc")).get("torc_feature_level", 0))
 
 
@@ -26,23 +26,37 @@ def restart(cluster, node, programs):
     cluster.wait_formed()
 
 
-def wait_level(cluster):
-    """Returns the level, once all nodes have the same one above 0."""
+def wait_level(cluster, above=0):
+    """Returns the level, once all nodes have the same one and it is high enough."""
     def levels():
         seen = {level(node) for node in cluster.running()}
-        return seen.pop() if len(seen) == 1 and 0 not in seen else None
+        return seen.pop() if len(seen) == 1 and min(seen) > above else None
 
     return wait_until(levels, what="the level has risen at every node")
 
 
+def expect_end(node, complaint):
+    node.expected_to_end = True
+    assert node.process.wait(timeout=EXIT_SECONDS * PATIENCE) == 1
+    assert complaint in node.log()
+
+
+@each_of(COMMITS)
 def test_the_level_rises_when_the_last_node_is_upgraded(new_cluster, old):
-    cluster = new_cluster(3, fast_arguments(), room=4, program=old.node)
+    cluster = new_cluster(3, fast_arguments(), program=old.node)
+    before = level(cluster[0])
     for node in cluster.nodes:
-        assert {level(other) for other in cluster.nodes} == {0}
+        assert {level(other) for other in cluster.nodes} == {before}
         restart(cluster, node, NEW)
+    wait_level(cluster, above=before)
+
+
+@each_of(FIRST)
+def test_a_node_that_knows_no_levels_is_not_admitted(new_cluster, old):
+    cluster = new_cluster(3, fast_arguments(), room=4)
     risen = wait_level(cluster)
 
-    # A released node is not admitted, its operator is told why, and everything goes on.
+    # Its operator is told why, and everything goes on.
     cluster.program = old.node
     late = cluster.add()
     wait_until(lambda: any(f"127.0.0.1:{late.port} runs a release that is too old" in node.log()
@@ -55,6 +69,19 @@ def test_the_level_rises_when_the_last_node_is_upgraded(new_cluster, old):
     assert wait_level(cluster) == risen
 
 
+@each_of(LATER)
+def test_a_node_of_a_lower_level_says_why_it_cannot_join(new_cluster, old):
+    cluster = new_cluster(1, fast_arguments(), room=2)
+    late = Node(cluster, 1, cluster.base + 1, [*cluster.arguments, *cluster.join_words()])
+    cluster.nodes.append(late)
+    late.program = old.node
+    expect_end(late.start(), "this release is too old for the cluster to join")
+    late.program = NEW.node
+    late.start().wait_answers()
+    cluster.wait_formed()
+
+
+@each_of(FIRST)
 def test_what_released_nodes_cannot_do_waits_for_the_last_one(new_cluster, old):
     cluster = new_cluster(2, fast_arguments(), program=old.node)
     restart(cluster, cluster[0], NEW)
@@ -77,16 +104,14 @@ def test_what_released_nodes_cannot_do_waits_for_the_last_one(new_cluster, old):
         assert raw.reply() == 0
 
 
+@each_of(COMMITS)
 def test_a_released_node_does_not_open_the_state_of_a_higher_level(new_cluster, old):
     cluster = new_cluster(3, fast_arguments())
     level_before = wait_level(cluster)
     node = cluster[2]
     assert node.terminate(EXIT_SECONDS) == 0
     node.program = old.node
-    node.start()
-    node.expected_to_end = True
-    assert node.process.wait(timeout=EXIT_SECONDS) == 1
-    assert "node.state is damaged or of another version" in node.log()
+    expect_end(node.start(), "node.state is damaged or of another version")
     node.program = NEW.node
     node.start().wait_answers()
     cluster.wait_formed()

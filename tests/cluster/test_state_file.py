@@ -11,6 +11,7 @@ import pytest
 
 from history import History, endpoints
 from recovery import epoch, fast_arguments, wait_recovered
+from released import COMMITS
 from torc_cluster import Cluster, free_port_base, run_node, wait_until
 
 DISK_BYTES = 256 * 1024
@@ -47,7 +48,7 @@ def refuses(folder, path):
     return text
 
 
-@pytest.mark.parametrize("commit", ["49c4b1383e9e"])
+@pytest.mark.parametrize("commit", [commit[:12] for commit in COMMITS])
 def test_a_state_file_of_a_release_opens(new_cluster, commit):
     """The node is still the one that wrote the file. The torc-node of that released commit wrote it in a
     cluster of three (--cluster-name kept, --zone rack-1), after the two others had been removed."""

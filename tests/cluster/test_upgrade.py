@@ -1,5 +1,6 @@
 """The nodes, the tools and libtorc of this build work together with those of every released commit,
 so that a cluster can be upgraded one node at a time. tools/released_commits.txt lists the commits.
+test_upgrade_features.py has what the first release lacks.
 
 TORC_SOAK_SECONDS=N makes the random faults go on for N seconds; TORC_TEST_SEED=N repeats the choice:
 
@@ -16,7 +17,7 @@ import pytest
 
 from history import History, endpoints
 from recovery import epoch, fast_arguments, wait_recovered
-from released import COMMITS, NEW, released
+from released import COMMITS, FIRST, NEW, each_of, released
 from ring_tool import address
 from test_blocking import Waiters
 from test_differential_hash import HashCommands
@@ -25,15 +26,17 @@ from test_differential_set import SetCommands
 from test_differential_zset import SortedSetCommands
 from test_no_loss import FAILOVER_SECONDS, SEED, Rounds
 from test_once_client import Writer
-from torc_cluster import ROOT, encode, key_for, wait_until
+from torc_cluster import PATIENCE, ROOT, encode, key_for, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, Clients, explained
 
 ROUNDS = 9  # of random faults
 COMMANDS = 150  # random ones of each type, for each pair of a primary and a replica
+# A node that has restarted gets its lease within this time, which must grow with the leases.
+PATIENT = ["--proxy-timeout-ms", int(5000 * PATIENCE)]
 
 
-@pytest.fixture(scope="module", params=COMMITS, ids=lambda commit: commit[:12])
+@pytest.fixture
 def old(request):
     return released(request.param)
 
@@ -70,10 +73,11 @@ def expect_tools_work(programs, node, folder):
         assert report["operations"] > 500 and report["failed"] == 0, report
 
 
+@each_of(COMMITS)
 def test_nodes_are_replaced_one_by_one_under_load(new_cluster, old, tmp_path):
     """No acknowledged write is lost, and clients only lose their connections to the node that stops.
     The new tools work with the released cluster, and the released tools with the new one."""
-    cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
+    cluster = new_cluster(3, fast_arguments(lease_ms=2000) + PATIENT, program=old.node)
     fill_big(cluster[0].client())
     written = big_contents(cluster[0].client())
     expect_tools_work(NEW, cluster[0], tmp_path)
@@ -89,7 +93,7 @@ def test_nodes_are_replaced_one_by_one_under_load(new_cluster, old, tmp_path):
 @pytest.fixture
 def mixed(new_cluster, old):
     """Three nodes: a released one, a new one that joined it, and a released one that joined both."""
-    cluster = new_cluster(1, fast_arguments(), room=3, program=old.node)
+    cluster = new_cluster(1, fast_arguments() + PATIENT, room=3, program=old.node)
     with explained(cluster):
         for programs in (NEW, old):
             cluster.program = programs.node
@@ -105,6 +109,7 @@ def tags_by_holders(cluster):
             for slot in json.loads(shown)}
 
 
+@each_of(COMMITS)
 def test_every_change_is_copied_to_the_other_version(mixed, old):
     """After random commands for values of every type, between all primaries and replicas, both versions
     of `torc-ring check` find equal copies."""
@@ -161,6 +166,7 @@ def expect_scan_goes_on_elsewhere(mixed, first):
     first.client().delete(*one_slot)
 
 
+@each_of(COMMITS)
 def test_a_node_answers_for_nodes_of_the_other_version(mixed):
     """Every client port takes commands for the keys of each other node, and for those of all nodes."""
     table = mixed.primaries()
@@ -179,6 +185,7 @@ def test_a_node_answers_for_nodes_of_the_other_version(mixed):
         assert client.dbsize() == client.exists(*names) == 200
 
 
+@each_of(COMMITS)
 def test_either_version_takes_over_from_the_other(mixed):
     """A new node is killed, then a released one: replicas take over, and no acknowledged write is lost."""
     history = History(endpoints(mixed), SEED)
@@ -194,6 +201,7 @@ def test_either_version_takes_over_from_the_other(mixed):
     history.check()
 
 
+@each_of(COMMITS)
 def test_slots_move_between_versions(mixed, old):
     """Each version of torc-ring drains a node of the other version and gives it its share back."""
     history = History(endpoints(mixed), SEED, stay=True)
@@ -214,6 +222,7 @@ def timeouts(nodes):
     return [node.ask("CONFIG", "GET", "timeout")[1] for node in nodes]
 
 
+@each_of(FIRST)
 def test_options_become_those_of_the_cluster_once_all_nodes_are_new(mixed):
     """Until then CONFIG SET changes one node, as released. What it has changed at the node that leads then
     holds everywhere."""
@@ -232,6 +241,7 @@ def test_options_become_those_of_the_cluster_once_all_nodes_are_new(mixed):
     assert timeouts(mixed.nodes) == [b"79"] * 3
 
 
+@each_of(COMMITS)
 def test_a_node_may_go_back_to_the_released_version(mixed, old):
     with Clients(mixed, old, SEED) as clients:
         clients.wait_recovered()
@@ -268,6 +278,7 @@ class MixedRounds(Rounds):
         return fault()
 
 
+@each_of(COMMITS)
 def test_random_faults_in_a_mixed_cluster_lose_nothing(mixed, old):
     history = History(endpoints(mixed), SEED)
     with history:

@@ -1,0 +1,148 @@
+"""Transactions, scripts, messages, tracking and the cluster's settings go on working at every step of an
+upgrade, between any two nodes. test_upgrade.py has keys, faults and tools."""
+
+import itertools
+
+import pytest
+
+from recovery import epoch, fast_arguments, wait_recovered
+from released import LATER, NEW, each_of, released
+from torc_cluster import encode, key_for, wait_until
+from tracking_client import resp3
+from upgrade_clients import EXIT_SECONDS, explained
+
+COUNT_ALL = "local n = {} for i, key in ipairs(KEYS) do n[i] = redis.call('INCR', key) end return n"
+LIBRARY = f"#!lua name=kept\nredis.register_function('count_all', function(KEYS) {COUNT_ALL} end)"
+
+
+@pytest.fixture
+def old(request):
+    return released(request.param)
+
+
+def transaction(raw, *commands):
+    """The reply to EXEC."""
+    requests = [("MULTI",), *commands, ("EXEC",)]
+    raw.send(b"".join(encode(*words) for words in requests))
+    return [raw.reply() for _ in requests][-1]
+
+
+def ways_to_count(raw, keys):
+    """Each adds 1 to all keys at one moment, and returns their values. The first key has the home slot."""
+    return [lambda: transaction(raw, *(("INCR", key) for key in keys)),
+            lambda: raw.command("EVAL", COUNT_ALL, len(keys), *keys),
+            lambda: raw.command("FCALL", "count_all", len(keys), *keys),
+            lambda: transaction(raw, ("EVAL", COUNT_ALL, len(keys), *keys))[0]]
+
+
+def expect_transactions_and_scripts(node, keys):
+    with node.raw() as raw:
+        for first in range(len(keys)):
+            assert raw.command("DEL", *keys) >= 0
+            for count, way in enumerate(ways_to_count(raw, keys[first:] + keys[:first]), 1):
+                assert way() == [count] * len(keys)
+
+
+def expect_watch(node, other, keys):
+    """The other client writes with a plain command: the only write that WATCH sees in every release."""
+    with node.raw() as watcher, other.raw() as writer:
+        for changed in (*keys, None):
+            assert watcher.command("MSET", *(word for key in keys for word in (key, 0))) == b"OK"
+            assert watcher.command("WATCH", *keys) == b"OK"
+            if changed:
+                assert writer.command("SET", changed, 10) == b"OK"
+            reply = transaction(watcher, *(("INCR", key) for key in keys))
+            assert reply == (None if changed else [1] * len(keys))
+
+
+def expect_messages(node, other, keys):
+    """One that is doubled or late would come before the next."""
+    with node.raw() as subscriber, other.raw() as publisher:
+        assert subscriber.command("SUBSCRIBE", "news")[0] == b"subscribe"
+        ways = [lambda text: publisher.command("PUBLISH", "news", text),
+                lambda text: transaction(publisher, *(("INCR", key) for key in keys),
+                                         ("PUBLISH", "news", text)),
+                lambda text: publisher.command("EVAL", f"redis.call('PUBLISH', 'news', ARGV[1]) {COUNT_ALL}",
+                                               len(keys), *keys, text)]
+        for number, way in enumerate(ways + ways[:1]):
+            assert not isinstance(way(number), Exception)
+            assert subscriber.reply() == [b"message", b"news", b"%d" % number]
+
+
+def expect_invalidations(node, other, keys):
+    for options in ((), ("BCAST",)):
+        reader = resp3(node.port, "ON", *options)
+        with reader.socket, other.raw() as writer:
+            for way in [lambda: [writer.command("INCR", key) for key in keys], *ways_to_count(writer, keys)]:
+                assert all(reader.value(key) is not None for key in keys)
+                way()
+                told = set()
+                wait_until(lambda: told.update(reader.changes()) or told >= set(keys),
+                           what=f"the reader is told of every key, with {options}")
+
+
+def expect_features(cluster):
+    table = cluster.primaries()
+    keys = [key_for(lambda slot: table[slot] is owner) for owner in cluster.nodes]
+    with explained(cluster):
+        for node in cluster.nodes:
+            expect_transactions_and_scripts(node, keys)
+        for node, other in itertools.permutations(cluster.nodes, 2):
+            expect_watch(node, other, keys)
+            expect_messages(node, other, keys)
+            expect_invalidations(node, other, keys)
+    assert NEW.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
+
+
+def upgrade(cluster, node):
+    before = epoch(cluster, node)
+    assert node.terminate(EXIT_SECONDS) == 0
+    node.program = NEW.node
+    node.start().wait_answers()
+    wait_recovered(cluster, after=before)
+    cluster.wait_formed()
+
+
+def timeouts(cluster):
+    return [int(node.ask("CONFIG", "GET", "timeout")[1]) for node in cluster.nodes]
+
+
+@each_of(LATER)
+def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
+    cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
+    assert cluster[0].ask("FUNCTION", "LOAD", LIBRARY) == b"kept"
+    for node in cluster.nodes:
+        upgrade(cluster, node)
+        expect_features(cluster)
+        for value, asked in enumerate(cluster.nodes, 1000 * (node.index + 1)):
+            assert asked.ask("CONFIG", "SET", "timeout", value) == b"OK"
+            assert timeouts(cluster) == [value] * 3
+
+
+@each_of(LATER)
+@pytest.mark.parametrize("back", [False, True], ids=["forward", "back"])
+def test_either_version_reads_the_files_of_the_other(new_cluster, old, back):
+    """All nodes stop at once, so the settings can come from nowhere but their files. One node remains a
+    released one, or the way back would be closed."""
+    cluster = new_cluster(3, fast_arguments(), program=old.node)
+    if back:
+        for node in cluster.nodes[:2]:
+            upgrade(cluster, node)
+    assert cluster[0].ask("CONFIG", "SET", "timeout", 777) == b"OK"
+    assert cluster[0].ask("ACL", "SETUSER", "reader", "on", ">word", "~*", "+get") == b"OK"
+    assert cluster[0].ask("FUNCTION", "LOAD", LIBRARY) == b"kept"
+    names = [node.ask("CLUSTER", "MYID") for node in cluster.nodes]
+    before = epoch(cluster, cluster[0])
+    for node in cluster.nodes:
+        node.kill()
+    if back:
+        (cluster[2].state_dir / "settings.state").unlink()  # the one that a released node has written
+    for node in cluster.nodes:
+        node.program = old.node if back else NEW.node
+        node.start()
+    wait_recovered(cluster, after=before)
+    assert [node.ask("CLUSTER", "MYID") for node in cluster.nodes] == names
+    assert timeouts(cluster) == [777] * 3
+    for count, node in enumerate(cluster.nodes, 1):
+        assert node.ask("AUTH", "reader", "word") == b"OK"
+        assert node.ask("FCALL", "count_all", 1, "key") == [count]
