@@ -16,7 +16,7 @@ target_link_libraries(torc_sim_node PUBLIC torc_base PkgConfig::NODE_LIBRARIES L
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 add_executable(sim_real ${sources})
 target_link_libraries(sim_real PRIVATE torc_sim_node)
-target_compile_options(sim_real PRIVATE -O1)
+target_compile_options(sim_real PRIVATE -O1 -U_FORTIFY_SOURCE) # it forbids jumps between stacks
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.

@@ -321,13 +321,15 @@ const struct reply *client_read_exec(struct client *client, size_t count)
     bool refused = false;
     for (size_t i = 0; i <= count; i++) {
         const struct reply *reply = client_read(client);
-        if (reply != NULL && reply->type == REPLY_FAILURE && i == 0) {
-            (void)outcome_of(client, reply);
-            client_close(client); /* the commands run one by one */
-            static const struct reply partial = {.type = REPLY_FAILURE, .text = "OOM in MULTI"};
-            return &partial;
+        /* UNCERTAIN replaces all replies that wait together, whatever they were. */
+        if (reply == NULL || reply->type != REPLY_FAILURE || begins(reply, "UNCERTAIN")) {
+            continue;
         }
-        refused = refused || (reply != NULL && reply->type == REPLY_FAILURE);
+        refused = true;
+        if (i == 0 && outcome_of(client, reply) == OUTCOME_PARTIAL) {
+            client_close(client); /* without MULTI, the commands run one by one */
+            return reply;
+        }
     }
     const struct reply *reply = client_read(client);
     if (refused && reply != NULL && reply->type != REPLY_FAILURE) {

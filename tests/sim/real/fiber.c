@@ -16,7 +16,7 @@ extern void __sanitizer_finish_switch_fiber(void *saved, const void **left, size
 
 static struct {
     struct fiber *running;
-    ucontext_t scheduler;
+    jmp_buf scheduler;
     const void *scheduler_stack;
     size_t scheduler_stack_size;
     unsigned preempt_every, until_preemption;
@@ -40,14 +40,21 @@ struct process *process_self(void)
 
 /* ---- switching ---- */
 
-static void switch_stacks(ucontext_t *from, const ucontext_t *to, const void *stack, size_t size)
+/* Only the first switch to a fiber is by its context: swapcontext makes a system call. */
+static void switch_stacks(jmp_buf from, struct fiber *to)
 {
     const int error = errno; /* each thread has its own */
     void *saved = NULL;
-    if (__sanitizer_start_switch_fiber != NULL) {
-        __sanitizer_start_switch_fiber(&saved, stack, size);
+    if (_setjmp(from) == 0) {
+        if (__sanitizer_start_switch_fiber != NULL) {
+            __sanitizer_start_switch_fiber(&saved, to == NULL ? fibers.scheduler_stack : to->stack,
+                                           to == NULL ? fibers.scheduler_stack_size : STACK_BYTES);
+        }
+        if (to != NULL && !to->has_begun) {
+            setcontext(&to->beginning);
+        }
+        _longjmp(to == NULL ? fibers.scheduler : to->place, 1);
     }
-    swapcontext(from, to);
     if (__sanitizer_finish_switch_fiber != NULL) {
         __sanitizer_finish_switch_fiber(saved, NULL, NULL);
     }
@@ -58,15 +65,14 @@ static void enter(struct fiber *fiber)
 {
     assert(fibers.running == NULL);
     fibers.running = fiber;
-    switch_stacks(&fibers.scheduler, &fiber->context, fiber->stack, STACK_BYTES);
+    switch_stacks(fibers.scheduler, fiber);
     fibers.running = NULL;
 }
 
 static void leave(void)
 {
     for (;;) {
-        switch_stacks(&fibers.running->context, &fibers.scheduler, fibers.scheduler_stack,
-                      fibers.scheduler_stack_size);
+        switch_stacks(fibers.running->place, NULL);
         if (!fibers.showing) {
             return;
         }
@@ -106,9 +112,7 @@ static void begin(void)
         __sanitizer_finish_switch_fiber(NULL, &fibers.scheduler_stack,
                                         &fibers.scheduler_stack_size);
     }
-    if (fibers.showing) {
-        leave();
-    }
+    self->has_begun = true;
     self->run(self->argument);
     self->finished = true;
     fiber_wake(self->joiner);
@@ -129,10 +133,9 @@ struct fiber *fiber_start(struct process *process, const char *name, void *(*run
                             .run = run,
                             .argument = argument,
                             .stack = memory + GUARD_BYTES};
-    getcontext(&fiber->context);
-    fiber->context.uc_stack = (stack_t){.ss_sp = fiber->stack, .ss_size = STACK_BYTES};
-    makecontext(&fiber->context, begin, 0);
-    fiber->context.uc_stack = (stack_t){0}; /* or AddressSanitizer wipes it at each switch */
+    getcontext(&fiber->beginning);
+    fiber->beginning.uc_stack = (stack_t){.ss_sp = fiber->stack, .ss_size = STACK_BYTES};
+    makecontext(&fiber->beginning, begin, 0);
     if (process != NULL) {
         fiber->next_thread = process->threads;
         process->threads = fiber;

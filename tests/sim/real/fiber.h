@@ -7,6 +7,7 @@
 
 #include "tests/sim/real/world.h"
 
+#include <setjmp.h>
 #include <ucontext.h>
 
 struct host;
@@ -42,7 +43,9 @@ struct fiber {
 
     struct fiber *next_waiter; /* of a mutex or condition */
     struct fiber *joiner;
-    ucontext_t context;
+    bool has_begun;
+    ucontext_t beginning;
+    jmp_buf place;
     char *stack;
 };
 

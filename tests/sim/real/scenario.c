@@ -221,14 +221,14 @@ static void *direct(void *argument)
     struct client client = {.name = "checker", .needs_resp3 = true, .is_steady = true};
     choose();
     if (script != NULL) {
-        scenario = script->scenario;
+        script->set_up();
     }
     trace("%u nodes%s%s%s", scenario.node_count, scenario.is_calm ? ", no faults" : "",
           scenario.allocations_fail ? ", allocations fail" : "",
           scenario.vanishing > 0 ? ", clients vanish" : "");
     form_cluster(&client);
     scenario.phase = PHASE_LOAD;
-    (script != NULL ? script->play : work)(&client);
+    (script != NULL && script->play != NULL ? script->play : work)(&client);
     healing_check(&client);
     stop_nodes(&client);
     return NULL;

@@ -1,3 +1,11 @@
 #include "tests/sim/real/scripted.h"
 
-const struct script scripts[] = {{NULL}};
+static void with_failing_allocations(void)
+{
+    scenario.node_count = 3;
+    scenario.copies = 2;
+    scenario.is_calm = false;
+    scenario.allocations_fail = true;
+}
+
+const struct script scripts[] = {{"failing-allocations", with_failing_allocations, NULL}, {NULL}};

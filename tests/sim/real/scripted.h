@@ -9,8 +9,8 @@
 
 struct script {
     const char *name; /* NULL ends the list */
-    struct scenario scenario;
-    void (*play)(struct client *client); /* on the cluster that has formed */
+    void (*set_up)(void); /* changes what the seed has chosen for `scenario` */
+    void (*play)(struct client *client); /* on the cluster that has formed; NULL = the workloads */
 };
 
 extern const struct script scripts[];
