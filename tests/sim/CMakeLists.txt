@@ -43,6 +43,7 @@ file(GLOB core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/ring/*.c
 add_library(torc_sim_core STATIC ${core_sources})
 target_compile_definitions(torc_sim_core PUBLIC SLOT_BITS=5 PLACEMENT_TOKENS_PER_UNIT=32
                            COPY_TOLD_SIZE_MIN=64 BACKLOG_BLOCK_BYTES=300 STREAM_BLOCK_SIZE=64u)
+set_target_properties(torc_sim_core PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 target_link_libraries(torc_sim_core PUBLIC torc_base PRIVATE PkgConfig::XXHASH m)
 
 file(GLOB cluster_sources CONFIGURE_DEPENDS cluster*.c check_*.c)

@@ -8,6 +8,7 @@ add_library(torc_sim_node STATIC ${node_sources})
 target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER_UNIT=32
                            CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u)
 target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)
+set_target_properties(torc_sim_node PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 # All that the node links but libev, which event_loop.c replaces.
 pkg_check_modules(NODE_LIBRARIES REQUIRED IMPORTED_TARGET liburing libmicrohttpd)
 target_link_libraries(torc_sim_node PUBLIC torc_base PkgConfig::NODE_LIBRARIES Lua
@@ -25,4 +26,19 @@ foreach(source network.c signals.c system.c threads.c)
   file(STRINGS ${source} lines REGEX "^REPLACE\\(")
   list(TRANSFORM lines REPLACE "^REPLACE\\([^,]+, ([A-Za-z0-9_]+),.*" "-Wl,--wrap=\\1")
   target_link_options(sim_real PRIVATE ${lines})
+endforeach()
+
+# A seed takes about 0.1 s, and ten times as much under sanitizers.
+set(shard_seeds 400)
+set(short_seeds 40)
+if(TORC_SANITIZE)
+  set(shard_seeds 30)
+  set(short_seeds 3)
+endif()
+add_test(NAME sim/real_repeats COMMAND sim_real --seeds ${short_seeds} --twice)
+set_tests_properties(sim/real_repeats PROPERTIES LABELS quick)
+add_test(NAME sim/real_scripted COMMAND sim_real --scripted --seeds ${short_seeds})
+foreach(shard 0 1)
+  math(EXPR from "1 + ${short_seeds} + ${shard} * ${shard_seeds}")
+  add_test(NAME sim/real_${shard} COMMAND sim_real --seeds ${shard_seeds} --from ${from})
 endforeach()

@@ -30,10 +30,11 @@ static int64_t time_ms(const struct reply *time)
 
 static void check_ttl(const struct timed_key *key, int64_t ttl, int64_t now_ms)
 {
-    const bool may_be_evicted = scenario.memory_is_limited;
-    const int64_t latest_ms = true_ms(world_now() + scenario.wall_skew_max);
-    if (ttl == -2 ? key->expires_ms > latest_ms && !may_be_evicted
-                  : ttl != key->expires_ms - now_ms) {
+    /* The clock of the key's node may be ahead of the transaction's. */
+    const int64_t latest_ms =
+        scenario.wall_skew_max == 0 ? now_ms : true_ms(world_now() + scenario.wall_skew_max);
+    const bool may_be_gone = key->expires_ms <= latest_ms || scenario.memory_is_limited;
+    if (ttl == -2 ? !may_be_gone : ttl != key->expires_ms - now_ms) {
         fail("expiry", "timed:%u expires at %lld, and its PTTL at %lld is %lld", key->number,
              (long long)key->expires_ms, (long long)now_ms, (long long)ttl);
     }
@@ -46,16 +47,11 @@ static void check_looks(const struct timed_key *keys, const struct span *span,
     if (now_ms != time_ms(&looks[5]) || looks[1].number != looks[4].number) {
         fail("expiry", "time passes within a transaction on timed:%u", keys[0].number);
     }
-    if (now_ms > true_ms(span->ended + scenario.wall_skew_max)) {
-        fail("expiry", "TIME is ahead in a transaction on timed:%u", keys[0].number);
+    if (now_ms < true_ms(span->began) || now_ms > true_ms(span->ended + scenario.wall_skew_max)) {
+        fail("expiry", "TIME lies outside its transaction on timed:%u", keys[0].number);
     }
     check_ttl(&keys[0], looks[1].number, now_ms);
     check_ttl(&keys[1], looks[3].number, now_ms);
-    for (size_t i = 0; i < 2; i++) {
-        if (looks[1 + 2 * i].number >= 0 && keys[i].expires_ms < true_ms(span->began)) {
-            fail("expiry", "timed:%u is read after it has expired", keys[i].number);
-        }
-    }
 }
 
 static const struct reply *look(struct client *client, const struct timed_key *keys)

@@ -76,7 +76,7 @@ void host_start(struct host *host, const char *options)
     snprintf(line, COMMAND_LINE_SIZE, "torc-node --bind %s --port %d --io poll %s", host->address,
              CLIENT_PORT, options);
     trace("%s starts: %s", host->name, line);
-    host->is_off = host->may_end = false;
+    host->is_off = host->may_end = host->disk_full = false;
     host->node = world_allocate(sizeof(*host->node));
     host->process = world_allocate(sizeof(*host->process));
     host->process->host = host;

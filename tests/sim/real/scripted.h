@@ -8,8 +8,8 @@
 #include "tests/sim/real/scenario.h"
 
 struct script {
-    const char *name; /* NULL ends the list */
-    void (*set_up)(void); /* changes what the seed has chosen for `scenario` */
+    const char *name;                    /* NULL ends the list */
+    void (*set_up)(void);                /* changes what the seed has chosen for `scenario` */
     void (*play)(struct client *client); /* on the cluster that has formed; NULL = the workloads */
 };
 
