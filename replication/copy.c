@@ -552,8 +552,13 @@ static enum copy_verdict receive_effect(struct copy *copy, const struct copy_hos
         return COPY_BROKEN;
     }
     const bool changes = effects.size > 0 || step.kind == 0;
-    if (changes && !host->data_apply(host->context, copy->index, effects)) {
+    switch (changes ? host->data_apply(host->context, copy->index, effects) : APPLY_DONE) {
+    case APPLY_DONE: break;
+    case APPLY_REFUSED:
         return COPY_BROKEN; /* nothing has changed, so that the host may try again */
+    case APPLY_FAILED:
+        forget_data(copy, host); /* it may have half of the effect, and must never be served */
+        return COPY_SKIPPED;
     }
     if (named) {
         copy_note_outcome(&copy->outcomes, &outcome.write_name, outcome.reply);
@@ -564,13 +569,18 @@ static enum copy_verdict receive_effect(struct copy *copy, const struct copy_hos
     return COPY_APPLIED;
 }
 
-static enum copy_verdict receive_key(const struct copy *copy, const struct copy_host *host,
+static enum copy_verdict receive_key(struct copy *copy, const struct copy_host *host,
                                      const struct op *op)
 {
     struct copy_key key = {.database = (uint16_t)op->sequence, .dump = {NULL, 0}};
     if (op->kind == OP_REFILL_EFFECT) {
-        return host->incoming_apply(host->context, copy->index, op->payload) ? COPY_APPLIED
-                                                                             : COPY_BROKEN;
+        const enum apply_result result =
+            host->incoming_apply(host->context, copy->index, op->payload);
+        if (result == APPLY_FAILED) {
+            stop_receiving(copy, host); /* so its end is skipped, and the sender begins again */
+            return COPY_SKIPPED;
+        }
+        return result == APPLY_DONE ? COPY_APPLIED : COPY_BROKEN;
     }
     if (op->sequence >= DATABASES_MAX) {
         return COPY_BROKEN;

@@ -147,6 +147,12 @@ enum piece_verdict {
     PIECE_BEGIN, /* send the key again from the beginning */
 };
 
+enum apply_result {
+    APPLY_DONE,
+    APPLY_REFUSED, /* the effect is malformed, or the host will hand it in again */
+    APPLY_FAILED,  /* a command has failed that the sender could execute: the data differ */
+};
+
 /* The callbacks through which a copy reaches its data and its streams. Each gets `context`. */
 struct copy_host {
     void *context;
@@ -166,8 +172,8 @@ struct copy_host {
 
     /* Deletes all keys of the slot. */
     void (*data_clear)(void *context, uint16_t slot);
-    /* Applies the commands of an effect. False: they are malformed. */
-    bool (*data_apply)(void *context, uint16_t slot, struct bytes effects);
+    /* Applies the commands of an effect. */
+    enum apply_result (*data_apply)(void *context, uint16_t slot, struct bytes effects);
     /* False: the host will hand this operation in again, on a thread that has time to copy so many
      * bytes. The function may be NULL. */
     bool (*may_copy)(void *context, size_t size);
@@ -201,10 +207,10 @@ struct copy_host {
 
     /* The second copy, which a refill fills, and which replaces the first at incoming_end. */
     void (*incoming_begin)(void *context, uint16_t slot);
-    /* Puts or deletes one key. False: it is malformed. The next two likewise. */
+    /* Puts or deletes one key. False: it is malformed. The next one likewise. */
     bool (*incoming_key)(void *context, uint16_t slot, const struct copy_key *key);
     bool (*incoming_piece)(void *context, uint16_t slot, const struct copy_key *key, bool first);
-    bool (*incoming_apply)(void *context, uint16_t slot, struct bytes effects);
+    enum apply_result (*incoming_apply)(void *context, uint16_t slot, struct bytes effects);
     void (*incoming_end)(void *context, uint16_t slot);
     void (*incoming_drop)(void *context, uint16_t slot);
 

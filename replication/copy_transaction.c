@@ -238,8 +238,8 @@ bool copy_settle(struct copy *copy, const struct copy_host *host,
         return true;
     }
     if (counts && prepared.effects.size > 0 &&
-        !host->data_apply(host->context, copy->index, prepared.effects)) {
-        return false;
+        host->data_apply(host->context, copy->index, prepared.effects) != APPLY_DONE) {
+        abort(); /* half of it may be there; a member takes over, and has all of it */
     }
     tell_name(copy, host, counts ? OP_STEP_APPLY : OP_STEP_DROP, name, counts ? &prepared : NULL);
     transactions_unprepare(&copy->transactions);

@@ -218,10 +218,11 @@ struct application {
     struct keyspace *keys; /* for the next command */
     uint16_t slot;
     bool may_defer;
+    bool failed; /* a command has replied with an error */
 };
 
-/* Executes the command of an effect. False: a primary would not send this; or it takes long, and
- * adapter->deferred says so. */
+/* Executes the command of an effect. False: a primary would not send this; or it has failed; or it
+ * takes long, and adapter->deferred says so. */
 static bool apply_command(void *context, const struct bytes *argv, size_t argc)
 {
     struct application *application = context;
@@ -260,14 +261,15 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
         call.hash = key_hash(argv[command->first_key]);
     }
     headroom_call(&call);
-    if (writer.errors > 0) {
-        log_error(&worker->node->log, "an effect on slot %u failed at this replica: %.*s",
-                  application->slot, (int)argv[0].size, argv[0].data);
+    application->failed = writer.errors > 0;
+    if (application->failed) {
+        log_error(&worker->node->log, "an effect on slot %u failed here (%s): giving up this copy",
+                  application->slot, command->name);
     }
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
     adapter->deferred = call.deferred;
     adapter->applied += !call.deferred;
-    return !call.deferred;
+    return !call.deferred && !application->failed;
 }
 
 typedef bool command_visitor(void *context, const struct bytes *argv, size_t argc);
@@ -297,18 +299,18 @@ static bool each_command(struct argument_list *arguments, struct bytes effects,
     return goes_on;
 }
 
-static bool apply(struct copy_adapter *adapter, uint16_t slot, struct keyspace *keys,
-                  struct bytes effects, bool may_defer)
+static enum apply_result apply(struct copy_adapter *adapter, uint16_t slot, struct keyspace *keys,
+                               struct bytes effects, bool may_defer)
 {
-    struct application application = {adapter, keys, keys, slot, may_defer};
+    struct application application = {adapter, keys, keys, slot, may_defer, false};
     adapter->applied = 0;
     if (may_defer && effects.size >= REQUEST_LARGE) {
         adapter->deferred = true;
-        return false;
+        return APPLY_REFUSED;
     }
     bool lawful = each_command(&adapter->worker->replayed, effects, apply_command, &application);
     stat_add(&adapter->worker->stats.effects_applied, !adapter->deferred);
-    return lawful;
+    return lawful ? APPLY_DONE : application.failed ? APPLY_FAILED : APPLY_REFUSED;
 }
 
 /* Adds the events of a command of an effect that was carried out. */
@@ -335,7 +337,7 @@ static bool add_events(void *context, const struct bytes *argv, size_t argc)
 void copy_adapter_add_events(struct worker *worker, struct slot *slot, struct bytes effects)
 {
     struct keyspace *keys = slot_keys(slot);
-    struct application application = {worker->adapter, keys, keys, slot->copy.index, false};
+    struct application application = {worker->adapter, keys, keys, slot->copy.index, false, false};
     struct buf copy = {0};
     buf_append(&copy, effects.data, effects.size); /* parsing may change it */
     if (copy.failed ||
@@ -346,7 +348,7 @@ void copy_adapter_add_events(struct worker *worker, struct slot *slot, struct by
     buf_deinit(&copy);
 }
 
-static bool data_apply(void *context, uint16_t slot, struct bytes effects)
+static enum apply_result data_apply(void *context, uint16_t slot, struct bytes effects)
 {
     struct copy_adapter *adapter = context;
     return apply(adapter, slot, slot_keys(slot_of(context, slot)), effects, adapter->may_defer);
@@ -585,7 +587,7 @@ static bool incoming_piece(void *context, uint16_t slot, const struct copy_key *
     return result == TORC_OK;
 }
 
-static bool incoming_apply(void *context, uint16_t slot, struct bytes effects)
+static enum apply_result incoming_apply(void *context, uint16_t slot, struct bytes effects)
 {
     return apply(context, slot, slot_of(context, slot)->incoming, effects, false);
 }

@@ -57,10 +57,10 @@ static bool apply(struct keyspace *keys, struct bytes effects)
     return !reader.failed;
 }
 
-static bool data_apply(void *context, uint16_t slot, struct bytes effects)
+static enum apply_result data_apply(void *context, uint16_t slot, struct bytes effects)
 {
     struct sim_node *node = context;
-    return apply(node->keys[slot], effects);
+    return apply(node->keys[slot], effects) ? APPLY_DONE : APPLY_REFUSED;
 }
 
 static bool data_journal_begin(void *context, uint16_t slot)
@@ -222,10 +222,10 @@ static bool incoming_piece(void *context, uint16_t slot, const struct copy_key *
     return true;
 }
 
-static bool incoming_apply(void *context, uint16_t slot, struct bytes effects)
+static enum apply_result incoming_apply(void *context, uint16_t slot, struct bytes effects)
 {
     struct sim_node *node = context;
-    return apply(node->incoming[slot], effects);
+    return apply(node->incoming[slot], effects) ? APPLY_DONE : APPLY_REFUSED;
 }
 
 static struct digest_place digest_place(struct op_place place)
@@ -565,7 +565,7 @@ static void execute(struct sim_node *node, const struct sim_request *asked)
             write_value(node, &effects, asked->key + i, after + (after == VALUE_ABSENT ? 0 : i),
                         asked);
         }
-        if (!data_apply(node, slot, buf_bytes(&effects))) {
+        if (data_apply(node, slot, buf_bytes(&effects)) != APPLY_DONE) {
             abort();
         }
         bool any = network_chance(&node->cluster->network, 0.02);

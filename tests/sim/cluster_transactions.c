@@ -193,7 +193,7 @@ static struct sim_seen do_step(struct sim_node *node, const struct sim_step *ste
         sim_write_effect(effects, list_name(step->tag, text), buf_bytes(&longer));
         buf_deinit(&longer);
         uint16_t slot = cluster_slot(step->tag * CLUSTER_KEYS_PER_TAG);
-        if (!node->host.data_apply(node, slot, buf_bytes(effects))) {
+        if (node->host.data_apply(node, slot, buf_bytes(effects)) != APPLY_DONE) {
             abort();
         }
     }

@@ -74,7 +74,7 @@ static bool apply(const char *effects)
 {
     char text[256];
     snprintf(text, sizeof(text), "%s", effects);
-    return adapter->data_apply(adapter->context, SLOT, bytes_of(text));
+    return adapter->data_apply(adapter->context, SLOT, bytes_of(text)) == APPLY_DONE;
 }
 
 #define SET_A "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"
@@ -94,11 +94,23 @@ START_TEST(test_effects)
     ck_assert_uint_eq(keyspace_count(slot_keys(&fake->node.slots[SLOT + 1])), 0);
     ck_assert(apply("*2\r\n$14\r\ntorc.flushslot\r\n$1\r\n7\r\n"));
     ck_assert_uint_eq(keyspace_count(slot_keys(slot)), 0);
-    /* What fails here failed, or would have failed, there as well: the stream goes on. */
-    ck_assert(apply(SET_A));
-    ck_assert(apply(RPUSH_A));
-    ck_assert_str_eq(fake_get(slot_keys(slot), "a"), "1");
-    ck_assert_uint_eq(buf_size(&fake->worker.effects), 0); /* and tells nobody of it */
+}
+END_TEST
+
+START_TEST(test_an_effect_that_fails)
+{
+    char effects[] = SET_A RPUSH_A SET_B;
+    follow();
+    ck_assert_int_eq(receive(OP_REFILL_BEGIN, 0, (struct bytes){NULL, 0}), COPY_APPLIED);
+    ck_assert_int_eq(receive(OP_REFILL_END, 4, (struct bytes){NULL, 0}), COPY_APPLIED);
+    ck_assert_int_eq(receive(OP_EFFECT, 5, bytes_of(effects)), COPY_SKIPPED);
+    ck_assert_uint_eq(keyspace_count(slot_keys(slot)), 0);
+    ck_assert_uint_eq(buf_size(&fake->worker.effects), 0); /* the error goes to nobody */
+
+    ck_assert_int_eq(receive(OP_REFILL_BEGIN, 0, (struct bytes){NULL, 0}), COPY_APPLIED);
+    ck_assert_int_eq(receive(OP_REFILL_EFFECT, 0, bytes_of(effects)), COPY_SKIPPED);
+    ck_assert_int_eq(receive(OP_REFILL_END, 5, (struct bytes){NULL, 0}), COPY_SKIPPED);
+    ck_assert(!slot->copy.complete);
 }
 END_TEST
 
@@ -565,6 +577,7 @@ int main(void)
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_effects);
+    tcase_add_test(tests, test_an_effect_that_fails);
     tcase_add_test(tests, test_expired_fields_do_not_restart_pieces);
     tcase_add_test(tests, test_effects_that_no_primary_sends);
     tcase_add_test(tests, test_refill);

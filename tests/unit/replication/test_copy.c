@@ -55,6 +55,20 @@ static struct view *next_with(uint16_t node, enum node_status status)
     return next;
 }
 
+START_TEST(an_effect_that_fails_is_not_acknowledged)
+{
+    cluster.nodes[1]->fails_effects = true;
+    fake_write(&cluster, 0, slot, 'b', '2');
+    fake_deliver_all(&cluster);
+    cluster.nodes[1]->fails_effects = false;
+    ck_assert(!fake_is_acked(&cluster, 0, slot));
+    ck_assert(!copy_standing(copy_at(1)).complete); /* nobody may take its data over */
+    fake_join(&cluster, 0, slot);
+    ck_assert(copy_serves(copy_at(0)));
+    fake_expect_equal(&cluster, 0, 1, slot);
+}
+END_TEST
+
 START_TEST(standings_are_ordered)
 {
     struct standing incomplete = {false, 9, 9};
@@ -579,6 +593,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, standings_are_ordered);
+    tcase_add_test(tcase, an_effect_that_fails_is_not_acknowledged);
     tcase_add_test(tcase, a_view_gives_the_roles);
     tcase_add_test(tcase, what_is_not_ours_is_dropped_once_the_move_is_settled);
     tcase_add_test(tcase, effects_are_taken_in_order_from_the_source_alone);

@@ -61,7 +61,7 @@ static void execute(const char *effect)
 {
     const struct effects effects = {.text = bytes_of(effect)};
     const struct bytes key = {effect, 1};
-    ck_assert(host_at(0)->data_apply(host_at(0)->context, slot, effects.text));
+    ck_assert(host_at(0)->data_apply(host_at(0)->context, slot, effects.text) == APPLY_DONE);
     copy_note_effects(copy_at(0), &effects, &key, 1);
 }
 

@@ -98,14 +98,14 @@ static void data_clear(void *context, uint16_t slot)
 }
 
 /* Effects are pairs: a key, and its value or '-'. */
-static bool data_apply(void *context, uint16_t slot, struct bytes effects)
+static enum apply_result data_apply(void *context, uint16_t slot, struct bytes effects)
 {
     struct fake_node *node = context;
     if (effects.size != 2 || effects.data[0] < 'a' || effects.data[0] >= 'a' + FAKE_KEYS) {
-        return false;
+        return APPLY_REFUSED;
     }
     node->data[slot][effects.data[0] - 'a'] = (char)(effects.data[1] == '-' ? 0 : effects.data[1]);
-    return true;
+    return node->fails_effects ? APPLY_FAILED : APPLY_DONE;
 }
 
 static bool data_journal_begin(void *context, uint16_t slot)
@@ -171,12 +171,12 @@ static bool incoming_piece(void *context, uint16_t slot, const struct copy_key *
     return true;
 }
 
-static bool incoming_apply(void *context, uint16_t slot, struct bytes effects)
+static enum apply_result incoming_apply(void *context, uint16_t slot, struct bytes effects)
 {
     struct fake_node *node = context;
     node->incoming[slot][effects.data[0] - 'a'] =
         (char)(effects.data[1] == '-' ? 0 : effects.data[1]);
-    return true;
+    return node->fails_effects ? APPLY_FAILED : APPLY_DONE;
 }
 
 static void visit_key(const struct fake_node *node, uint16_t slot, size_t index,
@@ -427,7 +427,7 @@ void fake_write(struct fake_cluster *cluster, uint16_t node, uint16_t slot, char
     struct fake_node *at = cluster->nodes[node];
     char effect[2] = {key, (char)(value == 0 ? '-' : value)};
     struct bytes name = {&key, 1};
-    ck_assert(data_apply(at, slot, (struct bytes){effect, 2}));
+    ck_assert(data_apply(at, slot, (struct bytes){effect, 2}) == APPLY_DONE);
     copy_publish(&at->copies[slot], &at->host, (struct bytes){effect, 2}, &name, 1);
 }
 
@@ -436,7 +436,7 @@ void fake_write_once(struct fake_cluster *cluster, uint16_t node, uint16_t slot,
 {
     struct fake_node *at = cluster->nodes[node];
     struct bytes name = {effect, 1};
-    ck_assert(data_apply(at, slot, bytes_of(effect)));
+    ck_assert(data_apply(at, slot, bytes_of(effect)) == APPLY_DONE);
     const char text[] = {effect[0]}; /* the value lies elsewhere, as a large one does */
     const struct effects apart = {
         .text = {text, 1}, .value = {effect + 1, strlen(effect) - 1}, .value_at = 1};

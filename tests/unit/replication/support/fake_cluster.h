@@ -46,6 +46,7 @@ struct fake_node {
     uint64_t epoch;          /* of the view that is installed */
     const struct view *view; /* it; retained */
     struct copy_host host;
+    bool fails_effects; /* after it has made their change */
     struct copy copies[SLOT_COUNT];
     char data[SLOT_COUNT][FAKE_KEYS]; /* value of key 'a' + i; 0 = does not exist */
     char incoming[SLOT_COUNT][FAKE_KEYS];
