@@ -182,7 +182,7 @@ struct worker {
     struct buf frame_head; /* what precedes the command in the request that is being forwarded */
     struct slot_route routes[SLOT_COUNT];
     bool knows_leaders; /* otherwise no route has one */
-    uint16_t held_count[SLOT_COUNT];
+    uint32_t held_count[SLOT_COUNT];
     bool held_unsorted;        /* the held list is not in the order in which operations began */
     uint64_t last_sequence;    /* of the last operation that began */
     uint64_t last_transaction; /* the number of the last attempt that it began */

@@ -588,6 +588,7 @@ bool execute_waiting(struct worker *worker, struct slot *slot, const struct exec
     update_clocks(worker, slot, execution->command);
     struct call call = call_in_slot(worker, slot, execution, &writer);
     call.wait = &wait;
+    answer_guard(execution->answer, worker->term);
     size_t before = buf_size(&execution->answer->bytes);
     bool repeated = (execution->database != 0 && !enter_database(&call, execution->database)) ||
                     (execution->write_name != NULL && answer_again(slot, execution, &writer));

@@ -180,6 +180,39 @@ START_TEST(test_served_in_turn)
 }
 END_TEST
 
+/* The process may stop between the pop and its reply, for longer than the lease lasts. */
+START_TEST(test_a_served_command_needs_the_lease)
+{
+    lead(NODE_UP);
+    wait_for_value(1, 5, 0);
+    push("a");
+    atomic_store(&fake->node.lease_until_ms, 0);
+    for (size_t i = 1; i < FAKE_NODES; i++) {
+        fake_acknowledge(fake_stream(fake, i));
+    }
+    operations_check_acks(worker);
+    expect_nothing();
+    atomic_fetch_add(&fake->node.term, 1); /* a view may have deposed the node */
+    operations_check_acks(worker);
+    expect(1, RESPONSE_UNCERTAIN, "\r\n");
+    expect(99, RESPONSE_UNCERTAIN, "\r\n");
+}
+END_TEST
+
+/* More than 16 bits can count wait for a slot. A later request must not overtake them. */
+START_TEST(test_very_many_held_requests_keep_their_order)
+{
+    lead(NODE_DOWN);
+    slot()->copy.stage = COPY_HELD; /* as by a transaction */
+    for (unsigned i = 0; i <= UINT16_MAX; i++) {
+        push("a");
+    }
+    slot()->copy.stage = COPY_SERVING;
+    take();
+    expect_nothing();
+}
+END_TEST
+
 /* The members are told of a pop, under the name of who waited, and the reply waits for them. */
 START_TEST(test_members_are_told_of_a_pop)
 {
@@ -454,6 +487,8 @@ int main(void)
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_served_in_turn);
+    tcase_add_test(tests, test_a_served_command_needs_the_lease);
+    tcase_add_test(tests, test_very_many_held_requests_keep_their_order);
     tcase_add_test(tests, test_members_are_told_of_a_pop);
     tcase_add_test(tests, test_asked_again_is_served_once);
     tcase_add_test(tests, test_taken_back);
