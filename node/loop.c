@@ -611,6 +611,7 @@ void worker_destroy(struct worker *worker)
     operation_pool_clear(worker);
     buf_deinit(&worker->frame_head);
     buf_deinit(&worker->effects);
+    buf_deinit(&worker->key_log);
     buf_deinit(&worker->messages);
     answer_deinit(&worker->chunk);
     buf_deinit(&worker->filtered);

@@ -59,6 +59,9 @@ enum response_status {
     RESPONSE_NOTHING = 3,   /* blocking command: time is over, nothing came; not executed */
 };
 
+/* Added to the status: the keys that were read follow the reply, see read_keys.h; level 2. */
+#define RESPONSE_WITH_READS 0x80
+
 enum bus_purpose { BUS_REQUESTS = 1, BUS_STREAM = 2, BUS_TRUNK = 3 };
 
 #define BUS_GREETING_LIMIT_MS 2000 /* of the opener, until it is connected and welcomed */

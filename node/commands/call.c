@@ -24,7 +24,7 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
     assert(deleted);
     call->expired++;
     call_event(call, EVENT_EXPIRED, "expired", key);
-    call_effect_without_event(call, 2, (const struct bytes[]){BYTES_LITERAL("DEL"), key});
+    call_effect_expiry(call, 2, (const struct bytes[]){BYTES_LITERAL("DEL"), key});
     return NULL;
 }
 
@@ -133,9 +133,30 @@ void call_effect_verbatim(struct call *call)
     call_effect(call, call->argc, call->argv);
 }
 
+void call_log_effect(struct call *call, size_t argc, const struct bytes *argv)
+{
+    key_log_add_effect(&call->log, keyspace_number(call->keys), argc, argv);
+}
+
 void call_effect_without_event(struct call *call, size_t argc, const struct bytes *argv)
 {
+    const struct key_events *events = call->events;
+    call->events = NULL;
+    call_effect(call, argc, argv);
+    call->events = events;
+}
+
+void call_change(struct call *call, enum key_use use, struct bytes key)
+{
     call->changes++;
+    if (TORC_UNLIKELY(call->log.buffer != NULL)) {
+        key_log_add(&call->log, use, keyspace_number(call->keys), key);
+    }
+}
+
+void call_effect_expiry(struct call *call, size_t argc, const struct bytes *argv)
+{
+    call_change(call, KEY_USE_EXPIRY, argv[1]);
     if (call->effects != NULL) {
         call_write_effect(call, argc, argv);
     }

@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "node/commands/key_events.h"
+#include "node/commands/key_log.h"
 #include "node/resp/reply.h"
 #include "node/store/store.h"
 
@@ -79,6 +80,7 @@ struct call {
     struct buf *effects;        /* RESP commands for the replicas; NULL if there are no replicas */
     const struct key_events *events; /* NULL: nobody wants any */
     const struct copy *copy;         /* of the command's slot, locked; NULL if `keys` is */
+    struct key_log log;              /* without a buffer if nobody asks */
     uint64_t changes;                /* number of effects; if > 0, the slot's sequence grows */
     uint64_t hits, misses;           /* of keys that were looked up to be read */
     uint32_t expired;                /* keys that had expired and were deleted by this call */
@@ -168,10 +170,15 @@ static inline struct object *call_find_string(struct call *call, struct bytes ke
 void call_effect_verbatim(struct call *call);
 /* Appends it to call->effects. Call call_effect. */
 void call_write_effect(struct call *call, size_t argc, const struct bytes *argv);
+/* Notes in call->log what it changes. Call call_effect. */
+void call_log_effect(struct call *call, size_t argc, const struct bytes *argv);
 /* Records this command as the effect. */
 static inline void call_effect(struct call *call, size_t argc, const struct bytes *argv)
 {
     call->changes++;
+    if (TORC_UNLIKELY(call->log.buffer != NULL)) {
+        call_log_effect(call, argc, argv);
+    }
     if (TORC_UNLIKELY(call->events != NULL)) {
         key_event_effect(call, argc, argv);
     }
@@ -189,6 +196,10 @@ static inline void call_event(const struct call *call, enum event_class class, c
 }
 /* As call_effect, for a handler that names its events itself. */
 void call_effect_without_event(struct call *call, size_t argc, const struct bytes *argv);
+/* Counts a change of one key, for a handler that calls call_write_effect and call_event itself. */
+void call_change(struct call *call, enum key_use use, struct bytes key);
+/* Records an effect that removes what has expired of the key argv[1]. It has no event. */
+void call_effect_expiry(struct call *call, size_t argc, const struct bytes *argv);
 /* Records DEL key as the effect. */
 void call_effect_delete(struct call *call, struct bytes key);
 

@@ -17,7 +17,7 @@ static void record_effect(void *context, const struct bytes *names, size_t count
     memcpy(argv + 2, names, count * sizeof(*names));
     removal->call->expired_fields += (uint32_t)count;
     call_event(removal->call, EVENT_HASH, "hexpired", removal->key);
-    call_effect_without_event(removal->call, 2 + count, argv);
+    call_effect_expiry(removal->call, 2 + count, argv);
 }
 
 static struct object *find_rest(const struct call *call, struct bytes key, uint64_t hash)

@@ -19,12 +19,8 @@ void del_command(struct call *call)
             bool found = keyspace_delete(call->keys, key, hash);
             assert(found);
             deleted++;
-            call_event(call, EVENT_GENERIC, "del", key);
+            call_effect_delete(call, key);
         }
-    }
-    if (deleted > 0) {
-        call->events = NULL; /* the effect also names keys that were absent */
-        call_effect_verbatim(call);
     }
     reply_integer(call->reply, deleted);
 }

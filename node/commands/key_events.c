@@ -65,6 +65,7 @@ static const struct {
     {"setnx", "set"},
     {"sort", "sortstore"},
     {"torc.hexpired", "hexpired"},
+    {"torc.swapslot", NULL},
     {"xack", NULL},
     {"xgroup|create", "xgroup-create"},
     {"xgroup|createconsumer", "xgroup-createconsumer"},
@@ -145,11 +146,17 @@ static const char *event_of(const struct call *call, const struct bytes *effect)
 /* Commands with two keys, of which each has an event of its own. True if it is one. */
 static bool add_moved(const struct call *call, size_t argc, const struct bytes *argv)
 {
+    const unsigned database = keyspace_number(call->keys);
     if (is(argv[0], "rename")) {
         key_event_of(call, EVENT_GENERIC, "rename_from", argv[1]);
         key_event_of(call, EVENT_GENERIC, "rename_to", argv[2]);
     } else if (is(argv[0], "copy")) {
-        key_event_of(call, EVENT_GENERIC, "copy_to", argv[2]);
+        key_event_add(call->events, effect_target_database(database, argc, argv), EVENT_GENERIC,
+                      "copy_to", argv[2]);
+    } else if (is(argv[0], "move")) {
+        key_event_of(call, EVENT_GENERIC, "move_from", argv[1]);
+        key_event_add(call->events, effect_target_database(database, argc, argv), EVENT_GENERIC,
+                      "move_to", argv[1]);
     } else if (is(argv[0], "smove")) {
         key_event_of(call, EVENT_SET, "srem", argv[1]);
         add_if_gone(call, argv[1]);

@@ -117,7 +117,8 @@ void smove_command(struct call *call)
     const bool empties = set_count(from) == 1;
     bool removed = keyspace_set_remove(call->keys, source, call->hash, member);
     assert(removed);
-    call_effect_without_event(call, call->argc, call->argv);
+    const struct bytes removal[] = {BYTES_LITERAL("SREM"), source, member};
+    call_effect_without_event(call, added ? call->argc : 3, added ? call->argv : removal);
     call_event(call, EVENT_SET, "srem", source);
     if (empties) {
         call_event(call, EVENT_GENERIC, "del", source);

@@ -104,7 +104,7 @@ static void tell(struct call *call, const struct addition *addition, const struc
     const size_t pairs = call->argc - addition->pairs;
     const size_t most = 2 + TRIM_EFFECT_WORDS + 1 + pairs;
     struct bytes *argv = few;
-    call->changes++;
+    call_change(call, KEY_USE_CHANGE, call->argv[1]);
     call_event(call, EVENT_STREAM, "xadd", call->argv[1]);
     if (trimmed) {
         call_event(call, EVENT_STREAM, "xtrim", call->argv[1]);

@@ -106,7 +106,7 @@ bool id_list_read(struct call *call, size_t first, size_t end, struct id_list *l
 static void effect_acknowledge(struct call *call, const struct group_place *place,
                                const struct id_list *ids)
 {
-    call->changes++;
+    call_change(call, KEY_USE_GROUPS, place->key);
     if (call->effects == NULL) {
         return;
     }
@@ -150,7 +150,7 @@ void group_forget(struct call *call, const struct group_place *place, const stru
 static void effect_deliver(struct call *call, const struct group_place *place,
                            const struct delivery *delivery)
 {
-    call->changes++;
+    call_change(call, KEY_USE_GROUPS, place->key);
     if (call->effects == NULL) {
         return;
     }

@@ -1,7 +1,10 @@
 #include "node/core/listener.h"
 
+#include "node/commands/key_log.h"
 #include "node/core/long_hold.h"
 #include "node/core/worker.h"
+
+#include <stdlib.h>
 
 /* Calls a function of every listener that has it. */
 #define CALL_EACH(node, function, ...)                                                             \
@@ -11,14 +14,14 @@
         }                                                                                          \
     }
 
-void listeners_read(struct worker *worker, struct slot *slot, const struct execution *execution)
+void listeners_used(struct worker *worker, struct slot *slot, const struct key_log *log,
+                    const struct key_user *user)
 {
-    CALL_EACH(worker->node, read, worker, slot, execution)
-}
-
-void listeners_changed(struct worker *worker, struct slot *slot, const struct execution *execution)
-{
-    CALL_EACH(worker->node, changed, worker, slot, execution)
+    if (log->buffer->failed) {
+        log_error(&worker->node->log, "out of memory for the list of changed keys: stopping");
+        abort(); /* somebody would go on using what is outdated */
+    }
+    CALL_EACH(worker->node, used, worker, slot, log, user)
 }
 
 void listeners_gone(struct worker *worker, struct slot *slot, const struct keyspace *keys,
@@ -43,10 +46,9 @@ void listeners_read_sent(struct operation *operation, const struct node *node)
 }
 
 void listeners_read_answered(const struct node *node, const struct operation *operation,
-                             const struct session *session, bool noted, const struct bytes *argv,
-                             size_t argc)
+                             const struct session *session, bool noted)
 {
-    CALL_EACH(node, read_answered, operation, session, noted, argv, argc)
+    CALL_EACH(node, read_answered, operation, session, noted)
 }
 
 bool listeners_note_for_peer(struct node *node, struct session *peer)

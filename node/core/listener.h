@@ -18,21 +18,26 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct execution;
+struct key_log;
 struct operation;
 struct session;
 struct worker;
+
+/* For whom keys were used. */
+struct key_user {
+    const struct session *reader; /* of a client that caches what it reads; NULL = none */
+    uint64_t writer;              /* id of the client; 0 = not known */
+};
 
 /* Functions may be NULL. */
 struct key_listener {
     /* Called with the slot's lock held: these must not block, nor take another slot's lock. */
 
-    /* A client whose reads are noted has read these keys. */
-    void (*read)(struct worker *worker, struct slot *slot, const struct execution *execution);
-    /* A command has changed some of its keys; the change was already published to the replicas. */
-    void (*changed)(struct worker *worker, struct slot *slot, const struct execution *execution);
-    /* A key has expired or is being evicted; it is still in `keys`, one of the slot's keyspaces.
-     * Also called after the sweep has removed expired fields of a hash. */
+    /* A command or a transaction has used these keys. The replicas were sent its effects. */
+    void (*used)(struct worker *worker, struct slot *slot, const struct key_log *log,
+                 const struct key_user *user);
+    /* The sweep or eviction is deleting a key; it is still in `keys`, one of the slot's keyspaces.
+     * Also called after the sweep has removed expired fields of a hash. Change no keys. */
     void (*gone)(struct worker *worker, struct slot *slot, const struct keyspace *keys,
                  struct bytes key, uint64_t hash);
     /* All keys of the slot were deleted. `self`: the calling worker. */
@@ -44,11 +49,11 @@ struct key_listener {
 
     /* Every slot of this node was flushed. */
     void (*flushed_all)(struct node *node, const struct worker *self);
-    /* A read to be noted is about to be sent to another node; and its answer has come. `noted`:
-     * that node has noted the read. */
+    /* A read to be noted is about to be sent to another node; and its answer has come, with
+     * operation->reads. `noted`: that node has noted the read. */
     void (*read_sent)(struct operation *operation);
     void (*read_answered)(const struct operation *operation, const struct session *session,
-                          bool noted, const struct bytes *argv, size_t argc);
+                          bool noted);
     /* Another node wants the reads of its clients noted. False: not possible now. */
     bool (*note_for_peer)(struct node *node, struct session *peer);
 };
@@ -62,16 +67,15 @@ static inline bool slot_is_listened(const struct node *node, const struct slot *
 }
 
 /* Each function calls every listener, in the order of the list. */
-void listeners_read(struct worker *worker, struct slot *slot, const struct execution *execution);
-void listeners_changed(struct worker *worker, struct slot *slot, const struct execution *execution);
+void listeners_used(struct worker *worker, struct slot *slot, const struct key_log *log,
+                    const struct key_user *user);
 void listeners_gone(struct worker *worker, struct slot *slot, const struct keyspace *keys,
                     struct bytes key, uint64_t hash);
 void listeners_flushed(struct node *node, struct slot *slot, const struct worker *self);
 void listeners_flushed_all(struct node *node, const struct worker *self);
 void listeners_read_sent(struct operation *operation, const struct node *node);
 void listeners_read_answered(const struct node *node, const struct operation *operation,
-                             const struct session *session, bool noted, const struct bytes *argv,
-                             size_t argc);
+                             const struct session *session, bool noted);
 bool listeners_note_for_peer(struct node *node, struct session *peer);
 
 /* To be called when this node has stopped serving the slot, with the slot's lock held. Remembers

@@ -126,6 +126,7 @@ struct worker {
     struct key_events all_events;
     struct buf messages;         /* that its commands have sent: see messages.h */
     struct buf effects;          /* of the command that is being executed */
+    struct buf key_log;          /* the same */
     bool serves_waiters;         /* it is serving blocked commands of a slot: see blocking.c */
     struct answer chunk;         /* replies of the batch under way */
     struct buf filtered;         /* answers of session filters, before they join the others */

@@ -9,27 +9,51 @@
 #define FIRST_CALLS 2048 /* of a command; sampled densely, so that a short trial shows its keys */
 #define SLOW_NS 20000    /* a sample costs less than 1 % of such a call */
 
-static size_t count_keys(const struct call *call)
+/* Goes through the keys that a call has used: its arguments, or those of the commands that it has
+ * executed. */
+struct key_walk {
+    const struct call *call;
+    size_t at, end;
+};
+
+static struct key_walk walk_keys(const struct call *call)
 {
     const struct command *command = call->command;
-    const size_t end = command_keys_end(command, call->argv, call->argc);
+    if ((command->flags & (COMMAND_BATCH | COMMAND_ANY_KEY)) != 0) {
+        return (struct key_walk){call, 0, 0};
+    }
+    return (struct key_walk){call, (size_t)command->first_key,
+                             command_keys_end(command, call->argv, call->argc)};
+}
+
+static bool next_key(struct key_walk *walk, struct key_log_entry *out)
+{
+    const struct call *call = walk->call;
+    if ((call->command->flags & COMMAND_BATCH) != 0) {
+        while (key_log_next(&call->log, &walk->at, out)) {
+            if (out->use == KEY_USE_READ || out->use == KEY_USE_NAMED) {
+                return true;
+            }
+        }
+        return false;
+    }
+    if (walk->at >= walk->end) {
+        return false;
+    }
+    *out = (struct key_log_entry){KEY_USE_NAMED, (uint16_t)keyspace_number(call->keys),
+                                  call->argv[walk->at]};
+    walk->at = command_key_next(call->command, walk->at);
+    return true;
+}
+
+static size_t count_keys(const struct call *call)
+{
+    struct key_log_entry entry;
     size_t count = 0;
-    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+    for (struct key_walk walk = walk_keys(call); next_key(&walk, &entry);) {
         count++;
     }
     return count;
-}
-
-/* `number` counts the call's keys from 0. Only the step behind the first key may differ. */
-static struct bytes key_at(const struct call *call, size_t number, uint64_t *hash)
-{
-    const struct command *command = call->command;
-    size_t index = (size_t)command->first_key;
-    if (number > 0) {
-        index = command_key_next(command, index) + (number - 1) * (size_t)command->key_step;
-    }
-    *hash = key_hash(call->argv[index]);
-    return call->argv[index];
 }
 
 /* The size of "$12\r\n" or "*3\r\n". */
@@ -59,8 +83,10 @@ static void record_all_keys(struct profile *profile, const struct call *call,
     struct profile_use use = {.slot = call->copy->index, .random = prng_next(call->prng)};
     use.cost[PROFILE_CPU] = timed->time_ns / key_count;
     use.cost[PROFILE_NET] = (request_size(call) + timed->reply_size) / key_count;
-    for (size_t i = 0; i < key_count; i++) {
-        use.key = key_at(call, i, &use.hash);
+    struct key_log_entry entry;
+    for (struct key_walk walk = walk_keys(call); next_key(&walk, &entry);) {
+        use.key = entry.key;
+        use.hash = key_hash(entry.key);
         profile_record(profile, &use);
     }
 }
@@ -85,18 +111,24 @@ static void sample_one_key(struct key_stats *stats, const struct call *call, uin
     if (key_count == 0) {
         return;
     }
-    uint64_t hash = 0;
-    const struct bytes key =
-        key_at(call, key_count == 1 ? 0 : prng_below(call->prng, key_count), &hash);
-    const unsigned database = keyspace_number(call->keys);
+    struct key_walk walk = walk_keys(call);
+    struct key_log_entry entry = {0};
+    for (uint64_t left = 1 + (key_count == 1 ? 0 : prng_below(call->prng, key_count)); left > 0;
+         left--) {
+        (void)next_key(&walk, &entry);
+    }
+    const struct bytes key = entry.key;
+    const uint64_t hash = key_hash(key);
+    const unsigned database = entry.database;
     const struct key_sample sample = {
         .key = key, .id = hash + database, .database = database, .weight = weight * key_count};
     hot_keys_add(&stats->hot, &sample, now_ms);
 
-    if (!call->from_replica && keyspace_memory(call->keys) >= BIG_KEY_BYTES_MIN) {
-        const struct object *object = keyspace_find(call->keys, key, hash);
+    struct keyspace *keys = keyspace_find_in(call->keys, database);
+    if (!call->from_replica && keys != NULL && keyspace_memory(keys) >= BIG_KEY_BYTES_MIN) {
+        const struct object *object = keyspace_find(keys, key, hash);
         if (object != NULL) {
-            big_keys_offer(&stats->big, call->keys, object);
+            big_keys_offer(&stats->big, keys, object);
         }
     }
 }

@@ -348,6 +348,29 @@ void copy_adapter_add_events(struct worker *worker, struct slot *slot, struct by
     buf_deinit(&copy);
 }
 
+struct effects_log {
+    struct key_log *log;
+    uint64_t database; /* of the next command */
+};
+
+static bool log_effect(void *context, const struct bytes *argv, size_t argc)
+{
+    struct effects_log *effects = context;
+    if (is_select(argv, argc)) {
+        return parse_uint64(argv[1], &effects->database);
+    }
+    key_log_add_effect(effects->log, (unsigned)effects->database, argc, argv);
+    effects->database = 0;
+    return true;
+}
+
+void copy_adapter_log_keys(struct worker *worker, struct bytes effects, struct key_log *log)
+{
+    if (!each_command(&worker->looked_at, effects, log_effect, &(struct effects_log){log, 0})) {
+        log->buffer->failed = true;
+    }
+}
+
 static enum apply_result data_apply(void *context, uint16_t slot, struct bytes effects)
 {
     struct copy_adapter *adapter = context;

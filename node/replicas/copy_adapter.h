@@ -8,6 +8,7 @@
 #include "replication/copy.h"
 #include "replication/takeover.h"
 
+struct key_log;
 struct node;
 struct slot;
 struct worker;
@@ -29,5 +30,7 @@ struct copy_adapter {
  * held. */
 void copy_adapter_add_events(struct worker *worker, struct slot *slot, struct bytes effects);
 void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct worker *worker);
+/* Logs the keys that the effects of a transaction change. */
+void copy_adapter_log_keys(struct worker *worker, struct bytes effects, struct key_log *log);
 
 #endif

@@ -314,7 +314,7 @@ static void go_on(struct blocked *blocked)
     answer_deinit(&operation->answer);
     answer_move(&operation->answer, &blocked->answer);
     operation->answer.count = 1;
-    operation_finish(operation);
+    operation_finish_untracked(operation);
 }
 
 static struct blocked *blocked_of(struct mail *mail)
@@ -541,22 +541,21 @@ static struct bytes group_of(const struct blocked *blocked)
     return (struct bytes){type.data + GROUP_PREFIX.size, type.size - GROUP_PREFIX.size};
 }
 
-/* Serves the commands that wait for a key of that keyspace. Appends them to the list that ends at
- * *end. */
-static struct blocked **serve_key(struct worker *worker, struct slot *slot, struct keyspace *keys,
+/* Serves the commands that wait for a key. Appends them to the list that ends at *end. */
+static struct blocked **serve_key(struct worker *worker, struct slot *slot, uint16_t database,
                                   struct bytes key, struct blocked **end)
 {
     uint64_t hash = key_hash(key);
-    struct waiter_place *place =
-        waiters_first(slot->waiters, (uint16_t)keyspace_number(keys), key, hash);
+    struct waiter_place *place = waiters_first(slot->waiters, database, key, hash);
     if (place == NULL) {
         return end;
     }
-    const struct object *object = keyspace_find(keys, key, hash);
+    struct keyspace *keys = keyspace_find_in(slot_keys(slot), database);
+    const struct object *object = keys == NULL ? NULL : keyspace_find(keys, key, hash);
     if (waiters_kept(place)->if_gone > 0 &&
         (object == NULL || object_type(object) != OBJECT_STREAM)) {
         end = serve_gone(worker, slot, place, end);
-        place = waiters_first(slot->waiters, (uint16_t)keyspace_number(keys), key, hash);
+        place = waiters_first(slot->waiters, database, key, hash);
         if (place == NULL) {
             return end;
         }
@@ -585,57 +584,75 @@ static struct blocked **serve_key(struct worker *worker, struct slot *slot, stru
         }
         object = keyspace_find(keys, key, hash);
     }
-    place = waiters_first(slot->waiters, (uint16_t)keyspace_number(keys), key, hash);
+    place = waiters_first(slot->waiters, database, key, hash);
     if (place != NULL) {
         keep(worker->node, slot, waiters_kept(place), kept, count_values(object));
     }
     return end;
 }
 
-/* `database`: see struct execution. */
-static struct blocked **serve_keys_of(struct worker *worker, struct slot *slot, uint16_t database,
-                                      const struct command *command, const struct bytes *argv,
-                                      size_t argc, struct blocked **end)
+/* Serves the commands that wait for a key of a blocked command. */
+static struct blocked **serve_keys_of(struct worker *worker, struct slot *slot,
+                                      const struct blocked *blocked, struct blocked **end)
 {
-    const size_t keys_end = command_keys_end(command, argv, argc);
-    for (struct keyspace *keys = slot_keys(slot); keys != NULL; keys = keyspace_next(keys)) {
-        if (database != DATABASE_ANY && database != keyspace_number(keys)) {
-            continue;
-        }
-        for (size_t i = (size_t)command->first_key; i < keys_end && slot->waiters != NULL;
-             i = command_key_next(command, i)) {
-            end = serve_key(worker, slot, keys, argv[i], end);
-        }
+    const struct command *command = blocked->command;
+    const struct bytes *argv = blocked->argv;
+    const size_t keys_end = command_keys_end(command, argv, blocked->argc);
+    for (size_t i = (size_t)command->first_key; i < keys_end && slot->waiters != NULL;
+         i = command_key_next(command, i)) {
+        end = serve_key(worker, slot, blocked->operation->database, argv[i], end);
     }
     return end;
 }
 
-/* Serves the commands that wait for a key of this command. They may create values too, for which
- * others wait. */
-static void serve_waiters(struct worker *worker, struct slot *slot, uint16_t database,
-                          const struct command *command, const struct bytes *argv, size_t argc)
+/* A command that was served may have moved a value to a key for which another one waits. Serves
+ * those too, and posts them all. */
+static void end_serving(struct worker *worker, struct slot *slot, struct blocked *served,
+                        struct blocked **end)
 {
-    worker->serves_waiters = true;
-    struct blocked *served = NULL;
-    struct blocked **end = serve_keys_of(worker, slot, database, command, argv, argc, &served);
-    /* A command that was served may have moved a value to a key for which another one waits. */
     for (const struct blocked *at = served; at != NULL; at = at->next) {
         if ((at->command->flags & COMMAND_WRITE) != 0) {
-            end = serve_keys_of(worker, slot, at->operation->database, at->command, at->argv,
-                                at->argc, end);
+            end = serve_keys_of(worker, slot, at, end);
         }
     }
     worker->serves_waiters = false;
     post(served, worker);
 }
 
-static void on_changed(struct worker *worker, struct slot *slot, const struct execution *execution)
+/* Takes out all commands that wait in the slot, to be tried again. */
+static void try_all_again(struct slot *slot)
 {
-    /* It is also called for a command that is being served, whose keys are looked at afterwards. */
-    if (slot->waiters != NULL && !worker->serves_waiters) {
-        serve_waiters(worker, slot, execution->database, execution->command, execution->argv,
-                      execution->argc);
+    struct blocked *out = NULL;
+    struct waiter *waiter;
+    while ((waiter = waiters_any(slot->waiters)) != NULL) {
+        struct blocked *blocked = (struct blocked *)waiter;
+        leave_queues(slot, blocked);
+        blocked->served = false;
+        blocked->next = out;
+        out = blocked;
     }
+    post(out, NULL);
+}
+
+static void on_used(struct worker *worker, struct slot *slot, const struct key_log *log,
+                    const struct key_user *user)
+{
+    (void)user;
+    if (slot->waiters == NULL || worker->serves_waiters) {
+        return; /* end_serving looks at the keys of a command that is being served */
+    }
+    struct blocked *served = NULL;
+    struct blocked **end = &served;
+    struct key_log_entry entry;
+    worker->serves_waiters = true;
+    for (size_t at = 0; slot->waiters != NULL && key_log_next(log, &at, &entry);) {
+        if (key_use_changes_key(entry.use)) {
+            end = serve_key(worker, slot, entry.database, entry.key, end);
+        } else if (entry.use == KEY_USE_SWAP) {
+            try_all_again(slot);
+        }
+    }
+    end_serving(worker, slot, served, end);
 }
 
 /* True: look at the slot again later. */
@@ -649,9 +666,11 @@ static bool look_again(struct worker *worker, struct slot *slot, uint64_t now_ms
     struct waiter_place *place;
     size_t at = 0;
     while (serves && (place = waiters_stop_keeping(slot->waiters, now_ms, &at, &later)) != NULL) {
-        const struct blocked *first = (struct blocked *)place->waiter;
-        serve_waiters(worker, slot, first->operation->database, first->command, first->argv,
-                      first->argc);
+        struct blocked *served = NULL;
+        worker->serves_waiters = true;
+        struct blocked **end =
+            serve_keys_of(worker, slot, (struct blocked *)place->waiter, &served);
+        end_serving(worker, slot, served, end);
     }
     slot_unlock(slot);
     return later;
@@ -674,20 +693,6 @@ void blocking_tick(struct worker *worker, uint64_t now_ms)
             }
         }
     }
-}
-
-void blocking_try_again(struct slot *slot)
-{
-    struct blocked *out = NULL;
-    struct waiter *waiter;
-    while ((waiter = waiters_any(slot->waiters)) != NULL) {
-        struct blocked *blocked = (struct blocked *)waiter;
-        leave_queues(slot, blocked);
-        blocked->served = false;
-        blocked->next = out;
-        out = blocked;
-    }
-    post(out, NULL);
 }
 
 /* A stream is about to be deleted. Its groups' readers are executed again when it is. */
@@ -715,14 +720,14 @@ static void on_flushed(struct node *node, struct slot *slot, const struct worker
 {
     (void)node;
     (void)self;
-    blocking_try_again(slot);
+    try_all_again(slot);
 }
 
 static void on_stopped(struct node *node, struct slot *slot)
 {
     (void)node;
-    blocking_try_again(slot);
+    try_all_again(slot);
 }
 
 const struct key_listener blocking_listener = {
-    .changed = on_changed, .gone = on_gone, .flushed = on_flushed, .stopped = on_stopped};
+    .used = on_used, .gone = on_gone, .flushed = on_flushed, .stopped = on_stopped};

@@ -117,9 +117,6 @@ void blocking_collect(struct worker *worker);
 /* Worker 0 calls it at each tick: serves those from whom a value was kept for too long. */
 void blocking_tick(struct worker *worker, uint64_t now_ms);
 
-/* Slot lock held. Takes out all commands that wait there, to be tried again. */
-void blocking_try_again(struct slot *slot);
-
 /* Serves waiting commands when keys change, and releases them when this node stops serving their
  * slot. */
 extern const struct key_listener blocking_listener;

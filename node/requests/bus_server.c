@@ -106,7 +106,8 @@ static void respond(struct bus_connection *bus, uint64_t id, enum response_statu
     struct buf *reply = &answer->bytes;
     /* What the peer is told of a noted key must not arrive before the reply. */
     if (TORC_LIKELY(buf_size(reply) < REQUEST_LARGE) || buf_size(reply) > BUS_FRAME_SIZE_MAX ||
-        status == RESPONSE_NOTED || node_feature_level(bus->worker->node) < 1) {
+        ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
+        node_feature_level(bus->worker->node) < 1) {
         const bool withholds = answer->patient && buf_size(&bus->out) == bus->withheld;
         bus_respond(bus, id, status, buf_bytes(reply));
         if (TORC_UNLIKELY(withholds) && buf_size(&bus->out) <= KEEP_BYTES) {
@@ -177,12 +178,15 @@ static void destroy(struct operation *operation)
 static void deliver(struct operation *operation)
 {
     if (operation->bus != NULL) {
+        const bool with_reads = TORC_UNLIKELY(operation->reads.complete) && !operation->uncertain &&
+                                node_feature_level(operation->worker->node) >= LEVEL_READ_KEYS &&
+                                read_keys_encode(&operation->reads, &operation->answer.bytes);
+        const unsigned status = operation->uncertain ? RESPONSE_UNCERTAIN
+                                : operation->tracked ? RESPONSE_NOTED
+                                : operation->crosses ? RESPONSE_CROSSED
+                                                     : RESPONSE_DONE;
         respond(operation->bus, operation->peer_request_id,
-                operation->uncertain ? RESPONSE_UNCERTAIN
-                : operation->tracked ? RESPONSE_NOTED
-                : operation->crosses ? RESPONSE_CROSSED
-                                     : RESPONSE_DONE,
-                &operation->answer);
+                status | (with_reads ? RESPONSE_WITH_READS : 0), &operation->answer);
     }
     destroy(operation);
 }
@@ -395,7 +399,9 @@ static bool is_tracked(struct bus_connection *bus, const struct frame *frame,
                        const struct command *command)
 {
     return (frame->flags & FRAME_FLAG_TRACKED) != 0 && command->first_key > 0 &&
-           (command->flags & COMMAND_READONLY) != 0 &&
+           ((command->flags & COMMAND_READONLY) != 0 ||
+            (command_hides_reads(command) &&
+             node_feature_level(bus->worker->node) >= LEVEL_READ_KEYS)) &&
            listeners_note_for_peer(bus->worker->node, &bus->session);
 }
 
@@ -417,6 +423,9 @@ static bool execute_at_once(struct worker *worker, const struct frame *frame,
                             struct execution *execution)
 {
     const struct command *command = execution->command;
+    if (TORC_UNLIKELY(execution->tracked) && command_hides_reads(command)) {
+        return false; /* an operation collects the keys that it reads */
+    }
     if (command->first_key > 0) {
         execution->hash = key_hash(execution->argv[command->first_key]);
         return !operations_must_hold(worker, command, frame->slot) &&

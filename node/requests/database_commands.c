@@ -1,8 +1,6 @@
 /* SELECT and SWAPDB. */
 #include "node/commands/handlers.h"
-#include "node/core/listener.h"
 #include "node/core/worker.h"
-#include "node/requests/blocking.h"
 #include "node/requests/database.h"
 #include "node/requests/execute.h"
 #include "node/requests/instead.h"
@@ -123,13 +121,7 @@ void torc_swapslot_command(struct call *call)
         return;
     }
     keyspace_swap(first, second);
+    call->changes_databases = true;
     call_effect_verbatim(call);
     reply_ok(call->reply);
-    if (!call->applying) {
-        struct node *node = call->worker->node;
-        struct slot *slot = &node->slots[call->copy->index];
-        call->changes_databases = true;
-        listeners_flushed(node, slot, call->worker);
-        blocking_try_again(slot); /* what others wait for may be there now */
-    }
 }

@@ -11,6 +11,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/publish.h"
 #include "node/requests/fingerprint.h"
+#include "node/requests/read_keys.h"
 #include "node/store/databases.h"
 #include "replication/copy_transaction.h"
 
@@ -196,6 +197,16 @@ static void stop_without_memory(struct worker *worker)
     abort();
 }
 
+/* Free the result. */
+static struct bytes *changed_keys(struct worker *worker, const struct call *call, size_t *count)
+{
+    struct bytes *keys = call->log.buffer->failed ? NULL : key_log_changed_keys(&call->log, count);
+    if (keys == NULL) {
+        stop_without_memory(worker);
+    }
+    return keys;
+}
+
 /* Sends the effects of the call to the members. `before` is where its reply begins. Slot lock
  * held. */
 static void tell_members(struct worker *worker, struct slot *slot,
@@ -213,50 +224,48 @@ static void tell_members(struct worker *worker, struct slot *slot,
     /* Any argument may be a key. It does no harm to name one that is not. */
     const struct bytes *keys = execution->argv + 1;
     size_t count = execution->argc - 1;
-    struct bytes *all = NULL;
+    struct bytes *changed = NULL;
     if (TORC_UNLIKELY((execution->command->flags & COMMAND_ANY_KEY) != 0)) {
         keys = NULL;
         count = 0;
-    }
-    if (TORC_UNLIKELY(call->more_keys != NULL)) {
-        all = malloc((count + call->more_keys->count) * sizeof(*all));
-        if (all == NULL) {
-            stop_without_memory(worker);
-        }
-        memcpy(all, keys, count * sizeof(*all));
-        memcpy(all + count, call->more_keys->items, call->more_keys->count * sizeof(*all));
-        keys = all;
-        count += call->more_keys->count;
+    } else if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0)) {
+        keys = changed = changed_keys(worker, call, &count);
     }
     slot_publish_named(worker, slot, &effects, keys, count, write_name, reply);
-    free(all);
+    free(changed);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
-/* The execution of a command that has these keys and nothing else. */
-static struct execution execution_of_keys(const struct execution *execution,
-                                          const struct key_list *keys)
+/* The buffer for the log of a call's keys; NULL if nobody will ask for it. Replicas and hot keys do
+ * if the command executes others. Slot lock held. */
+static inline struct buf *log_buffer(struct worker *worker, const struct slot *slot,
+                                     const struct execution *execution)
 {
-    static const struct command command = {
-        .name = "keys", .arity = -1, .first_key = 1, .last_key = -1, .key_step = 1};
-    struct execution of_keys = *execution;
-    of_keys.command = &command;
-    of_keys.argv = keys->items;
-    of_keys.argc = keys->count;
-    of_keys.hash = key_hash(keys->items[1]);
-    return of_keys;
+    const bool wanted = slot_is_listened(worker->node, slot) || execution->tracked ||
+                        (execution->command->flags & COMMAND_BATCH) != 0;
+    return TORC_UNLIKELY(wanted) ? &worker->key_log : NULL;
 }
 
-static void tell_listeners(struct worker *worker, struct slot *slot,
-                           const struct execution *execution, const struct call *call)
+/* Tells the listeners what the call has read and changed, and empties its log. Slot lock held. */
+static void report_keys(struct worker *worker, struct slot *slot, const struct execution *execution,
+                        struct call *call)
 {
-    struct execution changed = *execution;
-    changed.database = call->changes_databases ? DATABASE_ANY : execution->database;
-    listeners_changed(worker, slot, &changed);
-    if (call->more_keys != NULL) {
-        const struct execution of_keys = execution_of_keys(&changed, call->more_keys);
-        listeners_changed(worker, slot, &of_keys);
+    const struct session *session = execution->session;
+    const bool is_read = execution->tracked && !call->deferred;
+    const struct key_user user = {.reader = is_read ? session : NULL,
+                                  .writer = execution->writer != 0          ? execution->writer
+                                            : session->access == ACCESS_BUS ? 0
+                                                                            : session->id};
+    if (is_read && (call->command->flags & COMMAND_BATCH) == 0) {
+        key_log_add_command(&call->log, execution->database, call->command, call->argv, call->argc);
     }
+    if (execution->reads != NULL) {
+        read_keys_set(execution->reads, &call->log);
+    }
+    if (is_read || (call->changes > 0 && slot_is_listened(worker->node, slot))) {
+        listeners_used(worker, slot, &call->log, &user);
+    }
+    buf_reset(call->log.buffer, WORKER_BUFFER_KEPT);
 }
 
 /* Numbers the effects of the call, and sends them to the members. Slot lock held. */
@@ -271,9 +280,6 @@ static inline void publish(struct worker *worker, struct slot *slot,
         copy_count_effect(&slot->copy);
     } else {
         tell_members(worker, slot, execution, call, write_name, before);
-    }
-    if (TORC_UNLIKELY(slot_is_listened(worker->node, slot))) {
-        tell_listeners(worker, slot, execution, call);
     }
 }
 
@@ -323,6 +329,7 @@ call_in_slot(struct worker *worker, struct slot *slot, const struct execution *e
                          .prng = &worker->prng,
                          .effects = slot->copy.member_count > 0 ? &worker->effects : NULL,
                          .events = worker->events,
+                         .log.buffer = log_buffer(worker, slot, execution),
                          .no_touch = execution->session->no_touch,
                          .copy = &slot->copy};
 }
@@ -359,6 +366,7 @@ static enum executed read_replica(struct worker *worker, struct slot *slot,
         return EXECUTED;
     }
     call_handler(worker, &call);
+    buf_reset(&worker->key_log, WORKER_BUFFER_KEPT);
     if (call.deferred) {
         drop_reply(execution, before);
         return EXECUTE_BY_HELPER;
@@ -384,8 +392,7 @@ static bool begin_waiting(struct slot *slot, const struct execution *execution,
 /* The handler has called call_defer. All that it may have done is to delete expired keys. Slot lock
  * held. */
 static enum executed defer(struct worker *worker, struct slot *slot,
-                           const struct execution *execution, const struct call *call,
-                           size_t before)
+                           const struct execution *execution, struct call *call, size_t before)
 {
     drop_reply(execution, before);
     slot->commands--;
@@ -393,6 +400,9 @@ static enum executed defer(struct worker *worker, struct slot *slot,
         publish(worker, slot, execution, call, NULL, before);
         stat_add(&worker->stats.expired, call->expired);
         stat_add(&worker->stats.expired_fields, call->expired_fields);
+    }
+    if (call->log.buffer != NULL) {
+        report_keys(worker, slot, execution, call);
     }
     return EXECUTE_BY_HELPER;
 }
@@ -469,14 +479,15 @@ static void lend_request(struct call *call, struct large_value *large)
     call->may_spend = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
 }
 
-/* `more`: keys that a script has read without declaring them; or NULL. */
-static void note_read(struct worker *worker, struct slot *slot, const struct execution *execution,
-                      const struct key_list *more)
+/* Before the slot is unlocked: the reply rests on all that the members were sent. */
+static inline void end_call(struct worker *worker, struct slot *slot,
+                            const struct execution *execution, struct call *call)
 {
-    listeners_read(worker, slot, execution);
-    if (more != NULL) {
-        const struct execution of_keys = execution_of_keys(execution, more);
-        listeners_read(worker, slot, &of_keys);
+    if (TORC_UNLIKELY(call->log.buffer != NULL)) {
+        report_keys(worker, slot, execution, call);
+    }
+    if (slot->copy.member_count > 0) {
+        slot_collect_acks(worker, slot, &execution->answer->acks);
     }
 }
 
@@ -521,9 +532,8 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
     }
     if (TORC_UNLIKELY((execution->database != 0 && !enter_database(&call, execution->database)) ||
                       answer_unexecuted(slot, execution, &call, no_memory))) {
-        if (slot->copy.member_count > 0) {
-            slot_collect_acks(worker, slot, &execution->answer->acks);
-        }
+        call.log.lacks_reads = writer.errors == 0; /* the reply is that of an earlier execution */
+        end_call(worker, slot, execution, &call);
         by_helper ? slot_unlock_long(slot) : slot_unlock(slot);
         count_refusal(worker, &call, before);
         return EXECUTED;
@@ -543,12 +553,7 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
          * the name out. */
         publish(worker, slot, execution, &call, waits ? NULL : execution->write_name, before);
     }
-    if (TORC_UNLIKELY(execution->tracked)) {
-        note_read(worker, slot, execution, call.more_keys);
-    }
-    if (slot->copy.member_count > 0) {
-        slot_collect_acks(worker, slot, &execution->answer->acks);
-    }
+    end_call(worker, slot, execution, &call);
     by_helper ? slot_unlock_long(slot) : slot_unlock(slot);
     waits ? count_keys(worker, &call) : count_call(worker, &call, before);
     return EXECUTED;
@@ -587,7 +592,9 @@ bool execute_waiting(struct worker *worker, struct slot *slot, const struct exec
     struct call_wait wait = {0};
     update_clocks(worker, slot, execution->command);
     struct call call = call_in_slot(worker, slot, execution, &writer);
+    struct buf log = {0}; /* the worker's has the keys of the command that serves this one */
     call.wait = &wait;
+    call.log.buffer = &log;
     answer_guard(execution->answer, worker->term);
     size_t before = buf_size(&execution->answer->bytes);
     bool repeated = (execution->database != 0 && !enter_database(&call, execution->database)) ||
@@ -599,6 +606,8 @@ bool execute_waiting(struct worker *worker, struct slot *slot, const struct exec
     if (call.changes > 0) {
         publish(worker, slot, execution, &call, waits ? NULL : execution->write_name, before);
     }
+    report_keys(worker, slot, execution, &call);
+    buf_deinit(&log);
     if (!waits && slot->copy.member_count > 0) {
         slot_collect_acks(worker, slot, &execution->answer->acks);
     }
@@ -617,24 +626,16 @@ bool execute_answer_again(struct node *node, const struct slot *slot,
 }
 
 /* Notes in the slot what the call has changed. */
-static void note_effects(struct worker *worker, struct slot *slot,
-                         const struct execution *execution, const struct call *call)
+static void note_effects(struct worker *worker, struct slot *slot, const struct call *call)
 {
-    static const struct effects nothing;
     const struct effects effects = {.text = buf_bytes(&worker->effects)};
-    const struct command *command = execution->command;
-    const size_t end = command_keys_end(command, execution->argv, execution->argc);
     if (worker->effects.failed) {
         stop_without_memory(worker);
     }
-    copy_note_effects(&slot->copy, &effects, NULL, 0);
-    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        copy_note_effects(&slot->copy, &nothing, &execution->argv[i], 1);
-    }
-    if (call->more_keys != NULL) {
-        copy_note_effects(&slot->copy, &nothing, call->more_keys->items + 1,
-                          call->more_keys->count - 1);
-    }
+    size_t count = 0;
+    struct bytes *keys = changed_keys(worker, call, &count);
+    copy_note_effects(&slot->copy, &effects, keys, count);
+    free(keys);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
@@ -647,6 +648,7 @@ bool execute_held(struct worker *worker, struct slot *slot, const struct executi
     call_set_clock(&call, clock);
     call.effects = &worker->effects; /* also without members: the slot may have some later */
     call.events = NULL;              /* they follow when the transaction is decided */
+    call.log.buffer = &worker->key_log;
     call.may_defer = !worker->is_helper;
     call.may_spend = worker->is_helper; /* a step is never repeated */
     size_t before = buf_size(writer.out);
@@ -655,24 +657,13 @@ bool execute_held(struct worker *worker, struct slot *slot, const struct executi
     }
     call_handler(worker, &call);
     if (call.changes > 0) {
-        note_effects(worker, slot, execution, &call);
+        note_effects(worker, slot, &call);
     }
+    buf_reset(&worker->key_log, WORKER_BUFFER_KEPT);
     if (!call.deferred) {
         count_call(worker, &call, before);
     }
     return !call.deferred;
-}
-
-void execute_note_changed(struct worker *worker, struct slot *slot, struct session *session,
-                          const struct bytes *keys, size_t count)
-{
-    const struct execution execution = {
-        .slot = slot->copy.index, .session = session, .database = DATABASE_ANY};
-    const struct key_list list = {(struct bytes *)(uintptr_t)keys, count};
-    if (count > 1 && slot_is_listened(worker->node, slot)) {
-        const struct execution of_keys = execution_of_keys(&execution, &list);
-        listeners_changed(worker, slot, &of_keys);
-    }
 }
 
 enum executed execute_local(struct worker *worker, const struct execution *execution)

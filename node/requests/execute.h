@@ -17,6 +17,7 @@
 struct asker;
 struct intake_share;
 struct node;
+struct read_keys;
 struct worker;
 
 /* What to execute, for whom, and where the reply goes. */
@@ -38,7 +39,8 @@ struct execution {
     struct intake_share *intake; /* execute_long: ends when the command begins; may be NULL */
     uint64_t writer;             /* id of the client that writes; 0 = that of the session */
     const struct asker *asker;   /* who gets the reply first; NULL = the client */
-    uint16_t database;           /* for listeners also DATABASE_ANY: keys of several have changed */
+    struct read_keys *reads;     /* gets the keys that were read; may be NULL */
+    uint16_t database;
 };
 
 enum executed {
@@ -78,9 +80,6 @@ bool execute_held(struct worker *worker, struct slot *slot, const struct executi
  * has replied. Slot lock held. */
 bool execute_answer_again(struct node *node, const struct slot *slot,
                           const struct execution *execution);
-/* Tells the listeners that these keys have changed. keys[0] is none, as in argv. Slot lock held. */
-void execute_note_changed(struct worker *worker, struct slot *slot, struct session *session,
-                          const struct bytes *keys, size_t count);
 /* Executes a command without a slot, or this node's part of a command that concerns all nodes.
  * EXECUTED; or on a worker EXECUTE_BY_HELPER, if it would take long or have to wait for a slot. */
 enum executed execute_local(struct worker *worker, const struct execution *execution) TORC_MUST_USE;

@@ -1,8 +1,27 @@
 #include "node/requests/inner_command.h"
 
 #include "node/core/headroom.h"
+#include "node/store/databases.h"
 
 #include <string.h>
+
+/* A script may read for ever. Beyond so many bytes, the log of keys takes only changes. */
+#define LOGGED_READS_BYTES_MAX (4u * 1024 * 1024)
+
+static void log_keys(struct call *call)
+{
+    const struct command *command = call->command;
+    if (call->log.buffer == NULL || command->first_key == 0 ||
+        (command->flags & COMMAND_BATCH) != 0) {
+        return;
+    }
+    if (call->log.size < LOGGED_READS_BYTES_MAX) {
+        key_log_add_command(&call->log, keyspace_number(call->keys), command, call->argv,
+                            call->argc);
+    } else if ((command->flags & COMMAND_READONLY) != 0) {
+        call->log.lacks_reads = true;
+    }
+}
 
 void inner_command_run(struct call *call, const struct command *command, const struct bytes *argv,
                        size_t argc, struct reply_writer *reply, bool may_defer)
@@ -18,6 +37,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.may_defer = may_defer;
     one.inner = true;
     headroom_call(&one);
+    log_keys(&one);
     if (wait.count > 0) {
         command_moves_value(command) ? reply_null(reply) : reply_null_array(reply);
     }
@@ -28,6 +48,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->expired_fields = one.expired_fields;
     call->deferred = one.deferred;
     call->more_keys = one.more_keys;
+    call->log = one.log;
     call->keys = one.keys; /* SELECT */
     call->changes_databases = one.changes_databases;
 }

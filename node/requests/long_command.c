@@ -61,6 +61,7 @@ static void execute(struct long_command *command, struct worker *helper)
         .answer = &operation->answer,
         .intake = &operation->intake,
         .writer = operation->writer,
+        .reads = operation_reads(operation),
     };
     if (task->waits && !outlast_scripts(helper->node)) {
         task->refused = true;

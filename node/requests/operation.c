@@ -213,13 +213,50 @@ static struct session *session_for(const struct operation *operation)
     return session != NULL ? session : &operation->worker->peer_session;
 }
 
-/* Another node has answered a tracked read. */
-static void settle_read(struct operation *operation, bool noted)
+struct read_keys *operation_reads(struct operation *operation)
 {
-    const struct session *session = session_for(operation);
+    return operation->tracked && command_hides_reads(operation->command) ? &operation->reads : NULL;
+}
+
+static void take_keys_for_reads(struct operation *operation)
+{
     size_t argc = 0;
     const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
-    listeners_read_answered(operation->worker->node, operation, session, noted, argv, argc);
+    const struct command *command = operation->command;
+    if ((command->flags & COMMAND_TOGETHER) != 0) {
+        argv += 2; /* the command follows the name and the key of the home slot */
+        argc -= 2;
+        command =
+            command_resolve(command_find(operation->worker->node->commands, *argv), argv, argc);
+    }
+    read_keys_reset(&operation->reads, true);
+    read_keys_add_command(&operation->reads, command, argv, argc);
+}
+
+/* A tracked read was executed elsewhere than on this worker. */
+static void settle_read(struct operation *operation, bool noted)
+{
+    const struct node *node = operation->worker->node;
+    const struct buf *reply = &operation->answer.bytes;
+    if (!read_keys_are_known(&operation->reads)) {
+        if (!command_hides_reads(operation->command) ||
+            node_feature_level(node) < LEVEL_READ_KEYS) {
+            take_keys_for_reads(operation);
+        } else if (buf_size(reply) > 0 && *buf_head(reply) == '-') {
+            return; /* it was refused */
+        }
+    }
+    listeners_read_answered(node, operation, session_for(operation), noted);
+}
+
+void operation_finish_untracked(struct operation *operation)
+{
+    if (operation->asker == &peer_asker) {
+        operation->tracked = false; /* so the response says, and the peer tells its client */
+    } else if (TORC_UNLIKELY(operation->tracked) && operation->slot != FRAME_NO_SLOT) {
+        settle_read(operation, false);
+    }
+    operation_finish(operation);
 }
 
 static struct operation *operation_of(const struct link_request *request)
@@ -240,6 +277,26 @@ static void prefetch_next_answered(const struct operation *operation)
     }
 }
 
+/* The peer has executed the operation. */
+static inline void take_response(struct operation *operation, const struct frame *frame, int status)
+{
+    if (TORC_UNLIKELY((operation->command->flags & COMMAND_SCRIPT) != 0) ||
+        status == RESPONSE_CROSSED) {
+        node_note_script(operation->worker->node, status == RESPONSE_CROSSED);
+    }
+    frame_take_payload(frame, &operation->answer.bytes);
+    operation->reads.complete = false; /* an earlier attempt here does not count */
+    if (TORC_UNLIKELY((frame->flags & RESPONSE_WITH_READS) != 0) &&
+        read_keys_decode(&operation->answer.bytes, &operation->reads) != TORC_OK) {
+        operation_fail(operation, "UNCERTAIN the response of another node is malformed");
+        return;
+    }
+    if (TORC_UNLIKELY(operation->tracked)) {
+        settle_read(operation, status == RESPONSE_NOTED);
+    }
+    operation_finish(operation);
+}
+
 static void on_response(struct link_request *request, int result, const struct frame *frame)
 {
     struct operation *operation = operation_of(request);
@@ -254,17 +311,9 @@ static void on_response(struct link_request *request, int result, const struct f
         blocking_nothing_came(operation);
         return;
     }
-    if (result == TORC_OK && (frame->flags == RESPONSE_DONE || frame->flags == RESPONSE_NOTED ||
-                              frame->flags == RESPONSE_CROSSED)) {
-        if (TORC_UNLIKELY((operation->command->flags & COMMAND_SCRIPT) != 0) ||
-            frame->flags == RESPONSE_CROSSED) {
-            node_note_script(operation->worker->node, frame->flags == RESPONSE_CROSSED);
-        }
-        frame_take_payload(frame, &operation->answer.bytes);
-        if (TORC_UNLIKELY(operation->tracked)) {
-            settle_read(operation, frame->flags == RESPONSE_NOTED);
-        }
-        operation_finish(operation);
+    const int status = result == TORC_OK ? frame->flags & ~RESPONSE_WITH_READS : -1;
+    if (status == RESPONSE_DONE || status == RESPONSE_NOTED || status == RESPONSE_CROSSED) {
+        take_response(operation, frame, status);
         return;
     }
     if (link_crashed_peer(operation->worker->links->by_peer[operation->target_sent], request)) {
@@ -314,10 +363,7 @@ void operation_returned(struct operation *operation, bool executed)
         recall(operation);
         return;
     }
-    if (TORC_UNLIKELY(operation->tracked)) {
-        settle_read(operation, false); /* the helper has noted nothing for the client */
-    }
-    operation_finish(operation);
+    operation_finish_untracked(operation);
 }
 
 static void fail_busy(struct operation *operation, const struct script_run *run)
@@ -375,7 +421,9 @@ static void send_to_peer(struct operation *operation, struct peer *peer)
         database_encode(before, operation->database);
         flags |= FRAME_FLAG_DATABASE;
     }
-    if (TORC_UNLIKELY(operation->tracked) && (operation->command->flags & COMMAND_TOGETHER) == 0) {
+    if (TORC_UNLIKELY(operation->tracked) &&
+        ((operation->command->flags & COMMAND_TOGETHER) == 0 ||
+         node_feature_level(worker->node) >= LEVEL_READ_KEYS)) {
         flags |= FRAME_FLAG_TRACKED;
         listeners_read_sent(operation, worker->node);
     }
@@ -430,7 +478,8 @@ static enum executed execute_request(struct operation *operation)
                                       operation->write_name.id != 0 ? &operation->write_name : NULL,
                                   .answer = &operation->answer,
                                   .writer = operation->writer,
-                                  .tracked = operation->tracked};
+                                  .tracked = operation->tracked,
+                                  .reads = operation_reads(operation)};
     if (large && operation->slot != FRAME_NO_SLOT && operation->blocked == NULL) {
         return execute_place_large(worker, &execution); /* even parsing it may take long */
     }

@@ -21,6 +21,7 @@
 #include "node/core/intake_share.h"
 #include "node/core/worker.h"
 #include "node/requests/pause.h"
+#include "node/requests/read_keys.h"
 #include "replication/outcomes.h"
 
 #include <stdbool.h>
@@ -86,6 +87,7 @@ struct operation {
     uint64_t named_ms;                             /* when it got the name; monotonic clock */
     struct operation *named_next, *named_previous; /* in the worker's list, by id */
 
+    struct read_keys reads;  /* if it is tracked */
     struct blocked *blocked; /* for a blocking command; owned; NULL otherwise */
     struct gather *gather;   /* this operation holds the gather's place in the client's queue */
 };
@@ -109,6 +111,11 @@ void operation_destroy(struct operation *operation);
 void operation_start(struct operation *operation);
 /* The reply is complete. Delivers it as soon as the replicas have acknowledged. */
 void operation_finish(struct operation *operation);
+/* The same if it was executed where its reads are not noted for the client, which then must not
+ * cache them. */
+void operation_finish_untracked(struct operation *operation);
+/* Where its execution is to list what it reads; NULL: nobody asks, or its arguments say so. */
+struct read_keys *operation_reads(struct operation *operation);
 /* Finishes the operation with this error instead of each of its replies. */
 void operation_fail(struct operation *operation, const char *error);
 

@@ -11,7 +11,7 @@
 static size_t memory_of(const struct operation *operation)
 {
     return sizeof(*operation) + operation->request.capacity + operation->answer.bytes.capacity +
-           operation->following.capacity;
+           operation->following.capacity + operation->reads.list.capacity;
 }
 
 static struct operation *pop(struct worker *worker)
@@ -27,6 +27,7 @@ static void destroy(struct operation *operation)
     answer_deinit(&operation->answer);
     buf_deinit(&operation->request);
     buf_deinit(&operation->following);
+    buf_deinit(&operation->reads.list);
     free(operation);
 }
 
@@ -44,8 +45,9 @@ struct operation *operation_pool_take(struct worker *worker)
     const struct buf request = operation->request;
     const struct buf reply = operation->answer.bytes;
     const struct buf following = operation->following;
-    *operation =
-        (struct operation){.request = request, .answer.bytes = reply, .following = following};
+    const struct buf reads = operation->reads.list;
+    *operation = (struct operation){
+        .request = request, .answer.bytes = reply, .following = following, .reads.list = reads};
     return operation;
 }
 
@@ -58,6 +60,9 @@ void operation_pool_give(struct worker *worker, struct operation *operation)
     answer_reset(&operation->answer, OPERATION_BUFFER_KEPT);
     buf_reset(&operation->request, OPERATION_BUFFER_KEPT);
     buf_reset(&operation->following, OPERATION_BUFFER_KEPT);
+    if (TORC_UNLIKELY(operation->reads.list.data != NULL || operation->reads.list.failed)) {
+        buf_reset(&operation->reads.list, OPERATION_BUFFER_KEPT);
+    }
     const size_t spare_bytes = worker->spare_bytes + memory_of(operation);
     if (spare_bytes > SPARE_BYTES_MAX) {
         destroy(operation);

@@ -2,7 +2,6 @@
 
 #include "base/error.h"
 #include "node/bus/links.h"
-#include "node/commands/command.h"
 #include "node/core/peers.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
@@ -57,7 +56,7 @@ void remote_reads_sent(struct operation *operation)
 }
 
 void remote_reads_answered(const struct operation *operation, const struct session *session,
-                           bool noted, const struct bytes *argv, size_t argc)
+                           bool noted)
 {
     struct worker *worker = operation->worker;
     uint64_t term = atomic_load(&worker->node->term);
@@ -72,14 +71,14 @@ void remote_reads_answered(const struct operation *operation, const struct sessi
     /* A client that is told of every change at this node alone would not hear of one there. */
     bool notes = kept && !tracking_is_broadcast(session);
     struct remote_reads_peer *peer = notes ? peer_reads_of(worker, operation->target_sent) : NULL;
-    if (peer == NULL && (operation->command->flags & COMMAND_TOGETHER) != 0) {
-        /* The command that has the keys follows the name and the key of the home slot. */
-        const struct command *command = command_find(worker->node->commands, argv[2]);
-        tracking_forget_at_once(worker, session, command, argv + 2, argc - 2);
-    } else if (peer == NULL) {
-        tracking_forget_at_once(worker, session, operation->command, argv, argc);
-    } else {
-        tracking_note_keys(worker, &peer->keys, session, operation->command, argv, argc);
+    if (!read_keys_are_known(&operation->reads)) {
+        tracking_forget_at_once(worker, session, (struct bytes){NULL, 0});
+        return;
+    }
+    struct bytes key;
+    for (size_t at = 0; read_keys_next(&operation->reads, &at, &key);) {
+        peer == NULL ? tracking_forget_at_once(worker, session, key)
+                     : tracking_note_key(worker, &peer->keys, session, key);
     }
 }
 

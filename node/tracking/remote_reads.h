@@ -21,7 +21,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct command;
 struct remote_reads_peer;
 struct operation;
 struct session;
@@ -53,7 +52,7 @@ void remote_reads_sent(struct operation *operation);
 /* The peer has answered a tracked read; `noted`: it has noted the keys. The client may cache them,
  * or is told, after the reply, to drop them again. */
 void remote_reads_answered(const struct operation *operation, const struct session *session,
-                           bool noted, const struct bytes *argv, size_t argc);
+                           bool noted);
 /* The peer reports a change. */
 void remote_reads_told(struct worker *worker, uint16_t peer, const struct frame *frame);
 /* A change in the slot was heard of in another way; FRAME_NO_SLOT: any key may have changed. */

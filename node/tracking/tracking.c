@@ -3,12 +3,13 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "node/commands/command.h"
+#include "node/commands/key_log.h"
+#include "node/core/listener.h"
 #include "node/core/node.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/connection.h"
-#include "node/requests/execute.h"
 #include "node/requests/replies.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/remote_reads.h"
@@ -398,20 +399,6 @@ static void key_changed(struct node *node, const struct worker *self, struct slo
     posting_send(&posting);
 }
 
-void tracking_changed(struct worker *worker, struct slot *slot, const struct execution *execution)
-{
-    const struct command *command = execution->command;
-    const struct session *session = execution->session;
-    uint64_t asker = session->access == ACCESS_BUS ? 0 : session->id;
-    uint64_t writer = execution->writer != 0 ? execution->writer : asker;
-    size_t first = (size_t)command->first_key;
-    size_t end = command_keys_end(command, execution->argv, execution->argc);
-    for (size_t i = first; i < end; i = command_key_next(command, i)) {
-        uint64_t hash = i == first ? execution->hash : key_hash(execution->argv[i]);
-        key_changed(worker->node, worker, slot, execution->argv[i], hash, writer);
-    }
-}
-
 void tracking_key_gone(struct worker *worker, struct slot *slot, const struct keyspace *keys,
                        struct bytes key, uint64_t hash)
 {
@@ -419,9 +406,8 @@ void tracking_key_gone(struct worker *worker, struct slot *slot, const struct ke
     key_changed(worker->node, worker, slot, key, hash, 0);
 }
 
-void tracking_note_keys(struct worker *worker, struct tracked **tracked,
-                        const struct session *session, const struct command *command,
-                        const struct bytes *argv, size_t argc)
+void tracking_note_key(struct worker *worker, struct tracked **tracked,
+                       const struct session *session, struct bytes key)
 {
     struct node *node = worker->node;
     struct tracker *tracker = session->tracker;
@@ -429,30 +415,50 @@ void tracking_note_keys(struct worker *worker, struct tracked **tracked,
         return; /* it has turned tracking off, or is told of all changes */
     }
     struct watcher watcher = {tracker, session->id};
-    size_t end = command_keys_end(command, argv, argc);
-    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        struct tracked_growth growth;
-        if (tracked_note(tracked, argv[i], key_hash(argv[i]), watcher, &growth) != TORC_OK) {
-            log_error(&node->log, "out of memory for tracked keys: stopping");
-            abort(); /* otherwise the client would cache the key and never hear of changes */
-        }
-        if (growth.item) {
-            atomic_fetch_add_explicit(&node->tracking->items, 1, memory_order_relaxed);
-        }
-        if (growth.key) {
-            uint64_t keys =
-                atomic_fetch_add_explicit(&node->tracking->keys, 1, memory_order_relaxed) + 1;
-            uint64_t limit = stat_read(&node->config.tracking_keys_max);
-            worker->tracks_too_much = worker->tracks_too_much || (limit != 0 && keys > limit);
-        }
+    struct tracked_growth growth;
+    if (tracked_note(tracked, key, key_hash(key), watcher, &growth) != TORC_OK) {
+        log_error(&node->log, "out of memory for tracked keys: stopping");
+        abort(); /* otherwise the client would cache the key and never hear of changes */
+    }
+    if (growth.item) {
+        atomic_fetch_add_explicit(&node->tracking->items, 1, memory_order_relaxed);
+    }
+    if (growth.key) {
+        uint64_t keys =
+            atomic_fetch_add_explicit(&node->tracking->keys, 1, memory_order_relaxed) + 1;
+        uint64_t limit = stat_read(&node->config.tracking_keys_max);
+        worker->tracks_too_much = worker->tracks_too_much || (limit != 0 && keys > limit);
     }
 }
 
-void tracking_note(struct worker *worker, struct slot *slot, const struct execution *execution)
+/* In the order of the log: a change invalidates what the same request has read before it. */
+void tracking_keys_used(struct worker *worker, struct slot *slot, const struct key_log *log,
+                        const struct key_user *user)
 {
-    tracking_note_keys(worker, &slot->tracked, execution->session, execution->command,
-                       execution->argv, execution->argc);
-    follow_tracked(slot);
+    struct node *node = worker->node;
+    if (user->reader == NULL && slot->tracked == NULL &&
+        atomic_load_explicit(&node->tracking->broadcasting, memory_order_relaxed) == 0) {
+        return;
+    }
+    struct bytes last = {NULL, 0}; /* was just invalidated: a script may change it many times */
+    struct key_log_entry entry;
+    for (size_t at = 0; key_log_next(log, &at, &entry);) {
+        if (entry.use == KEY_USE_READ && user->reader != NULL) {
+            tracking_note_key(worker, &slot->tracked, user->reader, entry.key);
+            follow_tracked(slot);
+            last.data = NULL;
+        } else if (entry.use == KEY_USE_SWAP) {
+            tracking_slot_flushed(node, slot, worker);
+        } else if (key_use_changes_key(entry.use) &&
+                   (last.data == NULL || !bytes_equal(last, entry.key))) {
+            key_changed(node, worker, slot, entry.key, key_hash(entry.key),
+                        entry.use == KEY_USE_EXPIRY ? 0 : user->writer);
+            last = entry.key;
+        }
+    }
+    if (log->lacks_reads && user->reader != NULL && !tracking_hears_everything(user->reader)) {
+        tracking_forget_at_once(worker, user->reader, (struct bytes){NULL, 0});
+    }
 }
 
 /* What clients are told about the keys that are taken out of a slot. */
@@ -550,18 +556,12 @@ void tracking_follow_lease(struct node *node, const struct worker *self)
     pthread_mutex_unlock(&tracking->telling);
 }
 
-void tracking_forget_at_once(struct worker *worker, const struct session *session,
-                             const struct command *command, const struct bytes *argv, size_t argc)
+void tracking_forget_at_once(struct worker *worker, const struct session *session, struct bytes key)
 {
     const struct tracker *tracker = session->tracker;
-    size_t end = command_keys_end(command, argv, argc);
-    if (tracker == NULL) {
-        return;
-    }
-    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+    if (tracker != NULL) {
         struct posting posting;
-        struct bytes named = {argv[i].size == 0 ? "" : argv[i].data, argv[i].size};
-        posting_init(&posting, worker->node, worker, named);
+        posting_init(&posting, worker->node, worker, key);
         posting_add(&posting, atomic_load(&tracker->told), atomic_load(&tracker->client));
         posting_send(&posting);
     }

@@ -28,7 +28,8 @@
 
 struct command;
 struct connection;
-struct execution;
+struct key_log;
+struct key_user;
 struct keyspace;
 struct node;
 struct session;
@@ -78,15 +79,14 @@ bool tracking_wants(unsigned flags, const struct command *command);
 /* Call before a command without keys, for a client that tracks or gets invalidations. Everything
  * that was posted before is then sent between the previous replies and the next one. */
 void tracking_deliver(struct connection *connection);
-/* For keys that were read at another node which does not note them for this one. Tells the client,
- * after the reply, that they have changed, so that it does not cache them. */
+/* For a key that was read where nobody notes it for the client; data NULL: for any key. Tells the
+ * client, after the reply, that it has changed, so that it does not cache it. */
 void tracking_forget_at_once(struct worker *worker, const struct session *session,
-                             const struct command *command, const struct bytes *argv, size_t argc);
-/* Notes the command's keys for the client. `tracked` is the worker's own table, or that of a slot
- * whose lock is held. */
-void tracking_note_keys(struct worker *worker, struct tracked **tracked,
-                        const struct session *session, const struct command *command,
-                        const struct bytes *argv, size_t argc);
+                             struct bytes key);
+/* Notes the key for the client. `tracked` is the worker's own table, or that of a slot whose lock
+ * is held. */
+void tracking_note_key(struct worker *worker, struct tracked **tracked,
+                       const struct session *session, struct bytes key);
 /* Tells the readers of keys that were taken out of a table, and frees the keys. `taken` is a list;
  * NULL = empty. `writer`: id of the client that has changed them; 0 = not known. */
 void tracking_tell_taken(struct worker *worker, struct tracked_key *taken, uint64_t writer);
@@ -107,10 +107,9 @@ void tracking_trim(struct worker *worker);
 
 /* ---- any thread, slot lock held ---- */
 
-/* Notes the keys that a client has just read. */
-void tracking_note(struct worker *worker, struct slot *slot, const struct execution *execution);
-/* The command has changed something: any of its keys. */
-void tracking_changed(struct worker *worker, struct slot *slot, const struct execution *execution);
+/* Notes the keys that a client has just read, and invalidates those that have changed. */
+void tracking_keys_used(struct worker *worker, struct slot *slot, const struct key_log *log,
+                        const struct key_user *user);
 /* A key has expired or was evicted. */
 void tracking_key_gone(struct worker *worker, struct slot *slot, const struct keyspace *keys,
                        struct bytes key, uint64_t hash);

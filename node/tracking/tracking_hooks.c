@@ -20,8 +20,7 @@ static bool note_for_peer(struct node *node, struct session *peer)
     return peer->tracker != NULL || tracking_begin(node, peer, &options) == TORC_OK;
 }
 
-const struct key_listener tracking_listener = {.read = tracking_note,
-                                               .changed = tracking_changed,
+const struct key_listener tracking_listener = {.used = tracking_keys_used,
                                                .gone = tracking_key_gone,
                                                .flushed = tracking_slot_flushed,
                                                .stopped = tracking_slot_lost,
@@ -29,6 +28,25 @@ const struct key_listener tracking_listener = {.read = tracking_note,
                                                .read_sent = remote_reads_sent,
                                                .read_answered = remote_reads_answered,
                                                .note_for_peer = note_for_peer};
+
+/* CLIENT CACHING applies to the next command, or to the whole transaction that it begins. As in
+ * Redis, other CLIENT commands may come in between. */
+static bool keeps_caching(const struct command *command, unsigned modes)
+{
+    if ((modes & SESSION_MULTI) != 0) {
+        return command == NULL || !command_is_among(command, "discard exec");
+    }
+    return command != NULL && (strncmp(command->name, "client|", strlen("client|")) == 0 ||
+                               command_is_among(command, "multi"));
+}
+
+static void refused(struct session *session, const struct command *command)
+{
+    (void)command;
+    if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) == 0) {
+        atomic_fetch_and(&session->modes, ~(unsigned)SESSION_CACHING);
+    }
+}
 
 static enum filtered before(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer)
@@ -41,10 +59,7 @@ static enum filtered before(struct connection *connection, const struct prepared
         tracking_deliver(connection);
     }
     bool lawful = prepared_is_lawful(prepared);
-    /* CLIENT CACHING applies to this command. As in Redis, other CLIENT commands may come in
-     * between. */
-    if ((modes & SESSION_CACHING) != 0 &&
-        (command == NULL || strncmp(command->name, "client|", strlen("client|")) != 0)) {
+    if ((modes & SESSION_CACHING) != 0 && !keeps_caching(command, modes)) {
         atomic_fetch_and(&session->modes, ~(unsigned)SESSION_CACHING);
     }
     return lawful && tracking_wants(modes, command) ? FILTER_NOTE_READS : FILTER_PASS;
@@ -55,4 +70,5 @@ static void ended(struct node *node, struct session *session)
     tracking_end(node, session);
 }
 
-const struct session_filter tracking_filter = {.before = before, .ended = ended};
+const struct session_filter tracking_filter = {
+    .before = before, .refused = refused, .ended = ended};

@@ -102,12 +102,13 @@ static void destroy(struct coordinator *self)
 /* Leaves `plan` NULL if the request is invalid, or if there is no memory. */
 static void make_plan(struct coordinator *self)
 {
-    const struct operation *operation = self->operation;
+    struct operation *operation = self->operation;
     const struct buf *request = &operation->request;
     /* The name and the key of the home slot come first, unless a script is to begin again. */
     const size_t first = (operation->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
     const struct plan_origin origin = {.worker = self->worker,
                                        .home = operation->slot,
+                                       .reads = operation_reads(operation),
                                        .database = operation->database,
                                        .protocol = operation->protocol,
                                        .clock = &self->clock};
@@ -280,6 +281,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         /* The request may have come before, and have been carried out meanwhile. */
         const struct execution execution = execution_of(self);
         made = execute_answer_again(worker->node, slot, &execution);
+        read_keys_reset(&self->operation->reads, !made && operation_reads(self->operation) != NULL);
         if (made) {
             copy_release(&slot->copy, &worker->adapter->copies, &self->head.name);
             slot_collect_all_acks(slot, &self->operation->answer.acks);

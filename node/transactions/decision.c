@@ -1,7 +1,6 @@
 /* The votes of a transaction's slots, and the decision in its home slot. */
 #include "base/error.h"
 #include "node/replicas/publish.h"
-#include "node/requests/asker.h"
 #include "node/resp/element.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/errand.h"
@@ -116,14 +115,6 @@ void decision_ask_early_votes(struct coordinator *self, const struct step *last,
     }
 }
 
-/* Of the client, if it is one of this node. On a helper the client may go meanwhile. */
-static struct session *session_for(const struct coordinator *self, struct worker *thread)
-{
-    struct session *session =
-        thread->is_helper ? NULL : self->operation->asker->session(self->operation);
-    return session != NULL ? session : &thread->peer_session;
-}
-
 void decision_make(struct coordinator *self, struct worker *thread)
 {
     struct slot *slot = home_of(self);
@@ -136,7 +127,7 @@ void decision_make(struct coordinator *self, struct worker *thread)
     const struct decision decision = {.prepared = buf_bytes(prepared),
                                       .write_name = execution_of(self).write_name,
                                       .reply = buf_bytes(plan_reply(self->plan)),
-                                      .session = session_for(self, thread)};
+                                      .writer = self->operation->writer};
     self->decided = !prepared->failed && slot_decide(thread, slot, &self->head, &decision);
     self->lost = !self->decided;
     if (self->decided) {

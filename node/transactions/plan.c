@@ -7,6 +7,7 @@
 #include "node/core/worker.h"
 #include "node/requests/database.h"
 #include "node/requests/keys_by_slot.h"
+#include "node/requests/read_keys.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/transactions/batch.h"
@@ -355,9 +356,17 @@ static bool next_item(struct plan *plan, struct item *out)
     return true;
 }
 
+static void note_reads(const struct plan *plan, const struct item *item)
+{
+    if (plan->origin.reads != NULL && (item->command->flags & COMMAND_READONLY) != 0) {
+        read_keys_add_command(plan->origin.reads, item->command, item->argv, item->argc);
+    }
+}
+
 static int add_item(struct plan *plan, const struct item *item)
 {
     int result = TORC_OK;
+    note_reads(plan, item);
     buf_append(&plan->items, item, sizeof(*item));
     if (item->command->first_key == 0) { /* PING and the like join a step that exists */
         result = plan_add_at(plan, plan->steps->slot, item->command, item->argv, item->argc);
@@ -497,6 +506,7 @@ static bool begin_combining(struct plan *plan, const struct item *item)
         origin.messages = &plan->messages;
         plan->script = script_steps_create(&origin, item->argv, item->argc);
     } else {
+        note_reads(plan, item);
         plan->combine = combine_create(&plan->origin, item->command, item->argv, item->argc);
     }
     return plan->combine != NULL || plan->script != NULL;

@@ -19,6 +19,7 @@
 
 struct command;
 struct transaction_clock;
+struct read_keys;
 struct worker;
 
 struct step {
@@ -44,6 +45,7 @@ struct plan_origin {
     int protocol;                    /* of the replies */
     struct transaction_clock *clock; /* for what the plan executes itself; borrowed */
     struct buf *messages;            /* where a script puts its own: see plan_messages */
+    struct read_keys *reads;         /* gets the keys that it reads; may be NULL */
     unsigned misled; /* so often a script was, by guesses: after two it makes none */
 };
 /* `argv` is a command, or a batch of them; borrowed until plan_destroy. NULL without memory. */

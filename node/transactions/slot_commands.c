@@ -242,27 +242,16 @@ void torc_transaction_prepare_early_command(struct call *call)
     reply_votes(call, true);
 }
 
-/* The keys that the transaction has changed in the slot, behind a place that stands for a command's
- * name; free the list and `text`. */
-static struct bytes *copy_keys(const struct slot *slot, struct buf *text, size_t *count)
+/* Logs the keys that the transaction is about to change, if anybody listens. They follow from its
+ * effects, which is all that a node has that has taken the slot over. */
+static void log_changes(struct worker *worker, const struct slot *slot,
+                        const struct transaction_name *name, struct key_log *log)
 {
     struct prepared_effects pending;
-    struct reader reader;
-    *count = 0;
-    if (!copy_pending_effects(&slot->copy, &pending)) {
-        return NULL;
+    if (slot_is_listened(worker->node, slot) && copy_pending_effects(&slot->copy, &pending) &&
+        transaction_name_equal(&pending.name, name)) {
+        copy_adapter_log_keys(worker, pending.effects, log);
     }
-    struct bytes *keys = calloc(pending.key_count + 1, sizeof(*keys));
-    buf_append(text, pending.keys.data, pending.keys.size);
-    if (keys == NULL || text->failed) {
-        abort(); /* somebody would go on using what is outdated */
-    }
-    reader_init(&reader, buf_bytes(text));
-    for (size_t i = 0; i < pending.key_count; i++) {
-        keys[i + 1] = read_bytes32(&reader, SIZE_MAX);
-    }
-    *count = pending.key_count + 1;
-    return keys;
 }
 
 struct long_settling {
@@ -309,16 +298,16 @@ bool slot_settle(struct worker *worker, struct slot *slot, const struct transact
     if (settle_later(worker, slot, name, counts)) {
         return false;
     }
-    struct buf text = {0};
-    size_t count = 0;
-    const bool listened = counts && slot_is_listened(worker->node, slot);
-    struct bytes *keys = listened ? copy_keys(slot, &text, &count) : NULL;
+    struct buf changes = {0};
+    struct key_log log = {.buffer = &changes};
+    if (counts) {
+        log_changes(worker, slot, name, &log);
+    }
     const bool settled = copy_settle(&slot->copy, &worker->adapter->copies, name, counts);
     if (settled) {
-        execute_note_changed(worker, slot, &worker->peer_session, keys, count);
+        listeners_used(worker, slot, &log, &(struct key_user){0});
     }
-    free(keys);
-    buf_deinit(&text);
+    buf_deinit(&changes);
     return settled;
 }
 
@@ -326,10 +315,9 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
                  const struct decision *decision)
 {
     follow_clock(worker, slot, head);
-    struct buf text = {0};
-    size_t count = 0;
-    struct bytes *keys =
-        slot_is_listened(worker->node, slot) ? copy_keys(slot, &text, &count) : NULL;
+    struct buf changes = {0};
+    struct key_log log = {.buffer = &changes};
+    log_changes(worker, slot, &head->name, &log);
     struct prepared_effects effects = {.key_count = 0};
     const size_t messages = buf_size(&worker->messages);
     if (TORC_UNLIKELY(worker->events != NULL) && copy_pending_effects(&slot->copy, &effects)) {
@@ -338,12 +326,11 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     const bool decided = copy_decide(&slot->copy, &worker->adapter->copies, &head->name, head->hold,
                                      decision->prepared, decision->write_name, decision->reply);
     if (decided) {
-        execute_note_changed(worker, slot, decision->session, keys, count);
+        listeners_used(worker, slot, &log, &(struct key_user){.writer = decision->writer});
     } else {
         messages_cut(&worker->messages, messages);
     }
-    free(keys);
-    buf_deinit(&text);
+    buf_deinit(&changes);
     return decided;
 }
 

@@ -9,7 +9,6 @@
 #include "node/transactions/messages.h"
 
 struct node;
-struct session;
 struct worker;
 
 /* slot_try_lock and slot_unlock, for code that runs on a worker or on a helper. */
@@ -26,7 +25,7 @@ struct decision {
     struct bytes prepared;               /* slots */
     const struct write_name *write_name; /* NULL = none */
     struct bytes reply;
-    struct session *session; /* of the client */
+    uint64_t writer; /* see struct operation */
 };
 bool slot_decide(struct worker *worker, struct slot *slot, const struct transaction_head *head,
                  const struct decision *decision);

@@ -106,7 +106,7 @@ static void finish(struct stream_waits *waits, struct buf *reply)
     struct operation *operation = hand_back(waits);
     buf_deinit(&operation->answer.bytes);
     operation->answer.bytes = taken;
-    operation_finish(operation);
+    operation_finish_untracked(operation);
 }
 
 /* ---- replies ---- */

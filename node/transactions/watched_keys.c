@@ -1,13 +1,9 @@
 #include "node/transactions/watched_keys.h"
 
 #include "node/commands/call.h"
-#include "node/commands/command.h"
-#include "node/commands/key_access.h"
 #include "node/core/worker.h"
-#include "node/requests/execute.h"
 #include "node/store/databases.h"
 #include "node/store/hash.h"
-#include "node/transactions/batch.h"
 
 #include <stdlib.h>
 
@@ -27,10 +23,16 @@ void watched_keys_destroy(struct watched_keys *watched)
     free(watched);
 }
 
-/* A key has a place in each database, and one for changes in several of them (DATABASE_ANY). */
+/* A key has a place in each database. */
 static _Atomic uint64_t *place_of(struct watched_keys *watched, unsigned database, uint64_t hash)
 {
     return &watched->changed[(hash + database * UINT64_C(0x9e3779b1)) % PLACES];
+}
+
+/* Stands for all keys of the slot. */
+static uint64_t slot_hash(uint16_t slot)
+{
+    return slot * UINT64_C(0x85ebca6b);
 }
 
 static uint64_t next_number(struct watched_keys *watched)
@@ -52,45 +54,12 @@ static void note(struct watched_keys *watched, unsigned database, uint64_t hash)
                           memory_order_relaxed);
 }
 
-/* Notes the keys that a command may write. */
-static void note_written(struct watched_keys *watched, unsigned database,
-                         const struct command *command, const struct bytes *argv, size_t argc)
+/* Expiry, eviction and flushes leave no number: watched_keys_changed sees that the key or the field
+ * is gone, and only a change brings it back. As in Redis, the groups of a stream do not count. */
+static void used(struct worker *worker, struct slot *slot, const struct key_log *log,
+                 const struct key_user *user)
 {
-    const size_t first = (size_t)command->first_key;
-    const size_t end = command_keys_end(command, argv, argc);
-    for (size_t i = first; i < end; i = command_key_next(command, i)) {
-        /* A single key is written in any case, and so is each in a list of changed keys. */
-        unsigned access = end == first + 1 || command->handler == NULL ? KEY_READ_WRITE
-                          : i == first                                 ? key_access_first(command)
-                                                                       : key_access_rest(command);
-        if ((access & KEY_READ_ONLY) == 0) {
-            note(watched, database, key_hash(argv[i]));
-        }
-    }
-}
-
-static void note_batch(struct watched_keys *watched, const struct node *node,
-                       const struct execution *execution)
-{
-    struct batch_reader reader;
-    struct bytes key;
-    struct key_state state;
-    const struct bytes *argv;
-    size_t argc;
-    batch_reader_init(&reader, execution->argv, execution->argc);
-    while (batch_next_watch(&reader, &key, &state)) {
-    }
-    while (batch_next(&reader, &argv, &argc)) {
-        const struct command *command = command_find(node->commands, *argv);
-        command = command == NULL ? NULL : command_resolve(command, argv, argc);
-        if (command != NULL && (command->flags & (COMMAND_WRITE | COMMAND_SCRIPT)) != 0) {
-            note_written(watched, execution->database, command, argv, argc);
-        }
-    }
-}
-
-static void changed(struct worker *worker, struct slot *slot, const struct execution *execution)
-{
+    (void)user;
     struct watched_keys *watched = atomic_load(&worker->node->watched);
     if ((slot->listened & LISTENS_WATCHED) == 0) {
         return;
@@ -99,38 +68,24 @@ static void changed(struct worker *worker, struct slot *slot, const struct execu
         stop(watched, slot);
         return;
     }
-    if ((execution->command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) == COMMAND_BATCH) {
-        note_batch(watched, worker->node, execution);
-    } else {
-        note_written(watched, execution->database, execution->command, execution->argv,
-                     execution->argc);
-    }
-}
-
-static void gone(struct worker *worker, struct slot *slot, const struct keyspace *keys,
-                 struct bytes key, uint64_t hash)
-{
-    (void)key;
-    if ((slot->listened & LISTENS_WATCHED) != 0) {
-        note(atomic_load(&worker->node->watched), keyspace_number(keys), hash);
-    }
-}
-
-static void flushed(struct node *node, struct slot *slot, const struct worker *self)
-{
-    (void)self;
-    if ((slot->listened & LISTENS_WATCHED) != 0) {
-        stop(atomic_load(&node->watched), slot);
+    struct key_log_entry entry;
+    for (size_t at = 0; key_log_next(log, &at, &entry);) {
+        if (entry.use == KEY_USE_CHANGE) {
+            note(watched, entry.database, key_hash(entry.key));
+        } else if (entry.use == KEY_USE_SWAP) {
+            note(watched, entry.database, slot_hash(slot->copy.index));
+        }
     }
 }
 
 static void stopped(struct node *node, struct slot *slot)
 {
-    flushed(node, slot, NULL);
+    if ((slot->listened & LISTENS_WATCHED) != 0) {
+        stop(atomic_load(&node->watched), slot);
+    }
 }
 
-const struct key_listener watched_keys_listener = {
-    .changed = changed, .gone = gone, .flushed = flushed, .stopped = stopped};
+const struct key_listener watched_keys_listener = {.used = used, .stopped = stopped};
 
 /* ---- watching ---- */
 
@@ -143,6 +98,11 @@ static struct watched_keys *watched_of(struct node *node)
         return watched;
     }
     return watched != NULL ? watched : created;
+}
+
+static uint64_t field_expiry_ms(const struct object *object)
+{
+    return object == NULL ? 0 : object_next_field_expiry_ms(object);
 }
 
 bool watched_keys_look(struct call *call, struct bytes key, struct key_state *out)
@@ -163,30 +123,31 @@ bool watched_keys_look(struct call *call, struct bytes key, struct key_state *ou
                               .at = atomic_load_explicit(&watched->last, memory_order_relaxed),
                               .database = (uint16_t)keyspace_number(call->keys),
                               .present = object != NULL,
-                              .field_expiry_ms =
-                                  object == NULL ? 0 : object_next_field_expiry_ms(object),
+                              .field_expiry_ms = field_expiry_ms(object),
                               .effect_epoch = call->copy->effect_epoch,
                               .sequence = call->copy->sequence};
     return true;
 }
 
-/* True if the key is there now, in that database. */
-static bool is_present(struct call *call, unsigned database, struct bytes key, uint64_t hash)
+/* The key as it is now, in that database. */
+static const struct object *find_in(struct call *call, unsigned database, struct bytes key,
+                                    uint64_t hash)
 {
     struct keyspace *selected = call->keys;
     call->keys = keyspace_in(selected, database);
     if (call->keys != selected) {
         call->changes_databases = true; /* if it has expired */
     }
-    const bool present = call->keys != NULL && call_find(call, key, hash) != NULL;
+    const struct object *object = call->keys == NULL ? NULL : call_find(call, key, hash);
     call->keys = selected;
-    return present;
+    return object;
 }
 
 bool watched_keys_changed(struct call *call, struct bytes key, const struct key_state *before)
 {
     const uint64_t hash = key_hash(key);
-    if (is_present(call, before->database, key, hash) != before->present ||
+    const struct object *object = find_in(call, before->database, key, hash);
+    if ((object != NULL) != before->present ||
         object_expired_at(before->field_expiry_ms, call->now_ms)) {
         return true; /* the key or a field may have expired just now */
     }
@@ -196,13 +157,14 @@ bool watched_keys_changed(struct call *call, struct bytes key, const struct key_
     }
     struct node *node = worker_node(call->worker);
     struct watched_keys *watched = atomic_load(&node->watched);
-    if (watched == NULL || before->node != node_run(node)) {
+    if (watched == NULL || before->node != node_run(node) ||
+        field_expiry_ms(object) != before->field_expiry_ms) {
         return true;
     }
     const uint64_t since = watched->since[call->copy->index];
     const _Atomic uint64_t *here = place_of(watched, before->database, hash);
-    const _Atomic uint64_t *anywhere = place_of(watched, DATABASE_ANY, hash);
+    const _Atomic uint64_t *all = place_of(watched, before->database, slot_hash(call->copy->index));
     return since == 0 || since > before->at ||
            atomic_load_explicit(here, memory_order_relaxed) > before->at ||
-           atomic_load_explicit(anywhere, memory_order_relaxed) > before->at;
+           atomic_load_explicit(all, memory_order_relaxed) > before->at;
 }

@@ -1,7 +1,9 @@
 """WATCH among several clients, and what aborts a transaction before EXEC. test_observers.py has
 every way to change a watched key."""
 
-from torc_cluster import encode
+import pytest
+
+from torc_cluster import encode, wait_until
 
 
 def transaction(raw, *commands):
@@ -39,3 +41,59 @@ def test_a_command_that_is_too_large_aborts_its_transaction(new_cluster):
         reply = transaction(raw, ("SET", "small", 1), ("SET", "large", bytes(60 << 20)))
         assert str(reply).startswith("EXECABORT")
         assert raw.command("EXISTS", "small") == 0
+
+
+GROUP = [("XADD", "{t}a", "1-1", "f", 1), ("XGROUP", "CREATE", "{t}a", "g", 0)]
+READ_FOR_GROUP = ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "{t}a", ">")
+# What is there, and commands that leave {t}a as it was. They abort no transaction in Redis.
+HARMLESS = {
+    "del": ([("SET", "{t}b", 1)], [("DEL", "{t}a", "{t}b")]),
+    "source": ([("SADD", "{t}a", 1)], [("SUNIONSTORE", "{t}b", "{t}a"), ("COPY", "{t}a", "{t}c")]),
+    "source over slots": ([("SADD", "{t}a", 1)], [("SUNIONSTORE", "b", "{t}a"), ("COPY", "{t}a", "c")]),
+    "other database": ([("SET", "{t}a", 1)], [("COPY", "{t}a", "{t}a", "DB", 1)]),
+    "member": ([("SADD", "{t}a", 1), ("SADD", "{t}b", 1)],
+               [("SADD", "{t}a", 1), ("SMOVE", "{t}b", "{t}a", 1)]),
+    "condition": ([("SET", "{t}a", 1)], [("SETNX", "{t}a", 2), ("PERSIST", "{t}a"), ("SET", "{t}b", 1)]),
+    "pop": ([("RPUSH", "{t}b", 1)], [("LMPOP", 2, "{t}a", "{t}b", "LEFT")]),
+    "group": (GROUP, [READ_FOR_GROUP, ("XACK", "{t}a", "g", "1-1"), ("XGROUP", "DESTROY", "{t}a", "g")]),
+}
+
+
+@pytest.mark.parametrize("name", HARMLESS)
+@pytest.mark.parametrize("way", ["alone", "multi", "multi over slots"])
+def test_a_write_that_leaves_the_key_alone_aborts_nothing(cluster, name, way):
+    before, commands = HARMLESS[name]
+    with cluster[0].raw() as watcher, cluster[1].raw() as writer:
+        for words in (*before, ("WATCH", "{t}a")):
+            watcher.command(*words)
+        if way == "alone":
+            replies = [writer.command(*words) for words in commands]
+        else:
+            replies = transaction(writer, ("INCR", "{t}n" if way == "multi" else "n"), *commands)
+        assert "Error" not in repr(replies)
+        assert transaction(watcher, ("PING",)) == [b"PONG"]
+
+
+def test_flushing_leaves_an_absent_key_as_it_was(cluster):
+    with cluster[0].raw() as raw:
+        for words in (("SET", "{t}b", 1), ("WATCH", "{t}a"), ("FLUSHALL",), ("SET", "{t}b", 2)):
+            assert raw.command(*words) == b"OK"
+        assert transaction(raw, ("PING",)) == [b"PONG"]
+
+
+@pytest.mark.parametrize("expire", [("PEXPIRE", "key", 1), ("HPEXPIRE", "key", 1, "FIELDS", 1, "a")],
+                         ids=["key", "field"])
+def test_what_had_expired_before_watch_is_no_change(cluster, expire):
+    """WATCH is usually the first to find it expired, before the sweep."""
+    def now_ms():
+        seconds, microseconds = raw.command("TIME")
+        return int(seconds) * 1000 + int(microseconds) // 1000
+
+    with cluster.primary("key").raw() as raw:
+        for _ in range(20):
+            raw.command("HSET", "key", "a", 1, "b", 2)
+            raw.command(*expire)
+            expired_ms = now_ms() + 2
+            wait_until(lambda: now_ms() >= expired_ms)
+            assert raw.command("WATCH", "key") == b"OK"
+            assert transaction(raw, ("PING",)) == [b"PONG"]

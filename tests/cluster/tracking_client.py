@@ -24,7 +24,7 @@ class Client(Wire):
 
     @staticmethod
     def _changes(got):
-        if not isinstance(got, list):
+        if not isinstance(got, list) or len(got) < 2 or not isinstance(got[1], tuple):
             return None
         if got[0] == b">2" and got[1][1].startswith(b"tracking-redir-broken"):
             return ["broken"]

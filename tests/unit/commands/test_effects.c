@@ -113,6 +113,55 @@ START_TEST(a_replica_ends_up_the_same)
 }
 END_TEST
 
+static bool is_logged(unsigned database, char key)
+{
+    struct key_log_entry entry;
+    bool found = false;
+    for (size_t at = 0; key_log_next(&primary.call.log, &at, &entry);) {
+        found = found || (key_use_changes_key(entry.use) && entry.database == database &&
+                          bytes_equal(entry.key, (struct bytes){&key, 1}));
+    }
+    return found;
+}
+
+/* Both are from harness_content. Each key whose line is only in the first must be in the log. */
+static void expect_logged(const char *content, const char *other, const char *request)
+{
+    for (const char *line = content; line != NULL && *line != 0; line = strchr(line, '\n') + 1) {
+        const size_t size = strcspn(line, "\n") + 1;
+        char *key;
+        const unsigned database = (unsigned)strtoul(line, &key, 10);
+        ck_assert_msg(memmem(other, strlen(other), line, size) != NULL ||
+                          is_logged(database, key[1]),
+                      "%s has changed %c of database %u", request, key[1], database);
+    }
+}
+
+START_TEST(the_log_names_every_key_that_has_changed)
+{
+    struct buf request = {0};
+    prng_init(&prng, (uint64_t)_i + 1);
+    char *before = harness_content(&primary);
+    for (int step = 0; step < STEPS; step++) {
+        primary.now_ms += prng_below(&prng, 3);
+        primary.database = prng_below(&prng, 10) == 0 ? random_database(&prng) : primary.database;
+        write_request(&request);
+        harness_run(&primary, buf_head(&request));
+        char *after = harness_content(&primary);
+        ck_assert_uint_eq(primary.call.changes > 0, primary.call.log.size > 0);
+        if (strstr(buf_head(&request), "FLUSH") == NULL &&
+            strstr(buf_head(&request), "swap") == NULL) {
+            expect_logged(before, after, buf_head(&request));
+            expect_logged(after, before, buf_head(&request));
+        }
+        free(before);
+        before = after;
+    }
+    free(before);
+    buf_deinit(&request);
+}
+END_TEST
+
 /* Commands with conditions, relative times or sums never reach a replica as they were sent. */
 START_TEST(effects_are_deterministic)
 {
@@ -146,6 +195,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 120);
     tcase_add_loop_test(tests, a_replica_ends_up_the_same, 0, ROUNDS);
+    tcase_add_loop_test(tests, the_log_names_every_key_that_has_changed, 0, ROUNDS / 4);
     tcase_add_test(tests, effects_are_deterministic);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -35,9 +35,9 @@ END_TEST
 START_TEST(del_and_unlink)
 {
     EXPECT_EFFECT(&h, "MSET a 1 b 2 c 3", R_OK, "MSET a 1 b 2 c 3");
-    EXPECT_EFFECT(&h, "DEL a a x b", ":2\r\n", "DEL a a x b");
+    EXPECT_EFFECT(&h, "DEL a a x b", ":2\r\n", "DEL a | DEL b");
     EXPECT(&h, "DEL a", ":0\r\n");
-    EXPECT_EFFECT(&h, "UNLINK c x", ":1\r\n", "UNLINK c x");
+    EXPECT_EFFECT(&h, "UNLINK c x", ":1\r\n", "DEL c");
     EXPECT(&h, "UNLINK c", ":0\r\n");
     EXPECT_EFFECT(&h, "SET a 1 PX 1", R_OK, "SET a 1 PXAT 1700000000001");
     h.now_ms += 1;

@@ -352,7 +352,7 @@ START_TEST(large_lists)
     EXPECT_EFFECT(&h, "RENAME m n", R_OK, "RENAME m n");
     EXPECT_EFFECT(&h, "LTRIM n 3 4", R_OK, "LTRIM n 3 4");
     EXPECT(&h, "OBJECT ENCODING n", "$8\r\nlistpack\r\n");
-    EXPECT_EFFECT(&h, "UNLINK l n", ":2\r\n", "UNLINK l n");
+    EXPECT_EFFECT(&h, "UNLINK l n", ":2\r\n", "DEL l | DEL n");
     ck_assert_uint_eq(store_memory(h.store), store_freeing(h.store));
 }
 END_TEST

@@ -72,7 +72,7 @@ START_TEST(moving)
     EXPECT(&h, "SMOVE s s b", ":1\r\n");
     EXPECT(&h, "SMOVE s s x", ":0\r\n");
     EXPECT_EFFECT(&h, "SADD t b", ":1\r\n", "SADD t b");
-    EXPECT_EFFECT(&h, "SMOVE s t b", ":1\r\n", "SMOVE s t b");
+    EXPECT_EFFECT(&h, "SMOVE s t b", ":1\r\n", "SREM s b");
     EXPECT(&h, "EXISTS s", ":0\r\n");
     EXPECT(&h, "SCARD t", ":2\r\n");
     EXPECT_EFFECT(&h, "SET x 1", R_OK, "SET x 1");

@@ -515,7 +515,7 @@ START_TEST(large_sorted_sets)
     EXPECT_EFFECT(&h, "ZREMRANGEBYRANK d 10 -1", ":490\r\n", "ZREMRANGEBYRANK d 10 -1");
     EXPECT(&h, "OBJECT ENCODING d", "$8\r\nlistpack\r\n");
     EXPECT_EFFECT(&h, "COPY z m", ":1\r\n", "COPY z m");
-    EXPECT_EFFECT(&h, "UNLINK z m d", ":3\r\n", "UNLINK z m d");
+    EXPECT_EFFECT(&h, "UNLINK z m d", ":3\r\n", "DEL z | DEL m | DEL d");
     ck_assert_uint_eq(store_memory(h.store), store_freeing(h.store));
 }
 END_TEST

@@ -102,10 +102,18 @@ static struct operation sent(void)
         .told_before = remote_reads_stamp(worker->remote_reads, slot_of_key(bytes_of(key)))};
 }
 
+static void answer(struct operation *operation, bool is_noted)
+{
+    read_keys_reset(&operation->reads, true);
+    read_keys_add_command(&operation->reads, operation->command, words, 2);
+    remote_reads_answered(operation, &session, is_noted);
+    buf_deinit(&operation->reads.list);
+}
+
 static void read_key(void)
 {
     struct operation operation = sent();
-    remote_reads_answered(&operation, &session, true, words, 2);
+    answer(&operation, true);
     ck_assert_uint_eq(noted(), 1);
     ck_assert(!was_told());
 }
@@ -137,23 +145,30 @@ START_TEST(test_told_once)
 }
 END_TEST
 
+START_TEST(test_keys_that_are_not_known)
+{
+    const struct operation operation = sent();
+    remote_reads_answered(&operation, &session, true);
+    ck_assert(was_told());
+}
+END_TEST
+
 /* What may not be kept is told to have changed at once. */
 START_TEST(test_not_kept)
 {
     struct operation operation = sent();
-    remote_reads_answered(&operation, &session, false, words,
-                          2); /* the other node has not noted it */
+    answer(&operation, false); /* the other node has not noted it */
     ck_assert(was_told());
     tell(key); /* it has overtaken the answer */
-    remote_reads_answered(&operation, &session, true, words, 2);
+    answer(&operation, true);
     ck_assert(was_told());
     operation = sent();
     tell(NULL);
-    remote_reads_answered(&operation, &session, true, words, 2);
+    answer(&operation, true);
     ck_assert(was_told());
     operation = sent();
     atomic_store(&fake->node.lease_until_ms, 0);
-    remote_reads_answered(&operation, &session, true, words, 2);
+    answer(&operation, true);
     ck_assert(was_told());
     ck_assert_uint_eq(noted(), 0);
 }
@@ -170,10 +185,10 @@ START_TEST(test_with_broadcast)
         session.access = direct ? ACCESS_DIRECT : ACCESS_ANY;
         ck_assert_int_eq(tracking_begin(&fake->node, &session, &options), TORC_OK);
         struct operation operation = sent();
-        remote_reads_answered(&operation, &session, true, words, 2);
+        answer(&operation, true);
         ck_assert_int_eq(was_told(), direct);
         remote_reads_overtaken(worker, slot_of_key(words[1]));
-        remote_reads_answered(&operation, &session, true, words, 2);
+        answer(&operation, true);
         ck_assert(was_told());
         tracking_tell_everywhere(worker, words[1], 0);
         ck_assert_int_eq(was_told(), !direct);
@@ -298,6 +313,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_told_once);
     tcase_add_test(tests, test_not_kept);
+    tcase_add_test(tests, test_keys_that_are_not_known);
     tcase_add_test(tests, test_with_broadcast);
     tcase_add_test(tests, test_another_node_leads_it);
     tcase_add_test(tests, test_silence);

@@ -84,6 +84,7 @@ void harness_deinit(struct harness *harness)
     free(harness->session);
     buf_deinit(&harness->reply);
     buf_deinit(&harness->effects);
+    buf_deinit(&harness->key_log);
     buf_deinit(&harness->text);
 }
 
@@ -136,6 +137,7 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
                                   .worker = harness->worker,
                                   .prng = harness->applying ? NULL : &harness->prng,
                                   .effects = harness->applying ? NULL : &harness->effects,
+                                  .log.buffer = &harness->key_log,
                                   .applying = harness->applying,
                                   .may_defer = harness->may_defer,
                                   .from_replica = harness->from_replica,

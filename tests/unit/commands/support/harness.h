@@ -26,6 +26,7 @@ struct harness {
     struct session *session;
     struct buf reply;
     struct buf effects;
+    struct buf key_log;
     uint64_t now_ms;
     int protocol;
     bool by_slot; /* keys go to their slots; else all to slot 0, so that any keys go together */

@@ -130,6 +130,7 @@ void fake_node_destroy(struct fake_node *fake)
     operation_pool_clear(&fake->worker);
     buf_deinit(&fake->worker.frame_head);
     buf_deinit(&fake->worker.effects);
+    buf_deinit(&fake->worker.key_log);
     answer_deinit(&fake->worker.chunk);
     buf_deinit(&fake->worker.filtered);
     command_stats_deinit(&fake->worker.command_stats);
