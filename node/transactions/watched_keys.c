@@ -10,9 +10,17 @@
 #define PLACES (1u << 15)
 #define KEPT_MS (15u * 60 * 1000) /* a slot is listened to so long after the last WATCH */
 
+#define TAG_BITS 8
+
+/* Keys of different slots share a place, so no lock protects it. Both numbers only grow. */
+struct place {
+    _Atomic uint64_t last;   /* the number of the last change, then a tag from its key's hash */
+    _Atomic uint64_t others; /* the highest number of all changes that `last` does not tell of */
+};
+
 struct watched_keys {
     _Atomic uint64_t last; /* number */
-    _Atomic uint64_t changed[PLACES];
+    struct place places[PLACES];
     /* lock of the slot */
     uint64_t since[SLOT_COUNT]; /* the number from which on every change was noted; 0 = none is */
     uint64_t until_ms[SLOT_COUNT]; /* wall clock */
@@ -24,15 +32,25 @@ void watched_keys_destroy(struct watched_keys *watched)
 }
 
 /* A key has a place in each database. */
-static _Atomic uint64_t *place_of(struct watched_keys *watched, unsigned database, uint64_t hash)
+static struct place *place_of(struct watched_keys *watched, unsigned database, uint64_t hash)
 {
-    return &watched->changed[(hash + database * UINT64_C(0x9e3779b1)) % PLACES];
+    return &watched->places[(hash + database * UINT64_C(0x9e3779b1)) % PLACES];
+}
+
+static uint64_t tag_of(uint64_t hash)
+{
+    return hash >> (64 - TAG_BITS);
+}
+
+static bool has_tag(uint64_t last, uint64_t hash)
+{
+    return last % (1u << TAG_BITS) == tag_of(hash);
 }
 
 /* Stands for all keys of the slot. */
 static uint64_t slot_hash(uint16_t slot)
 {
-    return slot * UINT64_C(0x85ebca6b);
+    return slot * UINT64_C(0x9e3779b97f4a7c15);
 }
 
 static uint64_t next_number(struct watched_keys *watched)
@@ -48,10 +66,33 @@ static void stop(struct watched_keys *watched, struct slot *slot)
     watched->since[slot->copy.index] = 0;
 }
 
+static void raise_to(_Atomic uint64_t *number, uint64_t value)
+{
+    uint64_t old = atomic_load(number);
+    while (old < value && !atomic_compare_exchange_weak(number, &old, value)) {
+    }
+}
+
 static void note(struct watched_keys *watched, unsigned database, uint64_t hash)
 {
-    atomic_store_explicit(place_of(watched, database, hash), next_number(watched),
-                          memory_order_relaxed);
+    struct place *place = place_of(watched, database, hash);
+    uint64_t last = atomic_load(&place->last);
+    /* The number is drawn after `last` was read, so it is higher. */
+    do {
+        if (!has_tag(last, hash)) {
+            raise_to(&place->others, last >> TAG_BITS);
+        }
+    } while (!atomic_compare_exchange_weak(&place->last, &last,
+                                           next_number(watched) << TAG_BITS | tag_of(hash)));
+}
+
+/* False if the key has not changed since that number. */
+static bool may_have_changed(struct watched_keys *watched, unsigned database, uint64_t hash,
+                             uint64_t since)
+{
+    const struct place *place = place_of(watched, database, hash);
+    const uint64_t last = atomic_load(&place->last);
+    return (has_tag(last, hash) ? last >> TAG_BITS : atomic_load(&place->others)) > since;
 }
 
 /* Expiry, eviction and flushes leave no number: watched_keys_changed sees that the key or the field
@@ -162,9 +203,7 @@ bool watched_keys_changed(struct call *call, struct bytes key, const struct key_
         return true;
     }
     const uint64_t since = watched->since[call->copy->index];
-    const _Atomic uint64_t *here = place_of(watched, before->database, hash);
-    const _Atomic uint64_t *all = place_of(watched, before->database, slot_hash(call->copy->index));
     return since == 0 || since > before->at ||
-           atomic_load_explicit(here, memory_order_relaxed) > before->at ||
-           atomic_load_explicit(all, memory_order_relaxed) > before->at;
+           may_have_changed(watched, before->database, hash, before->at) ||
+           may_have_changed(watched, before->database, slot_hash(call->copy->index), before->at);
 }

@@ -2,9 +2,9 @@
  * Whether keys have changed since a client watched them. The node that leads the slot keeps no list
  * of watchers: each change of a key, in a slot where something is watched, leaves a number at the
  * place of the key's hash. A watcher keeps the number of the moment. If a change left a higher one,
- * the key has changed; or, rarely, another with the same place: then a transaction begins again for
- * nothing. The same happens when another node has come to lead the slot, unless nothing in the slot
- * has changed at all.
+ * the key has changed; or, rarely, two others with the same place, or one with the same tag too:
+ * then a transaction begins again for nothing. The same happens when another node has come to lead
+ * the slot, unless nothing in the slot has changed at all.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WATCHED_KEYS_H
 #define TORC_NODE_TRANSACTIONS_WATCHED_KEYS_H

@@ -97,3 +97,15 @@ def test_what_had_expired_before_watch_is_no_change(cluster, expire):
             wait_until(lambda: now_ms() >= expired_ms)
             assert raw.command("WATCH", "key") == b"OK"
             assert transaction(raw, ("PING",)) == [b"PONG"]
+
+
+def test_keys_that_share_a_place_are_told_apart(cluster):
+    """The hashes of these two have the same low 15 bits."""
+    watched, other = "{t88}spare", "{t88}key"
+    with cluster[0].raw() as raw:
+        for changed, expected in ([other], [b"PONG"]), ([watched, other], None), ([other, watched], None):
+            raw.command("MSET", watched, 0, other, 0)
+            raw.command("WATCH", watched)
+            for key in changed:
+                raw.command("INCR", key)
+            assert transaction(raw, ("PING",)) == expected
