@@ -32,6 +32,11 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/torc"
 cp -R "$root"/{docs,deploy/debian,deploy/torc.conf,tools/make_completions.py} "$work/torc"
 cp "$root/LICENSE" "$work/torc/debian/copyright"
+{
+    cat "$root/LICENSE"
+    printf "\ntorc-node contains Lua's static library:\n\n"
+    cat /usr/share/doc/liblua5.1-0-dev/copyright
+} >"$work/torc/debian/torc-node.copyright"
 cp "$root/CHANGELOG.md" "$work/torc/docs/NEWS.md"
 cat >"$work/torc/debian/changelog" <<END
 torc ($version) unstable; urgency=medium

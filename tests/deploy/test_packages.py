@@ -53,7 +53,9 @@ def root(packages, tmp_path_factory):
 def test_each_package_has_its_licence_manuals_and_dependencies(packages, root):
     assert packages.keys() == {"torc-node", "torc-tools", "libtorc0", "libtorc-dev"}
     for name, package in packages.items():
-        assert (root / f"usr/share/doc/{name}/copyright").read_text() == (ROOT / "LICENSE").read_text()
+        licenses = (root / f"usr/share/doc/{name}/copyright").read_text()
+        assert licenses.startswith((ROOT / "LICENSE").read_text())
+        assert ("Lua.org" in licenses) == (name == "torc-node")
         assert "libhiredis" in run("dpkg-deb", "--field", package, "Depends")
     manuals = {path.stem for path in root.glob("usr/share/man/*/*.gz")}
     assert manuals == set(os.listdir(ROOT / "docs/man"))
