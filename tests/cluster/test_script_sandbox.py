@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from differential import Wire
 from test_scripts import Running, error_of, impatient, is_busy, key_of  # noqa: F401
 from torc_cluster import wait_until
 
@@ -88,3 +89,41 @@ def test_a_loop_of_commands_ends_when_memory_is_full(new_cluster, commands):
     client = cluster[0].client(socket_timeout=60)
     assert "not allowed when used memory" in error_of(client.eval, script, 1, "{a}")
     assert client.exists("{a}", "{a}list") == 0
+
+
+# Functions that stand in for Lua's own, to count their work; and what other Luas do differently.
+REPLACED = r"""
+local c c = coroutine.create(function() return coroutine.resume(c) end) return {coroutine.resume(c)}
+local f = coroutine.wrap(function() end) f() f()
+coroutine.wrap(function() error('in it') end)()
+coroutine.wrap(function() error({err = 'A b'}) end)()
+coroutine.wrap(type)
+coroutine.resume(1)
+coroutine.yield()
+return coroutine.wrap(function() return {pcall(coroutine.yield)} end)()
+return {coroutine.wrap(function(...) return select('#', ...), coroutine.yield(...) end)(1, nil, 3)}
+table.sort({1, 2}, 5)
+table.sort({3, 1, 2, 4, 5}, function() return true end)
+table.remove({1}, 'x')
+return {select('#', table.remove({})), select('#', table.remove({1}, 5)), select('#', table.remove({1}, 0))}
+return table.foreach({7}, math.max)
+return table.foreachi({7, 8}, rawequal)
+return {unpack({1, 2, 3}, 2)}
+return {unpack({1, 2, 3}, -1, 1)}
+unpack()
+rawset({}, 1)
+return math.max('10', 9, '0x20')
+return math.max('x', 1)
+return string.format('%s %5d %% %q %.1f', '010', '010', '010', '010')
+return string.format('%', 1)
+return string.char('65', 66)
+return struct.size('c99999999999')
+return '\d\x41' .. (function(...) return arg.n end)(1, 2)
+local goto = 1 return goto
+"""
+
+
+def test_replaced_functions_reply_as_in_redis(redis_server, cluster):
+    with Wire(redis_server, 10) as redis, Wire(cluster[0].port, 10) as torc:
+        for script in REPLACED.strip().split("\n"):
+            assert torc.command("EVAL", script, 0) == redis.command("EVAL", script, 0), script

@@ -48,6 +48,19 @@ START_TEST(errors_name_script_and_line)
 }
 END_TEST
 
+/* Scripts use the text of cjson.encode as a key or a member. These are the replies of Redis 7.4. */
+START_TEST(tables_have_the_order_that_they_have_in_redis)
+{
+    expect_contains(run("return cjson.encode({id = 1, name = 'a', queue = 'q', retry = true})"),
+                    "{\"id\":1,\"retry\":true,\"name\":\"a\",\"queue\":\"q\"}");
+    ck_assert_str_eq(
+        run("local t, order = {}, '' "
+            "for i = 1, 6 do t['5f0c6a1e-8b1d-4c52-9d3e-7a20000000' .. i .. '0'] = i end "
+            "for _, i in pairs(t) do order = order .. i end return order"),
+        "$6\r\n523461\r\n");
+}
+END_TEST
+
 static const char *const endless[] = {
     "while true do end",
     "while true do pcall(function() while true do end end) end",
@@ -137,6 +150,7 @@ int main(void)
     tcase_add_test(tests, values_become_replies);
     tcase_add_test(tests, commands_go_to_the_host);
     tcase_add_test(tests, errors_name_script_and_line);
+    tcase_add_test(tests, tables_have_the_order_that_they_have_in_redis);
     tcase_add_loop_test(tests, a_script_ends_when_the_host_says_so, 0, COUNT(endless));
     tcase_add_loop_test(tests, memory_is_bounded, 0, COUNT(greedy));
     tcase_add_loop_test(tests, nothing_shared_can_be_changed, 0, COUNT(intruders));

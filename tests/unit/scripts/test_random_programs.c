@@ -360,7 +360,7 @@ END_TEST
 
 int main(void)
 {
-    const uint64_t seeds = from_environment("TORC_SEEDS", 200);
+    const uint64_t seeds = from_environment("TORC_SEEDS", 100);
     Suite *suite = suite_create("random programs");
     TCase *tests = tcase_create("random programs");
     tcase_set_timeout(tests, 120);

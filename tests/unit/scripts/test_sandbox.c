@@ -1,4 +1,5 @@
 /* No script ends the process, runs on unasked, or gets past its limits. */
+#include "node/resp/element.h"
 #include "tests/unit/scripts/support/fake_host.h"
 
 #include <pthread.h>
@@ -156,16 +157,14 @@ START_TEST(the_arguments_of_a_command_are_bounded)
 }
 END_TEST
 
+/* To write its first value takes so much of Lua's stack that the others are collected meanwhile. */
 START_TEST(a_weak_map_gets_as_many_entries_as_its_head_says)
 {
-    const char *reply = run3("local map = setmetatable({}, {__mode = 'v'}) "
-                             "local kept = {} for i = 1, 3000 do kept[i] = {} map[i] = kept[i] end "
-                             "return {map = map}");
-    size_t lines = 0;
-    for (const char *at = reply; (at = strchr(at, '\n')) != NULL; at++) {
-        lines++;
-    }
-    ck_assert_uint_eq(lines, 1 + 2 * strtoul(reply + 1, NULL, 10));
+    const char *reply = run3("local deep = {} deep[1] = deep "
+                             "local map = setmetatable({deep, {}, {}, {}}, {__mode = 'v'}) "
+                             "return {map = map, deep}");
+    ck_assert_int_eq(strncmp(reply, "%4\r\n", 4), 0);
+    ck_assert_uint_eq(element_size(bytes_of(reply)), strlen(reply));
 }
 END_TEST
 
