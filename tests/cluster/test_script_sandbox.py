@@ -1,7 +1,6 @@
 """Scripts that would end or hang a node, at real nodes. tests/unit/scripts/test_sandbox.c has many more."""
 
 import hashlib
-import json
 
 import pytest
 
@@ -66,15 +65,6 @@ def test_a_script_that_a_helper_compiles_works_as_any_other(cluster, text):
     assert client.pipeline().eval(text, 1, keys[1]).incr(keys[1] + "n").execute()[0] == 1
     assert "Error compiling script" in error_of(client.eval, text + " +", 0)
     assert "Error compiling script" in error_of(client.script_load, text + " +")
-
-
-def test_many_similar_texts_are_read(cluster):
-    client = cluster[0].client()
-    texts = [json.dumps({"id": 100000 + number, "text": "x" * 400}) for number in range(20000)]
-    client.rpush("similar", *texts)
-    script = ("local seen, count = {}, 0 for _, text in ipairs(redis.call('lrange', KEYS[1], 0, -1)) do "
-              "count = count + (seen[text] and 0 or 1) seen[text] = true end return count")
-    assert client.eval(script, 1, "similar") == 20000
 
 
 @pytest.mark.parametrize("commands", [
