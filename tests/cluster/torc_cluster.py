@@ -464,6 +464,8 @@ class Cluster:
                 node.process.wait(timeout=10)
             if SANITIZER_MARKS.search(node.log()):
                 problems.append(f"node {node.index} has a sanitizer's or assertion's complaint")
+            if "giving up this copy" in node.log():  # a refill would hide it
+                problems.append(f"an effect has failed at node {node.index}")
         logs = self.log_tails()
         if self in Cluster.live:
             Cluster.live.remove(self)
