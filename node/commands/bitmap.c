@@ -138,13 +138,6 @@ void bitcount_command(struct call *call)
     char scratch[OBJECT_SCRATCH_SIZE];
     struct given_range given = {0, -1, 8};
     struct bytes map;
-    if (!read_string(call, 1, scratch, &map)) {
-        return;
-    }
-    if (map.data == NULL) {
-        reply_integer(call->reply, 0);
-        return;
-    }
     if (call->argc == 3 || call->argc > 5) {
         call_reply_syntax_error(call);
         return;
@@ -153,9 +146,12 @@ void bitcount_command(struct call *call)
                            !call_argument_int64(call, 3, &given.end))) {
         return;
     }
-    if (given.start < 0 && given.start > given.end) {
+    if (!read_unit(call, 4, &given) || !read_string(call, 1, scratch, &map)) {
+        return;
+    }
+    if (map.data == NULL || (given.start < 0 && given.start > given.end)) {
         reply_integer(call->reply, 0);
-    } else if (read_unit(call, 4, &given)) {
+    } else {
         const struct bit_range range = range_in(given, map);
         if (!call_defer_bytes(call, (range.end - range.first) / 8 / SCAN_SPEEDUP)) {
             reply_integer(call->reply, (int64_t)bitmap_count(vector_best(), map, range));
@@ -194,16 +190,19 @@ void bitpos_command(struct call *call)
         reply_error(call->reply, "ERR The bit argument must be 1 or 0.");
         return;
     }
-    if (!read_string(call, 1, scratch, &map)) {
+    if (call->argc > 6) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    if ((call->argc > 3 && !call_argument_int64(call, 3, &given.start)) ||
+        !read_unit(call, 5, &given) ||
+        (call->argc > 4 && !call_argument_int64(call, 4, &given.end)) ||
+        !read_string(call, 1, scratch, &map)) {
         return;
     }
     if (map.data == NULL) {
         reply_integer(call->reply, bit == 1 ? -1 : 0);
-    } else if (call->argc > 6) {
-        call_reply_syntax_error(call);
-    } else if ((call->argc <= 3 || call_argument_int64(call, 3, &given.start)) &&
-               read_unit(call, 5, &given) &&
-               (call->argc <= 4 || call_argument_int64(call, 4, &given.end))) {
+    } else {
         reply_position(call, map, range_in(given, map), bit == 1);
     }
 }

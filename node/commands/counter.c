@@ -105,6 +105,8 @@ void incrbyfloat_command(struct call *call)
         return;
     }
     keyspace_touch(call->keys, object, call->now_ms);
+    call_event(call, EVENT_STRING, "incrbyfloat", key);
+    call->events = NULL; /* the effect also sets the expiry, which has not changed */
     effect_set(call, key, sum, expire_at_ms);
     reply_bulk(call->reply, sum);
 }

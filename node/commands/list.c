@@ -438,6 +438,8 @@ void ltrim_command(struct call *call)
             keyspace_list_remove(call->keys, call->argv[1], call->hash, kept.count, behind);
         }
         call_effect_verbatim(call);
+    } else if (list != NULL) {
+        call_event(call, EVENT_LIST, "ltrim", call->argv[1]);
     }
     reply_ok(call->reply);
 }

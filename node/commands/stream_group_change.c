@@ -11,6 +11,13 @@ struct group_options {
     int64_t entries_read;
 };
 
+static void reply_wrong_options(struct call *call)
+{
+    reply_error(call->reply,
+                "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try XGROUP HELP.",
+                (int)call->argv[1].size, call->argv[1].data);
+}
+
 /* What may follow the id. */
 static bool read_options(struct call *call, bool creates, struct group_options *out)
 {
@@ -27,7 +34,7 @@ static bool read_options(struct call *call, bool creates, struct group_options *
                 return false;
             }
         } else {
-            call_reply_syntax_error(call);
+            reply_wrong_options(call);
             return false;
         }
     }
@@ -79,7 +86,7 @@ void xgroup_create_command(struct call *call)
         return;
     }
     if (call->argc > 8) { /* an option twice */
-        call_reply_syntax_error(call);
+        reply_wrong_options(call);
         return;
     }
     if (!read_start(call, place.stream, true, &start)) {
@@ -134,7 +141,7 @@ void xgroup_setid_command(struct call *call)
         return;
     }
     if (call->argc > 7) { /* an option twice */
-        call_reply_syntax_error(call);
+        reply_wrong_options(call);
         return;
     }
     if (!read_start(call, place.stream, false, &start)) {

@@ -236,10 +236,7 @@ static bool read_auto_options(struct call *call, struct claim *claim, int64_t *c
     *count = COUNT_DEFAULT;
     for (size_t at = 6; at < call->argc; at++) {
         if (call_argument_is(call, at, "count") && at + 1 < call->argc) {
-            if (!call_argument_int64(call, ++at, count)) {
-                return false;
-            }
-            if (*count < 1 || *count > INT64_MAX / 16) {
+            if (!parse_int64(call->argv[++at], count) || *count < 1 || *count > INT64_MAX / 16) {
                 reply_error(call->reply, "ERR COUNT must be > 0");
                 return false;
             }

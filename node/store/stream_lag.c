@@ -3,11 +3,15 @@
 /* True if an entry behind that id may be missing, because XDEL has removed it. */
 static bool has_gap_after(const struct stream *stream, struct stream_id id)
 {
-    if (stream->count == 0 || stream_id_is_zero(stream->max_deleted_id) ||
-        stream_id_compare(stream_first_id(stream), stream->max_deleted_id) > 0) {
-        return false;
-    }
-    return stream_id_compare(id, stream->max_deleted_id) <= 0;
+    return stream->count > 0 && !stream_id_is_zero(stream->max_deleted_id) &&
+           stream_id_compare(id, stream->max_deleted_id) <= 0;
+}
+
+/* True if XDEL has removed no entry behind the first one. */
+static bool is_whole(const struct stream *stream)
+{
+    return stream_id_is_zero(stream->max_deleted_id) ||
+           stream_id_compare(stream->max_deleted_id, stream_first_id(stream)) < 0;
 }
 
 /* Which one since the first ever the entry with that id is, or would be. */
@@ -20,11 +24,11 @@ static int64_t number_of(const struct stream *stream, struct stream_id id)
     if (beside_last == 0 || (stream->count == 0 && beside_last < 0)) {
         return (int64_t)stream->entries_added;
     }
-    if (beside_last > 0) {
+    if (beside_last > 0 ||
+        (!stream_id_is_zero(id) && stream_id_compare(id, stream->max_deleted_id) < 0)) {
         return GROUP_READ_UNKNOWN;
     }
-    if (stream_id_is_zero(stream->max_deleted_id) ||
-        stream_id_compare(stream->max_deleted_id, stream_first_id(stream)) < 0) {
+    if (is_whole(stream)) {
         int beside_first = stream_id_compare(id, stream_first_id(stream));
         if (beside_first <= 0) {
             return (int64_t)(stream->entries_added - stream->count) + (beside_first == 0 ? 1 : 0);
@@ -35,7 +39,9 @@ static int64_t number_of(const struct stream *stream, struct stream_id id)
 
 void group_advance(struct stream_group *group, const struct stream *stream, struct stream_id id)
 {
-    if (group->entries_read != GROUP_READ_UNKNOWN && !has_gap_after(stream, id)) {
+    const bool skips_none = stream_id_compare(group->last_id, stream_first_id(stream)) >= 0 &&
+                            !has_gap_after(stream, group->last_id);
+    if (group->entries_read != GROUP_READ_UNKNOWN && skips_none) {
         group->entries_read++;
     } else if (stream->entries_added > 0) {
         group->entries_read = number_of(stream, id);
@@ -45,10 +51,13 @@ void group_advance(struct stream_group *group, const struct stream *stream, stru
 
 bool group_lag(const struct stream_group *group, const struct stream *stream, uint64_t *lag)
 {
+    if (stream->count == 0 ||
+        (is_whole(stream) && stream_id_compare(group->last_id, stream_first_id(stream)) < 0)) {
+        *lag = stream->count; /* all that is left is unread */
+        return true;
+    }
     int64_t read = group->entries_read;
-    if (stream->entries_added == 0) {
-        read = 0;
-    } else if (read == GROUP_READ_UNKNOWN || has_gap_after(stream, group->last_id)) {
+    if (read == GROUP_READ_UNKNOWN || has_gap_after(stream, group->last_id)) {
         read = number_of(stream, group->last_id);
     }
     *lag = stream->entries_added - (uint64_t)read;

@@ -19,17 +19,13 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #define NO_KEY SIZE_MAX
 
 /* What is known of a key whose value was brought here. */
 struct brought {
-    struct bytes key;     /* borrowed from the command */
-    XXH128_hash_t digest; /* of its dump after it was restored here */
-    struct buf dump;      /* that is written back */
-    bool existed;
-    int64_t expire_at_ms;
+    struct bytes key; /* borrowed from the command */
+    struct buf dump;  /* that is written back; the step borrows it */
     bool may_change;
 };
 
@@ -59,8 +55,8 @@ struct combine {
     struct combined_sort sort;
     struct brought *keys;
     size_t key_count;
-    struct buf answer; /* KIND_BRING: the reply, while it is written back; KIND_FIRST: if no key has
-                          values */
+    struct buf answer; /* KIND_BRING: the reply, while it is written back; KIND_MOVE, KIND_FIRST: if
+                          no key has values */
     bool takes_long;   /* KIND_BRING: too long for a worker, although its values are small */
     struct keyspace *scratch; /* and where the values are brought together */
 };
@@ -159,13 +155,6 @@ static struct reply_writer writer_to(const struct combine *combine, struct buf *
     return (struct reply_writer){.out = out, .protocol = combine->protocol};
 }
 
-static enum plan_state finish_empty(const struct combine *combine, struct buf *reply, bool array)
-{
-    struct reply_writer writer = writer_to(combine, reply);
-    array ? reply_null_array(&writer) : reply_null(&writer);
-    return PLAN_DONE;
-}
-
 static bool is_error(struct bytes element)
 {
     return *element.data == '-';
@@ -200,6 +189,25 @@ static enum plan_state finish_wrong_type(const struct combine *combine, struct b
     return PLAN_DONE;
 }
 
+static void run_here(const struct combine *combine, const struct command *command,
+                     const struct bytes *argv, size_t argc, struct buf *reply)
+{
+    (void)scratch_run(combine->worker, combine->scratch, combine->clock, command, argv, argc,
+                      combine->protocol, reply, false);
+}
+
+/* Puts what the command replies if its keys are missing into combine->answer: an error if its
+ * options are wrong. False: there is no memory. */
+static bool answer_without_keys(struct combine *combine, const struct plan *plan)
+{
+    combine->scratch = scratch_keys(combine->worker, plan_database(plan));
+    if (combine->scratch == NULL) {
+        return false;
+    }
+    run_here(combine, combine->command, combine->argv, combine->argc, &combine->answer);
+    return !combine->answer.failed;
+}
+
 /* ---- from one list to another ---- */
 
 static bool says_left(struct bytes argument)
@@ -217,9 +225,11 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
     const struct bytes end = bytes_of(from_left ? "0" : "-1");
     int result;
     if (combine->round == 1) {
-        if (by_name && ((!from_left && !bytes_equal_nocase(combine->argv[3], "right")) ||
-                        (!to_left && !bytes_equal_nocase(combine->argv[4], "right")))) {
-            return finish(reply, BYTES_LITERAL("-ERR syntax error\r\n"));
+        if (!answer_without_keys(combine, plan)) {
+            return steps_or_failure(TORC_ENOMEM, reply);
+        }
+        if (is_error(buf_bytes(&combine->answer))) {
+            return finish(reply, buf_bytes(&combine->answer));
         }
         result = add_three(combine, plan, "lindex", from, end);
         result = result != TORC_OK ? result : add_two(combine, plan, "type", to);
@@ -233,7 +243,7 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
             return finish(reply, found);
         }
         if (value.data == NULL) {
-            return finish_empty(combine, reply, false);
+            return finish(reply, buf_bytes(&combine->answer));
         }
         if (is_wrong(type, "list")) {
             return finish_wrong_type(combine, reply);
@@ -377,13 +387,6 @@ static enum plan_state next_of_move_member(struct combine *combine, struct plan 
     return finish(reply, BYTES_LITERAL(":1\r\n"));
 }
 
-static void run_here(const struct combine *combine, const struct command *command,
-                     const struct bytes *argv, size_t argc, struct buf *reply)
-{
-    (void)scratch_run(combine->worker, combine->scratch, combine->clock, command, argv, argc,
-                      combine->protocol, reply, false);
-}
-
 /* ---- the first key that has values ---- */
 
 static size_t next_key(const struct combine *combine, size_t index)
@@ -414,13 +417,8 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
 {
     const bool sorted = strchr(combine->command->name, 'z') != NULL;
     int result = TORC_OK;
-    if (combine->round == 1) { /* what it says if there are no values; its options may be wrong */
-        combine->scratch = scratch_keys(combine->worker, plan_database(plan));
-        if (combine->scratch == NULL) {
-            return steps_or_failure(TORC_ENOMEM, reply);
-        }
-        run_here(combine, combine->command, combine->argv, combine->argc, &combine->answer);
-        if (combine->answer.failed) {
+    if (combine->round == 1) {
+        if (!answer_without_keys(combine, plan)) {
             return steps_or_failure(TORC_ENOMEM, reply);
         }
         if (is_error(buf_bytes(&combine->answer))) {
@@ -528,18 +526,7 @@ static bool restore_here(struct combine *combine, struct bytes key, struct bytes
     return !failed;
 }
 
-/* Remembers enough of a key's value to see whether the command changes it. */
-static void remember(const struct combine *combine, struct brought *brought)
-{
-    struct buf dump = {0};
-    look(combine, brought->key, &dump, &brought->expire_at_ms);
-    brought->existed = buf_size(&dump) > 0 || dump.failed;
-    brought->digest = XXH3_128bits(buf_head(&dump), buf_size(&dump));
-    buf_deinit(&dump);
-}
-
-/* Executes the command on the values that have come. False: an error has come instead, or it takes
- * long. */
+/* Executes the command on the values that have come. True if it has written something. */
 static bool execute_here(struct combine *combine, struct plan *plan)
 {
     bool came = true;
@@ -557,46 +544,39 @@ static bool execute_here(struct combine *combine, struct plan *plan)
         }
     }
     plan_clear_steps(plan);
-    for (size_t i = 0; i < combine->key_count && came; i++) {
-        if (combine->keys[i].may_change) {
-            remember(combine, &combine->keys[i]);
-        }
+    if (!came) {
+        return false;
     }
-    combine->takes_long =
-        came && !scratch_run(combine->worker, combine->scratch, combine->clock, combine->command,
-                             combine->argv, combine->argc, combine->protocol, &combine->answer,
-                             !combine->worker->is_helper);
-    return came && !combine->takes_long;
+    const enum scratch_result result = scratch_run(
+        combine->worker, combine->scratch, combine->clock, combine->command, combine->argv,
+        combine->argc, combine->protocol, &combine->answer, !combine->worker->is_helper);
+    combine->takes_long = result == SCRATCH_TAKES_LONG;
+    return result == SCRATCH_WROTE;
 }
 
-/* Adds what writes back the keys that the command has changed. */
+/* Adds what writes the command's targets back. A target that has got the value that it had is
+ * written too: for watchers and other observers that is a change, as it is within one slot. */
 static int write_back(const struct combine *combine, struct plan *plan)
 {
     int result = TORC_OK;
-    struct buf dump = {0};
     for (size_t i = 0; i < combine->key_count && result == TORC_OK; i++) {
-        struct brought *before = &combine->keys[i];
-        if (!before->may_change) {
+        struct brought *target = &combine->keys[i];
+        if (!target->may_change) {
             continue;
         }
         int64_t expire_at_ms;
-        look(combine, before->key, &dump, &expire_at_ms);
-        if (dump.failed) {
+        look(combine, target->key, &target->dump, &expire_at_ms);
+        if (target->dump.failed) {
             result = TORC_ENOMEM;
-        } else if (buf_size(&dump) == 0 && before->existed) {
-            result = add_two(combine, plan, "del", before->key);
-        } else if (expire_at_ms != before->expire_at_ms ||
-                   !XXH128_isEqual(XXH3_128bits(buf_head(&dump), buf_size(&dump)),
-                                   before->digest)) {
+        } else if (buf_size(&target->dump) == 0) {
+            result = add_two(combine, plan, "del", target->key);
+        } else {
             struct bytes argv[6];
             char text[NUMBER_INT64_SIZE];
-            before->dump = dump; /* the step borrows it */
-            buf_init(&dump);
-            write_restore(argv, before->key, buf_bytes(&before->dump), expire_at_ms, text);
+            write_restore(argv, target->key, buf_bytes(&target->dump), expire_at_ms, text);
             result = add(combine, plan, argv, 6);
         }
     }
-    buf_deinit(&dump);
     return result;
 }
 
@@ -608,9 +588,9 @@ static enum plan_state next_of_bring(struct combine *combine, struct plan *plan,
     if (combine->round == 2) {
         combine->scratch = scratch_keys(combine->worker, plan_database(plan));
         int result = combine->scratch == NULL ? TORC_ENOMEM : TORC_OK;
-        const bool came = result == TORC_OK && execute_here(combine, plan);
+        const bool wrote = result == TORC_OK && execute_here(combine, plan);
         plan_clear_steps(plan);
-        if (came) {
+        if (wrote) {
             result = write_back(combine, plan);
         }
         if (combine->scratch != NULL) {

@@ -18,16 +18,27 @@ static enum plan_state steps_or_failure(int result, struct buf *reply)
     return PLAN_FAILED;
 }
 
-/* Behind all entries, if it is an id at all: what is wrong is for the stream's slot to say. */
-static struct bytes id_behind_all(struct bytes id)
+/* XREADGROUP changes nothing unless all its streams, groups and ids are good. So each stream is
+ * first asked with the id $, which is refused after all other checks, and creates no consumer. */
+#define PROBE_PASSED "-ERR The $ ID is meaningless"
+
+/* What is no id at all is for the stream's slot to refuse. */
+static struct bytes probe_for(struct bytes id)
 {
     struct stream_id parsed;
     const bool lawful = bytes_equal(id, BYTES_LITERAL(">")) || stream_id_parse(id, 0, &parsed);
-    return lawful ? BYTES_LITERAL("18446744073709551615-18446744073709551615") : id;
+    return lawful ? BYTES_LITERAL("$") : id;
+}
+
+static bool has_passed_probe(struct bytes id, struct bytes reply)
+{
+    const struct bytes passed = BYTES_LITERAL(PROBE_PASSED);
+    return !bytes_equal(id, BYTES_LITERAL("$")) && reply.size > passed.size &&
+           memcmp(reply.data, passed.data, passed.size) == 0;
 }
 
 /* Adds a command for each stream. */
-static int read_each(const struct streams_request *request, struct plan *plan, bool nothing)
+static int read_each(const struct streams_request *request, struct plan *plan, bool probes)
 {
     const size_t first = (size_t)request->command->first_key;
     const size_t end = command_keys_end(request->command, request->argv, request->argc);
@@ -37,7 +48,7 @@ static int read_each(const struct streams_request *request, struct plan *plan, b
         const struct bytes id = request->argv[i + end - first];
         memcpy(argv, request->argv, first * sizeof(*argv));
         argv[first] = request->argv[i];
-        argv[first + 1] = nothing ? id_behind_all(id) : id;
+        argv[first + 1] = probes ? probe_for(id) : id;
         result = plan_add(plan, request->command, argv, first + 2);
     }
     free(argv);
@@ -55,6 +66,9 @@ static bool join(const struct streams_request *request, struct plan *plan, struc
     for (size_t i = first; i < end; i++) {
         const struct bytes reply = plan_take(plan, slot_of_key(request->argv[i]));
         struct bytes body;
+        if (has_passed_probe(request->argv[i + end - first], reply)) {
+            continue;
+        }
         if (*reply.data == '-') {
             *out = good ? reply : *out;
             good = false;

@@ -31,9 +31,10 @@ void scratch_destroy(struct worker *worker)
     worker->scratch = NULL;
 }
 
-bool scratch_run(struct worker *worker, struct keyspace *keys, struct transaction_clock *clock,
-                 const struct command *command, const struct bytes *argv, size_t argc, int protocol,
-                 struct buf *reply, bool may_defer)
+enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,
+                                struct transaction_clock *clock, const struct command *command,
+                                const struct bytes *argv, size_t argc, int protocol,
+                                struct buf *reply, bool may_defer)
 {
     static const struct copy copy = {.level = UINT16_MAX};
     struct reply_writer writer = {.out = reply, .protocol = protocol};
@@ -44,5 +45,5 @@ bool scratch_run(struct worker *worker, struct keyspace *keys, struct transactio
                         .copy = &copy};
     call_set_clock(&call, clock);
     inner_command_run(&call, command, argv, argc, &writer, may_defer);
-    return !call.deferred;
+    return call.deferred ? SCRATCH_TAKES_LONG : call.changes > 0 ? SCRATCH_WROTE : SCRATCH_READ;
 }

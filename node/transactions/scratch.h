@@ -15,13 +15,19 @@ struct keyspace;
 struct transaction_clock;
 struct worker;
 
+enum scratch_result {
+    SCRATCH_READ, /* the command has changed nothing */
+    SCRATCH_WROTE,
+    SCRATCH_TAKES_LONG, /* it was not executed; only with `may_defer` */
+};
+
 /* Created at its first use. NULL without memory. */
 struct keyspace *scratch_keys(struct worker *worker, unsigned database);
-/* Appends the reply. A command that would wait for values replies that there are none. False: it
- * takes long, and was not executed; only with `may_defer`. */
-bool scratch_run(struct worker *worker, struct keyspace *keys, struct transaction_clock *clock,
-                 const struct command *command, const struct bytes *argv, size_t argc, int protocol,
-                 struct buf *reply, bool may_defer);
+/* Appends the reply. A command that would wait for values replies that there are none. */
+enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,
+                                struct transaction_clock *clock, const struct command *command,
+                                const struct bytes *argv, size_t argc, int protocol,
+                                struct buf *reply, bool may_defer);
 /* Empties it, and frees the big values that commands have replaced or deleted there. */
 void scratch_clear(struct worker *worker, struct keyspace *keys);
 void scratch_destroy(struct worker *worker);

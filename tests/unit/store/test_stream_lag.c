@@ -113,11 +113,24 @@ START_TEST(trimmed_entries_count_as_read)
     add(1, 10);
     read_up_to(2);
     keyspace_stream_trim(keys, KEY, key_hash(KEY), 5);
-    EXPECT_LAG(2, 8);
+    EXPECT_LAG(2, 5);
     group->entries_read = GROUP_READ_UNKNOWN;
     EXPECT_LAG(UNKNOWN, 5);
     read_up_to(6);
     EXPECT_LAG(6, 4);
+}
+END_TEST
+
+START_TEST(deleted_entries_do_not_count)
+{
+    add(1, 4);
+    read_up_to(2);
+    for (uint64_t ms = 1; ms <= 3; ms++) {
+        ck_assert(keyspace_stream_delete(keys, KEY, key_hash(KEY), (struct stream_id){ms, 0}));
+    }
+    EXPECT_LAG(2, 1);
+    read_up_to(4);
+    EXPECT_LAG(4, 0);
 }
 END_TEST
 
@@ -141,6 +154,7 @@ int main(void)
     tcase_add_test(tests, a_group_that_begins_anywhere);
     tcase_add_test(tests, a_gap_ahead);
     tcase_add_test(tests, trimmed_entries_count_as_read);
+    tcase_add_test(tests, deleted_entries_do_not_count);
     tcase_add_test(tests, empty_streams);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
