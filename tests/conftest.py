@@ -11,6 +11,7 @@ import pytest
 sys.path.insert(0, str(pathlib.Path(__file__).parent / "cluster"))
 
 import torc_cluster  # noqa: E402 (found by the line above)
+from comparison import NODE_ARGUMENTS, Comparison  # noqa: E402
 
 
 def pytest_configure(config):
@@ -46,12 +47,13 @@ class Shared:
     """Three nodes for every test that breaks nothing: one start for all of them. When one of them has
     broken something after all, that test fails and the next one gets new nodes."""
 
-    def __init__(self):
+    def __init__(self, arguments=()):
+        self.arguments = arguments
         self.cluster = None
 
     def take(self):
         if self.cluster is None:
-            self.cluster = torc_cluster.Cluster(3).__enter__()
+            self.cluster = torc_cluster.Cluster(3, self.arguments).__enter__()
         return self.cluster
 
     def give_back(self):
@@ -115,6 +117,20 @@ def redis_server(control_program):
     """The port of a redis-server of the test's own, to compare Torc with."""
     with torc_cluster.running_server(control_program) as port:
         yield port
+
+
+@pytest.fixture(scope="session")
+def compared_nodes():
+    holder = Shared(NODE_ARGUMENTS)
+    yield holder
+    holder.close()
+
+
+@pytest.fixture
+def comparison(redis_server, compared_nodes):
+    """Three nodes beside a redis-server: see comparison.py."""
+    yield Comparison(redis_server, compared_nodes.take())
+    compared_nodes.give_back()
 
 
 @pytest.fixture

@@ -84,6 +84,7 @@ begin_results() {
 
 prepare_quick_tier() {
     need_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_QUICK[@]}"
+    tools/control_redis.sh >/dev/null
     begin_results
     build release
 }

@@ -1,18 +1,16 @@
-"""Random commands to a node and to redis-server, and every reply the same: what the tests of each type of
-values share. A family says what its commands are; here they are sent and compared.
-
-The seed is printed; TORC_SEED=n repeats a run.
+"""Replies as they are on the wire, and what the families of random commands share. A family says what its
+commands are; comparison.py sends them to Torc and to redis-server.
 """
 
 import os
 import random
 
-from torc_cluster import Raw, encode
+from torc_cluster import Raw
 
 NUMBERS = [b"0", b"1", b"-1", b"2", b"-2", b"3", b"5", b"-7", b"20", b"-30", b"100", b"1000"]
-# Not the smallest integer: Redis 7.0 negates it, which is undefined in C; 7.2 refuses it, as we do.
 ODD_NUMBERS = [b"x", b"", b"1.5", b"+1", b" 1", b"01", b"9223372036854775807",
-               b"-9223372036854775807", b"9223372036854775808"]
+               b"-9223372036854775807", b"-9223372036854775808", b"9223372036854775808"]
+FOREVER = [b"0", b"0", b"1000", b"999.5"]  # timeouts that no test sees the end of
 KEYS = [b"{t}a", b"{t}b", b"{t}c", b"{t}d"]
 AGGREGATES = {b"*": 1, b"~": 1, b"%": 2, b">": 1}
 
@@ -35,13 +33,6 @@ class Wire(Raw):
         return line
 
 
-def first_word(reply):
-    """Of an error that, which is what programs look at, where the text is not that of Redis 7.0."""
-    if isinstance(reply, bytes) and reply.startswith(b"-"):
-        return reply.split(b" ", 1)[0]
-    return reply
-
-
 def is_error(reply):
     return isinstance(reply, bytes) and reply.startswith(b"-")
 
@@ -55,16 +46,33 @@ def in_any_order(reply, together=1):
     return [reply[0], *sorted(groups, key=repr)]
 
 
+def without_fields(reply, names):
+    """Maps at any depth, in either protocol, without the values of those names."""
+    if not isinstance(reply, list):
+        return reply
+    return [None if isinstance(before, tuple) and before[1][:-2] in names else without_fields(element, names)
+            for before, element in zip([None, *reply], reply)]
+
+
 class Commands:
     """Random commands, lawful ones mostly. A family has makers with weights, and says what of a reply is
     compared."""
 
+    KEYS = KEYS  # that observers look at
     MAKERS = ()  # (function of self that returns words, weight)
-    SINGLE = frozenset()  # names of commands that are not sent together with others: see single()
+    CHOOSING = frozenset()  # names of commands whose effect is the server's choice: see repair()
+    STEP_SIZES = (1, 1, 1, 2, 3, 5, 25)  # how many commands are sent together
+    WAIT_CHANCE = 0.1  # of a step being next_wait()
+    NAMES_MIN = 0  # so many different commands must succeed
+    ENCODINGS = frozenset()  # that values must have had
 
     def __init__(self, rng):
         self.rng = rng
         self.names = set()  # of commands that were not refused
+        self.encodings = set()
+
+    def one(self, *choices):
+        return self.rng.choice(choices)
 
     def key(self):
         return self.rng.choice(KEYS)
@@ -88,12 +96,21 @@ class Commands:
         word = [self.rng.choice(together)] * (self.rng.random() < 0.4)
         return [name, self.key(), *count, *word]
 
-    def next(self):
-        made = self.rng.choices([maker for maker, _ in self.MAKERS],
-                                [weight for _, weight in self.MAKERS])[0](self)
+    def next(self, maker=None):
+        maker = maker or self.rng.choices(*zip(*self.MAKERS))[0]
+        made = [word if isinstance(word, bytes) else str(word).encode() for word in maker(self)]
         if self.rng.random() < 0.01:
             made = made[:-1] if self.rng.random() < 0.5 else [*made, b"{t}more"]
         return made
+
+    def some_keys(self):
+        return self.rng.sample(KEYS, self.one(1, 1, 1, 2, 3))
+
+    def next_wait(self):
+        """A command that may block for ever. Families have their own; these wait for other types."""
+        keys = self.some_keys()
+        return self.one([b"BLPOP", *keys, b"0"], [b"BZPOPMIN", *keys, b"0"],
+                        [b"XREAD", b"BLOCK", b"0", b"STREAMS", *keys, *[b"$"] * len(keys)])
 
     def compared(self, words, reply):
         """What of a reply is the same on both sides."""
@@ -105,63 +122,40 @@ class Commands:
     def checked(self, words, reply):
         """Looks at what the node replied."""
 
-    def single(self, words, redis, torc):
-        """Sends a command whose effect is the node's choice, and sees to it that redis-server is told."""
-        raise NotImplementedError
+    def repair(self, words, expected, got):
+        """After a command of CHOOSING: one that makes both sides equal again."""
+
+    def contents(self, key):
+        """Commands that show all of a value."""
+        return [[b"GET", key]]
+
+    def inspect(self, redis, torc, keys):
+        """At the end of a round. Each side restores what the other has dumped, and Torc its own."""
+        for key in keys:
+            encoding = torc.command(b"OBJECT", b"ENCODING", key)
+            if not isinstance(encoding, tuple):
+                continue
+            self.encodings.add(encoding[1][:-2].decode())
+            for giver, taker in ((torc, redis), (redis, torc), (torc, torc)):
+                dump = giver.command(b"DUMP", key)[1][:-2]
+                assert taker.command(b"RESTORE", b"copy", 0, dump, b"REPLACE") == b"+OK"
+                for original, copy in zip(self.contents(key), self.contents(b"copy")):
+                    assert (self.compared(copy, taker.command(*copy)) ==
+                            self.compared(original, giver.command(*original))), shown(original)
+
+    def missing(self):
+        """What the comparison has not come to yet."""
+        if len(self.names) < self.NAMES_MIN:
+            return f"more commands succeed than {sorted(self.names)}"
+        return self.ENCODINGS - self.encodings
 
 
 def shown(words):
     return [word[:40] for word in words[:12]]
 
 
-def compare_batch(commands, redis, torc, made, where):
-    """Sends them all at once: also what is prefetched for a batch is looked at under later commands."""
-    for connection in (redis, torc):
-        connection.send(b"".join(encode(*words) for words in made))
-    for words in made:
-        got, expected = torc.reply(), redis.reply()
-        assert commands.compared(words, got) == commands.compared(words, expected), \
-            f"{where}: {shown(words)}"
-        commands.checked(words, got)
-        if not is_error(got):
-            commands.names.add(words[0])
-
-
-def compare(commands, redis, torc, count, where, check):
-    """Sends `count` commands in batches, and calls check() from time to time."""
-    batch = []
-    size = 1
-    for number in range(count):
-        words = commands.next()
-        if words[0] in commands.SINGLE:
-            compare_batch(commands, redis, torc, batch, where)
-            batch = []
-            commands.single(words, redis, torc)
-        else:
-            before = commands.asked_before(words)
-            batch += [words] if before is None else [before, words]
-        if len(batch) >= size or number + 1 == count:
-            compare_batch(commands, redis, torc, batch, where)
-            batch = []
-            size = commands.rng.choice([1, 5, 50])
-        if number % 250 == 249:
-            compare_batch(commands, redis, torc, batch, where)
-            batch = []
-            check()
-
-
-def seeded(make, default=None):
-    """Commands of a random seed, and what to say where one fails."""
-    seed = int(os.environ.get("TORC_SEED", random.randrange(2**32) if default is None else default))
+def seeded(make):
+    """Commands of a random seed, and what to say where one fails. TORC_SEED=n repeats a run."""
+    seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
     print(f"seed {seed}")
     return make(random.Random(seed)), f"seed {seed}"
-
-
-def check_restored(torc, key, words, comparable=lambda reply: reply):
-    """What DUMP returns RESTORE makes the same value of, as that command shows it: words(key)."""
-    dump = torc.command(b"DUMP", key)
-    if isinstance(dump, tuple):
-        copy = key + b"copy"
-        assert torc.command(b"RESTORE", copy, 0, dump[1][:-2], b"REPLACE") == b"+OK"
-        assert comparable(torc.command(*words(copy))) == comparable(torc.command(*words(key)))
-        torc.command(b"DEL", copy)

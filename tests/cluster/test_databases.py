@@ -7,10 +7,10 @@ import threading
 import pytest
 import redis
 
-from differential import Commands, Wire, compare_batch, in_any_order, seeded, shown
+from differential import Commands, Wire, in_any_order, is_error, seeded, shown
 from recovery import fast_arguments
 from released import NEW
-from torc_cluster import key_for, random_keys, wait_until
+from torc_cluster import encode, key_for, random_keys, wait_until
 
 DATABASES = 4
 KEYS = [b"{%c}%d" % (tag, number) for tag in b"tuv" for number in range(3)]
@@ -122,7 +122,15 @@ def test_every_reply_is_that_of_redis(redis_server, cluster):
     with Wire(redis_server, 10) as redis_observer, Wire(cluster[0].port, 10) as observer:
         for number in range(COMMANDS):
             made = commands.next()
-            compare_batch(commands, *commands.rng.choice(pairs), made, f"{where}, command {number}")
+            pair = commands.rng.choice(pairs)
+            for connection in pair:
+                connection.send(b"".join(encode(*words) for words in made))
+            for words in made:
+                expected, got = (connection.reply() for connection in pair)
+                assert commands.compared(words, got) == commands.compared(words, expected), \
+                    f"{where}, command {number}: {shown(words)}"
+                if not is_error(got):
+                    commands.names.add(words[0])
             if number % 500 == 499:
                 assert contents(observer) == contents(redis_observer), f"{where}: {shown(made[0])}"
     for pair in pairs:

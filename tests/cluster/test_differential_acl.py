@@ -1,27 +1,20 @@
 """ACL against redis-server. The commands come from COMMAND, so a new one is compared at once.
 
-Torc has the texts of Redis 7.2, and redis-server may be 7.0: `comparable` hides what 7.2 has reworded.
 TORC_ACL_ROUNDS=1000 tries more random users.
 """
 
 import os
-import random
 import re
 import shlex
 
 import pytest
 
+from differential import seeded
 from torc_cluster import Raw, encode, pairs
 from users import forget_users
 
 ROUNDS = int(os.environ.get("TORC_ACL_ROUNDS", "25"))
 NAME, ARITY, CATEGORIES, KEY_SPECS, SUBCOMMANDS = 0, 1, 6, 8, 9
-REWORDED = [(r"(This user|this user|User \S+) has", "has"),
-            (r"has no permissions to access one of the (\w+)s used as arguments",
-             r"No permissions to access a \1"),
-            (r"(ACL failure in script|The user executing the script).*", "denied in script"),
-            (r"HELLO <proto> AUTH", "HELLO AUTH"),
-            (r"modifier '[^-+~%&][^']*'", "modifier")]  # Torc does not repeat what may be a password
 WITH_OPTIONS = ["set K v get", "set K get", "set K v nx ex 5", "bitfield K get u8 0", "bitfield K set u8 0 1",
                 "bitfield K get u8 0 incrby u8 0 1", "sort K store K", "sort K limit 0 1 store K store K",
                 "georadius K 0 0 1 m store K", "georadiusbymember K m 1 m storedist K", "select 1",
@@ -33,9 +26,8 @@ def comparable(reply):
     if isinstance(reply, list):
         return [comparable(each) for each in reply]
     text = reply.decode() if isinstance(reply, bytes) else f"{type(reply).__name__} {reply}"
-    for old, new in REWORDED:
-        text = re.sub(old, new, text)
-    return text
+    # Torc does not repeat what may be a password.
+    return re.sub(r"modifier '[^-+~%&][^']*'", "modifier", text)
 
 
 class Both:
@@ -106,13 +98,14 @@ def test_every_argument_needs_the_permission_that_it_needs_in_redis(both):
             assert both.differences(dry_runs(commands, lambda index: kind if index == place else "rw")) == []
 
 
-def test_random_users_may_do_the_same(both):
+def test_random_users_may_do_the_same(both, cluster):
+    """Whichever node a user is made at."""
     commands = both.commands()
     categories = ["@all", *("@" + name.decode() for name in both.theirs.command("ACL", "CAT"))]
     containers = [name for name, (_, theirs) in commands.items() if theirs[SUBCOMMANDS]]
     kinds = [categories, categories, containers, list(commands)]
     patterns = ["a:*", "b:?", "[ab]:1", "*:2", "c:1"]
-    rng = random.Random(20)
+    rng, _ = seeded(lambda rng: rng)
 
     def permissions():
         rules = [rng.choice("++-") + rng.choice(rng.choice(kinds))
@@ -125,7 +118,8 @@ def test_random_users_may_do_the_same(both):
 
     for _ in range(ROUNDS):
         rules = permissions() + [f"({' '.join(permissions())})" for _ in range(rng.randint(0, 2))]
-        assert both.ask("ACL", "SETUSER", "u", "reset", *rules) == (b"OK", b"OK")
+        words = ["ACL", "SETUSER", "u", "reset", *rules]
+        assert rng.choice(cluster.nodes).ask(*words) == both.theirs.command(*words) == b"OK"
         assert both.differences(dry_runs(commands, lambda _: rng.choice("abc"))) == [], rules
         ours, theirs = map(pairs, both.ask("ACL", "GETUSER", "u"))
         assert (ours[b"keys"], ours[b"channels"]) == (theirs[b"keys"], theirs[b"channels"]), rules

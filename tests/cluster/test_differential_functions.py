@@ -1,13 +1,12 @@
-"""Functions and random programs in Lua beside redis-server 7.0: the same requests, and the same replies."""
+"""Functions and random programs in Lua beside redis-server: the same requests, and the same replies."""
 
-import os
-import random
 import re
 import string
 
 import pytest
 
-from differential import Wire, in_any_order
+from comparison import MULTI, PIPELINE, ROUNDS
+from differential import Commands, in_any_order
 
 HEAD = b"#!lua name=%s\n"
 CALLBACK = "function() return 1 end"
@@ -146,22 +145,10 @@ def requests():
                + b"redis.register_function{function_name = 'read', flags = {'no-writes'}, "
                + b"description = 'it reads', callback = " + body + b"}")
         for words in ((b"FCALL", b"f"), (b"FCALL", b"read"), (b"FCALL_RO", b"f"), (b"FCALL_RO", b"read")):
-            yield (*words, b"1", b"key", b"5")
-        yield b"DEL", b"key"
+            yield (*words, b"1", b"{t}a", b"5")
+        yield b"DEL", b"{t}a"
     for text in COMMANDS:
         yield tuple(text.encode().split())
-
-
-@pytest.fixture(name="servers", params=[2, 3], ids=["RESP2", "RESP3"])
-def connections(redis_server, cluster, request):
-    with Wire(redis_server, 30) as redis, Wire(cluster[0].port, 30) as torc:
-        for connection in (redis, torc):
-            connection.command("HELLO", request.param)
-            connection.command("FUNCTION", "FLUSH")
-            connection.command("FLUSHALL")
-        yield redis, torc
-        for connection in (redis, torc):
-            connection.command("FUNCTION", "FLUSH")
 
 
 def comparable(reply):
@@ -174,21 +161,28 @@ def comparable(reply):
     return reply
 
 
-def test_every_reply_is_that_of_redis(servers):
-    wrong = []
+class FunctionCommands(Commands):
+    def compared(self, words, reply):
+        return isinstance(reply, tuple) if words == [b"FUNCTION", b"DUMP"] else comparable(reply)
+
+
+@pytest.fixture
+def run(comparison, request):
+    """Has some client send a command: FCALL and EVAL at times in MULTI. Each node must know at once of the
+    libraries that another one has loaded."""
+    with comparison.round(FunctionCommands, getattr(request, "param", 1)) as round_:
+        def run(*words):
+            way = PIPELINE if words[0] == b"FUNCTION" else round_.rng.choice([PIPELINE, MULTI])
+            return round_.run([round_.placed(words)], way)
+
+        run.rng = round_.rng
+        run(b"FUNCTION", b"FLUSH")
+        yield run
+
+
+def test_every_reply_is_that_of_redis(run):
     for words in requests():
-        replies = [comparable(connection.command(*words)) for connection in servers]
-        if replies[0] != replies[1]:
-            wrong.append((words, *replies))
-    for words, expected, got in wrong:
-        print(f"{words}\n    redis {expected}\n    torc  {got}")
-    assert not wrong
-
-
-def seeds(count):
-    first = int(os.environ.get("TORC_SEED", random.randrange(2**30)))
-    print(f"seed {first}")
-    return range(first, first + count)
+        run(*words)
 
 
 class Libraries:
@@ -222,18 +216,14 @@ class Libraries:
         return b"FUNCTION", b"FLUSH"
 
 
-def test_random_changes_of_libraries(servers):
-    for seed in seeds(4):
-        libraries = Libraries(random.Random(seed))
-        for number in range(100):
-            words = libraries.request()
-            replies = [comparable(connection.command(*words)) for connection in servers]
-            if words == (b"FUNCTION", b"DUMP"):  # each takes what the other has written
-                libraries.dumps += [data[:-2] for _, data in replies]
-            else:
-                assert replies[0] == replies[1], (seed, number, words)
-            lists = [comparable(connection.command("FUNCTION", "LIST", "WITHCODE")) for connection in servers]
-            assert lists[0] == lists[1], (seed, number, words)
+def test_random_changes_of_libraries(run):
+    libraries = Libraries(run.rng)
+    for _ in range(50 * ROUNDS):
+        words = libraries.request()
+        replies = run(*words)
+        if words == (b"FUNCTION", b"DUMP"):  # each takes what the other has written
+            libraries.dumps += [data[:-2] for _, data in replies]
+        run(b"FUNCTION", b"LIST", b"WITHCODE")
 
 
 class Programs:
@@ -340,19 +330,14 @@ $call($a, $key)
         return f"{self.START}{lines}\nout[#out + 1] = {self.value()}\nreturn out"
 
 
-def test_random_programs(servers):
+@pytest.mark.parametrize("run", [1, 3], ids=["one slot", "three slots"], indirect=True)
+def test_random_programs(run):
     keys = [b"{t}a", b"{t}b", b"{t}c"]
-    for seed in seeds(150):
-        text = Programs(random.Random(seed)).program().encode()
-        as_function = HEAD % b"p" + b"redis.register_function('p', function(...)" + text + b"\nend)"
-        for words in ((b"EVAL", text.replace(b"= ...", b"= KEYS, ARGV", 1)), (b"FCALL", b"p")):
-            if words[0] == b"FCALL":
-                for connection in servers:
-                    assert connection.command("FUNCTION", "LOAD", "REPLACE", as_function) == (b"$1", b"p\r\n")
-            replies = [connection.command(*words, 3, *keys, "one") for connection in servers]
-            different = [pair for pair in zip(*replies) if pair[0] != pair[1]]
-            assert not different, f"seed {seed}: {different[:3]}\n{text.decode()}"
-            left = [[connection.command("DUMP", key) is None for key in keys] for connection in servers]
-            assert left[0] == left[1]
-        for connection in servers:
-            connection.command("FLUSHALL")
+    for _ in range(25 * ROUNDS):
+        text = Programs(run.rng).program().encode()
+        print(text.decode().removeprefix(Programs.START))
+        run(b"EVAL", text.replace(b"= ...", b"= KEYS, ARGV", 1), b"3", *keys, b"one")
+        run(b"FUNCTION", b"LOAD", b"REPLACE",
+            HEAD % b"p" + b"redis.register_function('p', function(...)" + text + b"\nend)")
+        run(b"FCALL", b"p", b"3", *keys, b"one")
+        run(b"DEL", *keys)

@@ -2,9 +2,8 @@
 random, that it is there."""
 
 import pytest
-from differential import (KEYS, Commands, Wire, check_restored, compare, in_any_order, is_error, seeded)
+from differential import Commands, Wire, in_any_order, is_error
 
-COMMANDS = 5000  # in each protocol
 AMOUNTS = [b"1", b"-3", b"10", b"9223372036854775807", b"-9223372036854775807"]
 ODD_AMOUNTS = [b"x", b"", b"1.5", b"+1", b" 1", b"01", b"9223372036854775808"]
 FLOATS = [b"0.5", b"-1.25", b"3", b"1e2", b"5.0e3", b"0.1"]
@@ -28,6 +27,9 @@ def drawn(words, reply):
 
 
 class HashCommands(Commands):
+    NAMES_MIN = 24
+    ENCODINGS = {"listpack", "hashtable"}
+
     def __init__(self, rng):
         super().__init__(rng)
         self.pairs = {}  # of the hash that was read last
@@ -81,6 +83,9 @@ class HashCommands(Commands):
             return [reply[0], len(reply)] if isinstance(reply, list) else isinstance(reply, tuple)
         return reply
 
+    def contents(self, key):
+        return [[b"HGETALL", key]]
+
     def asked_before(self, words):
         return [b"HGETALL", words[1]] if words[0] == b"HRANDFIELD" and len(words) > 1 else None
 
@@ -129,31 +134,45 @@ class HashCommands(Commands):
     )
 
 
-def contents(connection):
-    return [(connection.command(b"TYPE", key), in_any_order(connection.command(b"HGETALL", key), 2))
-            for key in KEYS]
+class FieldExpiryCommands(Commands):
+    """Each time is past or far ahead. Torc's errors are those of Redis 8.8: test_differential_newer.py
+    compares them."""
+
+    NAMES_MIN = 12
+
+    def field(self):
+        return self.one(*"fghi")
+
+    def fields(self):
+        count = self.one(1, 1, 2, 3)
+        return ["FIELDS", count, *[self.field() for _ in range(count)]]
+
+    def expire(self):
+        name, per_second = self.one(("HEXPIREAT", 1), ("HPEXPIREAT", 1000))
+        time = self.one(1, *range(4_000_000_000, 4_000_000_005)) * per_second
+        return [name, self.key(), time, *self.one([], [], ["NX"], ["XX"], ["GT"], ["LT"]), *self.fields()]
+
+    def compared(self, words, reply):
+        if is_error(reply):
+            return "an error"
+        return in_any_order(reply, 2) if words[0] == b"HGETALL" else reply
+
+    def contents(self, key):
+        return [[b"HGETALL", key], [b"HPEXPIRETIME", key, b"FIELDS", b"4", b"f", b"g", b"h", b"i"]]
+
+    MAKERS = (
+        (expire, 10),
+        (lambda s: [s.one("HPERSIST", "HEXPIRETIME", "HPEXPIRETIME"), s.key(), *s.fields()], 8),
+        (lambda s: [s.one("HSET", "HSET", "HSETNX", "HINCRBY"), s.key(), s.field(), 1], 12),
+        (lambda s: ["HDEL", s.key(), s.field()], 2),
+        (lambda s: ["HGETALL", s.key()], 2),
+        (lambda s: s.one(["RENAME", s.key(), s.key()], ["COPY", s.key(), s.key(), "REPLACE"]), 2),
+    )
 
 
-@pytest.mark.parametrize("protocol", [2, 3])
-def test_every_reply_is_that_of_redis(redis_server, new_cluster, protocol):
-    commands, where = seeded(HashCommands)
-    node = new_cluster(1)[0]
-    encodings = set()
-    with Wire(redis_server, 10) as redis, Wire(node.port, 10) as torc:
-        for connection in (redis, torc):
-            connection.command(b"HELLO", protocol)
-
-        def check():
-            assert contents(torc) == contents(redis), where
-            for key in KEYS:
-                check_restored(torc, key, lambda key: [b"HGETALL", key],
-                               lambda reply: in_any_order(reply, 2))
-                encodings.add(str(torc.command(b"OBJECT", b"ENCODING", key)))
-
-        compare(commands, redis, torc, COMMANDS, where, check)
-    assert len(commands.names) >= 24, "hardly a command that both refused each time"
-    assert any("listpack" in name for name in encodings)
-    assert any("hashtable" in name for name in encodings)
+@pytest.mark.parametrize("family", [HashCommands, FieldExpiryCommands])
+def test_all_that_clients_see_is_as_in_redis(comparison, family):
+    comparison.run(family)
 
 
 def memory(connection):

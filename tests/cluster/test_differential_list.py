@@ -1,13 +1,16 @@
 """Lists against redis-server: the same random commands, and every reply the same."""
 
-from differential import KEYS, Commands, Wire, check_restored, compare, first_word, seeded
+from differential import FOREVER, Commands
 
-COMMANDS = 9000
 # For LMPOP; one that takes the word behind the keys for a key is refused earlier by a cluster.
 ODD_COUNTS = [b"x", b"", b"0", b"-1", b"100", b"9223372036854775807", b"9223372036854775808"]
 
 
 class ListCommands(Commands):
+    NAMES_MIN = 28
+    ENCODINGS = {"listpack", "quicklist"}
+    WAIT_CHANCE = 0.2
+
     def value(self):
         shape = self.rng.random()
         if shape < 0.6:
@@ -44,8 +47,14 @@ class ListCommands(Commands):
         count = b"%d" % len(keys) if self.rng.random() < 0.95 else self.rng.choice(ODD_COUNTS)
         return [b"LMPOP", count, *keys, self.end(), *self.options(b"COUNT")]
 
-    def compared(self, words, reply):
-        return first_word(reply)
+    def next_wait(self):
+        keys, timeout = self.some_keys(), self.one(*FOREVER)
+        return self.one([self.one(b"BLPOP", b"BRPOP"), *keys, timeout],
+                        [b"BLMOVE", self.key(), self.key(), self.end(), self.end(), timeout],
+                        [b"BLMPOP", timeout, b"%d" % len(keys), *keys, self.end(), *self.options(b"COUNT")])
+
+    def contents(self, key):
+        return [[b"LRANGE", key, b"0", b"-1"]]
 
     MAKERS = (
         (lambda s: [b"LPUSH", s.key(), *s.values()], 10),
@@ -57,7 +66,7 @@ class ListCommands(Commands):
         (lambda s: [b"LLEN", s.key()], 3),
         (lambda s: [b"LRANGE", s.key(), s.number(), s.number()], 6),
         (lambda s: [b"LINDEX", s.key(), s.number()], 6),
-        (lambda s: [b"LSET", s.key(), s.number(), s.value()], 6),
+        (lambda s: [b"LSET", s.key(), s.number()[:9], s.value()], 6),  # Redis cuts the index to 32 bits
         (lambda s: [b"LREM", s.key(), s.number(), s.value()], 6),
         (lambda s: [b"LTRIM", s.key(), s.rng.choice([b"0", b"1", s.number()]),
                     s.rng.choice([b"-1", b"-2", s.number()])], 2),
@@ -84,23 +93,5 @@ class ListCommands(Commands):
     )
 
 
-def contents(connection):
-    return [(connection.command(b"TYPE", key), first_word(connection.command(b"LRANGE", key, 0, -1)))
-            for key in KEYS]
-
-
-def test_every_reply_is_that_of_redis(installed_redis, new_cluster):
-    commands, where = seeded(ListCommands)
-    node = new_cluster(1)[0]
-    encodings = set()
-    with Wire(installed_redis, 10) as redis, Wire(node.port, 10) as torc:
-        def check():
-            assert contents(torc) == contents(redis), where
-            for key in KEYS:
-                check_restored(torc, key, lambda key: [b"LRANGE", key, 0, -1])
-                encodings.add(str(torc.command(b"OBJECT", b"ENCODING", key)))
-
-        compare(commands, redis, torc, COMMANDS, where, check)
-    assert len(commands.names) >= 28, "hardly a command that both refused each time"
-    assert any("listpack" in name for name in encodings)
-    assert any("quicklist" in name for name in encodings)
+def test_all_that_clients_see_is_as_in_redis(comparison):
+    comparison.run(ListCommands)

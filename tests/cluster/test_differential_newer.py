@@ -2,7 +2,7 @@
 nodes. See recorded.py. No reply depends on the clock: each time is past or far ahead."""
 
 import pytest
-from differential import Commands, first_word, in_any_order
+from differential import Commands, in_any_order, is_error
 from recorded import compare_recorded
 
 FAR_S = 4_000_000_000
@@ -21,9 +21,6 @@ class Newer(Commands):
     EXACT_FROM = {b"HEXPIRETIME": FAR_S, b"HPEXPIRETIME": FAR_S * 1000, b"PEXPIRETIME": FAR_S * 1000,
                   b"HTTL": 2**63, b"HPTTL": 2**63}
     ODD_TIMES = (0, 0, -1, "x", 2**63)
-
-    def one(self, *choices):
-        return self.rng.choice(choices)
 
     def maybe(self, *words, chance=0.4):
         return list(words) if self.rng.random() < chance else []
@@ -49,9 +46,6 @@ class Newer(Commands):
         options = [*options, *self.maybe(self.one(*options), chance=0.02)]
         self.rng.shuffle(options)
         return [word for option in options for word in option]
-
-    def next(self):
-        return [word if isinstance(word, bytes) else str(word).encode() for word in super().next()]
 
     def compared(self, words, reply):
         if words[0] in self.EXACT_FROM:
@@ -155,7 +149,7 @@ class Valkey(Fields):
 
     def compared(self, words, reply):
         reply = super().compared(words, reply)
-        return b"-" if first_word(reply) in (b"-ERR", b"-WRONGTYPE") else reply
+        return b"-" if is_error(reply) and reply.startswith((b"-ERR ", b"-WRONGTYPE ")) else reply
 
     def conditional(self):
         words = self.hsetex()
@@ -176,4 +170,4 @@ class Valkey(Fields):
 @pytest.mark.parametrize("family, variable",
                          [(Fields, "TORC_REDIS"), (Strings, "TORC_REDIS"), (Valkey, "TORC_VALKEY")])
 def test_replies_are_those_of_the_newer_server(cluster, family, variable):
-    compare_recorded(cluster.primary("{t}").port, family, family.__name__.lower(), variable)
+    compare_recorded([node.port for node in cluster.nodes], family, family.__name__.lower(), variable)

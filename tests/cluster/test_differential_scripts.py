@@ -1,12 +1,11 @@
-"""Lua scripts against redis-server 7.0: the same scripts, and every reply the same, on both ports and in both
+"""Lua scripts against redis-server: the same scripts, and every reply the same, on both ports and in both
 versions of the protocol."""
 
 import json
-import os
-import random
 
 import pytest
-from differential import Wire
+from comparison import MULTI, PIPELINE
+from differential import Commands, Wire, seeded
 
 # What scripts return, and how Lua's values become replies.
 VALUES = """
@@ -473,11 +472,18 @@ def scripts():
     yield from SHEBANGS
 
 
+@pytest.mark.parametrize("slot_count", [1, 2])
+def test_all_that_clients_see_is_as_in_redis(comparison, slot_count):
+    with comparison.round(Commands, slot_count) as round_:
+        keys = round_.keys[:2]
+        for script in scripts():
+            round_.run([[b"DEL", *keys], [b"EVAL", script.encode(), b"2", *keys, b"one", b"two"],
+                        *([b"TYPE", key] for key in keys)], round_.rng.choice([PIPELINE, MULTI]))
+
+
 @pytest.mark.parametrize("protocol", [2, 3])
-@pytest.mark.parametrize("direct", [False, True], ids=["client port", "direct port"])
-def test_every_reply_is_that_of_redis(redis_server, new_cluster, protocol, direct):
-    node = new_cluster(1)[0]
-    port = node.direct_port if direct else node.port
+def test_every_reply_of_the_direct_port_is_that_of_redis(redis_server, new_cluster, protocol):
+    port = new_cluster(1)[0].direct_port
     wrong = []
     count = 0
     with Wire(redis_server, 10) as redis, Wire(port, 10) as torc:
@@ -589,11 +595,9 @@ return out""",
 
 
 @pytest.mark.parametrize("library", RANDOM)
-def test_libraries_treat_any_input_as_redis_does(redis_server, new_cluster, library):
-    node = new_cluster(1)[0]
-    first = int(os.environ.get("TORC_SEED", random.randrange(2**30)))
-    print(f"seed {first}")
-    with Wire(redis_server, 30) as redis, Wire(node.port, 30) as torc:
+def test_libraries_treat_any_input_as_redis_does(redis_server, cluster, library):
+    first, _ = seeded(lambda rng: rng.randrange(2**30))
+    with Wire(redis_server, 30) as redis, Wire(cluster[first % 3].port, 30) as torc:
         for seed in range(first, first + 5):
             expected, got = (connection.command("EVAL", RANDOM[library], 0, seed)
                              for connection in (redis, torc))

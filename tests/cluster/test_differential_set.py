@@ -1,10 +1,8 @@
 """Sets against redis-server: the same random commands, and every reply the same; of what is drawn at random,
 that it is there."""
 
-import pytest
-from differential import (KEYS, Commands, Wire, check_restored, compare, in_any_order, is_error, seeded)
+from differential import Commands, Wire, in_any_order, is_error
 
-COMMANDS = 5000  # in each protocol
 UNORDERED = {b"SMEMBERS", b"SUNION", b"SINTER", b"SDIFF"}
 COMBINED = (b"UNION", b"INTER", b"DIFF")
 # For SINTERCARD; one that takes the word behind the keys for a key is refused earlier by a cluster.
@@ -16,7 +14,9 @@ def texts(reply):
 
 
 class SetCommands(Commands):
-    SINGLE = frozenset([b"SPOP"])
+    CHOOSING = frozenset([b"SPOP"])
+    NAMES_MIN = 26
+    ENCODINGS = {"intset", "listpack", "hashtable"}
 
     def __init__(self, rng):
         super().__init__(rng)
@@ -75,7 +75,7 @@ class SetCommands(Commands):
         return reply
 
     def asked_before(self, words):
-        return [b"SMEMBERS", words[1]] if words[0] == b"SRANDMEMBER" and len(words) > 1 else None
+        return [b"SMEMBERS", words[1]] if words[0] in (b"SRANDMEMBER", b"SPOP") and len(words) > 1 else None
 
     def checked(self, words, reply):
         if words[0] == b"SMEMBERS" and isinstance(reply, list):
@@ -87,24 +87,16 @@ class SetCommands(Commands):
             assert self.members.issuperset(drawn)
             assert words[2].startswith(b"-") or len(set(drawn)) == len(drawn)
 
-    def single(self, words, redis, torc):
-        """SPOP. Redis pops from a copy, to show the form of its reply, and is told to remove the same."""
-        if len(words) > 1:
-            self.checked([b"SMEMBERS"], torc.command(b"SMEMBERS", words[1]))
-        got = torc.command(*words)
-        if is_error(got) or len(words) < 2:
-            assert got == redis.command(*words), words
-            return
-        copy = words[1] + b"copy"
-        redis.command(b"COPY", words[1], copy, b"REPLACE")
-        expected = redis.command(words[0], copy, *words[2:])
-        redis.command(b"DEL", copy)
-        assert self.compared(words, got) == self.compared(words, expected), words
-        self.checked(words, got)
-        popped = [got[1]] if isinstance(got, tuple) else texts(got) if isinstance(got, list) else []
-        for member in popped:
-            assert redis.command(b"SREM", words[1], member[:-2]) == b":1"
-        self.names.add(b"SPOP")
+    def repair(self, words, expected, got):
+        """Each side loses also what the other has popped."""
+        if words[0] != b"SPOP":
+            return None
+        popped = [member[:-2] for reply in (expected, got) if not isinstance(reply, bytes)
+                  for member in (texts(reply) if isinstance(reply, list) else [reply[1]])]
+        return [b"SREM", words[1], *popped] if popped else None
+
+    def contents(self, key):
+        return [[b"SMEMBERS", key]]
 
     MAKERS = (
         (lambda s: [b"SADD", s.key(), *s.some_members()], 16),
@@ -126,9 +118,8 @@ class SetCommands(Commands):
         (lambda s: [b"EXISTS", s.key()], 1),
         (lambda s: [b"COPY", s.key(), s.key(), b"REPLACE"], 1),
         (lambda s: [b"RENAME", s.key(), s.key()], 1),
-        (lambda s: [b"EXPIRE", s.key(), b"1000"], 1),
-        (lambda s: [b"PTTL", s.key()], 0),
-        (lambda s: [b"TTL", s.key()], 1),
+        (lambda s: [b"EXPIREAT", s.key(), b"9999999999"], 1),
+        (lambda s: [b"EXPIRETIME", s.key()], 1),
         (lambda s: [b"PERSIST", s.key()], 1),
         (lambda s: [b"SET", s.key(), s.member()], 0.5),
         (lambda s: [b"GET", s.key()], 1),
@@ -136,34 +127,11 @@ class SetCommands(Commands):
     )
 
 
-def contents(connection):
-    return [(connection.command(b"TYPE", key), in_any_order(connection.command(b"SMEMBERS", key)))
-            for key in KEYS]
-
-
-@pytest.mark.parametrize("protocol", [2, 3])
-def test_every_reply_is_that_of_redis(redis_server, new_cluster, protocol):
-    commands, where = seeded(SetCommands)
-    node = new_cluster(1)[0]
-    encodings = set()
-    with Wire(redis_server, 10) as redis, Wire(node.port, 10) as torc:
-        for connection in (redis, torc):
-            connection.command(b"HELLO", protocol)
-
-        def check():
-            assert contents(torc) == contents(redis), where
-            for key in KEYS:
-                check_restored(torc, key, lambda key: [b"SMEMBERS", key], in_any_order)
-                encodings.add(str(torc.command(b"OBJECT", b"ENCODING", key)))
-
-        compare(commands, redis, torc, COMMANDS, where, check)
-    assert len(commands.names) >= 26, "hardly a command that both refused each time"
-    for form in ("intset", "listpack", "hashtable"):
-        assert any(form in name for name in encodings)
+def test_all_that_clients_see_is_as_in_redis(comparison):
+    comparison.run(SetCommands)
 
 
 def test_forms_and_memory(redis_server, new_cluster):
-    """The forms are those of Redis, but for the small sets of texts, which Redis 7.0 has not."""
     node = new_cluster(1)[0]
     with Wire(redis_server, 10) as redis, Wire(node.port, 10) as torc:
         for count, shape in ((1, b"%d"), (512, b"%d"), (513, b"%d"), (1000, b"%d"), (10, b"m%d"),
@@ -172,9 +140,8 @@ def test_forms_and_memory(redis_server, new_cluster):
                 connection.command(b"DEL", b"s")
                 words = [shape % number for number in range(count)]
                 assert connection.command(b"SADD", b"s", *words) == b":%d" % count
-            _, form = torc.command(b"OBJECT", b"ENCODING", b"s")
-            if form != b"listpack\r\n":
-                assert redis.command(b"OBJECT", b"ENCODING", b"s")[1] == form, (count, shape)
+            forms = [connection.command(b"OBJECT", b"ENCODING", b"s") for connection in (torc, redis)]
+            assert forms[0] == forms[1], (count, shape)
             used = [int(connection.command(b"MEMORY", b"USAGE", b"s", b"SAMPLES", b"0")[1:])
                     for connection in (torc, redis)]
             assert used[0] <= used[1], (count, shape)

@@ -1,11 +1,10 @@
 """Consumer groups against redis-server: the same random commands, and every reply the same.
 
-Redis 7.0 has no `inactive`, which came with 7.2. Both sides have their own clocks, so times
-are not compared; entries get their time by XCLAIM where it decides on something."""
+Both sides have their own clocks, so times are not compared; entries get their time by XCLAIM where it decides
+on something."""
 
-from differential import KEYS, Commands, Wire, check_restored, compare, first_word, seeded
+from differential import KEYS, Commands, without_fields
 
-COMMANDS = 9000
 GROUPS = [b"g1", b"g2", b"g1", b"", b"none"]
 CONSUMERS = [b"a", b"b", b"c", b"a", b""]
 LONG_AGO = b"1000"  # a time of delivery, in milliseconds since 1970
@@ -15,32 +14,17 @@ ODD_IDS = [b"x", b"", b"-1", b"1-", b"-", b"1-2-3", b"18446744073709551616", b"$
 LEFT_OUT = {b"idle", b"inactive", b"seen-time", b"active-time", b"radix-tree-keys", b"radix-tree-nodes"}
 
 
-def text(element):
-    return element[1][:-2] if isinstance(element, tuple) else None
-
-
 def without_times(reply):
-    """Of maps as RESP2 has them, without their lengths: what follows the name of a time is left out."""
-    if not isinstance(reply, list):
-        return reply
-    out = []
-    skip = False
-    for element in reply[1:]:
-        if skip:
-            skip = False
-        elif text(element) in LEFT_OUT:
-            skip = True
-        elif isinstance(element, bytes) and len(element) > 12:
-            out.append(b"a time")
-        else:
-            out.append(without_times(element))
-    return out
+    """Of XINFO. Times of delivery have no name."""
+    if isinstance(reply, list):
+        return [without_times(element) for element in without_fields(reply, LEFT_OUT)]
+    return b"a time" if isinstance(reply, bytes) and reply[:1] == b":" and len(reply) > 12 else reply
 
 
 def without_last_but_one(reply):
     """XPENDING's entries: id, consumer, idle time, deliveries."""
     if not isinstance(reply, list):
-        return first_word(reply)
+        return reply
     return [[*entry[1:3], entry[4]] if isinstance(entry, list) and len(entry) == 5 else entry
             for entry in reply]
 
@@ -48,20 +32,12 @@ def without_last_but_one(reply):
 class GroupCommands(Commands):
     """Ids are small numbers, so that most commands name some that exist."""
 
+    NAMES_MIN = 15
+    WAIT_CHANCE = 0.2
+
     def __init__(self, rng):
         super().__init__(rng)
         self.last = {key: 1 for key in KEYS}
-        self.later = []
-
-    def next(self):
-        made = None if self.later else super().next()
-        return self.later.pop() if self.later else made
-
-    def with_consumer(self, keys, group, consumer, words):
-        """Redis 7.0 creates the consumer of a read or a claim only if there is something for it, and later
-        versions always."""
-        self.later = [words, *([b"XGROUP", b"CREATECONSUMER", key, group, consumer] for key in keys)]
-        return words
 
     def group(self):
         return self.rng.choice(GROUPS)
@@ -82,13 +58,13 @@ class GroupCommands(Commands):
     def edge(self):
         return self.rng.choice([b"-", b"+", self.id(), b"(" + self.id()])
 
-    def options(self, *choices):
+    def options(self, *choices, wrong=True):
         """Some of the words, or lists of words."""
         words = []
         for choice in choices:
             if self.rng.random() < 0.25:
                 words += choice if isinstance(choice, list) else [choice]
-        if self.rng.random() < 0.02:
+        if wrong and self.rng.random() < 0.02:
             words.append(self.rng.choice([b"FOO", b"COUNT", b"IDLE", b"LASTID"]))
         return words
 
@@ -113,9 +89,15 @@ class GroupCommands(Commands):
         ids = [self.rng.choice([b">", b">", b">", b"0", self.id()]) for _ in keys]
         group = self.rng.choice([b"g1", b"g2", self.group()])
         consumer = self.consumer()
-        options = self.options([b"COUNT", self.number()], [b"COUNT", b"3"], b"NOACK", [b"BLOCK", b"1"])
-        return self.with_consumer(keys, group, consumer, [b"XREADGROUP", b"GROUP", group, consumer, *options,
-                                                          b"STREAMS", *keys, *ids])
+        options = self.options([b"COUNT", self.number()], [b"COUNT", b"3"], b"NOACK", [b"BLOCK", b"1"],
+                               wrong=False)
+        return [b"XREADGROUP", b"GROUP", group, consumer, *options, b"STREAMS", *keys, *ids]
+
+    def next_wait(self):
+        keys = self.some_keys()
+        return [b"XREADGROUP", b"GROUP", self.one(b"g1", b"g2"), self.consumer(), b"BLOCK", b"0",
+                *self.options([b"COUNT", b"1"], b"NOACK", wrong=False),
+                b"STREAMS", *keys, *[b">"] * len(keys)]
 
     def pending(self):
         words = [b"XPENDING", self.key(), self.group()]
@@ -132,19 +114,20 @@ class GroupCommands(Commands):
                                [b"LASTID", self.id()])
         idle = self.rng.choice([b"x", b"-1"] if self.rng.random() < 0.03 else [b"0", LONG])
         place = [self.key(), self.group(), self.consumer()]
-        return self.with_consumer(place[:1], *place[1:], [b"XCLAIM", *place, idle, *self.ids(), *options])
+        return [b"XCLAIM", *place, idle, *self.ids(), *options]
 
     def auto_claim(self):
         options = self.options([b"COUNT", self.rng.choice([b"1", b"2", b"5", self.number()])], b"JUSTID")
         place = [self.key(), self.group(), self.consumer()]
-        return self.with_consumer(place[:1], *place[1:], [
-            b"XAUTOCLAIM", *place, self.rng.choice([b"0", LONG]), self.rng.choice([b"0", b"-", self.edge()]),
-            *options])
+        return [b"XAUTOCLAIM", *place, self.one(b"0", LONG), self.one(b"0", b"-", self.edge()), *options]
+
+    def contents(self, key):
+        return [[b"XINFO", b"STREAM", key, b"FULL", b"COUNT", b"0"]]
 
     def compared(self, words, reply):
         if words[0] == b"XPENDING":
             return without_last_but_one(reply)
-        return without_times(reply) if words[0] == b"XINFO" else first_word(reply)
+        return without_times(reply) if words[0] == b"XINFO" else reply
 
     MAKERS = (
         (xadd, 20),
@@ -173,25 +156,5 @@ class GroupCommands(Commands):
     )
 
 
-def pending_of(connection):
-    """All that is pending in any group, and how far the groups are."""
-    state = []
-    for key in KEYS:
-        state.append(without_times(connection.command(b"XINFO", b"GROUPS", key)))
-        for group in sorted(set(GROUPS)):
-            state.append(without_last_but_one(connection.command(b"XPENDING", key, group, b"-", b"+", 10000)))
-    return state
-
-
-def test_every_reply_is_that_of_redis(installed_redis, new_cluster):
-    commands, where = seeded(GroupCommands)
-    node = new_cluster(1)[0]
-    with Wire(installed_redis, 10) as redis, Wire(node.port, 10) as torc:
-        def check():
-            assert pending_of(torc) == pending_of(redis), where
-            for key in KEYS:
-                if torc.command(b"TYPE", key) == b"+stream":
-                    check_restored(torc, key, lambda key: [b"XINFO", b"GROUPS", key], without_times)
-
-        compare(commands, redis, torc, COMMANDS, where, check)
-    assert len(commands.names) >= 15, "hardly a command that both refused each time"
+def test_all_that_clients_see_is_as_in_redis(comparison):
+    comparison.run(GroupCommands)

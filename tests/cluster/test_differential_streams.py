@@ -3,16 +3,17 @@ each side would choose its own."""
 
 import random
 
-import pytest
-from differential import KEYS, Commands, Wire, compare, first_word, is_error, seeded
+from differential import KEYS, Commands, Wire, is_error, without_fields
 
-COMMANDS = 5000  # in each protocol
 ODD_IDS = [b"x", b"", b"-", b"5-", b"-5", b"5-x", b"1-2-3", b"18446744073709551616", b"0-0", b"(5"]
 FAR_IDS = [b"18446744073709551615-18446744073709551615", b"18446744073709551615", b"9999999999999-5"]
 COUNTS = [b"0", b"1", b"2", b"10", b"150", b"1000"]
 
 
 class StreamCommands(Commands):
+    NAMES_MIN = 15
+    WAIT_CHANCE = 0.2
+
     def __init__(self, rng):
         super().__init__(rng)
         self.last = 1  # of the ids that were added: a millisecond
@@ -72,8 +73,7 @@ class StreamCommands(Commands):
         return [name, self.key(), *(ends if name == b"XRANGE" else ends[::-1]), *count]
 
     def set_id(self):
-        self.last += 1  # Redis 7.0 also takes one below that of a deleted entry
-        words = [b"XSETID", self.key(), b"%d-7" % self.last]
+        words = [b"XSETID", self.key(), self.one(self.id(), b"%d-7" % self.last)]
         if self.rng.random() < 0.5:
             words += [b"ENTRIESADDED", self.rng.choice([b"100000", self.number()])]
         if self.rng.random() < 0.5:
@@ -90,15 +90,21 @@ class StreamCommands(Commands):
         ids = [self.rng.choice([b"$", self.id(), self.id()]) for _ in keys]
         return words + [b"STREAMS", *keys, *ids]
 
+    def next_wait(self):
+        keys = self.some_keys()
+        ids = [self.one(b"$", b"$", b"$", b"+", self.id(), b"%d" % (self.last + 3)) for _ in keys]
+        return [b"XREAD", *self.one([], [b"COUNT", b"1"]), b"BLOCK", b"0", b"STREAMS", *keys, *ids]
+
+    def contents(self, key):
+        return [[b"XRANGE", key, b"-", b"+"], [b"XINFO", b"STREAM", key, b"FULL"]]
+
     def compared(self, words, reply):
         if is_error(reply) and words[0] == b"XREAD" and len(words) > 6:
-            return is_error(reply)  # of several that are due
-        if is_error(reply) and b"Unbalanced" in reply:
-            return first_word(reply)  # 7.2 says which command it is
+            return "an error"  # of several that are due
+        if is_error(reply):
+            return reply.replace(b"an ID or '$'", b"an ID, '+', or '$'")  # as Redis 8 says
         if words[0] == b"XINFO" and isinstance(reply, list):
-            # How Redis's tree is made is its own affair.
-            at = reply.index((b"$16", b"radix-tree-nodes\r\n"))
-            return reply[:at - 1] + reply[at + 2:]
+            return without_fields(reply, {b"radix-tree-keys", b"radix-tree-nodes"})  # Torc has no such tree
         return reply
 
     MAKERS = (
@@ -122,45 +128,8 @@ class StreamCommands(Commands):
     )
 
 
-def contents(connection):
-    return [(connection.command(b"TYPE", key), connection.command(b"XRANGE", key, b"-", b"+"),
-             StreamCommands.compared(None, [b"XINFO"], connection.command(b"XINFO", b"STREAM", key)))
-            for key in KEYS]
-
-
-def exchange(giver, taker):
-    """What one side dumps the other restores, and has the same."""
-    for key in KEYS:
-        dump = giver.command(b"DUMP", key)
-        if isinstance(dump, tuple):
-            assert taker.command(b"RESTORE", b"{t}copy", 0, dump[1][:-2], b"REPLACE") == b"+OK"
-            for words in ((b"XRANGE", b"-", b"+"), (b"XLEN",)):
-                assert taker.command(words[0], b"{t}copy", *words[1:]) == \
-                    giver.command(words[0], key, *words[1:])
-            if giver.command(b"TYPE", key) == b"+stream":
-                infos = [StreamCommands.compared(None, [b"XINFO"],
-                                                 side.command(b"XINFO", b"STREAM", name, b"FULL"))
-                         for side, name in ((taker, b"{t}copy"), (giver, key))]
-                assert infos[0] == infos[1]
-    taker.command(b"DEL", b"{t}copy")
-
-
-@pytest.mark.parametrize("protocol", [2, 3])
-def test_every_reply_is_that_of_redis(redis_server, new_cluster, protocol):
-    commands, where = seeded(StreamCommands)
-    node = new_cluster(1)[0]
-    with Wire(redis_server, 10) as redis, Wire(node.port, 10) as torc:
-        for connection in (redis, torc):
-            connection.command(b"HELLO", protocol)
-
-        def check():
-            assert contents(torc) == contents(redis), where
-            exchange(torc, redis)
-            exchange(redis, torc)
-            exchange(torc, torc)
-
-        compare(commands, redis, torc, COMMANDS, where, check)
-    assert len(commands.names) >= 15, "hardly a command that both refused each time"
+def test_all_that_clients_see_is_as_in_redis(comparison):
+    comparison.run(StreamCommands)
 
 
 def test_rough_trims_are_those_of_redis(redis_server, new_cluster):

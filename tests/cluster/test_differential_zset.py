@@ -3,11 +3,8 @@ at random, that it is there."""
 
 import random
 
-import pytest
-from differential import (KEYS, Commands, Wire, check_restored, compare, first_word, in_any_order,
-                          is_error, seeded)
+from differential import FOREVER, KEYS, Commands, Wire, is_error
 
-COMMANDS = 5000  # in each protocol
 # All members of these have the score 0: of others Redis leaves open what a range of members is.
 FLAT_KEYS = [b"{t}x", b"{t}y"]
 SET_KEY = b"{t}s"  # holds a plain set, which is combined with the others
@@ -34,25 +31,21 @@ def scores_of(reply):
     return dict(zip(elements[::2], elements[1::2]))
 
 
-def comparable(reply):
-    """Redis 7.0 writes 17 digits where 7.2 writes no more than are needed, integers in a small sorted set in
-    all their digits, and of a zero the sign in a large one: of such scores the number is compared."""
+def without_signed_zeros(reply):
+    """Whether Redis keeps the sign of a zero depends on the encoding that a value has, or once had."""
     if isinstance(reply, list):
-        return [comparable(element) for element in reply]
-    text = reply[1][:-2] if isinstance(reply, tuple) else reply[1:] if reply.startswith(b",") else b""
-    try:
-        score = float(text)
-    except ValueError:
-        return reply  # a member, or no text at all
-    plain = 0 < abs(score) < 1e9 and (score * 16).is_integer()
-    return reply if plain else score
+        return [without_signed_zeros(element) for element in reply]
+    return {b",-0": b",0", (b"$2", b"-0\r\n"): (b"$1", b"0\r\n")}.get(reply, reply)
 
 
 class SortedSetCommands(Commands):
+    KEYS = [*KEYS, *FLAT_KEYS, SET_KEY]
+    NAMES_MIN = 40
+    ENCODINGS = {"listpack", "skiplist"}
+
     def __init__(self, rng):
         super().__init__(rng)
         self.scores = {}  # of the sorted set that was read last
-        self.encodings = set()
 
     def flat_key(self):
         return self.rng.choice(FLAT_KEYS)
@@ -150,15 +143,25 @@ class SortedSetCommands(Commands):
 
     def compared(self, words, reply):
         if is_error(reply):
-            return first_word(reply) if words[0] in (b"ZRANK", b"ZREVRANK") else reply
-        reply = comparable(reply)
+            return reply
+        reply = without_signed_zeros(reply)
         if words[0] == b"ZSCAN" and isinstance(reply, list):
-            return [reply[0], reply[1], in_any_order(reply[2], 2)]
+            # In a large sorted set Redis writes 17 digits here.
+            return reply[1], {member: float(score) for member, score in scores_of(reply[2]).items()}
         if words[0] == b"ZRANDMEMBER":
             return [reply[0], len(reply)] if isinstance(reply, list) else isinstance(reply, tuple)
         if words[0] == b"OBJECT":
             return None  # Redis never makes a large one small
         return reply
+
+    def next_wait(self):
+        keys, timeout = self.some_keys(), self.one(*FOREVER)
+        return self.one([self.one(b"BZPOPMIN", b"BZPOPMAX"), *keys, timeout],
+                        [b"BZMPOP", timeout, b"%d" % len(keys), *keys, self.one(b"MIN", b"max"),
+                         *self.one([], [b"COUNT", self.number()])])
+
+    def contents(self, key):
+        return [[b"ZRANGE", key, b"0", b"-1", b"WITHSCORES"]]
 
     def asked_before(self, words):
         if words[0] == b"ZRANDMEMBER" and len(words) > 1:
@@ -166,9 +169,7 @@ class SortedSetCommands(Commands):
         return None
 
     def checked(self, words, reply):
-        if words[0] == b"OBJECT":
-            self.encodings.add(str(reply))
-        elif words[0] == b"ZRANGE" and words[2:] == [b"0", b"-1", b"WITHSCORES"] and \
+        if words[0] == b"ZRANGE" and words[2:] == [b"0", b"-1", b"WITHSCORES"] and \
                 isinstance(reply, list):
             self.scores = scores_of(reply)
         elif words[0] == b"ZRANDMEMBER" and isinstance(reply, list):
@@ -185,8 +186,8 @@ class SortedSetCommands(Commands):
         (lambda s: [b"ZINCRBY", s.key(), s.score(), s.member()], 6),
         (lambda s: [b"ZSCORE", s.key(), s.member()], 3),
         (lambda s: [b"ZMSCORE", s.key(), *[s.member() for _ in s.several()]], 2),
-        (lambda s: [b"ZRANK", s.key(), s.member()], 4),
-        (lambda s: [b"ZREVRANK", s.key(), s.member()], 3),
+        (lambda s: [b"ZRANK", s.key(), s.member(), *s.some(b"WITHSCORE")], 4),
+        (lambda s: [b"ZREVRANK", s.key(), s.member(), *s.some(b"WITHSCORE")], 3),
         (lambda s: [b"ZCARD", s.key()], 3),
         (lambda s: [b"ZREM", s.key(), *[s.member() for _ in s.several()]], 5),
         (lambda s: [b"ZCOUNT", s.key(), *s.ends(b"BYSCORE")], 4),
@@ -233,29 +234,8 @@ class SortedSetCommands(Commands):
     )
 
 
-def contents(connection):
-    return [(connection.command(b"TYPE", key),
-             comparable(connection.command(b"ZRANGE", key, 0, -1, b"WITHSCORES")))
-            for key in KEYS + FLAT_KEYS]
-
-
-@pytest.mark.parametrize("protocol", [2, 3])
-def test_every_reply_is_that_of_redis(redis_server, new_cluster, protocol):
-    commands, where = seeded(SortedSetCommands)
-    node = new_cluster(1)[0]
-    with Wire(redis_server, 10) as redis, Wire(node.port, 10) as torc:
-        for connection in (redis, torc):
-            connection.command(b"HELLO", protocol)
-
-        def check():
-            assert contents(torc) == contents(redis), where
-            for key in KEYS:
-                check_restored(torc, key, lambda key: [b"ZRANGE", key, 0, -1, b"WITHSCORES"])
-
-        compare(commands, redis, torc, COMMANDS, where, check)
-    assert len(commands.names) >= 40, "hardly a command that both refused each time"
-    assert any("listpack" in name for name in commands.encodings)
-    assert any("skiplist" in name for name in commands.encodings)
+def test_all_that_clients_see_is_as_in_redis(comparison):
+    comparison.run(SortedSetCommands)
 
 
 def test_forms_are_those_of_redis(redis_server, new_cluster):
@@ -285,9 +265,8 @@ def test_clients_are_told_where_keys_are(redis_server, new_cluster):
                       (b"ZINTER", 2, b"a", b"b"), (b"ZRANGESTORE", b"a", b"b", 0, 1)):
             assert torc.command(b"COMMAND", b"GETKEYS", *words) == \
                 redis.command(b"COMMAND", b"GETKEYS", *words)
-        # ZRANK and ZREVRANK take one argument more from 7.2 on.
         for name in sorted({maker(SortedSetCommands(random.Random(1)))[0]
-                            for maker, _ in SortedSetCommands.MAKERS} - {b"ZRANK", b"ZREVRANK"}):
+                            for maker, _ in SortedSetCommands.MAKERS}):
             ours, theirs = (connection.command(b"COMMAND", b"INFO", name)[1] for connection in (torc, redis))
             if name.startswith(b"Z"):
                 assert ours[1:3] == theirs[1:3], name

@@ -30,15 +30,10 @@ def made_values(rng):
             f"set{count}": (("SADD", f"set{count}", *items), ("SMEMBERS", f"set{count}"), set),
             f"hash{count}": (("HSET", f"hash{count}", *fields), ("HGETALL", f"hash{count}"), dict),
             f"zset{count}": (("ZADD", f"zset{count}", *scored),
-                             ("ZRANGE", f"zset{count}", 0, -1, "WITHSCORES"), scored_members),
+                             ("ZRANGE", f"zset{count}", 0, -1, "WITHSCORES"), list),
             f"ints{count}": (("SADD", f"ints{count}", *range(count)), ("SMEMBERS", f"ints{count}"), set),
         }
     return made
-
-
-def scored_members(reply):
-    """Redis 7.0 writes some scores in other words."""
-    return [float(word) if at % 2 else word for at, word in enumerate(reply)]
 
 
 def copy_all(source, target, made):

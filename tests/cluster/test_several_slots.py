@@ -11,18 +11,12 @@ import time
 import pytest
 import redis
 
-from differential import Wire, compare, seeded
+from differential import Wire, seeded
 from recovery import fast_arguments
 from test_blocking import all_waiting, led_by, replied
-from test_differential_hash import HashCommands
-from test_differential_list import ListCommands
-from test_differential_set import SetCommands
-from test_differential_streams import StreamCommands
-from test_differential_zset import SortedSetCommands
 from test_transactions import TransactionCommands, compare_transactions
 from torc_cluster import encode, slot_of, wait_until
 
-COMMANDS = 400
 TRANSACTIONS = 150
 ACCOUNTS = [f"account:{number}" for number in range(8)]
 
@@ -38,29 +32,6 @@ def clear(torc, server):
     assert server.command(b"FLUSHALL") == b"+OK"
     left = [element[1][:-2] for element in torc.command(b"KEYS", b"*{t*")[1:]]
     assert not left or torc.command(b"DEL", *left) == b":%d" % len(left)
-
-
-def without_seconds(commands):
-    """The commands; of a time to live only its sign is compared, for the two servers are asked at different
-    moments."""
-    compared = commands.compared
-
-    def loosely(words, reply):
-        if words[0] == b"TTL" and isinstance(reply, bytes) and reply.startswith(b":"):
-            return reply.startswith(b":-")
-        return compared(words, reply)
-
-    commands.compared = loosely
-    return commands
-
-
-@pytest.mark.parametrize("family", [HashCommands, ListCommands, SetCommands, SortedSetCommands,
-                                    StreamCommands])
-def test_random_commands_beside_redis(cluster, redis_server, family):
-    commands, seed = seeded(family)
-    with Spread(cluster[0].port) as torc, Spread(redis_server) as server:
-        clear(torc, server)
-        compare(without_seconds(commands), server, torc, COMMANDS, seed, lambda: None)
 
 
 def test_random_transactions_beside_redis(cluster, redis_server):

@@ -117,8 +117,7 @@ class TransactionCommands:
         while True:
             family = self.rng.choice(self.families)
             words = family.next()
-            newer = words[0] in (b"ZRANK", b"ZREVRANK") and len(words) > 3  # unknown to Redis 7.0
-            if words[0] not in family.SINGLE and family.asked_before(words) is None and not newer:
+            if family.asked_before(words) is None:
                 return words, family
 
     def touch(self):
