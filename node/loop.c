@@ -575,7 +575,6 @@ static void close_everything(struct worker *worker)
         bus_connection_close(worker->bus_connections);
     }
     links_close(worker->links);
-    pubsub_end_worker(worker);
     remote_changes_destroy(worker->remote_changes);
     worker->remote_changes = NULL;
     for (size_t i = 0; i < NODES_MAX; i++) {
@@ -586,6 +585,7 @@ static void close_everything(struct worker *worker)
     helpers_collect(worker);
     operations_abandon(worker); /* among them are those of the coordinators */
     coordinators_destroy(worker);
+    pubsub_end_worker(worker); /* all of these may have left messages */
     remote_reads_deinit(worker->remote_reads);
     invalidation_discard(worker);
 }
@@ -613,6 +613,7 @@ void worker_destroy(struct worker *worker)
     buf_deinit(&worker->effects);
     buf_deinit(&worker->key_log);
     buf_deinit(&worker->messages);
+    answer_deinit(&worker->new_events);
     answer_deinit(&worker->chunk);
     buf_deinit(&worker->filtered);
     command_stats_deinit(&worker->command_stats);

@@ -24,7 +24,7 @@
 #include "node/os/file_limit.h"
 #include "node/os/net.h"
 #include "node/os/signals.h"
-#include "node/pubsub/publish.h"
+#include "node/pubsub/events.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
 #include "node/requests/admission.h"
@@ -404,7 +404,7 @@ int process_run(struct node *node, int argc, char **argv)
     node->listeners = node_listeners;
     node->filters = node_filters;
     node->coordinate = transaction_coordinate;
-    node->hand_over_messages = publish_hand_over;
+    node->hand_over_events = events_hand_over;
     config_defaults(&node->config);
     enum config_outcome outcome = config_parse(&node->config, argc, argv);
     if (outcome != CONFIG_RUN) {

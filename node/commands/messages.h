@@ -1,7 +1,8 @@
 /*
  * Messages that commands send while they are part of something larger: PUBLISH in a script or a
- * transaction. They are collected in worker->messages, and published when the loop of the worker
- * goes on. What is undone takes its messages back (messages_cut).
+ * transaction. They are collected in worker->messages. What is undone takes its messages back
+ * (messages_cut). The others become part of the answer, and go where the reply goes: the client's
+ * node publishes them, and then replies (pubsub/publish.h).
  */
 #ifndef TORC_NODE_COMMANDS_MESSAGES_H
 #define TORC_NODE_COMMANDS_MESSAGES_H
@@ -29,7 +30,20 @@ static inline void messages_cut(struct buf *messages, size_t size)
 {
     messages->end = messages->start + size;
 }
-/* Moves what came after the first `size` bytes to the end of another list. */
+/* Moves what came after the first `size` bytes to the end of another list. Ends the process if
+ * there was no memory: subscribers would miss messages without knowing it. */
 void messages_move(struct buf *messages, size_t size, struct buf *to);
+
+/* Between nodes, messages travel behind their reply: docs/protocol.md, "Messages". */
+#define LEVEL_MESSAGES_IN_REPLIES 2 /* feature level */
+#define MESSAGES_END 'M'            /* a reply alone ends with a line feed */
+
+void messages_attach(struct buf *reply, struct bytes messages);
+static inline bool messages_are_attached(const struct buf *reply)
+{
+    return buf_size(reply) > 0 && buf_tail(reply)[-1] == MESSAGES_END;
+}
+/* Moves attached messages to the end of a list. Leaves a malformed reply as it is. */
+void messages_detach(struct buf *reply, struct buf *to);
 
 #endif

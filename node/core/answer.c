@@ -56,6 +56,7 @@ void answer_move(struct answer *to, struct answer *from)
 void answer_deinit(struct answer *answer)
 {
     buf_deinit(&answer->bytes);
+    buf_deinit(&answer->messages);
     ack_set_deinit(&answer->acks);
     *answer = (struct answer){0};
 }

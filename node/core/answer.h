@@ -19,6 +19,7 @@ struct worker;
 /* Zeroed = empty. May be moved with answer_move. */
 struct answer {
     struct buf bytes;
+    struct buf messages; /* that the commands have sent: see commands/messages.h */
     struct ack_set acks; /* positions that the replicas must have acknowledged */
     unsigned count; /* replies in it; if they may not be sent, this many errors take their place */
     bool guarded;   /* at least one reply needs the lease */
@@ -49,6 +50,9 @@ static inline void answer_reset(struct answer *answer, size_t kept)
     buf_reset(&answer->bytes, kept);
     if (answer->acks.count != 0) {
         ack_set_deinit(&answer->acks);
+    }
+    if (answer->messages.data != NULL) {
+        buf_deinit(&answer->messages);
     }
     answer->count = 0;
     answer->guarded = false;

@@ -123,8 +123,8 @@ static void *help(void *context)
         headroom_end(self->node, &self->headroom);
         worker_trim_arguments(self);
         struct worker *worker = task->worker;
-        if (TORC_UNLIKELY(buf_size(&self->messages) > 0)) {
-            self->node->hand_over_messages(self, worker);
+        if (TORC_UNLIKELY(buf_size(&self->new_events.messages) > 0)) {
+            self->node->hand_over_events(self, worker);
         }
         mailbox_post(&worker->tasks_done, &task->mail);
         worker_wake(worker);

@@ -94,8 +94,8 @@ struct node {
     /* Executes an operation whose keys are in several slots; operation_returned follows. False:
      * there is no memory. See transactions/coordinator.h. */
     bool (*coordinate)(struct operation *operation);
-    /* Has the worker publish what a helper's commands have sent: see messages.h. */
-    void (*hand_over_messages)(struct worker *helper, struct worker *worker);
+    /* A helper gives its keyspace events to the worker whose task it has run. */
+    void (*hand_over_events)(struct worker *helper, struct worker *worker);
     /* A call has reached config_slow_us. Its slot may be locked. NULL = nobody asks. */
     void (*note_slow_call)(const struct call *call, uint64_t time_us);
     uint64_t started_ms; /* wall clock */

@@ -1,5 +1,6 @@
 #include "node/core/worker.h"
 
+#include "node/commands/messages.h"
 #include "node/os/clock.h"
 
 #include <string.h>
@@ -52,8 +53,20 @@ void worker_begin(struct worker *worker)
     worker->missed_user_changes = atomic_load(&worker->node->missed_user_changes);
     worker->all_events = (struct key_events){
         .classes = atomic_load_explicit(&worker->node->config.event_classes, memory_order_relaxed),
-        .messages = &worker->messages};
+        .messages = &worker->new_events.messages};
     worker->events = worker->all_events.classes != 0 ? &worker->all_events : NULL;
+}
+
+struct messages_mark worker_mark_messages(const struct worker *worker)
+{
+    return (struct messages_mark){buf_size(&worker->messages),
+                                  buf_size(&worker->new_events.messages)};
+}
+
+void worker_cut_messages(struct worker *worker, struct messages_mark mark)
+{
+    messages_cut(&worker->messages, mark.messages);
+    messages_cut(&worker->new_events.messages, mark.events);
 }
 
 void worker_trim_arguments(struct worker *worker)

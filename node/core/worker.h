@@ -124,15 +124,17 @@ struct worker {
                                        above are in use */
     const struct key_events *events; /* NULL: nobody wants any; set by worker_begin */
     struct key_events all_events;
-    struct buf messages;         /* that its commands have sent: see messages.h */
-    struct buf effects;          /* of the command that is being executed */
-    struct buf key_log;          /* the same */
-    bool serves_waiters;         /* it is serving blocked commands of a slot: see blocking.c */
-    struct answer chunk;         /* replies of the batch under way */
-    struct buf filtered;         /* answers of session filters, before they join the others */
-    struct answer *local_answer; /* of the execute_local that is running, */
-    uint16_t local_database;     /* and what its client has selected */
-    struct operation *late;      /* its reply comes later, from another thread; NULL = it came */
+    struct answer new_events;     /* its messages: the events of this round; see pubsub/events.h */
+    struct buf messages;          /* of the command that is being executed: see messages.h */
+    struct operation *publishers; /* whose messages are due, in order: see replies.h */
+    struct buf effects;           /* of the command that is being executed */
+    struct buf key_log;           /* the same */
+    bool serves_waiters;          /* it is serving blocked commands of a slot: see blocking.c */
+    struct answer chunk;          /* replies of the batch under way */
+    struct buf filtered;          /* answers of session filters, before they join the others */
+    struct answer *local_answer;  /* of the execute_local that is running, */
+    uint16_t local_database;      /* and what its client has selected */
+    struct operation *late;       /* its reply comes later, from another thread; NULL = it came */
     struct coordinators *coordinators; /* of transactions over several slots */
     struct store *scratch;             /* where it brings values together; NULL until needed */
     struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
@@ -220,6 +222,14 @@ void workers_look_again(struct node *node);
 
 /* This worker. Counts error replies; `error` as in command_stats_error. */
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count);
+
+/* How many messages and events there were before something that may be undone. */
+struct messages_mark {
+    size_t messages, events; /* bytes */
+};
+struct messages_mark worker_mark_messages(const struct worker *worker);
+/* It was undone. */
+void worker_cut_messages(struct worker *worker, struct messages_mark mark);
 
 /* This worker. Call it before executing anything: it reads the clock, the lease and the term. */
 void worker_begin(struct worker *worker);

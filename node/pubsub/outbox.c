@@ -5,7 +5,6 @@
 #include "node/core/peers.h"
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
-#include "node/requests/operation.h"
 #include "node/resp/reply.h"
 #include "node/resp/request_text.h"
 
@@ -50,18 +49,12 @@ static void stop_without_memory(const struct worker *worker)
 
 static void answer_one(struct publishing *publishing, size_t count)
 {
-    publishing->count += count;
-    if (--publishing->missing > 0) {
-        return;
+    if (publishing != NULL) {
+        publishing->count += count;
+        if (--publishing->missing == 0) {
+            publishing->done(publishing);
+        }
     }
-    struct operation *operation = publishing->operation;
-    if (operation != NULL) {
-        struct reply_writer writer = {.out = &operation->answer.bytes,
-                                      .protocol = operation->protocol};
-        reply_integer(&writer, (int64_t)publishing->count);
-        operation_finish(operation);
-    }
-    free(publishing);
 }
 
 /* Reads the next number of an array of integers; 0 if there is none. */
@@ -264,29 +257,22 @@ static size_t next_listener(const struct worker *worker, const struct channel_pl
     return index;
 }
 
-struct publishing *outbox_send(struct worker *worker, const struct message *message,
-                               size_t count_here)
+void outbox_send(struct worker *worker, const struct message *message,
+                 struct publishing *publishing)
 {
     const size_t count = atomic_load_explicit(&worker->node->peers->count, memory_order_acquire);
     struct channel_places places;
-    struct publishing *publishing = NULL;
     if (count == 0) {
-        return NULL;
+        return;
     }
     channel_places_find(&places, message->kind, message->channel);
     for (size_t i = next_listener(worker, &places, 0); i < count;
          i = next_listener(worker, &places, i + 1)) {
-        if (publishing == NULL) {
-            publishing = malloc(sizeof(*publishing));
-            if (publishing == NULL) {
-                stop_without_memory(worker);
-            }
-            *publishing = (struct publishing){.count = count_here};
+        if (publishing != NULL) {
+            publishing->missing++;
         }
-        publishing->missing++;
         add(outbox_of(worker, (uint16_t)i), message, publishing);
     }
-    return publishing;
 }
 
 size_t outbox_reaches(const struct worker *worker, const struct message *message)

@@ -17,21 +17,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct operation;
 struct worker;
 
-/* Somebody who waits for the number of receivers. */
+/* Somebody who waits until messages have arrived. */
 struct publishing {
-    struct operation *operation; /* of the client; NULL = it wants no answer */
-    size_t count;                /* receivers that are known */
-    unsigned missing;            /* nodes that have not answered yet */
+    void (*done)(struct publishing *publishing); /* when `missing` has become 0 */
+    size_t count;                                /* receivers that are known */
+    size_t missing;                              /* answers of nodes, one for each message */
 };
 
-/* Sends the message to every other node that may have a listener. NULL: there is none. Otherwise
- * the caller sets the operation, which is finished once these nodes have answered; `count_here` is
- * added to their numbers. */
-struct publishing *outbox_send(struct worker *worker, const struct message *message,
-                               size_t count_here);
+/* Sends the message to every other node that may have a listener, and counts these as missing.
+ * `publishing`: NULL = nobody waits. */
+void outbox_send(struct worker *worker, const struct message *message,
+                 struct publishing *publishing);
 /* How many nodes it would go to. */
 size_t outbox_reaches(const struct worker *worker, const struct message *message);
 /* Before the loop sleeps: sends what was added. */

@@ -1,158 +1,118 @@
 #include "node/pubsub/publish.h"
 
 #include "base/limits.h"
+#include "base/list.h"
 #include "node/commands/call.h"
+#include "node/commands/command.h"
 #include "node/commands/handlers.h"
-#include "node/os/clock.h"
 #include "node/pubsub/outbox.h"
 #include "node/pubsub/pubsub.h"
-#include "node/requests/asker.h"
+#include "node/requests/connection.h"
 #include "node/requests/late_reply.h"
 #include "node/requests/operation.h"
+#include "node/requests/operation_finish.h"
+#include "node/requests/replies.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>
-#include <string.h>
 
-#define HELD_LIMIT_MS 5000 /* for messages of scripts and transactions */
-
-/* A message that waits. */
-struct held_message {
-    struct held_message *next;
-    struct operation *operation; /* of the client; NULL = it wants no answer */
-    uint64_t deadline_ms;        /* monotonic */
-    struct message message;
-    char bytes[];
+/* An operation whose messages are under way. */
+struct publisher {
+    struct publishing publishing; /* must be first */
+    struct operation *operation;
 };
 
-/* True if this node knows of everybody who listens. */
-static bool may_publish(const struct worker *worker)
+bool publish_is_possible(const struct worker *worker)
 {
     return worker->has_lease && hearer_is_ready(worker->node->pubsub->hearer, worker->term);
 }
 
-/* ---- messages that wait ---- */
-
-/* NULL without memory. */
-static struct held_message *hold(struct worker *worker, const struct message *message)
+void publish_message(struct worker *worker, const struct message *message,
+                     struct publishing *publishing)
 {
-    const struct bytes channel = message->channel, payload = message->payload;
-    struct held_message *held = malloc(sizeof(*held) + channel.size + payload.size);
-    if (held == NULL) {
-        return NULL;
+    const size_t count = deliver_here(worker, message);
+    if (publishing != NULL) {
+        publishing->count += count;
     }
-    memcpy(held->bytes, channel.data, channel.size);
-    memcpy(held->bytes + channel.size, payload.data, payload.size);
-    held->next = NULL;
-    held->operation = NULL;
-    held->message = (struct message){.kind = message->kind,
-                                     .channel = {held->bytes, channel.size},
-                                     .payload = {held->bytes + channel.size, payload.size}};
-    struct pubsub_worker *own = pubsub_worker_of(worker);
-    if (own->held == NULL) {
-        own->held = held;
-    } else {
-        own->last_held->next = held;
-    }
-    own->last_held = held;
-    return held;
+    outbox_send(worker, message, publishing);
 }
 
-/* Publishes a message that was held. */
-static void release(struct worker *worker, const struct held_message *held)
+/* ---- replies that wait for their messages ---- */
+
+/* True for PUBLISH itself, whose reply is the number of receivers. */
+static bool counts_receivers(const struct operation *operation)
 {
-    struct operation *operation = held->operation;
-    const size_t count = deliver_here(worker, &held->message);
-    struct publishing *publishing = outbox_send(worker, &held->message, count);
-    if (publishing != NULL) {
-        publishing->operation = operation;
-    } else if (operation != NULL) {
+    return operation->command != NULL && operation->command->group == GROUP_PUBSUB;
+}
+
+/* The subscribers' nodes have all of its messages. */
+static struct operation *end_publishing(struct publishing *publishing)
+{
+    struct operation *operation = ((struct publisher *)publishing)->operation;
+    if (counts_receivers(operation)) {
         struct reply_writer writer = {.out = &operation->answer.bytes,
                                       .protocol = operation->protocol};
-        reply_integer(&writer, (int64_t)count);
-        operation_finish(operation);
+        reply_integer(&writer, (int64_t)publishing->count);
     }
+    free(publishing);
+    operation->publishing = false;
+    return operation;
 }
 
-void publish_held(struct worker *worker, uint64_t now_ms)
+static void on_published(struct publishing *publishing)
 {
-    struct pubsub_worker *own = pubsub_worker_of(worker);
-    while (own->held != NULL) {
-        struct held_message *held = own->held;
-        const bool may = may_publish(worker);
-        if (!may && now_ms < held->deadline_ms) {
-            return;
-        }
-        own->held = held->next;
-        if (may) {
-            release(worker, held);
-        } else if (held->operation != NULL) {
-            operation_fail(held->operation, "CLUSTERDOWN this node has lost contact with the "
-                                            "others: the message was not published");
-        }
-        free(held);
-    }
+    operation_deliver(end_publishing(publishing));
 }
 
-bool publish_holds(const struct worker *worker)
+static struct publishing *begin_publishing(struct operation *operation)
 {
-    return pubsub_worker_of(worker)->held != NULL;
-}
-
-/* ---- messages of scripts and transactions ---- */
-
-static void publish_one(struct worker *worker, const struct message *message)
-{
-    if (may_publish(worker) && !publish_holds(worker)) {
-        (void)outbox_send(worker, message, deliver_here(worker, message));
-        return;
-    }
-    struct held_message *held = hold(worker, message);
-    if (held == NULL) {
-        log_error(&worker->node->log, "out of memory for messages: stopping");
+    struct publisher *publisher = malloc(sizeof(*publisher));
+    if (publisher == NULL) {
+        log_error(&operation->worker->node->log, "out of memory for messages: stopping");
         abort();
     }
-    held->deadline_ms = clock_monotonic_ms() + HELD_LIMIT_MS;
+    *publisher = (struct publisher){.publishing = {.done = on_published}, .operation = operation};
+    operation->publishing = true;
+    return &publisher->publishing;
 }
 
-void publish_messages(struct worker *worker)
+static void publish_for(struct operation *operation)
 {
-    struct buf messages = worker->messages;
+    struct publishing *publishing = begin_publishing(operation);
     struct message message;
     struct reader reader;
-    worker->messages = (struct buf){0};
-    reader_init(&reader, buf_bytes(&messages));
+    reader_init(&reader, buf_bytes(&operation->answer.messages));
     while (message_next(&reader, &message)) {
-        publish_one(worker, &message);
+        publish_message(operation->worker, &message, publishing);
     }
-    buf_deinit(&messages);
-}
-
-struct handed_over {
-    struct pubsub_mail base; /* must be first */
-    struct buf messages;
-};
-
-static void open_handed_over(struct worker *worker, struct pubsub_mail *mail)
-{
-    struct handed_over *handed = (struct handed_over *)mail;
-    messages_move(&handed->messages, 0, &worker->messages);
-    buf_deinit(&handed->messages);
-    free(handed);
-}
-
-void publish_hand_over(struct worker *helper, struct worker *worker)
-{
-    struct handed_over *handed = malloc(sizeof(*handed));
-    if (handed == NULL) {
-        log_error(&worker->node->log, "out of memory for messages: stopping");
-        abort();
+    buf_deinit(&operation->answer.messages);
+    if (publishing->missing == 0) {
+        on_published(publishing);
     }
-    *handed =
-        (struct handed_over){.base = {.open = open_handed_over}, .messages = helper->messages};
-    helper->messages = (struct buf){0};
-    mailbox_post(&pubsub_worker_of(worker)->mail, &handed->base.mail);
 }
+
+static void give_up(struct operation *operation)
+{
+    operation->publishing = false;
+    operation_fail(operation,
+                   counts_receivers(operation)
+                       ? "CLUSTERDOWN this node has lost contact with the others: the message was "
+                         "not published"
+                       : "UNCERTAIN this node has lost contact with the others: the commands were "
+                         "executed, but their messages were not published");
+}
+
+void publish_waiting(struct worker *worker, uint64_t now_ms)
+{
+    const bool possible = publish_is_possible(worker);
+    while (worker->publishers != NULL && (possible || now_ms >= worker->publishers->deadline_ms)) {
+        struct operation *operation = worker->publishers;
+        LIST_REMOVE(worker->publishers, operation, wait_next, wait_previous);
+        possible ? publish_for(operation) : give_up(operation);
+    }
+}
+
+/* ---- commands ---- */
 
 /* How many subscriptions there are, as far as this node knows: other nodes count as one each. */
 static size_t count_roughly(const struct worker *worker, const struct message *message)
@@ -162,24 +122,6 @@ static size_t count_roughly(const struct worker *worker, const struct message *m
                   &audience);
     buf_deinit(&audience.own);
     return audience.count + outbox_reaches(worker, message);
-}
-
-/* ---- commands ---- */
-
-/* Publishes it later. */
-static void begin_holding(struct call *call, const struct message *message)
-{
-    struct held_message *held = hold(call->worker, message);
-    if (held == NULL) {
-        call_reply_no_memory(call);
-        return;
-    }
-    held->operation = late_operation_begin(call);
-    if (held->operation == NULL) {
-        call_reply_no_memory(call); /* it is published all the same */
-        return;
-    }
-    held->deadline_ms = held->operation->deadline_ms;
 }
 
 /* Replies with an error if nobody could get the message. */
@@ -209,22 +151,34 @@ static void publish(struct call *call, enum listen_kind kind)
     }
     const struct message message = {
         .kind = kind, .channel = call->argv[1], .payload = call->argv[2]};
-    if (call->inner) {
+    if (call->inner || call->session->access == ACCESS_BUS) {
         message_write(&worker->messages, &message);
         reply_integer(call->reply, (int64_t)count_roughly(worker, &message));
         return;
     }
-    if (publish_holds(worker) || !may_publish(worker)) {
-        begin_holding(call, &message);
+    const struct connection *connection =
+        (const void *)((const char *)call->session - offsetof(struct connection, session));
+    const bool at_once = publish_is_possible(worker) && replies_may_publish(connection);
+    if (at_once && outbox_reaches(worker, &message) == 0) {
+        reply_integer(call->reply, (int64_t)deliver_here(worker, &message));
         return;
     }
-    const size_t count = deliver_here(worker, &message);
-    struct publishing *publishing = outbox_send(worker, &message, count);
-    if (publishing != NULL) {
-        publishing->operation = late_operation_begin(call);
+    struct operation *operation = late_operation_begin(call);
+    if (operation == NULL) {
+        call_reply_no_memory(call);
+        return;
     }
-    if (publishing == NULL || publishing->operation == NULL) {
-        reply_integer(call->reply, (int64_t)count);
+    operation->command = call->command;
+    operation->done = true;
+    if (!at_once) {
+        message_write(&worker->messages, &message);
+        messages_move(&worker->messages, 0, &operation->answer.messages);
+        return;
+    }
+    struct publishing *publishing = begin_publishing(operation);
+    publish_message(worker, &message, publishing);
+    if (publishing->missing == 0) { /* the last subscriber has just left */
+        (void)end_publishing(publishing);
     }
 }
 

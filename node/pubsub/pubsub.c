@@ -3,12 +3,14 @@
 #include "base/error.h"
 #include "node/os/clock.h"
 #include "node/pubsub/delivery.h"
+#include "node/pubsub/events.h"
 #include "node/pubsub/inbox.h"
 #include "node/pubsub/listening.h"
 #include "node/pubsub/outbox.h"
 #include "node/pubsub/publish.h"
 #include "node/requests/connection.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 int pubsub_create(struct node *node)
@@ -60,10 +62,16 @@ static void open_mail(struct worker *worker)
     }
 }
 
+static bool has_unpublished(const struct worker *worker)
+{
+    return worker->publishers != NULL || events_wait(worker);
+}
+
 bool pubsub_has_work(const struct worker *worker)
 {
     const struct pubsub_worker *own = pubsub_worker_of(worker);
-    return !mailbox_is_empty(&own->mail) ||
+    return !mailbox_is_empty(&own->mail) || buf_size(&worker->new_events.messages) > 0 ||
+           (worker->publishers != NULL && publish_is_possible(worker)) ||
            (worker->index == 0 &&
             atomic_load_explicit(&worker->node->pubsub->is_due, memory_order_relaxed));
 }
@@ -74,8 +82,11 @@ void pubsub_step(struct worker *worker)
     if (!mailbox_is_empty(&pubsub_worker_of(worker)->mail)) {
         open_mail(worker);
     }
-    if (buf_size(&worker->messages) > 0) {
-        publish_messages(worker);
+    assert(buf_size(&worker->messages) == 0); /* they have become part of answers */
+    if (has_unpublished(worker)) {
+        worker_begin(worker);
+        events_publish(worker, clock_monotonic_ms());
+        publish_waiting(worker, clock_monotonic_ms());
     }
     if (pubsub_worker_of(worker)->outboxes != NULL) {
         outboxes_step(worker, clock_monotonic_ms());
@@ -125,9 +136,6 @@ void pubsub_follow_view(struct worker *worker)
 
 void pubsub_tick(struct worker *worker, uint64_t now_ms)
 {
-    if (publish_holds(worker)) {
-        publish_held(worker, now_ms);
-    }
     if (worker->index == 0) {
         listening_tick(worker, now_ms);
     }
@@ -135,7 +143,7 @@ void pubsub_tick(struct worker *worker, uint64_t now_ms)
 
 bool pubsub_waits(const struct worker *worker)
 {
-    return publish_holds(worker) || outboxes_wait(worker);
+    return has_unpublished(worker) || outboxes_wait(worker);
 }
 
 void pubsub_end_worker(struct worker *worker)
@@ -145,7 +153,8 @@ void pubsub_end_worker(struct worker *worker)
     }
     struct pubsub_worker *own = pubsub_worker_of(worker);
     open_mail(worker);
-    publish_held(worker, UINT64_MAX);
+    events_drop(worker);
+    publish_waiting(worker, UINT64_MAX);
     outboxes_destroy(worker);
     buf_deinit(&own->audience.own);
     buf_deinit(&own->texts[0]);

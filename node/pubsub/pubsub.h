@@ -22,7 +22,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct held_message;
+struct event_batch;
 struct listening;
 struct outboxes;
 struct received;
@@ -47,12 +47,12 @@ struct pubsub {
 
 /* Of one worker. */
 struct pubsub_worker {
-    struct mailbox mail;                   /* for its clients: see delivery.h */
-    struct outboxes *outboxes;             /* to other nodes; NULL until needed */
-    struct audience audience;              /* of the message that is being delivered */
-    struct buf texts[2];                   /* the same, in RESP2 and RESP3 */
-    struct held_message *held, *last_held; /* published while the node could not: see publish.h */
-    uint64_t term; /* in which its clients have subscribed: see pubsub_follow_view */
+    struct mailbox mail;        /* for its clients: see delivery.h */
+    struct outboxes *outboxes;  /* to other nodes; NULL until needed */
+    struct audience audience;   /* of the message that is being delivered */
+    struct buf texts[2];        /* the same, in RESP2 and RESP3 */
+    struct event_batch *events; /* that wait, oldest first: see events.h */
+    uint64_t term;              /* in which its clients have subscribed: see pubsub_follow_view */
 };
 
 int pubsub_create(struct node *node) TORC_MUST_USE; /* 0 or TORC_ENOMEM */

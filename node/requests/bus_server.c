@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "node/bus/parts.h"
+#include "node/commands/messages.h"
 #include "node/core/filter.h"
 #include "node/core/listener.h"
 #include "node/core/long_hold.h"
@@ -21,6 +22,7 @@
 #include "node/requests/long_command.h"
 #include "node/requests/operation.h"
 #include "node/requests/peer_intake.h"
+#include "node/requests/replies.h"
 #include "ring/slot.h"
 
 #include <stdlib.h>
@@ -96,6 +98,20 @@ void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status s
                           .payload = reply};
     frame_encode(&bus->out, &frame);
     transport_want_send(&bus->transport);
+}
+
+/* The answer may leave. Its messages go with it, to the client's node. Nodes of level 1 expect that
+ * they are published here. */
+static inline void pass_messages_on(struct worker *worker, struct answer *answer)
+{
+    if (TORC_LIKELY(buf_size(&answer->messages) == 0)) {
+        return;
+    }
+    if (node_feature_level(worker->node) >= LEVEL_MESSAGES_IN_REPLIES) {
+        messages_attach(&answer->bytes, buf_bytes(&answer->messages));
+    } else {
+        replies_publish_unasked(worker, &answer->messages);
+    }
 }
 
 /* Takes a large reply over instead of copying it. A patient one leaves with the next response, or
@@ -177,6 +193,7 @@ static void destroy(struct operation *operation)
 
 static void deliver(struct operation *operation)
 {
+    pass_messages_on(operation->worker, &operation->answer);
     if (operation->bus != NULL) {
         const bool with_reads = TORC_UNLIKELY(operation->reads.complete) && !operation->uncertain &&
                                 node_feature_level(operation->worker->node) >= LEVEL_READ_KEYS &&
@@ -411,6 +428,7 @@ static void answer_request(struct bus_connection *bus, const struct frame *frame
 {
     struct answer *answer = execution->answer;
     if (executed && answer_state(answer, bus->worker, false) == ACKS_DONE) {
+        pass_messages_on(bus->worker, answer);
         respond(bus, frame->id, execution->tracked ? RESPONSE_NOTED : RESPONSE_DONE, answer);
     } else {
         hold_request(bus, frame, execution, executed ? answer : NULL);

@@ -9,6 +9,7 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/requests/admission.h"
+#include "node/requests/asker.h"
 #include "node/requests/blocking.h"
 #include "node/requests/client_batch.h"
 #include "node/requests/client_index.h"
@@ -73,7 +74,7 @@ static void forget_operations(struct connection *connection)
         struct operation *next = operation->next;
         operation->connection = NULL; /* it is freed when it finishes */
         if (operation->done) {
-            operation_destroy(operation);
+            client_asker.deliver(operation); /* its messages still leave */
         } else if (operation->blocked != NULL) {
             blocking_abandon(operation);
         }

@@ -32,6 +32,7 @@ struct connection {
     size_t withheld; /* `out` is not sent while it has only so many bytes: see replies_withhold */
     struct bytes large_request; /* in `in`: the one being executed, if it is large; size 0 = none */
     struct operation *first, *last; /* replies that are awaited, in order */
+    struct operation *unfinished;   /* the first of them that is not complete; NULL = none */
     struct operation *blocked;      /* the last of them, if it is a blocking command that waits */
     struct operation *awaited;      /* nothing is begun before its end; NULL = none */
     size_t pending_count;

@@ -1,6 +1,7 @@
 #include "node/requests/execute.h"
 
 #include "base/error.h"
+#include "node/commands/messages.h"
 #include "node/core/listener.h"
 #include "node/core/peers.h"
 #include "node/core/session.h"
@@ -105,6 +106,15 @@ static inline void call_handler(struct worker *worker, struct call *call)
         call_and_time(worker, call);
     } else {
         call->command->handler(call);
+    }
+}
+
+/* What the command has published becomes part of its answer. */
+static inline void take_messages(struct worker *worker, const struct execution *execution)
+{
+    if (TORC_UNLIKELY(buf_size(&worker->messages) > 0 || worker->messages.failed)) {
+        messages_move(&worker->messages, 0, &execution->answer->messages);
+        buf_reset(&worker->messages, WORKER_BUFFER_KEPT);
     }
 }
 
@@ -371,6 +381,7 @@ static enum executed read_replica(struct worker *worker, struct slot *slot,
         drop_reply(execution, before);
         return EXECUTE_BY_HELPER;
     }
+    take_messages(worker, execution);
     count_call(worker, &call, before);
     return EXECUTED;
 }
@@ -544,6 +555,7 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
         slot_unlock(slot);
         return executed;
     }
+    take_messages(worker, execution);
     if (by_helper && call.changes > 0) {
         protect_large_value(&call);
     }
@@ -698,6 +710,7 @@ enum executed execute_local(struct worker *worker, const struct execution *execu
         drop_reply(execution, before);
         return EXECUTE_BY_HELPER;
     }
+    take_messages(worker, execution);
     count_call(worker, &call, before);
     return EXECUTED;
 }

@@ -5,6 +5,7 @@
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
 #include "node/requests/operation.h"
+#include "node/requests/operation_finish.h"
 #include "node/requests/replies.h"
 
 #include <stddef.h>
@@ -48,6 +49,9 @@ void late_reply_push(struct connection *connection)
         connection->session.halted = true;
     }
     replies_push(connection, operation);
+    if (operation->done) {
+        operation_deliver(operation); /* PUBLISH, which waits only for its message */
+    }
 }
 
 void late_reply_give(struct late_reply *late)

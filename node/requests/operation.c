@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "node/bus/links.h"
+#include "node/commands/messages.h"
 #include "node/core/listener.h"
 #include "node/core/long_hold.h"
 #include "node/core/peers.h"
@@ -290,6 +291,9 @@ static inline void take_response(struct operation *operation, const struct frame
         read_keys_decode(&operation->answer.bytes, &operation->reads) != TORC_OK) {
         operation_fail(operation, "UNCERTAIN the response of another node is malformed");
         return;
+    }
+    if (TORC_UNLIKELY(messages_are_attached(&operation->answer.bytes))) {
+        messages_detach(&operation->answer.bytes, &operation->answer.messages);
     }
     if (TORC_UNLIKELY(operation->tracked)) {
         settle_read(operation, status == RESPONSE_NOTED);

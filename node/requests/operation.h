@@ -53,6 +53,7 @@ struct operation {
     struct answer answer;
     struct buf following; /* asked by a client: output that waits only for its turn behind this */
     bool done;            /* the reply is complete and may be delivered */
+    bool publishing;      /* but waits until its messages have arrived: see replies.h */
     bool paused;          /* CLIENT PAUSE WRITE holds it, and so its client */
     bool late;            /* WAIT: at the deadline it is answered with 0 instead of an error */
     bool blocks;          /* the client's next requests wait for it: see late_reply.h */

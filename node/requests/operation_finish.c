@@ -26,6 +26,7 @@ static void waiting_remove(struct operation *operation)
 static void replace_reply_by_error(struct operation *operation, const char *error)
 {
     buf_reset(&operation->answer.bytes, 0);
+    buf_deinit(&operation->answer.messages); /* what has sent them may not have taken effect */
     for (unsigned i = 0; i < operation->answer.count; i++) {
         buf_append_format(&operation->answer.bytes, "-%s\r\n", error);
     }

@@ -1,12 +1,16 @@
 #include "node/requests/replies.h"
 
 #include "base/list.h"
+#include "node/commands/messages.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
 #include "node/requests/operation.h"
+#include "node/requests/operation_finish.h"
 #include "node/requests/operation_pool.h"
+
+#include <stdlib.h>
 
 #define TOLD_IN_TURN 32          /* clients that get messages in one round of the loop */
 #define WITHHELD_MAX 1024        /* bytes; they share a packet with the next reply */
@@ -14,19 +18,43 @@
 
 /* ---- clients as askers ---- */
 
+/* The reply is complete, and so are all before it. True: it waits for its messages. */
+static bool await_messages(struct operation *operation)
+{
+    struct worker *worker = operation->worker;
+    if (TORC_UNLIKELY(buf_size(&operation->answer.messages) > 0) && !operation->publishing) {
+        operation->publishing = true;
+        operation->asker = &client_asker;
+        operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
+        LIST_APPEND(worker->publishers, operation, wait_next, wait_previous);
+    }
+    return operation->publishing;
+}
+
 static void deliver(struct operation *operation)
 {
     if (TORC_UNLIKELY(operation->silent)) {
         buf_reset(&operation->answer.bytes, 0);
     }
-    if (operation->connection == NULL) {
-        operation_destroy(operation);
-    } else {
+    if (operation->connection != NULL) {
         replies_advance(operation->connection);
+    } else if (!await_messages(operation)) {
+        operation_destroy(operation);
     }
 }
 
 const struct asker client_asker = {.deliver = deliver, .session = asker_session};
+
+void replies_publish_unasked(struct worker *worker, struct buf *messages)
+{
+    struct operation *operation = operation_create(worker, &client_asker);
+    if (operation == NULL) {
+        log_error(&worker->node->log, "out of memory for messages: stopping");
+        abort();
+    }
+    messages_move(messages, 0, &operation->answer.messages);
+    operation_finish(operation);
+}
 
 /* ---- the queue ---- */
 
@@ -39,6 +67,9 @@ static void append_operation(struct connection *connection, struct operation *op
         connection->first = operation;
     }
     connection->last = operation;
+    if (connection->unfinished == NULL) {
+        connection->unfinished = operation;
+    }
     connection->pending_count++;
 }
 
@@ -68,17 +99,18 @@ void replies_seal(struct connection *connection)
 {
     struct worker *worker = connection->worker;
     struct answer *chunk = &worker->chunk;
-    if (buf_size(&chunk->bytes) == 0) {
+    const bool publishes = buf_size(&chunk->messages) > 0;
+    if (buf_size(&chunk->bytes) == 0 && !publishes) {
         answer_reset(chunk, SIZE_MAX); /* for instance if the client wants no replies */
         return;
     }
     struct operation *last = connection->last;
-    if (last == NULL && answer_state(chunk, worker, false) == ACKS_DONE) {
+    if (last == NULL && !publishes && answer_state(chunk, worker, false) == ACKS_DONE) {
         take_chunk(connection);
         return;
     }
     /* Short replies between forwarded ones need no operation. Longer ones must count as pending. */
-    if (last != NULL &&
+    if (last != NULL && !publishes &&
         buf_size(&last->following) + buf_size(&chunk->bytes) <= OPERATION_BUFFER_KEPT &&
         answer_state(chunk, worker, false) == ACKS_DONE) {
         append_output(&last->following, &chunk->bytes);
@@ -122,6 +154,13 @@ void replies_push(struct connection *connection, struct operation *operation)
     connection->worker->chunk.count--;
     replies_seal(connection);
     append_operation(connection, operation);
+}
+
+bool replies_may_publish(const struct connection *connection)
+{
+    const struct worker *worker = connection->worker;
+    return connection->unfinished == NULL && buf_size(&worker->chunk.messages) == 0 &&
+           worker->publishers == NULL;
 }
 
 /* The last awaited reply, not counting that of a blocked command. NULL if there is none. */
@@ -183,7 +222,11 @@ void replies_flush_told(struct worker *worker)
 void replies_advance(struct connection *connection)
 {
     struct buf *out = &connection->out;
-    while (connection->first != NULL && connection->first->done) {
+    while (connection->unfinished != NULL && connection->unfinished->done) {
+        (void)await_messages(connection->unfinished);
+        connection->unfinished = connection->unfinished->next;
+    }
+    while (connection->first != connection->unfinished && !connection->first->publishing) {
         struct operation *operation = connection->first;
         struct buf *reply = &operation->answer.bytes;
         connection->first = operation->next;

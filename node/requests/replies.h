@@ -1,13 +1,18 @@
 /*
  * Keeps the replies to one client in the order of its requests. Replies that a batch can give at
  * once are collected in the worker's chunk. A reply that must wait is an operation in the
- * connection's queue, and everything after it waits there too. One thread: the connection's worker.
+ * connection's queue, and everything after it waits there too.
+ *
+ * A client's messages leave in the same order. When a reply and all before it are complete, its
+ * operation joins worker->publishers (pubsub/publish.h). The reply leaves once the subscribers'
+ * nodes have the messages. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_REPLIES_H
 #define TORC_NODE_REQUESTS_REPLIES_H
 
 #include "base/buf.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -27,6 +32,10 @@ void replies_seal_late(struct connection *connection, uint64_t wait_ms);
 void replies_withhold(struct connection *connection);
 /* Seals the chunk, then queues an operation whose reply comes next. */
 void replies_push(struct connection *connection, struct operation *operation);
+/* True if a message of the request under way would overtake none, if it were published now. */
+bool replies_may_publish(const struct connection *connection);
+/* Takes the messages, and has them published although no client of this node waits for that. */
+void replies_publish_unasked(struct worker *worker, struct buf *messages);
 /* Moves completed replies to the output, up to the first one that is missing. */
 void replies_advance(struct connection *connection);
 /* Sends a message that is not a reply. It goes behind the replies to all commands executed so far,

@@ -4,7 +4,6 @@
 #include "base/limits.h"
 #include "node/access/script_access.h"
 #include "node/commands/command.h"
-#include "node/commands/messages.h"
 #include "node/core/replay.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -613,15 +612,15 @@ static enum script_result run_as(const struct script_access *access, struct call
     if (!briefly) {
         execution.first = execution.last = measure(&execution);
     }
-    const size_t messages = buf_size(&call->worker->messages);
+    const struct messages_mark messages = worker_mark_messages(call->worker);
     const enum engine_result result =
         engine_run(own->engine, execution.script, &arguments, &host, call->reply);
     if (result != ENGINE_REPLIED) {
         outcome = end_unfinished(&execution, result);
         *key = buf_bytes(&own->wanted);
-        if ((outcome != SCRIPT_REPLIED || call->worker->headroom.refused) &&
+        if ((outcome != SCRIPT_REPLIED || execution.stopping || call->worker->headroom.refused) &&
             call->worker->replay == NULL) {
-            messages_cut(&call->worker->messages, messages); /* it was undone */
+            worker_cut_messages(call->worker, messages); /* it was undone */
         }
     }
     if (engine_memory(own->engine) > LIBRARIES_MEMORY_MAX) {

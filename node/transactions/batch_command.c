@@ -1,7 +1,6 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/commands/messages.h"
 #include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/requests/inner_command.h"
@@ -91,7 +90,7 @@ static bool run_all(struct call *call, struct batch_reader *reader, bool may_def
 static void run_with_way_back(struct call *call, struct batch_reader *reader)
 {
     const size_t effects = call->effects == NULL ? 0 : buf_size(call->effects);
-    const size_t messages = buf_size(&call->worker->messages);
+    const struct messages_mark messages = worker_mark_messages(call->worker);
     const struct call before = *call;
     if (keyspace_journal_begin(call->keys) != TORC_OK) {
         (void)run_all(call, reader, false);
@@ -102,7 +101,7 @@ static void run_with_way_back(struct call *call, struct batch_reader *reader)
         keyspace_journal_end(call->keys);
     } else {
         keyspace_journal_undo(call->keys);
-        messages_cut(&call->worker->messages, messages);
+        worker_cut_messages(call->worker, messages);
         if (call->effects != NULL) {
             call->effects->end = call->effects->start + effects;
         }

@@ -517,7 +517,7 @@ static void announce(struct coordinator *self)
 {
     struct worker *worker = self->worker;
     stat_add(&worker->stats.transactions_committed, 1);
-    messages_move(plan_messages(self->plan), 0, &worker->messages);
+    messages_move(plan_messages(self->plan), 0, &self->operation->answer.messages);
     if (buf_size(&self->prepared) > 0) {
         settling_tell(worker->coordinators->settling, &self->head, buf_bytes(&self->prepared),
                       &self->decision);

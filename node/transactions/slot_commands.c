@@ -4,7 +4,6 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/commands/messages.h"
 #include "node/core/helpers.h"
 #include "node/core/listener.h"
 #include "node/core/long_hold.h"
@@ -319,7 +318,7 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     struct key_log log = {.buffer = &changes};
     log_changes(worker, slot, &head->name, &log);
     struct prepared_effects effects = {.key_count = 0};
-    const size_t messages = buf_size(&worker->messages);
+    const struct messages_mark messages = worker_mark_messages(worker);
     if (TORC_UNLIKELY(worker->events != NULL) && copy_pending_effects(&slot->copy, &effects)) {
         copy_adapter_add_events(worker, slot, effects.effects);
     }
@@ -328,7 +327,7 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     if (decided) {
         listeners_used(worker, slot, &log, &(struct key_user){.writer = decision->writer});
     } else {
-        messages_cut(&worker->messages, messages);
+        worker_cut_messages(worker, messages);
     }
     buf_deinit(&changes);
     return decided;

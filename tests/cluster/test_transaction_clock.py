@@ -24,7 +24,8 @@ def nodes():
 def key_at(nodes, request):
     """key_at(n, name): a key of this test that node n leads."""
     primaries = nodes.primaries()
-    return lambda place, name: key_for(lambda slot: primaries[slot] is nodes[place], f"{request.node.name}:{name}")
+    return lambda place, name: key_for(lambda slot: primaries[slot] is nodes[place],
+                                       f"{request.node.name}:{name}")
 
 
 def now_ms():
@@ -73,7 +74,8 @@ def test_a_key_that_a_script_has_seen_does_not_expire_under_it(nodes, key_at, pl
         local seen = redis.call('exists', KEYS[2])
         local left = redis.call('pttl', KEYS[2])
         redis.call('get', KEYS[3])
-        return {seen, redis.call('incr', KEYS[2]), left, redis.call('pttl', KEYS[2]), before, redis.call('time')}"""
+        local count = redis.call('incr', KEYS[2])
+        return {seen, count, left, redis.call('pttl', KEYS[2]), before, redis.call('time')}"""
     assert nodes[0].ask("SCRIPT", "LOAD", script)
     expiry_ms = set_expiring(nodes[0], key)
     with nodes[0].raw() as raw:
@@ -110,7 +112,7 @@ def test_every_use_of_time_in_a_transaction_over_slots_is_the_same(nodes, key_at
     at_ms = microseconds(first) // 1000
     assert (left, last) == (60000, first)
     for place in range(3):
-        _, expiry, left, _, field_expiry, _, entry, _, script_time, pending = replies[10 * place:10 * place + 10]
+        _, expiry, left, _, field_expiry, _, entry, _, script_time, pending = replies[10 * place:][:10]
         assert (expiry, left, field_expiry) == (at_ms + 60000, 60000, [at_ms + 60000])
         assert (entry, script_time, pending[0][2]) == (b"%d-0" % at_ms, first, 0)
 

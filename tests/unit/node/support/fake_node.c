@@ -6,7 +6,7 @@
 #include "node/core/script_cache.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"
-#include "node/pubsub/publish.h"
+#include "node/pubsub/events.h"
 #include "node/pubsub/pubsub.h"
 #include "node/requests/operation_pool.h"
 #include "node/table/command_table.h"
@@ -70,7 +70,7 @@ struct fake_node *fake_node_create(void)
     node->listeners = node_listeners;
     node->filters = node_filters;
     node->coordinate = transaction_coordinate;
-    node->hand_over_messages = publish_hand_over;
+    node->hand_over_events = events_hand_over;
     node->id = fake_id(FAKE_SELF);
     node->incarnation = 1;
     node->peers = peers_create();

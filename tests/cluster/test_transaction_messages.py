@@ -1,0 +1,115 @@
+"""Messages of transactions and scripts leave once, in order, when these have taken effect, and before their
+replies."""
+
+import contextlib
+import itertools
+
+import pytest
+
+from torc_cluster import encode, wait_until
+
+WRITE = "for _, key in ipairs(KEYS) do redis.call('incr', key) end "
+PUBLISH = "redis.call('publish', 'news', ARGV[1]) "
+# Each gives the commands that write keys of two slots, or some of them, and publish a text.
+FORMS = {
+    "transaction": lambda one, _, text: [("MULTI",), ("INCR", one), ("PUBLISH", "news", text), ("EXEC",)],
+    "transaction over slots": lambda one, two, text: [
+        ("MULTI",), ("INCR", one), ("PUBLISH", "news", text), ("INCR", two), ("EXEC",)],
+    "transaction without keys": lambda *words: [("MULTI",), ("PUBLISH", "news", words[2]), ("EXEC",)],
+    "shard channel": lambda one, _, text: [("MULTI",), ("INCR", one), ("SPUBLISH", "news", text), ("EXEC",)],
+    "script": lambda one, _, text: [("EVAL", WRITE + PUBLISH, 1, one, text)],
+    "script that only reads": lambda one, _, text: [("EVAL", PUBLISH, 1, one, text)],
+    "script over slots": lambda one, two, text: [("EVAL", WRITE + PUBLISH, 2, one, two, text)],
+    "script without keys": lambda *words: [("EVAL", PUBLISH, 0, words[2])],
+    "script that begins again": lambda one, two, text: [
+        ("EVAL", PUBLISH + "redis.call('incr', ARGV[2]) redis.call('incr', ARGV[3])", 0, text, one, two)],
+    "script on a helper": lambda one, _, text: [
+        ("EVAL", PUBLISH + "for i = 1, 5e5 do end " + WRITE, 1, one, text)],
+    "plain": lambda *words: [("PUBLISH", "news", words[2])],
+}
+
+
+def send(raw, commands):
+    raw.send(b"".join(encode(*words) for words in commands))
+
+
+def last_reply(raw, commands):
+    return [raw.reply() for _ in commands][-1]
+
+
+def ask(raw, commands):
+    send(raw, commands)
+    return last_reply(raw, commands)
+
+
+@contextlib.contextmanager
+def subscriber(node):
+    with node.raw(limit=30) as raw:
+        assert raw.command("SUBSCRIBE", "news")[0] == b"subscribe"
+        assert raw.command("SSUBSCRIBE", "news")[0] == b"ssubscribe"
+        yield raw
+
+
+def heard(raw, node):
+    """All messages so far, up to one that is published at the node now."""
+    wait_until(lambda: not isinstance(node.ask("PUBLISH", "news", "end"), Exception), 30)
+    return list(iter(lambda: raw.reply()[-1].decode(), "end"))
+
+
+def rounds(name, count):
+    """(text, commands) in all forms, with keys at all nodes."""
+    for number, (form, make) in zip(range(count), itertools.cycle(FORMS.items())):
+        text = f"{number} {form}"
+        yield text, make(f"{name}:one:{number}", f"{name}:two:{number}", text)
+
+
+def test_messages_of_awaited_transactions_come_in_order(cluster):
+    """Each is sent to another node than the one before: its message has to be there before its reply."""
+    with contextlib.ExitStack() as stack:
+        subscribers = [stack.enter_context(subscriber(node)) for node in cluster.nodes]
+        clients = itertools.cycle([stack.enter_context(node.raw()) for node in cluster.nodes])
+        texts = []
+        for text, commands in rounds("awaited", 50 * len(FORMS)):
+            assert not isinstance(ask(next(clients), commands), Exception)
+            texts.append(text)
+        assert cluster[0].ask("PUBLISH", "news", "end") >= len(subscribers)
+        for raw in subscribers:
+            assert [raw.reply()[-1].decode() for _ in range(len(texts) + 1)] == [*texts, "end"]
+
+
+@pytest.mark.parametrize("replies", ["on", "off"])
+def test_messages_of_a_pipeline_come_in_order(cluster, replies):
+    texts, requests = zip(*rounds(f"pipeline:{replies}", 20 * len(FORMS)))
+    commands = [words for request in requests for words in request]
+    with subscriber(cluster[0]) as near, subscriber(cluster[1]) as far, cluster[0].raw() as raw:
+        if replies == "on":
+            ask(raw, commands)
+        else:
+            send(raw, [("CLIENT", "REPLY", "OFF"), *commands])
+            assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
+        assert heard(near, cluster[2]) == list(texts)
+        assert [far.reply()[-1].decode() for _ in texts] == list(texts)
+
+
+def test_publish_behind_a_transaction_counts_all_receivers(cluster):
+    commands = [*FORMS["transaction over slots"]("counted:1", "counted:2", ""), ("PUBLISH", "counted", "")]
+    with cluster[1].raw() as one, cluster[1].raw() as two, cluster[0].raw() as raw:
+        assert one.command("SUBSCRIBE", "counted") and two.command("SUBSCRIBE", "counted")
+        assert ask(raw, commands) == 2
+
+
+def test_the_message_of_a_client_that_has_gone_leaves(cluster):
+    with subscriber(cluster[1]) as listening:
+        for number in range(20):
+            with cluster[0].raw() as raw:
+                send(raw, FORMS["transaction"](f"gone:{number}", None, number))
+            assert listening.reply()[-1] == b"%d" % number
+
+
+@pytest.mark.parametrize("form", ["transaction", "transaction over slots"])
+def test_a_transaction_that_watch_has_stopped_has_no_message(cluster, form):
+    with subscriber(cluster[1]) as listening, cluster[0].raw() as raw:
+        assert raw.command("WATCH", "stopped:one") == b"OK"
+        cluster[2].ask("INCR", "stopped:one")
+        assert ask(raw, FORMS[form]("stopped:one", "stopped:two", "text")) is None
+        assert heard(listening, cluster[0]) == []
