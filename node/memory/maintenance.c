@@ -49,6 +49,7 @@ void maintenance_delete(struct worker *worker, struct slot *slot, struct keyspac
     }
     const struct effects effects = {.text = told, .database = (uint16_t)keyspace_number(keys)};
     slot_publish_named(worker, slot, &effects, &gone, gone.size > 0, NULL, (struct bytes){NULL, 0});
+    slot_guard_events(worker, slot);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
@@ -81,6 +82,7 @@ static void sweep_fields(const struct sweep *sweep, struct keyspace *keys, struc
     const struct effects effects = {.text = buf_bytes(&worker->effects),
                                     .database = (uint16_t)keyspace_number(keys)};
     slot_publish_named(worker, slot, &effects, &key, 1, NULL, (struct bytes){NULL, 0});
+    slot_guard_events(worker, slot);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
     stat_add(&worker->stats.expired_fields, call.expired_fields);
 }

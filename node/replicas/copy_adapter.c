@@ -253,10 +253,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                         .may_defer = application->may_defer,
                         .applying = true,
                         .may_spend = worker->is_helper};
-    if (worker->events != NULL &&
-        worker->node->slots[application->slot].copy.role == COPY_PRIMARY) {
-        call.events = worker->events; /* of a transaction that was decided */
-    }
+    call.events = adapter->settles ? worker->events : NULL;
     if (command->first_key > 0) {
         call.hash = key_hash(argv[command->first_key]);
     }

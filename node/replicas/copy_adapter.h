@@ -16,10 +16,11 @@ struct worker;
 struct copy_adapter {
     struct node *node;
     struct worker *worker; /* NULL: the control thread's adapter, which applies no effects */
-    bool may_defer;        /* see `deferred` */
-    bool deferred;         /* an effect was not applied, or not all of it, because it takes long */
-    size_t applied;        /* commands of that effect that were */
-    size_t skipped;        /* commands of the next effect that were applied already */
+    bool settles;   /* it applies a transaction at the primary: only such effects have events */
+    bool may_defer; /* see `deferred` */
+    bool deferred;  /* an effect was not applied, or not all of it, because it takes long */
+    size_t applied; /* commands of that effect that were */
+    size_t skipped; /* commands of the next effect that were applied already */
     uint64_t appended_bytes; /* by this thread, to any stream */
     uint64_t appended_keys;  /* by this thread, for refills */
     struct copy_host copies;

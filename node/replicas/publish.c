@@ -40,6 +40,18 @@ void slot_collect_all_acks(const struct slot *slot, struct ack_set *acks)
     }
 }
 
+void slot_guard_events(struct worker *worker, const struct slot *slot)
+{
+    struct answer *events = &worker->new_events;
+    if (buf_size(&events->messages) == 0) {
+        return;
+    }
+    slot_collect_acks(worker, slot, &events->acks);
+    if (!events->guarded) { /* only the oldest term can be lost */
+        answer_guard(events, worker->term);
+    }
+}
+
 void slot_replicate(struct call *call, struct slot *slot, size_t argc, const struct bytes *argv)
 {
     struct worker *worker = call->worker;

@@ -31,6 +31,10 @@ void slot_collect_acks(const struct worker *worker, const struct slot *slot, str
 /* The same, also with --acks primary: for what other slots rest on. */
 void slot_collect_all_acks(const struct slot *slot, struct ack_set *acks);
 
+/* Call it after effects that may have had keyspace events. These wait as a reply about the slot
+ * does: see pubsub/events.h. */
+void slot_guard_events(struct worker *worker, const struct slot *slot);
+
 /* For a command that locks many slots one by one (FLUSHALL): publishes its effect on this slot, and
  * makes its reply wait for the members, as for any write. call->keys says in which database; NULL =
  * 0. */

@@ -140,6 +140,9 @@ static bool answer_again(const struct slot *slot, const struct execution *execut
         reply_error(writer, "UNCERTAIN the write was made, and its reply was too long to keep");
     } else {
         buf_append(&execution->answer->bytes, reply.data, reply.size);
+        if (messages_are_attached(&execution->answer->bytes)) {
+            messages_detach(&execution->answer->bytes, &execution->answer->messages);
+        }
     }
     return true;
 }
@@ -217,6 +220,20 @@ static struct bytes *changed_keys(struct worker *worker, const struct call *call
     return keys;
 }
 
+struct bytes execute_outcome(const struct node *node, struct bytes reply, struct bytes messages,
+                             struct buf *storage)
+{
+    if (TORC_LIKELY(messages.size == 0) || node_feature_level(node) < LEVEL_MESSAGES_IN_REPLIES) {
+        return reply;
+    }
+    if (reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
+        return (struct bytes){NULL, 0}; /* the reply alone would say that they have left */
+    }
+    buf_append(storage, reply.data, reply.size);
+    messages_attach(storage, messages);
+    return buf_bytes(storage);
+}
+
 /* Sends the effects of the call to the members. `before` is where its reply begins. Slot lock
  * held. */
 static void tell_members(struct worker *worker, struct slot *slot,
@@ -241,7 +258,16 @@ static void tell_members(struct worker *worker, struct slot *slot,
     } else if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0)) {
         keys = changed = changed_keys(worker, call, &count);
     }
-    slot_publish_named(worker, slot, &effects, keys, count, write_name, reply);
+    /* Only a node names a script or a transaction, whose answer then has no other replies. */
+    if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0) && write_name != NULL) {
+        struct buf storage = {0};
+        reply =
+            execute_outcome(worker->node, reply, buf_bytes(&execution->answer->messages), &storage);
+        slot_publish_named(worker, slot, &effects, keys, count, write_name, reply);
+        buf_deinit(&storage);
+    } else {
+        slot_publish_named(worker, slot, &effects, keys, count, write_name, reply);
+    }
     free(changed);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
@@ -290,6 +316,9 @@ static inline void publish(struct worker *worker, struct slot *slot,
         copy_count_effect(&slot->copy);
     } else {
         tell_members(worker, slot, execution, call, write_name, before);
+    }
+    if (TORC_UNLIKELY(worker->events != NULL)) {
+        slot_guard_events(worker, slot);
     }
 }
 

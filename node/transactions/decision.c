@@ -124,12 +124,16 @@ void decision_make(struct coordinator *self, struct worker *thread)
     }
     buf_reset(prepared, SIZE_MAX);
     ballot_prepared(&self->ballot, prepared);
+    struct buf storage = {0};
+    const struct bytes outcome = execute_outcome(thread->node, buf_bytes(plan_reply(self->plan)),
+                                                 buf_bytes(plan_messages(self->plan)), &storage);
     const struct decision decision = {.prepared = buf_bytes(prepared),
                                       .write_name = execution_of(self).write_name,
-                                      .reply = buf_bytes(plan_reply(self->plan)),
+                                      .reply = outcome,
                                       .writer = self->operation->writer};
     self->decided = !prepared->failed && slot_decide(thread, slot, &self->head, &decision);
     self->lost = !self->decided;
+    buf_deinit(&storage);
     if (self->decided) {
         slot_collect_all_acks(slot, &self->decision.acks);
         answer_guard(&self->decision, thread->term);

@@ -302,7 +302,10 @@ bool slot_settle(struct worker *worker, struct slot *slot, const struct transact
     if (counts) {
         log_changes(worker, slot, name, &log);
     }
+    worker->adapter->settles = true;
     const bool settled = copy_settle(&slot->copy, &worker->adapter->copies, name, counts);
+    worker->adapter->settles = false;
+    slot_guard_events(worker, slot);
     if (settled) {
         listeners_used(worker, slot, &log, &(struct key_user){0});
     }
@@ -325,6 +328,7 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     const bool decided = copy_decide(&slot->copy, &worker->adapter->copies, &head->name, head->hold,
                                      decision->prepared, decision->write_name, decision->reply);
     if (decided) {
+        slot_guard_events(worker, slot);
         listeners_used(worker, slot, &log, &(struct key_user){.writer = decision->writer});
     } else {
         worker_cut_messages(worker, messages);

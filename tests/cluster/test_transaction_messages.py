@@ -6,7 +6,9 @@ import itertools
 
 import pytest
 
-from torc_cluster import encode, wait_until
+from netns import NetCluster, Network
+from recovery import wait_recovered
+from torc_cluster import PATIENCE, encode, key_for, slot_of, wait_until
 
 WRITE = "for _, key in ipairs(KEYS) do redis.call('incr', key) end "
 PUBLISH = "redis.call('publish', 'news', ARGV[1]) "
@@ -113,3 +115,86 @@ def test_a_transaction_that_watch_has_stopped_has_no_message(cluster, form):
         cluster[2].ask("INCR", "stopped:one")
         assert ask(raw, FORMS[form]("stopped:one", "stopped:two", "text")) is None
         assert heard(listening, cluster[0]) == []
+
+
+# ---- faults ----
+
+
+@pytest.fixture(scope="module")
+def network_cluster():
+    arguments = ["--lease-ms", int(1500 * PATIENCE), "--proxy-timeout-ms", 30000, "--copies", 2]
+    with Network(3) as network, NetCluster(network, arguments) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def faulty(network_cluster):
+    network_cluster.network.heal()
+    for node in network_cluster.nodes:
+        if not node.alive():
+            node.start()
+    wait_recovered(network_cluster)
+    return network_cluster
+
+
+def has_copy(node, key):
+    return node.ask("CLUSTER", "COUNTKEYSINSLOT", slot_of(key), direct=True) > 0
+
+
+def key_owned_by(cluster, primary, replica, name):
+    primaries = cluster.primaries()
+    for number in range(100):
+        key = key_for(lambda slot: primaries[slot] is primary, f"{name}:{number}")
+        assert primary.ask("SET", key, 1) == b"OK"
+        copied = has_copy(replica, key)
+        assert primary.ask("DEL", key) == 1
+        if copied and not has_copy(replica, key):
+            return key
+    raise AssertionError("no such key")
+
+
+def test_what_the_replica_never_got_has_no_message_and_no_event(faulty):
+    primary = faulty[0]
+    one, two, three = (key_owned_by(faulty, primary, faulty[1], name) for name in "abc")
+    assert primary.ask("CONFIG", "SET", "notify-keyspace-events", "KEA") == b"OK"
+    with subscriber(primary) as listening, contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(primary.raw(limit=30)) for _ in range(3)]
+        assert listening.command("SUBSCRIBE", "__keyevent@0__:incrby")[0] == b"subscribe"
+        faulty.network.isolate(primary.index)
+        requests = [FORMS["transaction"](one, None, "vanishes"), FORMS["script"](two, None, "vanishes"),
+                    [("INCR", three)]]
+        for raw, commands in zip(clients, requests):
+            send(raw, commands)
+        wait_until(lambda: faulty[1].ask("EXISTS", one, two) == 0, 30)
+        faulty.network.heal()
+        assert listening.rest() == b""  # its node was taken for down
+        for raw, commands in zip(clients, requests):
+            assert str(last_reply(raw, commands)).startswith("UNCERTAIN")
+    assert faulty[1].ask("CONFIG", "SET", "notify-keyspace-events", "") == b"OK"
+
+
+def test_the_successor_of_a_primary_answers_with_the_messages(faulty):
+    """The primary's answers are lost, and then it dies."""
+    primary, replica, asked = faulty.nodes
+    cases = [(form, form) for form in ("transaction", "script", "transaction over slots",
+                                       "script over slots")]
+    cases.append(("script", "too long to be kept" * 100))
+    with subscriber(asked) as listening, contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(asked.raw(limit=30)) for _ in cases]
+        keys = [(key_owned_by(faulty, primary, replica, f"first:{number}"),
+                 key_owned_by(faulty, replica, primary, f"second:{number}"))
+                for number in range(len(cases))]
+        for raw, (one, _) in zip(clients, keys):
+            assert raw.command("GET", one) is None  # opens the connections between the nodes
+        assert asked.ask("SCRIPT", "LOAD", WRITE + PUBLISH)
+        faulty.network.cut([primary.index], [asked.index], both=False)
+        requests = [FORMS[form](*pair, text) for (form, text), pair in zip(cases, keys)]
+        for raw, commands in zip(clients, requests):
+            send(raw, commands)
+        wait_until(lambda: all(has_copy(replica, one) for one, _ in keys))
+        primary.kill()  # the cut stays: the kernel would still send what the node has written
+        *replies, too_long = [last_reply(raw, commands) for raw, commands in zip(clients, requests)]
+        assert not any(isinstance(reply, Exception) for reply in replies), replies
+        assert sorted(heard(listening, replica)) == sorted(text for _, text in cases[:-1])
+        assert replica.ask("MGET", *[one for one, _ in keys]) == [b"1"] * len(keys)
+        assert str(too_long).startswith("UNCERTAIN")
