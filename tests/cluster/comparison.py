@@ -35,7 +35,7 @@ WAITERS = 5
 WAITER_STEPS = 30  # then it is unblocked
 PIPELINE, MULTI, SCRIPT, WAIT = "pipeline", "MULTI", "script", "wait"
 MOVES = (b"BLMOVE", b"BRPOPLPUSH")
-GROUP_COMMANDS = b"XACK XAUTOCLAIM XCLAIM XGROUP XREADGROUP"
+GROUP_COMMANDS = b"XACK XAUTOCLAIM XCLAIM XGROUP XREADGROUP XSETID"
 
 # What a step has executed, served waiters included, and whether that was a transaction over several slots.
 Step = collections.namedtuple("Step", "commands over_slots")
@@ -46,7 +46,7 @@ KNOWN = (
     ("subscriber", "a transaction over slots names its events after its effects, such as del and restore",
      lambda step, keys, expected, got: step.over_slots),
     ("subscriber", "the events of a long command may come after those of the next one",
-     lambda step, keys, expected, got: has_command(step, b"PFADD PFMERGE", keys)),
+     lambda step, keys, expected, got: without_long(expected) == without_long(got)),
     ("subscriber watcher tracker", "Redis does not report that a BITFIELD which fails has grown the string",
      lambda step, keys, expected, got: has_command(step, b"BITFIELD", keys, b"FAIL")),
     ("tracker", "what a transaction over slots has read is invalidated at once, instead of being tracked",
@@ -123,6 +123,10 @@ def has_command(step, names, keys, *options):
     """True if the step has such a command on one of the keys."""
     return any(words[0] in names.split() and set(words) & set(keys) and set(options) <= set(words)
                for words in step.commands)
+
+
+def without_long(events):
+    return [event for event in events or [] if not event.startswith((b"pfadd@", b"restore@"))]
 
 
 def is_known(observer, *seen):
