@@ -186,6 +186,7 @@ const struct reply *client_read(struct client *client)
             return reply;
         }
         if (world_now() >= began + REPLY_LIMIT) {
+            hosts_show_waiting_threads();
             fail("requests end", "%s has waited for %s since %.3f ms", client->name,
                  client->host->name, (double)began / MS);
         }

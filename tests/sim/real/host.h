@@ -45,6 +45,8 @@ bool host_runs(const struct host *host);
 void host_kill(struct host *host, bool power_lost);
 /* The running thread crashes: the node's handler runs, and the process ends. */
 _Noreturn void host_crash_here(void);
+/* Before a run fails: prints the threads that wait for a lock or poll, with their stacks. */
+void hosts_show_waiting_threads(void);
 /* As SIGTERM does. */
 void host_ask_to_stop(struct host *host);
 

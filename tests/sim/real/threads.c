@@ -31,7 +31,7 @@ static void note_holder(const volatile void *lock)
 
 static void show_thread(struct fiber *thread)
 {
-    printf("    %s %p", thread->name, (void *)thread);
+    printf("    %s: %s %p", thread->process->host->name, thread->name, (void *)thread);
     if (thread->lock != NULL) {
         const struct holder *holder = holder_of(thread->lock);
         const struct fiber *by = holder->lock == thread->lock ? holder->fiber : NULL;
@@ -42,17 +42,24 @@ static void show_thread(struct fiber *thread)
     fiber_show(thread);
 }
 
-static void report_deadlock(void *context, uint64_t tag)
+static void show_threads(void *context, uint64_t tag)
 {
     (void)tag;
-    const struct fiber *waiter = context;
-    for (struct fiber *at = waiter->process->threads; at != NULL; at = at->next_thread) {
-        if (at->lock != NULL || at->polls_since != 0) {
-            show_thread(at);
+    for (unsigned i = 0; i < NODE_HOSTS; i++) {
+        struct fiber *at = host_runs(host_at(i)) ? host_at(i)->process->threads : NULL;
+        for (; at != NULL; at = at->next_thread) {
+            if (at->lock != NULL || at->polls_since != 0) {
+                show_thread(at);
+            }
         }
     }
-    fail("deadlock", "%s of %s does not get %s", waiter->name, waiter->process->host->name,
-         waiter->lock_kind);
+    fiber_wake(context);
+}
+
+void hosts_show_waiting_threads(void)
+{
+    world_after(0, show_threads, fiber_self(), 0); /* only the scheduler can enter a fiber */
+    fiber_wait(NEVER);
 }
 
 static void want_lock(const char *kind, const void *lock)
@@ -68,7 +75,10 @@ static void look_for_deadlock(void)
     struct fiber *self = fiber_self();
     if (self->lock != NULL && world_now() > self->lock_wanted_at + DEADLOCK_AFTER &&
         world_now() > self->process->frozen_until + DEADLOCK_AFTER) {
-        world_after(0, report_deadlock, self, 0);
+        self->process->frozen_until = NEVER - DEADLOCK_AFTER; /* one report is enough */
+        hosts_show_waiting_threads();
+        fail("deadlock", "%s of %s does not get %s", self->name, self->process->host->name,
+             self->lock_kind);
     }
 }
 
