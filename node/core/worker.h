@@ -142,7 +142,6 @@ struct worker {
     struct replay *replay;    /* a script is executed that has keys in several slots; or NULL */
     struct headroom headroom; /* of a helper */
     bool pops_first;          /* the last pop from several slots found a value at its first key */
-    bool crosses;             /* a script wants a key of another slot, and was undone */
     struct instead *instead;  /* to be carried out in its place, see execute.h; usually NULL */
     bool has_large_request;   /* it is under way, and has a batch of its own */
     struct late_copy *late_copy;  /* of the request under way; usually NULL */

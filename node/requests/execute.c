@@ -444,7 +444,7 @@ static enum executed defer(struct worker *worker, struct slot *slot,
     if (call->log.buffer != NULL) {
         report_keys(worker, slot, execution, call);
     }
-    return EXECUTE_BY_HELPER;
+    return call->crosses ? EXECUTE_OVER_SLOTS : EXECUTE_BY_HELPER;
 }
 
 /* Slot lock held. */
@@ -579,9 +579,9 @@ static inline __attribute__((always_inline)) enum executed run(struct worker *wo
         return EXECUTED;
     }
     call_handler(worker, &call);
-    if (!by_helper && TORC_UNLIKELY(call.deferred)) {
+    if (TORC_UNLIKELY(by_helper ? call.crosses : call.deferred)) {
         enum executed executed = defer(worker, slot, execution, &call, before);
-        slot_unlock(slot);
+        by_helper ? slot_unlock_long(slot) : slot_unlock(slot);
         return executed;
     }
     take_messages(worker, execution);

@@ -47,6 +47,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->expired = one.expired;
     call->expired_fields = one.expired_fields;
     call->deferred = one.deferred;
+    call->crosses = one.crosses;
     call->more_keys = one.more_keys;
     call->log = one.log;
     call->keys = one.keys; /* SELECT */

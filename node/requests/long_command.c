@@ -73,12 +73,10 @@ static void execute(struct long_command *command, struct worker *helper)
     }
     execution.hash = key_hash(argv[operation->command->first_key]);
     command->executed = execute_long(helper, &execution);
-    if (helper->crosses) { /* it has been undone, and begins again there */
-        helper->crosses = false;
+    if (command->executed == EXECUTE_OVER_SLOTS) { /* it begins again, at the coordinator */
         operation->crosses = true;
         answer_reset(&operation->answer, 0);
         operation->answer.count = 1;
-        command->executed = EXECUTE_ELSEWHERE;
     }
 }
 
@@ -112,8 +110,6 @@ static void done(struct task *task)
 bool long_command_begin(struct operation *operation)
 {
     struct worker *worker = operation->worker;
-    operation->crosses = operation->crosses || worker->crosses;
-    worker->crosses = false;
     if (operation->crosses && operation->blocked == NULL) {
         node_note_script(worker->node, true);
     }

@@ -532,7 +532,9 @@ static bool attempt_here(struct operation *operation)
             operation_finish(operation);
         }
         return true;
+    case EXECUTE_OVER_SLOTS:
     case EXECUTE_BY_HELPER:
+        operation->crosses = operation->crosses || executed == EXECUTE_OVER_SLOTS;
         if (command_is_node_wide(operation->command)) {
             run = waits_for_script(operation->worker->node, FRAME_NO_SLOT, clock_monotonic_ms());
         }

@@ -476,7 +476,7 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
     }
     if (execution->crosses) {
         go_back(execution);
-        call->worker->crosses = call->deferred = true;
+        call->crosses = call->deferred = true;
         return SCRIPT_DEFERRED;
     }
     const bool deferred = call->deferred;

@@ -109,8 +109,10 @@ static void run_with_way_back(struct call *call, struct batch_reader *reader)
             call->large->effect = (struct bytes){NULL, 0};
             call->large->effect_at = 0;
         }
+        const bool crosses = call->crosses;
         *call = before;
         call->deferred = true;
+        call->crosses = crosses;
     }
 }
 

@@ -183,6 +183,20 @@ static void form_cluster(struct client *client)
     scenario.is_calm = is_calm;
 }
 
+static void end_load(struct client *client)
+{
+    scenario.phase = PHASE_SETTLING;
+    trace("faults and load have ended");
+    scenario_await_burst();
+    join_actors(false);
+    healing_await(client);
+    fiber_sleep(scenario.is_calm ? 100 * MS : LEASE); /* for messages that are under way */
+    scenario.phase = PHASE_CHECKING;
+    join_actors(true);
+    trace("checking");
+    client_connect(client);
+}
+
 static void work(struct client *client)
 {
     bool chosen[COUNT_OF(workloads)];
@@ -198,16 +212,7 @@ static void work(struct client *client)
     } else {
         faults_happen();
     }
-    scenario.phase = PHASE_SETTLING;
-    trace("faults and load have ended");
-    scenario_await_burst();
-    join_actors(false);
-    healing_await(client);
-    fiber_sleep(scenario.is_calm ? 100 * MS : LEASE); /* for messages that are under way */
-    scenario.phase = PHASE_CHECKING;
-    join_actors(true);
-    trace("checking");
-    client_connect(client);
+    end_load(client);
     for (size_t i = 0; i < COUNT_OF(workloads); i++) {
         if (chosen[i] && workloads[i]->check != NULL) {
             workloads[i]->check(client);
@@ -228,7 +233,12 @@ static void *direct(void *argument)
           scenario.vanishing > 0 ? ", clients vanish" : "");
     form_cluster(&client);
     scenario.phase = PHASE_LOAD;
-    (script != NULL && script->play != NULL ? script->play : work)(&client);
+    if (script != NULL && script->play != NULL) {
+        script->play(&client);
+        end_load(&client);
+    } else {
+        work(&client);
+    }
     healing_check(&client);
     stop_nodes(&client);
     return NULL;

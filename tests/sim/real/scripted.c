@@ -1,5 +1,43 @@
 #include "tests/sim/real/scripted.h"
 
+#include <string.h>
+
+#define LONG_SIZE 10000 /* of a value that a helper reads */
+
+static void with_three_nodes_and_no_fault(void)
+{
+    scenario = (struct scenario){.node_count = 3, .copies = 2, .threads = 1, .is_calm = true};
+}
+
+/* A script that finds a key of another slot is undone, and goes to the coordinator. The worker once
+ * kept that result if the script was held meanwhile, and took its next long command for a script. */
+static void cross_slots(struct client *client)
+{
+    const unsigned key = draw_index(4);
+    (void)outcome_of(client, client_call(client,
+                                         "EVAL `redis.call('incr', KEYS[1]) "
+                                         "return redis.call('incr', ARGV[1])` 1 count:%u count:%u",
+                                         key, (key + 1) % 4));
+}
+
+static void read_for_long(struct client *client)
+{
+    const struct reply *reply = client_call(client, "GET long:%u", draw_index(4));
+    if (strlen(must(client, reply)->text) != LONG_SIZE) {
+        fail("errors", "GET replies %.20s", reply->text);
+    }
+}
+
+static void scripts_beside_long_commands(struct client *client)
+{
+    for (unsigned i = 0; i < 4; i++) {
+        must(client, client_call(client, "SET long:%u #%d", i, LONG_SIZE));
+        scenario_add_client("script", cross_slots);
+        scenario_add_client("reader", read_for_long);
+    }
+    fiber_sleep(100 * MS);
+}
+
 static void with_failing_allocations(void)
 {
     scenario.node_count = 3;
@@ -8,4 +46,6 @@ static void with_failing_allocations(void)
     scenario.allocations_fail = true;
 }
 
-const struct script scripts[] = {{"failing-allocations", with_failing_allocations, NULL}, {NULL}};
+const struct script scripts[] = {
+{"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
+{"failing-allocations", with_failing_allocations, NULL}, {NULL}};
