@@ -90,9 +90,9 @@ struct call {
     bool no_touch;     /* CLIENT NO-TOUCH: reads do not count for eviction */
     bool may_defer;    /* see call_defer */
     bool deferred;
-    bool inner;                      /* part of another command: see requests/inner_command.h */
-    bool may_cross;                  /* that command is undone if `crosses` is set */
-    bool crosses; /* with `deferred`: a script wants a key of another slot, and was undone */
+    bool inner;     /* part of another command: see requests/inner_command.h */
+    bool may_cross; /* that command is undone if `crosses` is set */
+    bool crosses;   /* with `deferred`: a script wants a key of another slot, and was undone */
     bool changes_databases;          /* keys of other databases may have changed too */
     bool no_memory;                  /* for COMMAND_SCRIPT: the node is over --memory */
     bool may_spend;                  /* nobody needs its arguments again: see base/spend.h */

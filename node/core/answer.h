@@ -35,6 +35,12 @@ static inline void answer_guard(struct answer *answer, uint64_t term)
     answer->term = term;
 }
 
+/* True if there was no memory for a part of it. Then none of it may leave. */
+static inline bool answer_is_incomplete(const struct answer *answer)
+{
+    return answer->bytes.failed || answer->messages.failed;
+}
+
 /* ACKS_DONE: the answer may leave now. ACKS_FAILED: it must never leave, because another node may
  * have taken over without these writes. ACKS_PENDING: ask again later; with `wake`, the worker is
  * woken at the next acknowledgement that the answer waits for. */

@@ -30,6 +30,7 @@ void replay_deinit(struct replay *replay)
 
 static void forget_wanted(struct replay *replay)
 {
+    replay->no_memory = replay_lacks_memory(replay);
     buf_reset(&replay->wanted, ROUND_BYTES_MAX);
     buf_reset(&replay->asked, SIZE_MAX);
     replay->wanted_arguments = 0;

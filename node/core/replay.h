@@ -51,6 +51,7 @@ struct replay {
     bool too_long;        /* the script has taken so long that a helper has to execute it */
     bool interrupted;     /* it has ended where it wants a reply, so more commands may follow */
     bool killed;          /* it was ended from outside: what it has written is not to stay */
+    bool no_memory;       /* a command or a reply is missing here */
     bool diverged;        /* it has not done the same again */
     bool misled; /* it has written something that it would not have, with the true replies */
 };
@@ -85,6 +86,12 @@ size_t replay_copies(const struct replay *replay, const struct replay_command *c
 static inline bool replay_is_guessing(const struct replay *replay)
 {
     return buf_size(&replay->wanted) > 0 || replay->instead.size > 0;
+}
+/* True if an allocation has failed. What the script has done since must not count. */
+static inline bool replay_lacks_memory(const struct replay *replay)
+{
+    return replay->no_memory || replay->replies.failed || replay->wanted.failed ||
+           replay->asked.failed || replay->messages.failed;
 }
 /* The replies to all commands that are wanted, one after the other; spent (base/spend.h) if
  * `spend`. False: some are missing. */

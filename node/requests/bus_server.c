@@ -427,7 +427,8 @@ static void answer_request(struct bus_connection *bus, const struct frame *frame
                            const struct execution *execution, bool executed)
 {
     struct answer *answer = execution->answer;
-    if (executed && answer_state(answer, bus->worker, false) == ACKS_DONE) {
+    if (executed && !answer_is_incomplete(answer) &&
+        answer_state(answer, bus->worker, false) == ACKS_DONE) {
         pass_messages_on(bus->worker, answer);
         respond(bus, frame->id, execution->tracked ? RESPONSE_NOTED : RESPONSE_DONE, answer);
     } else {

@@ -442,10 +442,13 @@ static void carry_out_together(struct connection *connection, const struct execu
 {
     struct worker *worker = connection->worker;
     const struct command *command = execution->command;
-    struct bytes *argv =
-        may_cross(connection) ? malloc((execution->argc + 2) * sizeof(*argv)) : NULL;
-    if (argv == NULL) {
+    if (!may_cross(connection)) {
         refuse_with(connection, execution, CROSSSLOT_ERROR);
+        return;
+    }
+    struct bytes *argv = malloc((execution->argc + 2) * sizeof(*argv));
+    if (argv == NULL) {
+        refuse_without_memory(connection, execution);
         return;
     }
     argv[0] = together_name(command);

@@ -226,12 +226,12 @@ struct bytes execute_outcome(const struct node *node, struct bytes reply, struct
     if (TORC_LIKELY(messages.size == 0) || node_feature_level(node) < LEVEL_MESSAGES_IN_REPLIES) {
         return reply;
     }
-    if (reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
+    if (reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
         return (struct bytes){NULL, 0}; /* the reply alone would say that they have left */
     }
     buf_append(storage, reply.data, reply.size);
     messages_attach(storage, messages);
-    return buf_bytes(storage);
+    return storage->failed ? (struct bytes){NULL, 0} : buf_bytes(storage);
 }
 
 /* Sends the effects of the call to the members. `before` is where its reply begins. Slot lock
@@ -248,6 +248,9 @@ static void tell_members(struct worker *worker, struct slot *slot,
         .database = call->changes_databases ? DATABASE_ANY : (uint16_t)keyspace_number(call->keys)};
     struct bytes reply = {buf_head(&execution->answer->bytes) + before,
                           buf_size(&execution->answer->bytes) - before};
+    if (TORC_UNLIKELY(answer_is_incomplete(execution->answer))) {
+        reply = (struct bytes){NULL, 0}; /* who asks again learns only that the write was made */
+    }
     /* Any argument may be a key. It does no harm to name one that is not. */
     const struct bytes *keys = execution->argv + 1;
     size_t count = execution->argc - 1;

@@ -45,9 +45,9 @@ struct execution {
 
 enum executed {
     EXECUTED,
-    EXECUTE_ELSEWHERE, /* this node does not serve the slot now, or has no lease */
-    EXECUTE_LATER,     /* a long command holds the slot */
-    EXECUTE_BY_HELPER, /* it would take long: see long_command.h */
+    EXECUTE_ELSEWHERE,  /* this node does not serve the slot now, or has no lease */
+    EXECUTE_LATER,      /* a long command holds the slot */
+    EXECUTE_BY_HELPER,  /* it would take long: see long_command.h */
     EXECUTE_OVER_SLOTS, /* a script wants keys of other slots: see transactions/coordinator.h */
 };
 /* If the result is not EXECUTED, nothing was done. */

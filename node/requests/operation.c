@@ -25,6 +25,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 struct operation *operation_create(struct worker *worker, const struct asker *asker)
 {
@@ -199,7 +200,10 @@ const struct bytes *operation_parse(struct operation *operation, struct worker *
 {
     const struct buf *request = &operation->request;
     if (!request_parse_whole(buf_head(request), buf_size(request), &worker->replayed)) {
-        assert(worker->is_helper);
+        if (!worker->is_helper) { /* its requests are small, and were parsed before */
+            log_error(&worker->node->log, "out of memory for a request's arguments: stopping");
+            abort();
+        }
         return NULL;
     }
     *argc = worker->replayed.count;
@@ -620,6 +624,10 @@ static void attempt(struct operation *operation)
 void operation_start(struct operation *operation)
 {
     struct worker *worker = operation->worker;
+    if (TORC_UNLIKELY(operation->request.failed) && operation->gaps == 0) {
+        operation_fail(operation, "ERR out of memory");
+        return;
+    }
     if (operation->gaps > 0 || (operation->blocked != NULL && blocking_ends(operation))) {
         return;
     }

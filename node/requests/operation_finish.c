@@ -38,6 +38,12 @@ void operation_finish(struct operation *operation)
     if (operation->blocked != NULL) {
         blocking_done(operation);
     }
+    if (TORC_UNLIKELY(answer_is_incomplete(&operation->answer))) {
+        operation->uncertain = true;
+        operation_fail(operation, "UNCERTAIN a node had no memory for the reply; a write may or "
+                                  "may not have been made");
+        return;
+    }
     enum ack_state state = answer_state(&operation->answer, operation->worker, true);
     if (state == ACKS_PENDING) {
         waiting_add(operation);

@@ -99,18 +99,18 @@ void replies_seal(struct connection *connection)
 {
     struct worker *worker = connection->worker;
     struct answer *chunk = &worker->chunk;
-    const bool publishes = buf_size(&chunk->messages) > 0;
-    if (buf_size(&chunk->bytes) == 0 && !publishes) {
+    const bool is_plain = buf_size(&chunk->messages) == 0 && !answer_is_incomplete(chunk);
+    if (buf_size(&chunk->bytes) == 0 && is_plain) {
         answer_reset(chunk, SIZE_MAX); /* for instance if the client wants no replies */
         return;
     }
     struct operation *last = connection->last;
-    if (last == NULL && !publishes && answer_state(chunk, worker, false) == ACKS_DONE) {
+    if (last == NULL && is_plain && answer_state(chunk, worker, false) == ACKS_DONE) {
         take_chunk(connection);
         return;
     }
     /* Short replies between forwarded ones need no operation. Longer ones must count as pending. */
-    if (last != NULL && !publishes &&
+    if (last != NULL && is_plain &&
         buf_size(&last->following) + buf_size(&chunk->bytes) <= OPERATION_BUFFER_KEPT &&
         answer_state(chunk, worker, false) == ACKS_DONE) {
         append_output(&last->following, &chunk->bytes);

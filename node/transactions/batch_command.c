@@ -22,6 +22,7 @@ void torc_state_command(struct call *call)
         }
         buf_reset(&encoded, SIZE_MAX);
         key_state_write(&encoded, &state);
+        call->reply->out->failed = call->reply->out->failed || encoded.failed;
         reply_bulk(call->reply, buf_bytes(&encoded));
     }
     buf_deinit(&encoded);

@@ -241,6 +241,9 @@ enum plan_state script_steps_next(struct script_steps *script, struct worker *th
         if (thread->headroom.refused) {
             return fail(reply, HEADROOM_ERROR);
         }
+        if (replay_lacks_memory(&script->replay) || script->reply.failed) {
+            return fail(reply, "ERR out of memory");
+        }
         if (script->replay.diverged) {
             return fail(reply,
                         "ERR the script uses keys of several slots, and does not do the same "

@@ -371,6 +371,11 @@ void exec_command(struct call *call)
         transaction_destroy(transaction);
         return;
     }
+    if (transaction->misses_watch) {
+        reply_null_array(call->reply);
+        transaction_destroy(transaction);
+        return;
+    }
     struct exec *exec = calloc(1, sizeof(*exec));
     if (exec == NULL || (call->session->access != ACCESS_DIRECT &&
                          transaction_place_scripts(transaction) != TORC_OK)) {
@@ -409,6 +414,16 @@ void exec_command(struct call *call)
 
 /* ---- watching ---- */
 
+/* In Redis WATCH does not fail, so a client may have sent its transaction without looking. */
+static void note_failed_watch(struct session *session)
+{
+    if (transaction_of(session) != NULL) {
+        session->transaction->misses_watch = true;
+    } else {
+        session_end(session);
+    }
+}
+
 /* Notes the states that the primary has returned. False: it has returned an error. */
 static bool take_states(struct session *session, struct operation *operation)
 {
@@ -432,9 +447,16 @@ static bool take_states(struct session *session, struct operation *operation)
 static void deliver_states(struct operation *operation)
 {
     struct connection *connection = operation->connection;
-    if (connection != NULL && take_states(&connection->session, operation)) {
-        buf_reset(&operation->answer.bytes, 0);
-        buf_append_text(&operation->answer.bytes, "+OK\r\n");
+    struct buf *reply = &operation->answer.bytes;
+    if (connection != NULL) {
+        const bool is_taken = take_states(&connection->session, operation);
+        if (!is_taken) {
+            note_failed_watch(&connection->session);
+        }
+        if (buf_size(reply) == 0 || *buf_head(reply) != '-') {
+            buf_reset(reply, 0);
+            buf_append_text(reply, is_taken ? "+OK\r\n" : "-ERR out of memory\r\n");
+        }
     }
     client_asker.deliver(operation);
 }
@@ -448,20 +470,19 @@ void watch_command(struct call *call)
         reply_error(call->reply, "ERR WATCH inside MULTI is not allowed");
         return;
     }
+    struct bytes *argv = NULL;
     if (node_feature_level(node) < LEVEL_BATCHES) {
         reply_error(call->reply, "ERR WATCH waits until all nodes of the cluster run this release");
-        return;
-    }
-    if (call->argc - 1 > WAITED_KEYS_MAX) {
+    } else if (call->argc - 1 > WAITED_KEYS_MAX) {
         reply_error(call->reply, "ERR one WATCH may have %d keys", WAITED_KEYS_MAX);
-        return;
-    }
-    struct bytes *argv = instead_begin(call->worker, "torc.state", call->argc, &watch_asker);
-    if (argv == NULL) {
+    } else if ((argv = instead_begin(call->worker, "torc.state", call->argc, &watch_asker)) ==
+               NULL) {
         reply_error(call->reply, "ERR out of memory");
+    } else {
+        memcpy(argv + 1, call->argv + 1, (call->argc - 1) * sizeof(*argv));
         return;
     }
-    memcpy(argv + 1, call->argv + 1, (call->argc - 1) * sizeof(*argv));
+    note_failed_watch(call->session);
 }
 
 void unwatch_command(struct call *call)

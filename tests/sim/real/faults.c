@@ -12,6 +12,7 @@
 
 static unsigned under_way;
 static uint64_t last_ended;
+static bool a_node_may_die; /* at any moment, so no other fault begins */
 
 /* Often shorter than a lease, often long enough for a failover. */
 static uint64_t duration(void)
@@ -98,11 +99,14 @@ static void stall_thread(struct host *host)
 static void fail_allocation(struct host *host)
 {
     struct process *process = host->process;
-    for (unsigned i = 0; i < 4 && scenario.allocations_fail; i++) {
-        process->failing_allocation = (unsigned)draw(1, 60);
-        fiber_sleep(LEASE / 2);
+    a_node_may_die = true;
+    for (unsigned i = 0; i < 8 && host_runs(host); i++) {
+        scenario_await_burst();
+        process->failing_allocation = (unsigned)draw(1, 40);
+        fiber_sleep(draw(MS, 30 * MS));
     }
     process->failing_allocation = 0;
+    a_node_may_die = false;
     if (!host_runs(host)) {
         scenario_start_node(host);
     }
@@ -113,9 +117,10 @@ static void crash_in_thread(struct host *host)
 {
     host->process->crashes = true;
     host->process->failing_allocation = (unsigned)draw(1, 40);
-    while (host_runs(host)) {
+    for (a_node_may_die = true; host_runs(host);) {
         fiber_sleep(10 * MS);
     }
+    a_node_may_die = false;
     fiber_sleep(duration());
     scenario_start_node(host);
 }
@@ -238,7 +243,9 @@ void faults_happen(void)
     const size_t count = draw(1, FAULTS_MAX);
     for (size_t i = 0; i < count; i++) {
         fiber_sleep(i == 0 ? draw(5 * MS, 100 * MS) : draw(0, 3 * LEASE));
-        scenario_await_burst();
+        do {
+            scenario_await_burst();
+        } while (a_node_may_die);
         under_way++;
         fibers[i] = fiber_start(NULL, "fault", let_one_happen, NULL);
     }

@@ -259,7 +259,8 @@ static void check_and_set(struct client *client)
     const struct reply *watched =
         client_call(client, "WATCH %s %s", list_key(first), count > 1 ? list_key(lists[1]) : "");
     struct transaction *reads[COUNT_OF(lists)];
-    bool is_ready = outcome_of(client, watched) == OUTCOME_DONE;
+    (void)outcome_of(client, watched); /* in Redis it does not fail, so clients need not look */
+    bool is_ready = client->fd != 0;
     for (size_t i = 0; i < count && is_ready; i++) {
         reads[i] = lists_choose_reads(&lists[i], 1);
         reads[i]->form = FORM_COMMAND;

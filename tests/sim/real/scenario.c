@@ -77,7 +77,7 @@ void scenario_await_burst(void)
     for (size_t i = 0; i < actor_count; i++) {
         fiber_wake(actors[i].fiber);
     }
-    fiber_sleep(draw(0, 3 * MS));
+    fiber_sleep(draw(50, 3 * MS));
 }
 
 static void join_actors(bool listeners)

@@ -10,7 +10,8 @@ static void with_three_nodes_and_no_fault(void)
 }
 
 /* A script that finds a key of another slot is undone, and goes to the coordinator. The worker once
- * kept that result if the script was held meanwhile, and took its next long command for a script. */
+ * kept that result if the script was held meanwhile, and took its next long command for a script.
+ */
 static void cross_slots(struct client *client)
 {
     const unsigned key = draw_index(4);
@@ -32,6 +33,8 @@ static void scripts_beside_long_commands(struct client *client)
 {
     for (unsigned i = 0; i < 4; i++) {
         must(client, client_call(client, "SET long:%u #%d", i, LONG_SIZE));
+    }
+    for (unsigned i = 0; i < 4; i++) {
         scenario_add_client("script", cross_slots);
         scenario_add_client("reader", read_for_long);
     }
@@ -47,5 +50,6 @@ static void with_failing_allocations(void)
 }
 
 const struct script scripts[] = {
-{"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
-{"failing-allocations", with_failing_allocations, NULL}, {NULL}};
+    {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
+    {"failing-allocations", with_failing_allocations, NULL},
+    {NULL}};
