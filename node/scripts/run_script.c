@@ -295,7 +295,8 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
     if (!check_keys(execution, command, argv, argc, reply)) {
         return;
     }
-    if ((command->flags & COMMAND_WRITE) != 0 && !prepare_way_back(execution)) {
+    if (command->first_key > 0 && (command->flags & COMMAND_WRITE) != 0 &&
+        !prepare_way_back(execution)) {
         reply_error(reply, "ERR out of memory");
         return;
     }

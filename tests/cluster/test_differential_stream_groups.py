@@ -58,13 +58,13 @@ class GroupCommands(Commands):
     def edge(self):
         return self.rng.choice([b"-", b"+", self.id(), b"(" + self.id()])
 
-    def options(self, *choices, wrong=True):
+    def options(self, *choices):
         """Some of the words, or lists of words."""
         words = []
         for choice in choices:
             if self.rng.random() < 0.25:
                 words += choice if isinstance(choice, list) else [choice]
-        if wrong and self.rng.random() < 0.02:
+        if self.rng.random() < 0.02:
             words.append(self.rng.choice([b"FOO", b"COUNT", b"IDLE", b"LASTID"]))
         return words
 
@@ -89,15 +89,13 @@ class GroupCommands(Commands):
         ids = [self.rng.choice([b">", b">", b">", b"0", self.id()]) for _ in keys]
         group = self.rng.choice([b"g1", b"g2", self.group()])
         consumer = self.consumer()
-        options = self.options([b"COUNT", self.number()], [b"COUNT", b"3"], b"NOACK", [b"BLOCK", b"1"],
-                               wrong=False)
+        options = self.options([b"COUNT", self.number()], [b"COUNT", b"3"], b"NOACK", [b"BLOCK", b"1"])
         return [b"XREADGROUP", b"GROUP", group, consumer, *options, b"STREAMS", *keys, *ids]
 
     def next_wait(self):
         keys = self.some_keys()
         return [b"XREADGROUP", b"GROUP", self.one(b"g1", b"g2"), self.consumer(), b"BLOCK", b"0",
-                *self.options([b"COUNT", b"1"], b"NOACK", wrong=False),
-                b"STREAMS", *keys, *[b">"] * len(keys)]
+                *self.options([b"COUNT", b"1"], b"NOACK"), b"STREAMS", *keys, *[b">"] * len(keys)]
 
     def pending(self):
         words = [b"XPENDING", self.key(), self.group()]

@@ -151,3 +151,14 @@ def test_reading_the_last_entry_waits_for_an_empty_stream(cluster):
         wait_until(lambda: cluster[0].client().info("clients")["blocked_clients"] > 0)
         cluster[1].ask("XADD", "b", "1-1", "f", "v")
         assert raw.reply() == [[b"b", [[b"1-1", [b"f", b"v"]]]]]
+
+
+@pytest.mark.parametrize("words", ["XREAD FOO STREAMS s 0", "XREADGROUP GROUP g c FOO STREAMS s 0"])
+def test_a_read_with_a_wrong_option_has_its_error_in_multi_and_in_a_script(cluster, words):
+    """Such a command has no keys, and so it may be all that a transaction or script has: no slot."""
+    with cluster[0].raw() as raw:
+        assert [raw.command("MULTI"), raw.command(*words.split())] == [b"OK", b"QUEUED"]
+        assert [str(reply) for reply in raw.command("EXEC")] == ["ERR syntax error"]
+        for keys in ([], ["s"], ["s", "t"]):
+            reply = raw.command("EVAL", "return redis.pcall(unpack(ARGV))", len(keys), *keys, *words.split())
+            assert str(reply) == "ERR syntax error"
