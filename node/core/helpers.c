@@ -14,17 +14,39 @@ struct helpers {
     unsigned started;
     pthread_mutex_t lock;
     pthread_cond_t posted;
-    struct task *first, **last; /* lock; waiting to be run */
-    uint16_t busy[HELPERS];     /* lock; the slot of the task that each runs */
-    bool waiting;               /* lock; one of them runs a task that waits */
-    unsigned endless;           /* lock; how many run one that may never end */
-    unsigned idle;              /* lock; how many wait for a task */
-    bool stopping;              /* lock */
+    struct task *first, **last;     /* lock; waiting to be run */
+    uint16_t busy[HELPERS];         /* lock; the slot of the task that each runs */
+    struct worker *served[HELPERS]; /* each helper its own; who has posted the task that it runs */
+    bool waiting;                   /* lock; one of them runs a task that waits */
+    unsigned endless;               /* lock; how many run one that may never end */
+    unsigned idle;                  /* lock; how many wait for a task */
+    bool stopping;                  /* lock */
 };
 
 void task_free(struct task *task)
 {
     free(task);
+}
+
+static unsigned index_of(const struct worker *helper)
+{
+    unsigned index = 0;
+    while (helper->node->helpers->workers[index] != helper) {
+        index++;
+    }
+    return index;
+}
+
+static void hand_over_events(struct worker *thread, struct worker *worker)
+{
+    if (TORC_UNLIKELY(buf_size(&thread->new_events.messages) > 0)) {
+        thread->node->hand_over_events(thread, worker);
+    }
+}
+
+void helpers_hand_over_events(struct worker *helper)
+{
+    hand_over_events(helper, helper->node->helpers->served[index_of(helper)]);
 }
 
 struct helpers *helpers_create(struct worker **workers)
@@ -92,10 +114,7 @@ static void *help(void *context)
 {
     struct worker *self = context;
     struct helpers *helpers = self->node->helpers;
-    unsigned index = 0;
-    while (helpers->workers[index] != self) {
-        index++;
-    }
+    const unsigned index = index_of(self);
     thread_set_name("torc-helper");
     thread_set_background();
     void *signal_stack = signals_stack_create();
@@ -118,14 +137,13 @@ static void *help(void *context)
         helpers->waiting = helpers->waiting || waits;
         helpers->endless += endless;
         pthread_mutex_unlock(&helpers->lock);
+        helpers->served[index] = task->worker;
         worker_begin(self);
         task->run(task, self, stopping);
         headroom_end(self->node, &self->headroom);
         worker_trim_arguments(self);
         struct worker *worker = task->worker;
-        if (TORC_UNLIKELY(buf_size(&self->new_events.messages) > 0)) {
-            self->node->hand_over_events(self, worker);
-        }
+        hand_over_events(self, worker);
         mailbox_post(&worker->tasks_done, &task->mail);
         worker_wake(worker);
         pthread_mutex_lock(&helpers->lock);
@@ -176,6 +194,7 @@ bool helpers_are_free(struct helpers *helpers)
 void helpers_post(struct worker *worker, struct task *task)
 {
     struct helpers *helpers = worker->node->helpers;
+    hand_over_events(worker, worker); /* the helper's come behind them, through the same mailbox */
     task->worker = worker;
     task->posted_ms = clock_monotonic_ms();
     task->next = NULL;

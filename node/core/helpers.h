@@ -56,6 +56,9 @@ bool helpers_are_free(struct helpers *helpers);
 void helpers_post(struct worker *worker, struct task *task);
 /* The worker calls `done` in the next round of its loop, after it has served others. */
 void helpers_yield(struct worker *worker, struct task *task);
+/* A helper gives its keyspace events to the worker whose task it runs. It does so under the slot's
+ * lock, so that no event of a later change overtakes them. */
+void helpers_hand_over_events(struct worker *helper);
 /* Of the worker: ends the tasks that have run. */
 void helpers_collect(struct worker *worker);
 /* The same for refusable tasks that were posted before that time and still cannot begin, because

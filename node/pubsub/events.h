@@ -16,7 +16,7 @@ struct worker;
 /* Takes worker->new_events, and publishes all that need not wait any more. */
 void events_publish(struct worker *worker, uint64_t now_ms);
 bool events_wait(const struct worker *worker);
-/* The helper's thread. See node->hand_over_events. */
+/* The thread that has the events: a helper, or the worker itself. See node->hand_over_events. */
 void events_hand_over(struct worker *helper, struct worker *worker);
 /* When the worker ends. */
 void events_drop(struct worker *worker);

@@ -1,6 +1,7 @@
 #include "node/replicas/publish.h"
 
 #include "node/commands/call.h"
+#include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
 
@@ -49,6 +50,9 @@ void slot_guard_events(struct worker *worker, const struct slot *slot)
     slot_collect_acks(worker, slot, &events->acks);
     if (!events->guarded) { /* only the oldest term can be lost */
         answer_guard(events, worker->term);
+    }
+    if (worker->is_helper) {
+        helpers_hand_over_events(worker);
     }
 }
 

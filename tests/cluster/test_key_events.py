@@ -284,3 +284,17 @@ def test_events_of_newer_commands(cluster, events):
         if names:
             listener.hear([(f"0:{name}", "k") for name in names.split()])
     listener.close()
+
+
+def test_the_events_of_long_commands_keep_their_place(events):
+    """A helper thread executes each PFADD, and the worker the commands around it."""
+    port = events.primary("k").port
+    listener = Listener(port, port)
+    pipeline = listener.client.pipeline(transaction=False)
+    for _ in range(50):
+        pipeline.pfadd("k", *range(300)).delete("k").set("k", 1).delete("k")
+    pipeline.execute()
+    heard = []
+    wait_until(lambda: heard.extend(listener.heard()) or len(heard) >= 400)
+    listener.close()
+    assert [event for channel, event in heard if "keyspace" in channel] == ["pfadd", "del", "set", "del"] * 50
