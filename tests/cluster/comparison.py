@@ -35,6 +35,8 @@ WAITERS = 5
 WAITER_STEPS = 30  # then it is unblocked
 PIPELINE, MULTI, SCRIPT, WAIT = "pipeline", "MULTI", "script", "wait"
 MOVES = (b"BLMOVE", b"BRPOPLPUSH")
+PLAIN_EVENTS = (b"append hdel hincrby hset incrby linsert lpop lpush lrem lset ltrim rpop rpush sadd srem "
+                b"xdel zrem").split()
 GROUP_COMMANDS = b"XACK XAUTOCLAIM XCLAIM XGROUP XREADGROUP XSETID"
 
 # What a step has executed, served waiters included, and whether that was a transaction over several slots.
@@ -44,9 +46,7 @@ Step = collections.namedtuple("Step", "commands over_slots")
 # All else must be the same.
 KNOWN = (
     ("subscriber", "a transaction over slots names its events after its effects, such as del and restore",
-     lambda step, keys, expected, got: step.over_slots),
-    ("subscriber", "the events of a long command may come after those of the next one",
-     lambda step, keys, expected, got: without_long(expected) == without_long(got)),
+     lambda step, keys, expected, got: step.over_slots and not keeps_its_events(step, keys, expected)),
     ("subscriber watcher tracker", "Redis does not report that a BITFIELD which fails has grown the string",
      lambda step, keys, expected, got: has_command(step, b"BITFIELD", keys, b"FAIL")),
     ("tracker", "what a transaction over slots has read is invalidated at once, instead of being tracked",
@@ -57,8 +57,6 @@ KNOWN = (
      lambda step, keys, expected, got: expected is None and has_command(step, b"XGROUP", keys, b"MKSTREAM")),
     ("watcher tracker", "in a transaction or script PFCOUNT does not write its count into the value",
      lambda step, keys, expected, got: has_command(step, b"PFCOUNT", keys)),
-    ("watcher tracker", "an LTRIM that removes nothing is no change",
-     lambda step, keys, expected, got: got is None and has_command(step, b"LTRIM", keys)),
 )
 
 # ARGV has the protocol, and then each command behind the number of its words. Each reply is wrapped, since a
@@ -125,8 +123,10 @@ def has_command(step, names, keys, *options):
                for words in step.commands)
 
 
-def without_long(events):
-    return [event for event in events or [] if not event.startswith((b"pfadd@", b"restore@"))]
+def keeps_its_events(step, keys, expected):
+    """True if all that has become of the keys has effects that are named as their events are."""
+    return (expected and all(event.split(b"@")[0] in PLAIN_EVENTS for event in expected) and
+            not has_command(step, b"DEL UNLINK SMOVE", keys))
 
 
 def is_known(observer, *seen):
@@ -347,8 +347,6 @@ class Round:
             served = self.collect_waiters()
             requests = [[words] for words in commands] if way == PIPELINE else [commands]
             step = Step(commands + served, any(map(is_over_slots, requests + [[words] for words in served])))
-            self.admin.send([b"EXISTS", *self.fences])  # a helper thread may still be writing
-            self.admin.replies(1)
             self.admin.send([b"MSET", *(word for fence in self.fences for word in (fence, b"1"))])
             for observer in self.observers:
                 self.expect_seen(observer, step, *observer.after())
