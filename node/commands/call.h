@@ -37,11 +37,6 @@ struct call_wait {
     bool if_gone; /* execute it also when a key holds another type, or nothing */
 };
 
-struct key_list {
-    struct bytes *items; /* borrowed until the reply is complete */
-    size_t count;
-};
-
 /* What a call on a helper thread knows about large values. The replicas are sent one of them from
  * where it lies, not from a copy. */
 struct large_value {
@@ -97,7 +92,6 @@ struct call {
     bool no_memory;                  /* for COMMAND_SCRIPT: the node is over --memory */
     bool may_spend;                  /* nobody needs its arguments again: see base/spend.h */
     struct call_wait *wait;          /* for blocking commands; otherwise NULL */
-    struct key_list *more_keys;      /* that were read or changed and are no arguments; or NULL */
     struct large_value *large;       /* NULL on a worker */
     struct transaction_clock *clock; /* NULL outside of a transaction over several slots */
 };

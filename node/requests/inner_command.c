@@ -48,7 +48,6 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->expired_fields = one.expired_fields;
     call->deferred = one.deferred;
     call->crosses = one.crosses;
-    call->more_keys = one.more_keys;
     call->log = one.log;
     call->keys = one.keys; /* SELECT */
     call->changes_databases = one.changes_databases;

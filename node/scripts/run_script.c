@@ -22,7 +22,7 @@
     5000000 /* that a helper gives a library to load: it has loaded elsewhere                      \
              */
 #define CHURN_SHORT (8u * 1024 * 1024) /* bytes that take about as long to fill */
-#define KEYS_KEPT (64 * 1024)          /* bytes of the list of keys */
+#define WANTED_KEPT (64 * 1024)        /* bytes of the buffer for the wanted key */
 #define QUICK_COMMANDS_MAX 16          /* before the clock is read again */
 
 /* What the commands of one script may add to the node's memory. Nothing else ends a loop that
@@ -108,26 +108,6 @@ static const char *find_fault(const struct execution_of_script *execution,
     return NULL;
 }
 
-static bool is_declared(const struct script_request *request, struct bytes key)
-{
-    for (size_t i = 0; i < request->key_count; i++) {
-        if (bytes_equal(request->keys[i], key)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* True if it was the last one that was noted. */
-static bool is_noted(const struct script_worker *own, struct bytes key)
-{
-    const size_t size = buf_size(&own->key_bytes);
-    const struct bytes *items = (const struct bytes *)(const void *)buf_head(&own->key_items);
-    const size_t count = buf_size(&own->key_items) / sizeof(*items);
-    return count > 1 && items[count - 1].size == key.size && key.size <= size &&
-           memcmp(buf_head(&own->key_bytes) + size - key.size, key.data, key.size) == 0;
-}
-
 /* True if the script may begin again as a transaction over several slots. */
 static bool may_cross(const struct call *call)
 {
@@ -142,22 +122,6 @@ static const char *leave_slot(struct execution_of_script *execution)
     return "CROSSSLOT Script attempted to access keys that do not hash to the same slot";
 }
 
-/* Notes a key that is not among the arguments, for whoever has to know what was read or changed.
- * Returns why the command cannot use it, or NULL. */
-static const char *note_key(struct execution_of_script *execution, struct bytes key)
-{
-    struct script_worker *own = execution->own;
-    if (slot_of_key(key) != execution->slot) {
-        return leave_slot(execution);
-    }
-    if (!is_noted(own, key)) {
-        const struct bytes item = {NULL, key.size};
-        buf_append(&own->key_items, &item, sizeof(item));
-        buf_append(&own->key_bytes, key.data, key.size);
-    }
-    return own->key_items.failed || own->key_bytes.failed ? "ERR out of memory" : NULL;
-}
-
 /* Checks the keys of a command. False: it has replied, or the script has to end. */
 static bool check_keys(struct execution_of_script *execution, const struct command *command,
                        const struct bytes *argv, size_t argc, struct reply_writer *reply)
@@ -166,7 +130,7 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
         return true;
     }
     if (execution->call->keys == NULL) {
-        buf_reset(&execution->own->wanted, KEYS_KEPT);
+        buf_reset(&execution->own->wanted, WANTED_KEPT);
         buf_append(&execution->own->wanted, argv[command->first_key].data,
                    argv[command->first_key].size);
         execution->wants_key = true;
@@ -178,10 +142,8 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
     }
     const size_t end = command_keys_end(command, argv, argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        const char *fault =
-            is_declared(execution->request, argv[i]) ? NULL : note_key(execution, argv[i]);
-        if (fault != NULL) {
-            reply_error(reply, "%s", fault);
+        if (slot_of_key(argv[i]) != execution->slot) {
+            reply_error(reply, "%s", leave_slot(execution));
             return false;
         }
     }
@@ -429,36 +391,6 @@ static struct script_run *begin_run(const struct execution_of_script *execution)
     return run;
 }
 
-/* Hands the list of other keys over to whoever reports them. */
-static void report_keys(struct execution_of_script *execution)
-{
-    struct script_worker *own = execution->own;
-    if (buf_size(&own->key_items) <= sizeof(struct bytes)) {
-        return;
-    }
-    struct bytes *items = (struct bytes *)(void *)buf_head(&own->key_items);
-    const size_t count = buf_size(&own->key_items) / sizeof(*items);
-    const char *at = buf_head(&own->key_bytes);
-    for (size_t i = 0; i < count; i++) {
-        items[i].data = at;
-        at += items[i].size;
-    }
-    own->more_keys = (struct key_list){items, count};
-    execution->call->more_keys = &own->more_keys;
-}
-
-/* The list begins with what stands for a command's name. A transaction may have several scripts. */
-static void begin_keys(struct execution_of_script *execution)
-{
-    struct script_worker *own = execution->own;
-    if (execution->call->more_keys == NULL) {
-        const struct bytes none = {NULL, 0};
-        buf_reset(&own->key_items, KEYS_KEPT);
-        buf_reset(&own->key_bytes, KEYS_KEPT);
-        buf_append(&own->key_items, &none, sizeof(none));
-    }
-}
-
 static enum script_result end_unfinished(struct execution_of_script *execution,
                                          enum engine_result result)
 {
@@ -609,7 +541,6 @@ static enum script_result run_as(const struct script_access *access, struct call
                          (execution.script->flags & SCRIPT_NO_WRITES) != 0;
     execution.ends_us = briefly ? clock_monotonic_us() + TIME_US : 0;
     execution.run = begin_run(&execution);
-    begin_keys(&execution);
     if (!briefly) {
         execution.first = execution.last = measure(&execution);
     }
@@ -632,9 +563,6 @@ static enum script_result run_as(const struct script_access *access, struct call
     }
     if (execution.run != NULL) {
         script_run_end(execution.run);
-    }
-    if (call->keys != NULL) {
-        report_keys(&execution);
     }
     call->keys = keys; /* what the script has selected, it has selected for itself */
     return outcome;

@@ -201,8 +201,6 @@ void script_worker_destroy(struct worker *worker)
     if (own != NULL) {
         library_set_deinit(&own->libraries, own->engine);
         engine_destroy(own->engine);
-        buf_deinit(&own->key_bytes);
-        buf_deinit(&own->key_items);
         buf_deinit(&own->wanted);
         free(own);
         worker->scripts = NULL;

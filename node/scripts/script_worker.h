@@ -12,10 +12,7 @@ struct script_worker {
     struct engine *engine;
     struct library_set libraries; /* use script_worker_libraries */
     uint64_t settings_count;      /* node->settings_count when they were set */
-    struct buf key_bytes;         /* keys that scripts have touched beside their arguments */
-    struct buf key_items;         /* struct bytes; offsets into key_bytes until the script ends */
-    struct key_list more_keys;
-    struct buf wanted; /* the first key of a script without a slot */
+    struct buf wanted;            /* the first key of a script without a slot */
 };
 
 /* Both: of this thread. NULL if there is no memory. */
