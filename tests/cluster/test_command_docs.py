@@ -20,8 +20,8 @@ def described(port):
 
 
 def comparable(specs):
-    """Redis also notes what a person should know of a key."""
-    return [{name: sorted(value) if name == "flags" else value
+    """Redis also notes what a person should know of a key. Its releases disagree on `incomplete`."""
+    return [{name: set(value) - {"incomplete"} if name == "flags" else value
              for name, value in spec.items() if name != "notes"} for spec in specs]
 
 

@@ -1,6 +1,8 @@
 """Bitmaps, LCS, HyperLogLogs, geo and SORT against redis-server: the same random commands, the same replies.
 """
 
+import re
+
 import pytest
 from differential import KEYS, Commands, in_any_order
 from test_check import Checked
@@ -111,6 +113,15 @@ class HyperLogLogs(Family):
     )
 
 
+def with_fixed_decimals(reply):
+    """Redis 7.4 writes coordinates with up to 17 decimals, and Redis 8 with as many as they need."""
+    if isinstance(reply, list):
+        return [with_fixed_decimals(element) for element in reply]
+    text = reply[1][:-2] if isinstance(reply, tuple) else reply.removeprefix(b",")
+    is_coordinate = re.fullmatch(rb"-?\d+\.\d{5,}(e-\d+)?", text)
+    return (isinstance(reply, tuple), f"{float(text):.17f}") if is_coordinate else reply
+
+
 class Places(Family):
     NAMES = ("GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO "
              "GEOSEARCH GEOSEARCHSTORE")
@@ -164,6 +175,7 @@ class Places(Family):
         return [[b"ZRANGE", key, b"0", b"-1", b"WITHSCORES"]]
 
     def compared(self, words, reply):
+        reply = with_fixed_decimals(reply)
         searches = words[0].startswith((b"GEORADIUS", b"GEOSEARCH"))
         return in_any_order(reply) if searches and not {b"ASC", b"DESC", b"COUNT"} & set(words) else reply
 
@@ -186,7 +198,8 @@ class Sorts(Family):
     KEYS = [*KEYS, STORED]
 
     def element(self):
-        return self.mostly(self.rng.randrange(-2, 12), "x", "", "1.5", " 2", "1e1", "inf", "long" * 10)
+        """Not "" or " 2": releases of Redis disagree on whether these are numbers."""
+        return self.mostly(self.rng.randrange(-2, 12), "x", "1.5", "1e1", "inf", "long" * 10)
 
     def name(self, element):
         return self.one(*["{t}"] * 12, "") + self.one(f"w{element}", f"h{element}x")

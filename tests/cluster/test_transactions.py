@@ -121,8 +121,7 @@ class TransactionCommands:
                 return words, family
 
     def touch(self):
-        """A change of a key, or none. Redis also calls a key changed that a command has left as it was; we do
-        not, and so such commands are left out here."""
+        """A change of a key, or none."""
         self.number += 1
         key = self.rng.choice([b"{t}a", b"{t}b", b"{t}c"])
         words = self.rng.choice([[b"SET", key, b"%d" % self.number], [b"DEL", key], [b"EXISTS", key],
