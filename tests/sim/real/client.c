@@ -156,7 +156,7 @@ static void exchange(struct client *client, uint64_t deadline)
         fiber_wait(deadline - world_now());
     } else {
         trace("%s has lost its connection", client->name);
-        if (scenario.is_calm) {
+        if (scenario.is_calm && !client->may_be_closed) {
             fail("errors", "%s loses its connection, with no fault", client->name);
         }
         client_close(client);

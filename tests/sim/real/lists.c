@@ -142,7 +142,8 @@ static void queue_script(struct client *client, const struct transaction *transa
     const size_t declared = transaction->form != FORM_UNDECLARED ? transaction->step_count
                             : transaction->step_count > 0        ? draw(0, 1)
                                                                  : 0;
-    const bool publishes_first = chance(0.5);
+    /* As in Redis, a script that gets OOM keeps the messages that it has sent before. */
+    const bool publishes_first = !scenario.memory_is_limited && chance(0.5);
     char keys[128] = "";
     char steps[256] = "";
     APPEND(steps, transaction->publishes && publishes_first ? " p news" : " ");

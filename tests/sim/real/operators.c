@@ -85,7 +85,8 @@ static void start_large(struct client *client)
 {
     (void)client;
     if (scenario.has_large_values) {
-        scenario_add_client("uploader", write_large);
+        /* For the replies that it leaves unread. */
+        scenario_add_client("uploader", write_large)->may_be_closed = scenario.memory_is_limited;
         scenario_add_client("operator", operate);
     }
 }

@@ -6,7 +6,8 @@
 
 static void with_three_nodes_and_no_fault(void)
 {
-    scenario = (struct scenario){.node_count = 3, .copies = 2, .threads = 1, .is_calm = true};
+    scenario = (struct scenario){.node_count = 3, .copies = 2, .threads = 2, .is_calm = true};
+    fibers_init(10);
 }
 
 /* A script that finds a key of another slot is undone, and goes to the coordinator. The worker once
@@ -23,9 +24,13 @@ static void cross_slots(struct client *client)
 
 static void read_for_long(struct client *client)
 {
-    const struct reply *reply = client_call(client, "GET long:%u", draw_index(4));
-    if (strlen(must(client, reply)->text) != LONG_SIZE) {
-        fail("errors", "GET replies %.20s", reply->text);
+    client_queue(client, "MULTI");
+    client_queue(client, "GET long:%u", draw_index(2));
+    client_queue(client, "GET long:%u", 2 + draw_index(2));
+    client_queue(client, "EXEC");
+    const struct reply *reply = must(client, client_read_exec(client, 2));
+    if (reply->count != 2 || strlen(reply->items[1].text) != LONG_SIZE) {
+        fail("errors", "%s gets other values", client->name);
     }
 }
 
