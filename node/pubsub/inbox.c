@@ -50,14 +50,14 @@ void inbox_destroy(struct pubsub *pubsub)
 }
 
 /* Lock held. */
-static void deliver_batch(struct call *call, struct last_batch *last)
+static void deliver_batch(struct call *call, size_t first, struct last_batch *last)
 {
-    const size_t count = (call->argc - 4) / 3;
+    const size_t count = (call->argc - first) / 3;
     struct reply_writer writer = {.out = &last->answer, .protocol = 2};
     buf_reset(&last->answer, 0);
     reply_array(&writer, count);
     for (size_t i = 0; i < count; i++) {
-        const struct bytes *parts = call->argv + 4 + 3 * i;
+        const struct bytes *parts = call->argv + first + 3 * i;
         const bool is_shard = bytes_equal(parts[0], BYTES_LITERAL("2"));
         const struct message message = {.kind = is_shard ? LISTEN_SHARD : LISTEN_CHANNEL,
                                         .channel = parts[1],
@@ -66,23 +66,32 @@ static void deliver_batch(struct call *call, struct last_batch *last)
     }
 }
 
-/* torc.messages RUN WORKER NUMBER [KIND CHANNEL PAYLOAD]...: a batch from that worker of another
- * node. The answer has the number of receivers of each message. */
+/* torc.messages RUN WORKER NUMBER [EPOCH] [KIND CHANNEL PAYLOAD]...: a batch from that worker of
+ * another node. The answer has the number of receivers of each message. */
 void torc_messages_command(struct call *call)
 {
-    struct pubsub *pubsub = worker_node(call->worker)->pubsub;
+    struct node *node = worker_node(call->worker);
     const struct bus_connection *bus =
         (const void *)((const char *)call->session - offsetof(struct bus_connection, session));
+    const bool has_epoch = call->argc % 3 == 2;
     uint64_t run, worker, number;
+    uint64_t epoch = UINT64_MAX;
     if (!parse_uint64(call->argv[1], &run) || !parse_uint64(call->argv[2], &worker) ||
-        !parse_uint64(call->argv[3], &number) || worker >= WORKERS_MAX || call->argc % 3 != 1) {
+        !parse_uint64(call->argv[3], &number) || worker >= WORKERS_MAX ||
+        (has_epoch ? !parse_uint64(call->argv[4], &epoch) : call->argc % 3 != 1)) {
         call_reply_syntax_error(call);
         return;
     }
-    struct received *received = received_from(pubsub, bus->peer->index);
-    if (received == NULL) {
-        call_reply_no_memory(call);
+    /* It is for subscribers that were disconnected. It may have been held up in the network, and
+     * present ones may have later messages already. */
+    if (epoch < atomic_load(&node->term_epoch)) {
+        reply_array(call->reply, 0);
         return;
+    }
+    struct received *received = received_from(node->pubsub, bus->peer->index);
+    if (received == NULL) {
+        log_error(&node->log, "out of memory for messages of other nodes: stopping");
+        abort(); /* otherwise subscribers would miss some without knowing it */
     }
     struct last_batch *last = &received->by_worker[worker];
     spin_lock(&received->lock);
@@ -92,7 +101,7 @@ void torc_messages_command(struct call *call)
         if (last->run != run || last->number != number) {
             last->run = run;
             last->number = number;
-            deliver_batch(call, last);
+            deliver_batch(call, has_epoch ? 5 : 4, last);
         }
         buf_append(call->reply->out, buf_head(&last->answer), buf_size(&last->answer));
     }

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#define LEVEL_BATCH_EPOCH 2     /* feature level */
 #define ANSWER_LIMIT_MS 10000   /* a view gives a silent node up sooner */
 #define AGAIN_MS 20             /* after a failure */
 #define BATCH_MESSAGES_MAX 4096 /* larger batches would keep the receiver from others */
@@ -132,11 +133,16 @@ static void send_first(struct outbox *outbox, uint64_t now_ms)
     struct reply_writer writer = {.out = &head, .protocol = 2};
     struct link *link = links_get(worker->links, outbox->peer);
     batch->number = batch->number != 0 ? batch->number : ++outbox->last_number;
-    reply_array(&writer, 4 + 3 * (size_t)batch->count);
+    const bool has_epoch = node_feature_level(worker->node) >= LEVEL_BATCH_EPOCH;
+    reply_array(&writer, (has_epoch ? 5 : 4) + 3 * (size_t)batch->count);
     reply_bulk_text(&writer, "torc.messages");
     reply_bulk_integer(&writer, (int64_t)worker->node->incarnation);
     reply_bulk_integer(&writer, worker->index);
     reply_bulk_integer(&writer, (int64_t)batch->number);
+    if (has_epoch) {
+        const struct hearer *hearer = worker->node->pubsub->hearer;
+        reply_bulk_integer(&writer, (int64_t)atomic_load(&hearer->epochs[outbox->peer]));
+    }
     outbox->request.deadline_ms = now_ms + ANSWER_LIMIT_MS;
     outbox->request.done = on_answer;
     outbox->sending = link != NULL && !head.failed &&

@@ -231,7 +231,9 @@ enum plan_state script_steps_next(struct script_steps *script, struct worker *th
                 return PLAN_FAILED;
             }
             if (!take_replies(script)) {
-                return fail(reply, replay_lacks_memory(&script->replay) ? "ERR out of memory" : "ERR a node has replied nothing");
+                return fail(reply, replay_lacks_memory(&script->replay)
+                                       ? "ERR out of memory"
+                                       : "ERR a node has replied nothing");
             }
             plan_destroy(script->inner);
             script->inner = NULL;

@@ -39,7 +39,7 @@ struct client {
     int fd;              /* 0 = it has no connection */
     unsigned connection; /* a number that no other has had */
     bool needs_resp3;
-    bool is_steady; /* it never drops its connection by chance */
+    bool is_steady;     /* it never drops its connection by chance */
     bool may_be_closed; /* by its node, also without a fault */
     struct buf in, out;
     void (*on_push)(struct client *client, const struct reply *push);

@@ -145,18 +145,18 @@ static void take_over(struct host *host)
 
 /* ---- the network ---- */
 
-static void cut_for_a_while(struct route **routes, size_t count)
+static void cut_for_a_while(struct route **routes, size_t count, uint64_t time)
 {
     for (size_t i = 0; i < count; i++) {
         routes[i]->cuts++;
     }
-    fiber_sleep(duration());
+    fiber_sleep(time);
     for (size_t i = 0; i < count; i++) {
         routes[i]->cuts--;
     }
 }
 
-static void isolate(struct host *host)
+void faults_isolate(const struct host *host, uint64_t time)
 {
     struct route *routes[2 * NODE_HOSTS];
     size_t count = 0;
@@ -166,7 +166,12 @@ static void isolate(struct host *host)
             routes[count++] = network_route(host_at(i), host);
         }
     }
-    cut_for_a_while(routes, count);
+    cut_for_a_while(routes, count, time);
+}
+
+static void isolate(struct host *host)
+{
+    faults_isolate(host, duration());
 }
 
 static void cut_link(struct host *host)
@@ -174,7 +179,8 @@ static void cut_link(struct host *host)
     const struct host *other = other_than(host);
     struct route *routes[] = {network_route(host, other), network_route(other, host)};
     trace("fault: the link leads to %s", other->name);
-    cut_for_a_while(routes, draw(1, 2));
+    const size_t directions = draw(1, 2);
+    cut_for_a_while(routes, directions, duration());
 }
 
 static void degrade_link(struct host *host)

@@ -5,6 +5,10 @@
 #ifndef TORC_TESTS_SIM_REAL_FAULTS_H
 #define TORC_TESTS_SIM_REAL_FAULTS_H
 
+#include "tests/sim/real/host.h"
+
+/* Cuts the host off from all other nodes, and returns when that has ended. */
+void faults_isolate(const struct host *host, uint64_t time);
 /* Lets some happen. Returns when all have ended. */
 void faults_happen(void);
 

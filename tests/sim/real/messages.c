@@ -93,14 +93,18 @@ static void check_one(const struct subscription *subscription, enum kind kind,
     }
 }
 
-/* What its publisher had done before a message came before it, with no gap. */
+/* What was answered before a message was sent, or was sent before it on the same connection, comes
+ * before it, with no gap. */
 static void check_order(const struct subscription *subscription, const struct transaction *later)
 {
     const unsigned *places = subscription->places[KIND_MESSAGE];
     for (size_t number = later->number - 1; number > 0; number--) {
         const struct transaction *earlier = lists_transaction(number);
-        if (!earlier->publishes || earlier->connection != later->connection ||
-            !span_precedes(&earlier->span, &later->span)) {
+        const bool is_in_pipeline = earlier->connection == later->connection &&
+                                    earlier->span.outcome == OUTCOME_DONE &&
+                                    later->span.outcome == OUTCOME_DONE;
+        if (!earlier->publishes ||
+            !(is_in_pipeline || span_precedes(&earlier->span, &later->span))) {
             continue;
         }
         if (places[number] > places[later->number] ||

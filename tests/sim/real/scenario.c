@@ -183,7 +183,7 @@ static void form_cluster(struct client *client)
     scenario.is_calm = is_calm;
 }
 
-static void end_load(struct client *client)
+void scenario_end_load(struct client *client)
 {
     scenario.phase = PHASE_SETTLING;
     trace("faults and load have ended");
@@ -212,7 +212,7 @@ static void work(struct client *client)
     } else {
         faults_happen();
     }
-    end_load(client);
+    scenario_end_load(client);
     for (size_t i = 0; i < COUNT_OF(workloads); i++) {
         if (chosen[i] && workloads[i]->check != NULL) {
             workloads[i]->check(client);
@@ -233,12 +233,7 @@ static void *direct(void *argument)
           scenario.vanishing > 0 ? ", clients vanish" : "");
     form_cluster(&client);
     scenario.phase = PHASE_LOAD;
-    if (script != NULL && script->play != NULL) {
-        script->play(&client);
-        end_load(&client);
-    } else {
-        work(&client);
-    }
+    (script != NULL && script->play != NULL ? script->play : work)(&client);
     healing_check(&client);
     stop_nodes(&client);
     return NULL;

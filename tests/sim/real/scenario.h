@@ -56,6 +56,8 @@ struct client *scenario_add_client(const char *name, void (*step)(struct client 
 struct client *scenario_add_listener(const char *name, void (*listen)(struct client *client));
 /* Ends the pauses of all clients, and returns in the middle of their requests. */
 void scenario_await_burst(void);
+/* Waits until clients have finished, the cluster is whole, and listeners have finished. */
+void scenario_end_load(struct client *client);
 /* One whose node runs, if there is any. */
 struct host *scenario_any_host(void);
 void scenario_start_node(struct host *host);

@@ -1,5 +1,7 @@
 #include "tests/sim/real/scripted.h"
 
+#include "tests/sim/real/faults.h"
+
 #include <string.h>
 
 #define LONG_SIZE 10000 /* of a value that a helper reads */
@@ -44,6 +46,26 @@ static void scripts_beside_long_commands(struct client *client)
         scenario_add_client("reader", read_for_long);
     }
     fiber_sleep(100 * MS);
+    scenario_end_load(client);
+}
+
+static void with_three_nodes(void)
+{
+    scenario = (struct scenario){.node_count = 3, .copies = 2, .threads = 2, .pause_max = 40 * MS};
+}
+
+/* The others leave out messages for a node that is down, and go on when it is back. Its subscribers
+ * once got those before the node knew that it had been down. */
+static void messages_for_a_node_that_returns(struct client *client)
+{
+    lists_workload.start(client);
+    messages_workload.start(client);
+    fiber_sleep(20 * MS);
+    faults_isolate(scenario_any_host(), 2 * LEASE);
+    fiber_sleep(LEASE);
+    scenario_end_load(client);
+    lists_workload.check(client);
+    messages_workload.check(client);
 }
 
 static void with_failing_allocations(void)
@@ -56,5 +78,6 @@ static void with_failing_allocations(void)
 
 const struct script scripts[] = {
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
+    {"messages-for-a-node-that-returns", with_three_nodes, messages_for_a_node_that_returns},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL}};
