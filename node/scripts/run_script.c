@@ -270,10 +270,8 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
 static struct footprint measure(const struct execution_of_script *execution)
 {
     const struct call *call = execution->call;
-    const struct script_worker *own = execution->own;
     struct footprint footprint = {.writes = call->effects == NULL ? 0 : buf_size(call->effects),
-                                  .lists = buf_size(&call->worker->messages) +
-                                           buf_size(&own->key_bytes) + buf_size(&own->key_items)};
+                                  .lists = buf_size(&call->worker->messages) + call->log.size};
     struct keyspace *keys = call->keys == NULL ? NULL : keyspace_find_in(call->keys, 0);
     for (; keys != NULL; keys = keyspace_next(keys)) {
         footprint.writes += keyspace_memory(keys) + keyspace_journal_memory(keys);
