@@ -135,8 +135,15 @@ static void deliver_to(struct worker *worker, const struct channel *channel,
     buf_reset(&texts[1], KEPT_BYTES);
 }
 
+/* Once the lease is over, others may take the node for down, and stop sending it messages. What
+ * still comes then must not reach a client, which would not know of the gap before it. */
+static bool may_deliver(const struct worker *worker)
+{
+    return worker_may_answer(worker, pubsub_worker_of(worker)->term);
+}
+
 /* To everybody in the worker's audience. */
-static void deliver_own(struct worker *worker, const struct message *message)
+static void deliver_to_audience(struct worker *worker, const struct message *message)
 {
     struct buf *own = &pubsub_worker_of(worker)->audience.own;
     if (own->failed) {
@@ -149,6 +156,39 @@ static void deliver_own(struct worker *worker, const struct message *message)
         deliver_to(worker, channel, message);
     }
     buf_reset(own, KEPT_BYTES);
+}
+
+/* The same, now or when the lease is back. */
+static void deliver_own(struct worker *worker, const struct message *message)
+{
+    struct pubsub_worker *own = pubsub_worker_of(worker);
+    if (buf_size(&own->audience.own) == 0 ||
+        (buf_size(&own->withheld) == 0 && may_deliver(worker))) {
+        deliver_to_audience(worker, message);
+        return;
+    }
+    message_write(&own->withheld, message);
+    buf_reset(&own->audience.own, KEPT_BYTES);
+    if (own->withheld.failed) {
+        stop_without_memory(worker);
+    }
+}
+
+void deliver_withheld(struct worker *worker)
+{
+    struct pubsub_worker *own = pubsub_worker_of(worker);
+    struct message message;
+    struct reader reader;
+    if (!may_deliver(worker)) {
+        return;
+    }
+    reader_init(&reader, buf_bytes(&own->withheld));
+    while (message_next(&reader, &message)) {
+        channels_hear(worker->node->pubsub->channels, worker->index, message.kind, message.channel,
+                      &own->audience);
+        deliver_to_audience(worker, &message);
+    }
+    buf_deinit(&own->withheld);
 }
 
 size_t deliver_here(struct worker *worker, const struct message *message)

@@ -20,5 +20,7 @@ struct pubsub_mail {
 
 /* Returns how many subscriptions it goes to. */
 size_t deliver_here(struct worker *worker, const struct message *message);
+/* Delivers what has come while the node had no lease, if that is back in the same term. */
+void deliver_withheld(struct worker *worker);
 
 #endif

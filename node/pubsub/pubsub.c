@@ -62,41 +62,6 @@ static void open_mail(struct worker *worker)
     }
 }
 
-static bool has_unpublished(const struct worker *worker)
-{
-    return worker->publishers != NULL || events_wait(worker);
-}
-
-bool pubsub_has_work(const struct worker *worker)
-{
-    const struct pubsub_worker *own = pubsub_worker_of(worker);
-    return !mailbox_is_empty(&own->mail) || buf_size(&worker->new_events.messages) > 0 ||
-           (worker->publishers != NULL && publish_is_possible(worker)) ||
-           (worker->index == 0 &&
-            atomic_load_explicit(&worker->node->pubsub->is_due, memory_order_relaxed));
-}
-
-void pubsub_step(struct worker *worker)
-{
-    struct pubsub *pubsub = worker->node->pubsub;
-    if (!mailbox_is_empty(&pubsub_worker_of(worker)->mail)) {
-        open_mail(worker);
-    }
-    assert(buf_size(&worker->messages) == 0); /* they have become part of answers */
-    if (has_unpublished(worker)) {
-        worker_begin(worker);
-        events_publish(worker, clock_monotonic_ms());
-        publish_waiting(worker, clock_monotonic_ms());
-    }
-    if (pubsub_worker_of(worker)->outboxes != NULL) {
-        outboxes_step(worker, clock_monotonic_ms());
-    }
-    if (worker->index == 0 && atomic_load_explicit(&pubsub->is_due, memory_order_relaxed)) {
-        atomic_store(&pubsub->is_due, false);
-        listening_step(worker, clock_monotonic_ms());
-    }
-}
-
 /* Disconnects all subscribers, because they may have missed messages while others took this node
  * for down. */
 static void close_subscribers(struct worker *worker)
@@ -119,7 +84,7 @@ static void close_subscribers(struct worker *worker)
     }
 }
 
-void pubsub_follow_view(struct worker *worker)
+static void follow_term(struct worker *worker)
 {
     struct pubsub_worker *own = pubsub_worker_of(worker);
     const uint64_t term = atomic_load(&worker->node->term);
@@ -127,8 +92,53 @@ void pubsub_follow_view(struct worker *worker)
         if (own->term != 0) {
             close_subscribers(worker);
         }
+        buf_deinit(&own->withheld);
         own->term = term;
     }
+}
+
+static bool has_unpublished(const struct worker *worker)
+{
+    return worker->publishers != NULL || events_wait(worker);
+}
+
+bool pubsub_has_work(const struct worker *worker)
+{
+    const struct pubsub_worker *own = pubsub_worker_of(worker);
+    return !mailbox_is_empty(&own->mail) || buf_size(&worker->new_events.messages) > 0 ||
+           (worker->publishers != NULL && publish_is_possible(worker)) ||
+           (worker->index == 0 &&
+            atomic_load_explicit(&worker->node->pubsub->is_due, memory_order_relaxed));
+}
+
+void pubsub_step(struct worker *worker)
+{
+    struct pubsub *pubsub = worker->node->pubsub;
+    follow_term(worker);
+    if (buf_size(&pubsub_worker_of(worker)->withheld) > 0) {
+        deliver_withheld(worker);
+    }
+    if (!mailbox_is_empty(&pubsub_worker_of(worker)->mail)) {
+        open_mail(worker);
+    }
+    assert(buf_size(&worker->messages) == 0); /* they have become part of answers */
+    if (has_unpublished(worker)) {
+        worker_begin(worker);
+        events_publish(worker, clock_monotonic_ms());
+        publish_waiting(worker, clock_monotonic_ms());
+    }
+    if (pubsub_worker_of(worker)->outboxes != NULL) {
+        outboxes_step(worker, clock_monotonic_ms());
+    }
+    if (worker->index == 0 && atomic_load_explicit(&pubsub->is_due, memory_order_relaxed)) {
+        atomic_store(&pubsub->is_due, false);
+        listening_step(worker, clock_monotonic_ms());
+    }
+}
+
+void pubsub_follow_view(struct worker *worker)
+{
+    follow_term(worker);
     if (worker->index == 0) {
         listening_follow_view(worker);
     }
@@ -143,7 +153,8 @@ void pubsub_tick(struct worker *worker, uint64_t now_ms)
 
 bool pubsub_waits(const struct worker *worker)
 {
-    return has_unpublished(worker) || outboxes_wait(worker);
+    return has_unpublished(worker) || outboxes_wait(worker) ||
+           buf_size(&pubsub_worker_of(worker)->withheld) > 0;
 }
 
 void pubsub_end_worker(struct worker *worker)
@@ -156,6 +167,7 @@ void pubsub_end_worker(struct worker *worker)
     events_drop(worker);
     publish_waiting(worker, UINT64_MAX);
     outboxes_destroy(worker);
+    buf_deinit(&own->withheld);
     buf_deinit(&own->audience.own);
     buf_deinit(&own->texts[0]);
     buf_deinit(&own->texts[1]);

@@ -51,8 +51,9 @@ struct pubsub_worker {
     struct outboxes *outboxes;  /* to other nodes; NULL until needed */
     struct audience audience;   /* of the message that is being delivered */
     struct buf texts[2];        /* the same, in RESP2 and RESP3 */
+    struct buf withheld;        /* messages for its clients that wait for the lease */
     struct event_batch *events; /* that wait, oldest first: see events.h */
-    uint64_t term;              /* in which its clients have subscribed: see pubsub_follow_view */
+    uint64_t term;              /* in which its clients have subscribed */
 };
 
 int pubsub_create(struct node *node) TORC_MUST_USE; /* 0 or TORC_ENOMEM */
