@@ -138,6 +138,7 @@ void pubsub_step(struct worker *worker)
 
 void pubsub_follow_view(struct worker *worker)
 {
+    pubsub_worker_of(worker)->epoch = worker->view_epoch;
     follow_term(worker);
     if (worker->index == 0) {
         listening_follow_view(worker);
@@ -146,6 +147,9 @@ void pubsub_follow_view(struct worker *worker)
 
 void pubsub_tick(struct worker *worker, uint64_t now_ms)
 {
+    if (pubsub_worker_of(worker)->epoch != worker->view_epoch) {
+        pubsub_follow_view(worker); /* a request has taken the first view: see worker_view */
+    }
     if (worker->index == 0) {
         listening_tick(worker, now_ms);
     }

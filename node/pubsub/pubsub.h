@@ -53,6 +53,7 @@ struct pubsub_worker {
     struct buf texts[2];        /* the same, in RESP2 and RESP3 */
     struct buf withheld;        /* messages for its clients that wait for the lease */
     struct event_batch *events; /* that wait, oldest first: see events.h */
+    uint64_t epoch;             /* of the last view that it has followed */
     uint64_t term;              /* in which its clients have subscribed */
 };
 
