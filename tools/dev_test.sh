@@ -124,11 +124,16 @@ run_sanitized_units() {
 
 # shellcheck disable=SC2046 # lists of files
 run_sanitized_nodes() {
-    local -x TORC_TEST_PATIENCE=3
+    local -x TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
     stage nodes-asan run_pytest debug $(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
-    TORC_TEST_OPTIONS='--io poll' stage nodes-asan-poll run_pytest debug $(cluster_files "$SANITIZED_FAULTS") \
+    TORC_TEST_OPTIONS+=' --io poll'
+    stage nodes-asan-poll run_pytest debug $(cluster_files "$SANITIZED_FAULTS") \
         tests/cluster/test_giants.py::test_large_values_arrive_whole_and_in_order_in_any_command
-    TORC_TEST_OPTIONS='--threads 3' stage nodes-tsan run_pytest tsan $(cluster_files "$SANITIZED_FEATURES")
+
+    # Under TSan a view of 16384 slots takes each node a second. So only the shared nodes run, with long leases.
+    TORC_TEST_PATIENCE=10
+    TORC_TEST_OPTIONS='--threads 3 --lease-ms 20000 --stuck-after-ms -1 --proxy-timeout-ms 60000'
+    JOBS=1 stage nodes-tsan run_pytest tsan -m quick $(cluster_files "$SANITIZED_FEATURES")
 }
 
 # Where hiredis is that old no test so far had RESP3. Another one is Debian's, by Debian's keys.

@@ -6,7 +6,9 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define SHARED_BYTES (512u * 1024) /* divided among the receives of a batch */
@@ -127,6 +129,16 @@ static void close_codec(struct transport_codec *codec, int fd)
     }
     codec->destroy(codec);
 }
+
+#ifdef __SANITIZE_THREAD__
+/* libev takes a descriptor out of its epoll set only at the next event. By then another thread may
+ * own a released one, and close it. libev expects that, but TSan would report a race on the
+ * descriptor. So this one call bypasses TSan, which still sees all that Torc does with it. */
+int epoll_ctl(int set, int operation, int fd, struct epoll_event *event)
+{
+    return (int)syscall(SYS_epoll_ctl, set, operation, fd, event);
+}
+#endif
 
 int transport_release(struct transport *transport)
 {
