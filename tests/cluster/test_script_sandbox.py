@@ -69,7 +69,7 @@ def test_a_script_that_a_helper_compiles_works_as_any_other(cluster, text):
 
 @pytest.mark.parametrize("commands", [
     "redis.call('publish', 'channel', long)",
-    "redis.call('get', '{a}1' .. long) redis.call('get', '{a}2' .. long)",
+    "redis.call('set', '{a}1' .. long, 1) redis.call('del', '{a}1' .. long)",
     "redis.call('rpush', '{a}list', long) redis.call('lpop', '{a}list')",
     "redis.call('get', '{b}other') while true do redis.call('echo', long) end",
 ], ids=["messages", "keys", "effects", "replies"])
@@ -79,6 +79,13 @@ def test_a_loop_of_commands_ends_when_memory_is_full(new_cluster, commands):
     client = cluster[0].client(socket_timeout=60)
     assert "not allowed when used memory" in error_of(client.eval, script, 1, "{a}")
     assert client.exists("{a}", "{a}list") == 0
+
+
+def test_a_loop_of_reads_takes_little_memory(new_cluster):
+    """The names of the keys come to several times the limit."""
+    client = new_cluster(1, ["--memory", "64mb"])[0].client(socket_timeout=60)
+    script = "local long = ('x'):rep(1e5) for i = 1, 2000 do redis.call('get', '{a}' .. i .. long) end"
+    assert client.eval(script + " return 1", 1, "{a}") == 1
 
 
 # Functions that stand in for Lua's own, to count their work; and what other Luas do differently.
