@@ -57,6 +57,8 @@ KNOWN = (
      lambda step, keys, expected, got: expected is None and has_command(step, b"XGROUP", keys, b"MKSTREAM")),
     ("watcher tracker", "in a transaction or script PFCOUNT does not write its count into the value",
      lambda step, keys, expected, got: has_command(step, b"PFCOUNT", keys)),
+    ("watcher tracker", "Redis does not report that PFDEBUG has made a value dense",
+     lambda step, keys, expected, got: expected is None and has_command(step, b"PFDEBUG", keys)),
 )
 
 # ARGV has the protocol, and then each command behind the number of its words. Each reply is wrapped, since a
