@@ -91,9 +91,11 @@ static const char *find_fault(const struct execution_of_script *execution,
     if (command == NULL) {
         return "ERR Unknown Redis command called from script";
     }
-    if (!command_arity_ok(command, argc) ||
-        (command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1)) {
+    if (!command_arity_ok(command, argc)) {
         return "ERR Wrong number of args calling Redis command from script";
+    }
+    if (command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1) {
+        return "ERR wrong number of arguments for 'mset' command";
     }
     if (!may_be_called(command)) {
         return "ERR This Redis command is not allowed from script";

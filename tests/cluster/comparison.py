@@ -43,8 +43,10 @@ GROUP_COMMANDS = b"XACK XAUTOCLAIM XCLAIM XGROUP XREADGROUP XSETID"
 Step = collections.namedtuple("Step", "commands over_slots")
 
 # Where Torc is known to differ: who sees it, why, and when(step, keys, what Redis shows, what Torc shows).
-# All else must be the same.
+# What a client would see is not sent. All else must be the same.
 KNOWN = (
+    ("client", "an MSET that lacks a value aborts MULTI; Redis executes the other commands",
+     lambda step, *_: any(words[0] == b"MSET" and len(words) % 2 == 0 for words in step.commands)),
     ("subscriber", "a transaction over slots names its events after its effects, such as del and restore",
      lambda step, keys, expected, got: step.over_slots and not keeps_its_events(step, keys, expected)),
     ("subscriber watcher tracker", "Redis does not report that a BITFIELD which fails has grown the string",
@@ -480,6 +482,8 @@ class Round:
                 words = family.next_wait()  # here it does not wait
             else:
                 words = family.next(unsent[way].pop() if unsent[way] and self.rng.random() < 0.2 else None)
+            if is_known("client", Step([words], False), (), None, None):
+                words = [b"PING"]
             before = family.asked_before(words)
             commands += [words] if before is None else [before, words]
             if words[0] in family.CHOOSING:

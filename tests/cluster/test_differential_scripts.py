@@ -106,6 +106,7 @@ return redis.call('xreadgroup', 'group', 'g', 'c', 'block', 0, 'streams', KEYS[1
 return redis.call('subscribe', 'a')
 return redis.call('incr', KEYS[1], 'b')
 return redis.call('mset', KEYS[1])
+return redis.call('mset', KEYS[1], 1, KEYS[2])
 return redis.call('set', KEYS[1], 'a\\0b') and redis.call('get', KEYS[1])
 for i = 1, 100 do redis.call('rpush', KEYS[1], i) end return redis.call('llen', KEYS[1])
 redis.call('incr', KEYS[1]) error('after a write')
