@@ -563,6 +563,7 @@ static void attempt(struct operation *operation)
 {
     struct worker *worker = operation->worker;
     const struct view *view = worker_view(worker);
+    operation->answer.guarded = false; /* an earlier attempt has left no reply that needs a lease */
     if (TORC_UNLIKELY(operation->crosses) && operation->blocked != NULL) {
         if (!worker->node->coordinate(operation)) {
             operation_fail(operation, "ERR out of memory");

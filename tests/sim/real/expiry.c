@@ -74,6 +74,31 @@ static const struct reply *look(struct client *client, const struct timed_key *k
     return client_read_exec(client, LOOKS);
 }
 
+/* A key that expires after WATCH has changed. One that had expired before has not. */
+static void watch(struct client *client, const struct timed_key *key)
+{
+    const bool had_expired = key->expires_ms <= true_ms(world_now());
+    (void)outcome_of(client, client_call(client, "WATCH timed:%u", key->number));
+    const struct reply *before = client_call(client, "EXISTS timed:%u", key->number);
+    if (outcome_of(client, before) != OUTCOME_DONE) {
+        client_close(client);
+        return;
+    }
+    fiber_sleep(draw(0, 3 * MS));
+    client_queue(client, "MULTI");
+    client_queue(client, "LLEN %s", list_key(draw_index(3)));
+    client_queue(client, "EXISTS timed:%u", key->number);
+    client_queue(client, "EXEC");
+    const struct reply *reply = client_read_exec(client, 2);
+    if (outcome_of(client, reply) != OUTCOME_DONE || scenario.wall_skew_max > 0) {
+        return; /* with clocks that differ, a key may be gone for one node and not for the next */
+    }
+    if (reply->type == REPLY_NIL ? had_expired && scenario.is_calm
+                                 : reply->items[1].number != before->number) {
+        fail("expiry", "EXEC is wrong about the watched key timed:%u", key->number);
+    }
+}
+
 static void step(struct client *client)
 {
     static unsigned key_count;
@@ -87,7 +112,10 @@ static void step(struct client *client)
             return;
         }
     }
-    for (uint64_t count = draw(1, 2); count > 0; count--) {
+    if (chance(0.3)) {
+        watch(client, &keys[0]);
+    }
+    for (uint64_t count = draw(1, 2); count > 0 && client->fd != 0; count--) {
         struct span span = span_begin();
         const struct reply *reply = look(client, keys);
         if (span_end(&span, client, reply)) {

@@ -73,13 +73,17 @@ static void join(struct host *host)
     }
 }
 
-static void pause_process(struct host *host)
+void faults_pause(const struct host *host, uint64_t time)
 {
-    const uint64_t time = duration();
     for (struct fiber *at = host->process->threads; at != NULL; at = at->next_thread) {
         fiber_freeze(at, time);
     }
     fiber_sleep(time);
+}
+
+static void pause_process(struct host *host)
+{
+    faults_pause(host, duration());
 }
 
 static void stall_thread(struct host *host)

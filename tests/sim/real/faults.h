@@ -9,6 +9,8 @@
 
 /* Cuts the host off from all other nodes, and returns when that has ended. */
 void faults_isolate(const struct host *host, uint64_t time);
+/* The same for a process that stands still, while its clocks go on. */
+void faults_pause(const struct host *host, uint64_t time);
 /* Lets some happen. Returns when all have ended. */
 void faults_happen(void);
 

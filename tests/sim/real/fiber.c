@@ -4,8 +4,9 @@
 #include <errno.h>
 #include <sys/mman.h>
 
-#define STACK_BYTES (2u * 1024 * 1024)
+#define STACK_BYTES (4u * 1024 * 1024)
 #define GUARD_BYTES (64u * 1024)
+#define TIME_SLICE 200
 #define WAKE_DELAY_MAX 40 /* the order of threads that wake together follows from it */
 
 /* AddressSanitizer must know which stack is in use. Without it both are NULL. */
@@ -16,6 +17,7 @@ extern void __sanitizer_finish_switch_fiber(void *saved, const void **left, size
 
 static struct {
     struct fiber *running;
+    uint64_t entered_at;
     jmp_buf scheduler;
     const void *scheduler_stack;
     size_t scheduler_stack_size;
@@ -65,6 +67,7 @@ static void enter(struct fiber *fiber)
 {
     assert(fibers.running == NULL);
     fibers.running = fiber;
+    fibers.entered_at = world_now();
     switch_stacks(fibers.scheduler, fiber);
     fibers.running = NULL;
 }
@@ -181,6 +184,9 @@ void fiber_sleep(uint64_t time)
 
 void fiber_preempt(void)
 {
+    if (process_self() != NULL && world_now() > fibers.entered_at + TIME_SLICE) {
+        fiber_sleep(1);
+    }
     if (fibers.preempt_every == 0 || process_self() == NULL || --fibers.until_preemption > 0) {
         return;
     }

@@ -65,7 +65,8 @@ void fiber_wait(uint64_t timeout);
 void fiber_wake(struct fiber *fiber);
 void fiber_sleep(uint64_t time);
 void fiber_join(struct fiber *fiber);
-/* A place where the seed may let other threads run first. */
+/* A place where the seed may let other threads run first. A thread that has run for long is always
+ * preempted there. */
 void fiber_preempt(void);
 /* The thread does not run for so long. */
 void fiber_freeze(struct fiber *fiber, uint64_t time);

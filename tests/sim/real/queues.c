@@ -96,6 +96,35 @@ static void consume(struct client *client)
     }
 }
 
+/* ---- a wait that outlasts all faults ---- */
+
+static uint64_t rung_at = NEVER;
+
+static void sleep_until_rung(struct client *client)
+{
+    const char *const keys = chance(0.5) ? "bell:1" : "bell:0 bell:1";
+    client->is_steady = true;
+    for (bool has_woken = false; !has_woken;) {
+        client_connect(client);
+        const struct reply *reply = client_call(client, "BLPOP %s 10", keys);
+        if (rung_at != NEVER && world_now() > rung_at + WAKE_LIMIT) {
+            fail("queues", "%s sleeps beside a value", client->name);
+        }
+        has_woken = outcome_of(client, reply) == OUTCOME_DONE && reply->type != REPLY_NIL;
+        fiber_sleep(draw(0, 20 * MS));
+    }
+}
+
+static void ring(struct client *client)
+{
+    while (scenario.phase != PHASE_CHECKING) {
+        fiber_sleep(20 * MS);
+    }
+    client_connect(client);
+    must(client, client_call(client, "RPUSH bell:1 1"));
+    rung_at = world_now();
+}
+
 /* ---- checking ---- */
 
 static void read_back(struct client *client)
@@ -173,6 +202,10 @@ static void start(struct client *client)
 {
     (void)client;
     scenario_add_client("producer", produce);
+    if (!scenario.memory_is_limited) {
+        scenario_add_listener("sleeper", sleep_until_rung);
+        scenario_add_listener("ringer", ring);
+    }
     for (uint64_t count = draw(1, 4); count > 0; count--) {
         scenario_add_client("worker", consume);
     }

@@ -1,6 +1,7 @@
 #include "tests/sim/real/scripted.h"
 
 #include "tests/sim/real/faults.h"
+#include "tests/sim/real/healing.h"
 
 #include <string.h>
 
@@ -68,6 +69,26 @@ static void messages_for_a_node_that_returns(struct client *client)
     messages_workload.check(client);
 }
 
+/* A pop that began to wait before its node was deposed once kept the check of that lease. Long
+ * after, it took a value at another node, and replied UNCERTAIN. */
+static void pop_at_a_node_that_was_deposed(struct client *client)
+{
+    struct client waiter = {.name = "waiter", .is_steady = true};
+    const unsigned key = draw_index(8);
+    client_connect_to(&waiter, host_at(1));
+    client_queue(&waiter, "BLPOP bell:%u 10", key);
+    client_listen(&waiter, 10 * MS);
+    faults_pause(host_at(1), 2 * LEASE);
+    healing_await(client);
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "CLUSTER FAILOVER"));
+    fiber_sleep(LEASE);
+    must(client, client_call(client, "RPUSH bell:%u 1", key));
+    must(&waiter, client_read(&waiter));
+    client_close(&waiter);
+    scenario_end_load(client);
+}
+
 static void with_failing_allocations(void)
 {
     scenario.node_count = 3;
@@ -79,5 +100,6 @@ static void with_failing_allocations(void)
 const struct script scripts[] = {
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"messages-for-a-node-that-returns", with_three_nodes, messages_for_a_node_that_returns},
+    {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL}};

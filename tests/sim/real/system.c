@@ -31,6 +31,11 @@ REPLACE(time_t, time, const time_t *out)
     return (time_t)(host_wall_ns(host_self()) / 1000000000);
 }
 
+REPLACE(clock_t, clock, void)
+{
+    return (clock_t)(host_monotonic_ns(host_self()) / (1000000000 / CLOCKS_PER_SEC));
+}
+
 REPLACE(ssize_t, getrandom, void *out, size_t size, unsigned flags)
 {
     (void)flags;
