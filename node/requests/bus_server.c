@@ -700,9 +700,10 @@ static const struct transport_owner bus_owner = {.room = find_room,
 static bool takes_long(const struct operation *operation)
 {
     const struct node *node = operation->worker->node;
-    return operation->answer.acks.count > 0 || operation->slot == FRAME_NO_SLOT ||
-           slot_is_busy(&node->slots[operation->slot]) ||
-           long_hold_is_marked(&node->slots[operation->slot]);
+    if (operation->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[operation->slot])) {
+        return true; /* a helper may be writing its answer, so that must not be read */
+    }
+    return operation->answer.acks.count > 0 || long_hold_is_marked(&node->slots[operation->slot]);
 }
 
 /* Tells the peer which of its requests take long, so that it goes on waiting. */
