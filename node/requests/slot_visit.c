@@ -53,6 +53,7 @@ bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
 {
     while (slot_lock_or_defer(visit->call, slot)) {
         if (TORC_LIKELY(!slot_leads(slot) || slot_serves(slot))) {
+            slot_advance_clock(slot, visit->call->now_us); /* it takes expired keys for gone */
             return true;
         }
         slot_unlock(slot);

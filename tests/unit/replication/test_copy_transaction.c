@@ -147,6 +147,22 @@ START_TEST(a_hold_that_was_lost_and_taken_again_is_another_one)
 }
 END_TEST
 
+START_TEST(another_clock_undoes_what_was_executed_and_keeps_the_slot)
+{
+    const uint64_t number = hold(&first, &old);
+    copy_set_hold_clock(copy_at(0), host_at(0), &first, 100);
+    execute("a2");
+    copy_set_hold_clock(copy_at(0), host_at(0), &first, 100);
+    copy_set_hold_clock(copy_at(0), host_at(0), &second, 200); /* it does not have the slot */
+    ck_assert_int_eq(value(0), '2');
+    copy_set_hold_clock(copy_at(0), host_at(0), &first, 200);
+    ck_assert_int_eq(value(0), '1');
+    ck_assert(copy_is_held(copy_at(0), &first, number));
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number, false), VOTE_READ);
+    expect_open('1');
+}
+END_TEST
+
 START_TEST(a_fixed_hold_stays)
 {
     uint64_t number;
@@ -287,6 +303,7 @@ int main(void)
     tcase_add_loop_test(tests, a_slot_that_votes_early_waits_even_if_it_was_only_read, 0, 2);
     tcase_add_test(tests, an_older_transaction_takes_the_slot);
     tcase_add_test(tests, a_hold_that_was_lost_and_taken_again_is_another_one);
+    tcase_add_test(tests, another_clock_undoes_what_was_executed_and_keeps_the_slot);
     tcase_add_test(tests, a_fixed_hold_stays);
     tcase_add_loop_test(tests, a_slot_that_must_refill_an_owner_drops_its_hold, 0, 2);
     tcase_add_loop_test(tests, a_primary_that_is_replaced_undoes_what_was_not_prepared, 0, 2);
