@@ -2,6 +2,7 @@
 
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
 
 #include <string.h>
 
@@ -52,21 +53,40 @@ static void scripts_beside_long_commands(struct client *client)
 
 static void with_three_nodes(void)
 {
-    scenario = (struct scenario){.node_count = 3, .copies = 2, .threads = 2, .pause_max = 40 * MS};
+    scenario = (struct scenario){.node_count = 3, .copies = 3, .threads = 2, .pause_max = 40 * MS};
 }
 
-/* The others leave out messages for a node that is down, and go on when it is back. Its subscribers
- * once got those before the node knew that it had been down. */
+/* The others leave out messages for a node that is down, and go on when they hear it again. Its
+ * subscribers once got those before the node knew that it had been down; and new subscribers got
+ * old ones that the network had held up. */
 static void messages_for_a_node_that_returns(struct client *client)
 {
     lists_workload.start(client);
     messages_workload.start(client);
     fiber_sleep(20 * MS);
-    faults_isolate(scenario_any_host(), 2 * LEASE);
+    struct host *host = host_at(0);
+    faults_isolate(host, 2 * LEASE);
+    if (chance(0.5)) {
+        network_route(host_at(1), host)->cuts = network_route(host_at(2), host)->cuts = 1;
+        fiber_sleep(LEASE);
+        struct fiber *control = host->process->threads;
+        while (control->next_thread != NULL) {
+            control = control->next_thread;
+        }
+        fiber_freeze(control, LEASE);
+        network_route(host_at(1), host)->cuts = network_route(host_at(2), host)->cuts = 0;
+    }
     fiber_sleep(LEASE);
     scenario_end_load(client);
     lists_workload.check(client);
     messages_workload.check(client);
+}
+
+static void lead_all_slots(struct client *client, struct host *host)
+{
+    client_connect_to(client, host);
+    must(client, client_call(client, "CLUSTER FAILOVER"));
+    fiber_sleep(LEASE);
 }
 
 /* A pop that began to wait before its node was deposed once kept the check of that lease. Long
@@ -74,16 +94,14 @@ static void messages_for_a_node_that_returns(struct client *client)
 static void pop_at_a_node_that_was_deposed(struct client *client)
 {
     struct client waiter = {.name = "waiter", .is_steady = true};
-    const unsigned key = draw_index(8);
+    lead_all_slots(client, host_at(1));
     client_connect_to(&waiter, host_at(1));
-    client_queue(&waiter, "BLPOP bell:%u 10", key);
+    client_queue(&waiter, "BLPOP bell 10");
     client_listen(&waiter, 10 * MS);
+    lead_all_slots(client, host_at(0));
     faults_pause(host_at(1), 2 * LEASE);
     healing_await(client);
-    client_connect_to(client, host_at(0));
-    must(client, client_call(client, "CLUSTER FAILOVER"));
-    fiber_sleep(LEASE);
-    must(client, client_call(client, "RPUSH bell:%u 1", key));
+    must(client, client_call(client, "RPUSH bell 1"));
     must(&waiter, client_read(&waiter));
     client_close(&waiter);
     scenario_end_load(client);
