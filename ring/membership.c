@@ -111,6 +111,19 @@ static bool restart(const struct membership_input *input, struct view_node *node
     return changed;
 }
 
+/* True if a node that stays up may have died. An accused node may then have the last copies, and
+ * would lose them as a syncing one. */
+static bool another_may_be_dead(const struct membership_input *input, const struct view_node *node)
+{
+    bool found = false;
+    for (size_t i = 0; i < input->view->node_count && !found; i++) {
+        const struct view_node *other = &input->view->nodes[i];
+        found = other->status == NODE_UP && input->states[i].late && !input->states[i].silent &&
+                !node_id_equal(&other->id, &node->id);
+    }
+    return found;
+}
+
 static bool update_status(const struct membership_input *input, struct view_node *node,
                           const struct member_state *state)
 {
@@ -138,7 +151,7 @@ static bool update_status(const struct membership_input *input, struct view_node
         node->lost = false;
         return true;
     }
-    if (node->status == NODE_UP && state->accused) {
+    if (node->status == NODE_UP && state->accused && !another_may_be_dead(input, node)) {
         node->last_up = epoch;
         node->status = NODE_SYNCING;
         node->preferred = false;

@@ -100,6 +100,19 @@ START_TEST(one_that_holds_up_writes_has_to_catch_up)
 }
 END_TEST
 
+START_TEST(nobody_gives_way_while_another_may_be_dead)
+{
+    struct rig rig;
+    rig_init(&rig, 3);
+    rig.states[1].accused = rig.states[1].late = rig.states[0].late = true;
+    expect_nothing(&rig);
+    rig.states[1].accused = rig.states[1].late = true;
+    rig.states[0].late = false;
+    ck_assert_int_eq((int)next_of(&rig)->nodes[1].status, NODE_SYNCING);
+    rig_deinit(&rig);
+}
+END_TEST
+
 START_TEST(a_restarted_node_has_lost_what_it_held)
 {
     struct rig rig;
@@ -499,6 +512,7 @@ int main(void)
     tcase_add_test(tcase, one_that_is_heard_again_syncs);
     tcase_add_test(tcase, one_that_has_caught_up_is_up);
     tcase_add_test(tcase, one_that_holds_up_writes_has_to_catch_up);
+    tcase_add_test(tcase, nobody_gives_way_while_another_may_be_dead);
     tcase_add_test(tcase, a_restarted_node_has_lost_what_it_held);
     tcase_add_test(tcase, a_description_alone_tells_of_a_restart);
     tcase_add_test(tcase, several_things_at_once);
