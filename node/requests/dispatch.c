@@ -395,6 +395,11 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         carry_out_here(connection, execution);
         return;
     }
+    if (is_node_wide(route) && worker_view(worker) == NULL) { /* it knows no other nodes yet */
+        execution->instead ? refuse_with(connection, execution, CALL_NOT_JOINED)
+                           : carry_out_here(connection, execution);
+        return;
+    }
     if (is_node_wide(route)) {
         const struct operation *last = connection->last;
         gather_nodes(connection, execution);

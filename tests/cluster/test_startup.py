@@ -114,3 +114,21 @@ def test_bootstrap_with_tls_ports_a_secret_and_a_password(empty):
     nodes = [add_node(empty, "--port", 0, "--tls-port", port, *options).start() for port in ports]
     wait_until(lambda: "has all its copies" in nodes[1].log(), 20)
     assert [node.log().count(FOUNDING) for node in nodes] == [1, 0]
+
+
+def test_a_node_that_looks_for_its_cluster_survives_every_command(new_cluster):
+    """Commands that ask all nodes once crashed it, because it has no view yet."""
+    cluster = new_cluster(1, room=2)
+    names = [name.decode().split("|") for name in cluster[0].ask("COMMAND", "LIST")]
+    cluster[0].pause()
+    joining = cluster.add()
+    assert b"cmd=client|list" in joining.ask("CLIENT", "LIST")
+    assert joining.ask("PUBSUB", "NUMSUB", "news") == [b"news", 0]
+    ends_or_waits = {"shutdown", "segfault", "crash", "sleep", "pause"}
+    for name in names:
+        for arguments in range(3) if not ends_or_waits & set(name) else ():
+            with socket.create_connection(("127.0.0.1", joining.port)) as client:
+                client.sendall(" ".join(name + ["1"] * arguments).encode() + b"\r\n")
+            assert joining.ask("PING") == b"PONG", name
+    cluster[0].resume()
+    cluster.wait_formed()
