@@ -241,7 +241,7 @@ void transaction_unwatch(struct transaction *transaction)
 {
     buf_reset(&transaction->watched, 0);
     transaction->watched_count = 0;
-    transaction->misses_watch = false;
+    transaction->missing_watches = 0;
 }
 
 static size_t take(const struct transaction *transaction, const struct buf *list, struct bytes *out)

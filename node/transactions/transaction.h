@@ -24,7 +24,7 @@ struct transaction {
     unsigned flags;                      /* of all commands together */
     bool postpones_keys;                 /* a postponed command has some */
     bool aborted;                        /* a command was refused: EXEC executes nothing */
-    bool misses_watch;                   /* a WATCH has failed: EXEC takes its keys as changed */
+    unsigned missing_watches;            /* WATCHes that have not succeeded: EXEC replies nil */
     bool selects;                        /* it has a SELECT that will succeed, */
     uint16_t database;                   /* the last one of this database */
 };

@@ -371,7 +371,7 @@ void exec_command(struct call *call)
         transaction_destroy(transaction);
         return;
     }
-    if (transaction->misses_watch) {
+    if (transaction->missing_watches > 0) {
         reply_null_array(call->reply);
         transaction_destroy(transaction);
         return;
@@ -414,16 +414,6 @@ void exec_command(struct call *call)
 
 /* ---- watching ---- */
 
-/* In Redis WATCH does not fail, so a client may have sent its transaction without looking. */
-static void note_failed_watch(struct session *session)
-{
-    if (transaction_of(session) != NULL) {
-        session->transaction->misses_watch = true;
-    } else {
-        session_end(session);
-    }
-}
-
 /* Notes the states that the primary has returned. False: it has returned an error. */
 static bool take_states(struct session *session, struct operation *operation)
 {
@@ -450,8 +440,8 @@ static void deliver_states(struct operation *operation)
     struct buf *reply = &operation->answer.bytes;
     if (connection != NULL) {
         const bool is_taken = take_states(&connection->session, operation);
-        if (!is_taken) {
-            note_failed_watch(&connection->session);
+        if (is_taken && connection->session.transaction->missing_watches > 0) {
+            connection->session.transaction->missing_watches--;
         }
         if (buf_size(reply) == 0 || *buf_head(reply) != '-') {
             buf_reset(reply, 0);
@@ -470,19 +460,27 @@ void watch_command(struct call *call)
         reply_error(call->reply, "ERR WATCH inside MULTI is not allowed");
         return;
     }
-    struct bytes *argv = NULL;
-    if (node_feature_level(node) < LEVEL_BATCHES) {
-        reply_error(call->reply, "ERR WATCH waits until all nodes of the cluster run this release");
-    } else if (call->argc - 1 > WAITED_KEYS_MAX) {
-        reply_error(call->reply, "ERR one WATCH may have %d keys", WAITED_KEYS_MAX);
-    } else if ((argv = instead_begin(call->worker, "torc.state", call->argc, &watch_asker)) ==
-               NULL) {
+    if (transaction_of(call->session) == NULL) {
         reply_error(call->reply, "ERR out of memory");
-    } else {
-        memcpy(argv + 1, call->argv + 1, (call->argc - 1) * sizeof(*argv));
+        session_end(call->session);
         return;
     }
-    note_failed_watch(call->session);
+    /* In Redis WATCH does not fail, so a client may send its transaction without looking. */
+    call->session->transaction->missing_watches++;
+    if (node_feature_level(node) < LEVEL_BATCHES) {
+        reply_error(call->reply, "ERR WATCH waits until all nodes of the cluster run this release");
+        return;
+    }
+    if (call->argc - 1 > WAITED_KEYS_MAX) {
+        reply_error(call->reply, "ERR one WATCH may have %d keys", WAITED_KEYS_MAX);
+        return;
+    }
+    struct bytes *argv = instead_begin(call->worker, "torc.state", call->argc, &watch_asker);
+    if (argv == NULL) {
+        reply_error(call->reply, "ERR out of memory");
+        return;
+    }
+    memcpy(argv + 1, call->argv + 1, (call->argc - 1) * sizeof(*argv));
 }
 
 void unwatch_command(struct call *call)

@@ -159,15 +159,35 @@ static void order_steps(const struct transaction *transaction)
     }
 }
 
-static _Noreturn void fail_circle(size_t count)
+/* One that must come before it, and has found no moment either. */
+static size_t stuck_before(size_t number, size_t count)
 {
-    char numbers[128] = "";
-    for (size_t number = 1; number <= count; number++) {
-        if (places[number].earlier_count > 0) {
-            APPEND(numbers, " %zu", number);
+    for (size_t other = 1; other <= count; other++) {
+        for (const struct edge *edge = places[other].later; edge != NULL; edge = edge->next) {
+            if (edge->number == number && places[other].earlier_count > 0) {
+                return other;
+            }
         }
     }
-    fail("transactions", "no order explains what these have seen:%s ...", numbers);
+    abort();
+}
+
+static _Noreturn void fail_circle(size_t count)
+{
+    size_t first = 1;
+    while (places[first].earlier_count == 0) {
+        first++;
+    }
+    for (size_t i = 0; i < count; i++) {
+        first = stuck_before(first, count); /* after so many steps it is in the circle */
+    }
+    char circle[128] = "";
+    size_t at = first;
+    do {
+        at = stuck_before(at, count);
+        APPEND(circle, " after %zu", at);
+    } while (at != first);
+    fail("transactions", "what they have seen puts %zu%s", first, circle);
 }
 
 /* Gives each the earliest moment that it can have, those with nothing before them first. */

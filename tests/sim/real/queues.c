@@ -106,8 +106,10 @@ static void sleep_until_rung(struct client *client)
     client->is_steady = true;
     for (bool has_woken = false; !has_woken;) {
         client_connect(client);
+        const uint64_t began = world_now();
         const struct reply *reply = client_call(client, "BLPOP %s 10", keys);
-        if (rung_at != NEVER && world_now() > rung_at + WAKE_LIMIT) {
+        if (reply != NULL && rung_at != NEVER && world_now() > rung_at + WAKE_LIMIT &&
+            world_now() > began + WAKE_LIMIT) {
             fail("queues", "%s sleeps beside a value", client->name);
         }
         has_woken = outcome_of(client, reply) == OUTCOME_DONE && reply->type != REPLY_NIL;
