@@ -250,6 +250,7 @@ def test_replies_are_those_of_redis(new_cluster, redis_server):
         assert ours.run(line) == redis.run(line), line.strip()
 
 
+@pytest.mark.quick
 def test_subscribers_are_listed(alone):
     client = Client(alone.direct_port)
     listed = [client.ask("CLIENT", "LIST", "TYPE", kind)[1] for kind in ("pubsub", "normal")]
@@ -265,6 +266,7 @@ def tracking_info(node):
             for name, value in parse_info(node.ask("INFO", section)).items() if "tracking" in name}
 
 
+@pytest.mark.quick
 def test_figures(alone):
     assert set(tracking_info(alone).values()) == {0}
     to = subscriber(alone.direct_port)
@@ -288,6 +290,7 @@ def test_figures(alone):
     assert ALL in to.changes()
 
 
+@pytest.mark.quick
 def test_a_ping_comes_behind_what_was_changed_before(alone):
     """Whichever of the workers has the connection that is told, that which reads and that which writes."""
     listeners = [subscriber(alone.direct_port) for _ in range(5)]
@@ -303,9 +306,9 @@ def test_a_ping_comes_behind_what_was_changed_before(alone):
 
 def test_expiry_and_eviction(alone):
     client = resp3(alone.direct_port, "ON")
-    client.ask("SET", "soon", "v", "PX", 30)
+    client.ask("SET", "soon", "v", "PX", int(500 * PATIENCE))
     assert client.changes() == []
-    client.value("soon")
+    assert client.value("soon") == "v"
     wait_until(lambda: "soon" in client.changes(), 5, "the sweep deletes it, and that is told")
     kept = {f"kept:{number}": None for number in range(500)}
     client.ask("MSET", "{a}", "b" * 1000)
@@ -334,6 +337,7 @@ def test_expiry_and_eviction(alone):
         alone.ask("CONFIG", "SET", "maxmemory", 0)
 
 
+@pytest.mark.quick
 def test_no_more_keys_than_there_may_be(alone):
     to = subscriber(alone.direct_port)
     client = redirected(alone.direct_port, to)
@@ -354,6 +358,7 @@ def test_no_more_keys_than_there_may_be(alone):
         alone.ask("CONFIG", "SET", "tracking-table-max-keys", 1000000)
 
 
+@pytest.mark.quick
 def test_a_lower_limit_drops_keys_at_once(alone):
     to = subscriber(alone.direct_port)
     client = redirected(alone.direct_port, to)
@@ -369,6 +374,7 @@ def test_a_lower_limit_drops_keys_at_once(alone):
         alone.ask("CONFIG", "SET", "tracking-table-max-keys", 1000000)
 
 
+@pytest.mark.quick
 def test_told_while_it_waits(alone):
     """A command that waits for values does not keep what is to be told; what was read before it comes first."""
     client = resp3(alone.direct_port, "ON")
@@ -380,6 +386,7 @@ def test_told_while_it_waits(alone):
     assert client.next()[0][0] == b"*2"
 
 
+@pytest.mark.quick
 def test_a_read_that_was_held_is_noted(alone):
     client = resp3(alone.direct_port, "ON")
     assert alone.ask("CLIENT", "PAUSE", 10000, "WRITE") == b"OK"
