@@ -147,7 +147,9 @@ void scan_merge(const struct buf *parts, size_t part_count, struct reply_writer 
     if (lawful) {
         write_merged(replies, part_count, writer);
     } else {
-        reply_error(writer, "ERR the nodes' answers to SCAN could not be put together");
+        reply_error(writer, replies == NULL
+                                ? "ERR out of memory"
+                                : "ERR the nodes' answers to SCAN could not be put together");
     }
     for (size_t i = 0; replies != NULL && i < part_count; i++) {
         freeReplyObject(replies[i]);
