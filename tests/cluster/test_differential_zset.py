@@ -102,7 +102,8 @@ class SortedSetCommands(Commands):
     def limit(self):
         if self.rng.random() < 0.7:
             return []
-        return [b"LIMIT", self.rng.choice([b"0", b"1", b"3", self.number()]),
+        # No negative offset: Redis 8.0 counts it from the end in a large sorted set, and not in a small one.
+        return [b"LIMIT", self.rng.choice([b"0", b"1", b"3", self.number().lstrip(b"-")]),
                 self.rng.choice([b"-1", b"0", b"5", self.number()])]
 
     def scored(self):
