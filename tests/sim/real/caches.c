@@ -20,13 +20,18 @@ static struct entry {
 struct cache {
     struct entry *kept[LISTS];
     bool opts_in;
+    const struct span *last_read; /* NULL = none yet */
 };
 
 static void drop(struct cache *cache, const char *key)
 {
+    /* An invalidation waits behind the reply that the client waits for. That time does not count.
+     */
+    const struct span *read = cache->last_read;
+    const uint64_t now = read != NULL && read->ended == world_now() ? read->began : world_now();
     for (unsigned list = 0; list < LISTS; list++) {
         if (cache->kept[list] != NULL && (key == NULL || strcmp(key, list_key(list)) == 0)) {
-            cache->kept[list]->dropped_at = world_now();
+            cache->kept[list]->dropped_at = now;
             cache->kept[list] = NULL;
         }
     }
@@ -61,6 +66,7 @@ static void read_missing(struct client *client, struct cache *cache)
         return;
     }
     lists_send(client, read);
+    cache->last_read = &read->span;
     const bool is_done = lists_receive(client, read);
     for (size_t i = 0; i < read->step_count && is_done; i++) {
         struct entry *entry = world_allocate(sizeof(*entry));
