@@ -3,7 +3,6 @@
 import threading
 
 import pytest
-import redis
 
 from recovery import fast_arguments
 from test_blocking import Waiters, all_waiting, led_by
@@ -67,7 +66,7 @@ def test_an_entry_that_arrives_while_the_wait_begins_is_returned():
 
 
 def test_scripts_and_transactions_read(cluster):
-    """A transaction does not wait; a script may not even ask for it, as in Redis."""
+    """Neither waits, as in Redis 7.4."""
     client = cluster[0].client()
     keys = [led_by(cluster, owner, f"once{owner.index}") for owner in cluster.nodes]
     script = """redis.call('XADD', KEYS[1], '1-1', 'f', 'v')
@@ -75,8 +74,7 @@ def test_scripts_and_transactions_read(cluster):
                 return redis.call('XREAD', 'STREAMS', KEYS[1], 0)"""
     assert client.eval(script, 2, *keys[:2]) == [[keys[0].encode(), [entry(b"1-1", "f", "v")]]]
     assert client.xlen(keys[1]) == 1
-    with pytest.raises(redis.ResponseError, match="not allowed with BLOCK"):
-        client.eval("return redis.call('XREAD', 'BLOCK', 0, 'STREAMS', KEYS[1], 0)", 1, keys[0])
+    assert client.eval("return redis.call('XREAD', 'BLOCK', 0, 'STREAMS', KEYS[1], '$')", 1, keys[0]) is None
     pipe = client.pipeline(transaction=True)
     for number, key in enumerate(keys):
         pipe.xadd(key, {"h": number}, "9999999999999-1")

@@ -149,18 +149,18 @@ static void take_over(struct host *host)
 
 /* ---- the network ---- */
 
-static void cut_for_a_while(struct route **routes, size_t count, uint64_t time)
+static void cut_for_a_while(struct route **routes, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         routes[i]->cuts++;
     }
-    fiber_sleep(time);
+    fiber_sleep(duration());
     for (size_t i = 0; i < count; i++) {
         routes[i]->cuts--;
     }
 }
 
-void faults_isolate(const struct host *host, uint64_t time)
+static void isolate(struct host *host)
 {
     struct route *routes[2 * NODE_HOSTS];
     size_t count = 0;
@@ -170,12 +170,7 @@ void faults_isolate(const struct host *host, uint64_t time)
             routes[count++] = network_route(host_at(i), host);
         }
     }
-    cut_for_a_while(routes, count, time);
-}
-
-static void isolate(struct host *host)
-{
-    faults_isolate(host, duration());
+    cut_for_a_while(routes, count);
 }
 
 static void cut_link(struct host *host)
@@ -183,8 +178,7 @@ static void cut_link(struct host *host)
     const struct host *other = other_than(host);
     struct route *routes[] = {network_route(host, other), network_route(other, host)};
     trace("fault: the link leads to %s", other->name);
-    const size_t directions = draw(1, 2);
-    cut_for_a_while(routes, directions, duration());
+    cut_for_a_while(routes, draw(1, 2));
 }
 
 static void degrade_link(struct host *host)

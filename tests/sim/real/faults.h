@@ -7,9 +7,7 @@
 
 #include "tests/sim/real/host.h"
 
-/* Cuts the host off from all other nodes, and returns when that has ended. */
-void faults_isolate(const struct host *host, uint64_t time);
-/* The same for a process that stands still, while its clocks go on. */
+/* The host's process stands still while its clocks go on. Returns when that has ended. */
 void faults_pause(const struct host *host, uint64_t time);
 /* Lets some happen. Returns when all have ended. */
 void faults_happen(void);

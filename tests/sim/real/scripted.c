@@ -2,7 +2,6 @@
 
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
-#include "tests/sim/real/network.h"
 
 #include <string.h>
 
@@ -53,33 +52,7 @@ static void scripts_beside_long_commands(struct client *client)
 
 static void with_three_nodes(void)
 {
-    scenario = (struct scenario){.node_count = 3, .copies = 3, .threads = 2, .pause_max = 40 * MS};
-}
-
-/* The others leave out messages for a node that is down, and go on when they hear it again. Its
- * subscribers once got those before the node knew that it had been down; and new subscribers got
- * old ones that the network had held up. */
-static void messages_for_a_node_that_returns(struct client *client)
-{
-    lists_workload.start(client);
-    messages_workload.start(client);
-    fiber_sleep(20 * MS);
-    struct host *host = host_at(0);
-    faults_isolate(host, 2 * LEASE);
-    if (chance(0.5)) {
-        network_route(host_at(1), host)->cuts = network_route(host_at(2), host)->cuts = 1;
-        fiber_sleep(LEASE);
-        struct fiber *control = host->process->threads;
-        while (control->next_thread != NULL) {
-            control = control->next_thread;
-        }
-        fiber_freeze(control, LEASE);
-        network_route(host_at(1), host)->cuts = network_route(host_at(2), host)->cuts = 0;
-    }
-    fiber_sleep(LEASE);
-    scenario_end_load(client);
-    lists_workload.check(client);
-    messages_workload.check(client);
+    scenario = (struct scenario){.node_count = 3, .copies = 3, .threads = 2};
 }
 
 static void lead_all_slots(struct client *client, struct host *host)
@@ -117,7 +90,6 @@ static void with_failing_allocations(void)
 
 const struct script scripts[] = {
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
-    {"messages-for-a-node-that-returns", with_three_nodes, messages_for_a_node_that_returns},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL}};

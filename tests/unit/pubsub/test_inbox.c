@@ -3,6 +3,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/peers.h"
+#include "node/pubsub/delivery.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/subscriptions.h"
 #include "node/requests/connection.h"
@@ -16,6 +17,7 @@
 static struct fake_node *fake;
 static struct bus_connection *bus;
 static struct connection client;
+static const char *epoch; /* that the batches name */
 
 static void setup(void)
 {
@@ -23,6 +25,9 @@ static void setup(void)
     fake = fake_node_create();
     bus = fake_bus_open(fake);
     ck_assert(fake_node_install(fake, &view));
+    fake_give_lease(fake);
+    pubsub_worker_of(&fake->worker)->term = atomic_load(&fake->node.term);
+    epoch = "1";
     bus->peer = peers_at(fake->node.peers, fake_peer(fake, 1));
     client = (struct connection){.worker = &fake->worker,
                                  .session = {.protocol = 2, .access = ACCESS_ANY}};
@@ -52,6 +57,7 @@ static void expect(const char *run, const char *number, const char *channel, con
                                  bytes_of(run),
                                  BYTES_LITERAL("2"),
                                  bytes_of(number),
+                                 bytes_of(epoch),
                                  BYTES_LITERAL("0"),
                                  bytes_of(channel),
                                  BYTES_LITERAL("m")};
@@ -78,6 +84,28 @@ START_TEST(a_batch_is_delivered_once)
 }
 END_TEST
 
+/* The others may have taken the node for down, and left messages out. */
+START_TEST(messages_wait_for_the_lease)
+{
+    atomic_store(&fake->node.lease_until_ms, 0);
+    expect("7", "1", "news", "*1\r\n:1\r\n", 0);
+    deliver_withheld(&fake->worker);
+    ck_assert_uint_eq(buf_size(&client.out), 0);
+    fake_give_lease(fake);
+    deliver_withheld(&fake->worker);
+    expect("7", "2", "news", "*1\r\n:1\r\n", 2);
+}
+END_TEST
+
+START_TEST(a_batch_from_before_the_term_is_dropped)
+{
+    atomic_store(&fake->node.term_epoch, 2);
+    expect("7", "1", "news", "*0\r\n", 0);
+    epoch = "2";
+    expect("7", "2", "news", "*1\r\n:1\r\n", 1);
+}
+END_TEST
+
 START_TEST(malformed_batches_are_refused)
 {
     expect("x", "1", "news", "-ERR syntax error\r\n", 0);
@@ -91,6 +119,8 @@ int main(void)
     TCase *tests = tcase_create("inbox");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, a_batch_is_delivered_once);
+    tcase_add_test(tests, messages_wait_for_the_lease);
+    tcase_add_test(tests, a_batch_from_before_the_term_is_dropped);
     tcase_add_test(tests, malformed_batches_are_refused);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
