@@ -3,6 +3,7 @@
 import threading
 
 import pytest
+import redis
 
 from recovery import fast_arguments
 from test_blocking import Waiters, all_waiting, led_by
