@@ -40,6 +40,7 @@ BARRED = {
     "./dev test": True,
     "./dev lint": True,
     "ninja -C build sim_cluster": True,
+    "ninja -C build sim_real": True,
 }
 # Examples that would take long.
 SHORTER = {

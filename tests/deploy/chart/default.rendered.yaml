@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 7c020cd0eed3302762f53489c27ec288. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 2d7b4ab33cdc03a418cdb079cc290dfd. Do not edit.
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

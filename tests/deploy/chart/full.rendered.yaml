@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 68c1117d1fc720503de946b721e9e3d3. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 6be5d20e25b8728da1dd86f853a090f9. Do not edit.
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
