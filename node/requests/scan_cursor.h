@@ -55,8 +55,7 @@ static inline uint64_t scan_cursor_encode(struct scan_position position)
     if (position.slot == SLOT_COUNT) {
         return 0;
     }
-    return place == 0 ? position.slot
-                      : place << (SLOT_BITS + 1) | SCAN_WITHIN_SLOT | position.slot;
+    return place == 0 ? position.slot : place << (SLOT_BITS + 1) | SCAN_WITHIN_SLOT | position.slot;
 }
 
 /* Also reads the cursors of release 0.1, which clients may hold during an upgrade: they have the
