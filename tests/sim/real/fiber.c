@@ -120,7 +120,7 @@ static void begin(void)
     self->finished = true;
     fiber_wake(self->joiner);
     leave();
-    assert(!"a fiber that has finished runs again");
+    fail("simulator", "a fiber that has finished runs again");
 }
 
 struct fiber *fiber_start(struct process *process, const char *name, void *(*run)(void *argument),

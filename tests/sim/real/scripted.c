@@ -92,4 +92,4 @@ const struct script scripts[] = {
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"failing-allocations", with_failing_allocations, NULL},
-    {NULL}};
+    {NULL, NULL, NULL}};

@@ -510,7 +510,7 @@ static struct view *install_preferring(uint16_t at, const struct view *before, u
 {
     struct view *next = fake_next(before);
     next->epoch = epoch;
-    for (uint16_t i = 0; i < next->node_count; i++) {
+    for (uint16_t i = 0; i < (uint16_t)next->node_count; i++) {
         next->nodes[i].preferred = i == preferred;
     }
     fake_seal(next);
