@@ -108,8 +108,7 @@ when_idle() {
     ) >"build-results/$name.log" 2>&1 </dev/null &
 }
 
-build_sanitized() {
-    build debug
+build_sanitized_rest() {
     build tsan torc-node torc-ring torc-bench
     build_units tsan "client|$NODE_ROOMS"
     build_units tiny "resp|commands|store_test_zset|$NODE_ROOMS"
@@ -123,16 +122,19 @@ run_sanitized_units() {
 }
 
 # shellcheck disable=SC2046 # lists of files
-run_sanitized_nodes() {
+run_nodes_under_asan() {
     local -x TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
     stage nodes-asan run_pytest debug $(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
     TORC_TEST_OPTIONS+=' --io poll'
     stage nodes-asan-poll run_pytest debug $(cluster_files "$SANITIZED_FAULTS") \
         tests/cluster/test_giants.py::test_large_values_arrive_whole_and_in_order_in_any_command
+}
 
-    # Under TSan a view of 16384 slots takes each node a second. So only the shared nodes run, with long leases.
-    TORC_TEST_PATIENCE=10
-    TORC_TEST_OPTIONS='--threads 3 --lease-ms 20000 --stuck-after-ms -1 --proxy-timeout-ms 60000'
+# Under TSan a view of 16384 slots takes each node a second. So only the shared nodes run, with long leases.
+# shellcheck disable=SC2046 # a list of files
+run_nodes_under_tsan() {
+    local -x TORC_TEST_PATIENCE=10
+    local -x TORC_TEST_OPTIONS='--threads 3 --lease-ms 20000 --stuck-after-ms -1 --proxy-timeout-ms 60000'
     JOBS=1 stage nodes-tsan run_pytest tsan -m quick $(cluster_files "$SANITIZED_FEATURES")
 }
 
@@ -156,12 +158,16 @@ run_both_tiers() {
     need_packages "${PACKAGES_SLOW[@]}" "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_DEPLOY[@]}"
     need_node_modules
     wait $released || true # if it has failed, test_upgrade.py says why
-    when_idle sanitized build_sanitized
+    when_idle debug build debug
     sanitized=$!
     stage nodes run_pytest release "${PYTEST_FOLDERS[@]}" -m 'not quick'
     stage sim run_ctest release -R '^sim/' -LE quick
+    wait $sanitized || die "$(cat build-results/debug.log)"
+    when_idle sanitized build_sanitized_rest
+    sanitized=$!
+    run_nodes_under_asan
     wait $sanitized || die "$(cat build-results/sanitized.log)"
-    run_sanitized_nodes
+    run_nodes_under_tsan
     run_sanitized_units
     run_with_newer_hiredis
 }
