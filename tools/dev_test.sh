@@ -124,7 +124,9 @@ run_sanitized_units() {
 # shellcheck disable=SC2046 # lists of files
 run_nodes_under_asan() {
     local -x TORC_TEST_PATIENCE=3 TORC_TEST_OPTIONS='--stuck-after-ms 20000'
-    stage nodes-asan run_pytest debug $(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS")
+    # A sanitizer replaces jemalloc, so no node knows its resident size. Only that ends the loops of one test.
+    stage nodes-asan run_pytest debug $(cluster_files "$SANITIZED_FEATURES|$SANITIZED_CLIENTS") \
+        -k 'not a_loop_of_commands_ends_when_memory_is_full'
     TORC_TEST_OPTIONS+=' --io poll'
     stage nodes-asan-poll run_pytest debug $(cluster_files "$SANITIZED_FAULTS") \
         tests/cluster/test_giants.py::test_large_values_arrive_whole_and_in_order_in_any_command

@@ -15,7 +15,7 @@ from differential import Wire, seeded
 from recovery import fast_arguments
 from test_blocking import all_waiting, led_by, replied
 from test_transactions import TransactionCommands, compare_transactions
-from torc_cluster import encode, slot_of, wait_until
+from torc_cluster import Cluster, encode, slot_of, wait_until
 
 TRANSACTIONS = 150
 ACCOUNTS = [f"account:{number}" for number in range(8)]
@@ -295,10 +295,18 @@ def is_held(cluster, key):
         return True
 
 
+@pytest.fixture(scope="module")
+def patient():
+    """Nobody is answered -BUSY or -TRYAGAIN, however long a script takes on this machine."""
+    with Cluster(3, ["--proxy-timeout-ms", "60000", "--busy-reply-threshold", "60000"]) as cluster:
+        yield cluster
+
+
 @pytest.mark.parametrize("command, expected, left", [
     ("DBSIZE", 2, 2), ("KEYS *", 2, 2), ("SCAN 0 COUNT 1000", 2, 2), ("FLUSHALL", True, 0)])
-def test_commands_on_all_keys_wait_for_transactions(cluster, command, expected, left):
+def test_commands_on_all_keys_wait_for_transactions(patient, command, expected, left):
     """They see the keys of a slot that a transaction has, and delete them."""
+    cluster = patient
     client = cluster[0].client(socket_timeout=60)
     client.flushall()
     client.mset({"left": 1, "right": 1})
