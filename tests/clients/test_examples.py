@@ -46,6 +46,7 @@ BARRED = {
 SHORTER = {
     "--seconds 60": "--seconds 1",
     "--keys 5000000": "--keys 5000",
+    "sim_real --seeds 1000": "sim_real --seeds 3",
     "--rate 20000": "--rate 2000",
     "ninja -C build\n": "ninja -C build torc-node\n",
 }
