@@ -70,7 +70,8 @@ void operation_pool_give(struct worker *worker, struct operation *operation)
     }
 #ifdef __SANITIZE_ADDRESS__
     /* The sanitizer's realloc always moves the block, so that a use after the end is reported. */
-    operation = realloc(operation, sizeof(*operation));
+    struct operation *moved = realloc(operation, sizeof(*operation));
+    operation = moved != NULL ? moved : operation;
 #endif
     operation->next = worker->spare_operations;
     worker->spare_operations = operation;
