@@ -207,7 +207,9 @@ void config_option_store(const struct config_option *option, struct config *conf
     case STORE_UNSIGNED: *(unsigned *)at = (unsigned)number; return;
     case STORE_ACKS: *(enum config_acks *)at = (enum config_acks)number; return;
     case STORE_CHARS:
-        memcpy(at, value->text.data, value->text.size);
+        if (value->text.size > 0) { /* an empty text may have no address */
+            memcpy(at, value->text.data, value->text.size);
+        }
         ((char *)at)[value->text.size] = '\0';
         return;
     case STORE_OUTPUT_LIMITS: output_limits_store(at, value->text); return;
