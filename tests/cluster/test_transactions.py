@@ -117,7 +117,8 @@ class TransactionCommands:
         while True:
             family = self.rng.choice(self.families)
             words = family.next()
-            if family.asked_before(words) is None:
+            # EXPIRE comes to the two sides at different times, which EXPIRETIME shows. EXPIREAT stays.
+            if family.asked_before(words) is None and words[0] != b"EXPIRE":
                 return words, family
 
     def touch(self):
