@@ -40,3 +40,6 @@ foreach(library base ring replication os resp store rdb config security commands
     add_test(NAME ${library}/${name} COMMAND ${target})
   endforeach()
 endforeach()
+
+# Two threads take turns by spinning. On shared cores each turn costs a time slice.
+set_tests_properties(core/test_streams PROPERTIES RUN_SERIAL ON)
