@@ -137,7 +137,8 @@ run_nodes_under_asan() {
 run_nodes_under_tsan() {
     local -x TORC_TEST_PATIENCE=10
     local -x TORC_TEST_OPTIONS='--threads 3 --lease-ms 20000 --stuck-after-ms -1 --proxy-timeout-ms 60000'
-    JOBS=1 stage nodes-tsan run_pytest tsan -m quick $(cluster_files "$SANITIZED_FEATURES")
+    JOBS=1 stage nodes-tsan run_pytest tsan -m quick $(cluster_files "$SANITIZED_FEATURES") \
+        -k 'not every_pair_of_kinds' # one client, and minutes under TSan
 }
 
 # Where hiredis is that old no test so far had RESP3. Another one is Debian's, by Debian's keys.
