@@ -119,7 +119,8 @@ run_sanitized_units() {
     stage unit-asan run_ctest debug
     # What meets a limit that is smaller; where each allocation fails in turn that makes no difference.
     stage unit-tiny-limits run_ctest tiny -R "^((resp|commands|$NODE_ROOMS)/|store/test_zset)" -E no_memory
-    stage unit-tsan run_ctest tsan -R "^(($NODE_ROOMS)/|client/test_($CLIENT_THREADS))"
+    # The random Lua programs run in one thread, and take minutes under TSan.
+    stage unit-tsan run_ctest tsan -R "^(($NODE_ROOMS)/|client/test_($CLIENT_THREADS))" -E random_programs
 }
 
 # shellcheck disable=SC2046 # lists of files
