@@ -388,14 +388,15 @@ class Round:
         """Whoever Redis has answered gets the same from Torc. Returns their commands."""
         if not self.waiting():
             return []
-        blocked, served = self.blocked_in_redis(), []
+        blocked, served, woken = self.blocked_in_redis(), [], 0
         for waiter in self.waiting():
             if waiter.client.ids[0] not in blocked:
                 (expected,), (got,) = waiter.client.replies(1)
                 self.expect_reply(waiter.words, expected, got)
-                self.comparison.served += waiter.since < self.step_count and not is_error(got)
+                woken += waiter.since < self.step_count and not is_error(got)
                 served.append(waiter.words)
                 waiter.words = None
+        self.comparison.chains += woken > 1
         if served or any(waiter.since == self.step_count for waiter in self.waiting()):
             self.await_queues()
         return served
@@ -510,7 +511,7 @@ class Comparison:
 
     def __init__(self, redis_port, cluster):
         self.redis_port, self.cluster = redis_port, cluster
-        self.served = 0  # waiters that got a value in a later step
+        self.chains = 0  # steps that served several who had been waiting
         # The same seed gives the same nodes, although each cluster places its slots in another way.
         primaries = cluster.primaries()
         tags = [b"{%d}" % number for number in range(200)]
@@ -524,8 +525,9 @@ class Comparison:
         commands, where = seeded(family)
         return Round(self, commands, slot_count, where)
 
-    def run(self, family):
-        """Random commands of a family, each also in MULTI and in a script."""
+    def run(self, family, chains=0):
+        """Random commands of a family, each also in MULTI and in a script. At least `chains` steps must
+        serve several waiters."""
         commands, where = seeded(family)
         unsent = {way: [maker for maker, _ in family.MAKERS] for way in (PIPELINE, MULTI, SCRIPT)}
         for number, slot_count in enumerate(itertools.cycle([4, 1, 2]), 1):
@@ -534,6 +536,8 @@ class Comparison:
                     round_.random_step(unsent)
                 round_.compare_contents()
             missing = commands.missing() or any(unsent.values())
+            if not missing and self.chains < chains:
+                missing = "one change serve several waiters"
             if number >= ROUNDS and not missing:
                 return
             assert number < ROUNDS + ROUNDS_EXTRA, f"{where}: never saw {missing}"

@@ -72,4 +72,4 @@ class BlockingCommands(Commands):
 
 
 def test_all_that_clients_see_is_as_in_redis(comparison):
-    comparison.run(BlockingCommands)
+    comparison.run(BlockingCommands, chains=2)
