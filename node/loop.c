@@ -41,7 +41,6 @@
 #include "node/transactions/watched_keys.h"
 
 #include <errno.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -241,7 +240,7 @@ static void set_tick(struct worker *worker)
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
-    bool waits = worker->waiting != NULL || worker->bus_withholds;
+    bool waits = worker->waiting != NULL;
     bool frees = deferred_free_needs_ticks(worker->node);
     bool hurry = worker->sweep_behind || intake_waits(worker->node) ||
                  (worker->index == 0 &&
@@ -272,20 +271,6 @@ static void set_pace(struct worker *worker)
     const uint64_t now_us = (uint64_t)(ev_now(worker->loop) * 1e6);
     ev_set_io_collect_interval(
         worker->loop, pacing_interval_us(&worker->transports.pacing, now_us, limit_us) / 1e6);
-}
-
-/* Call it last before the worker sleeps. */
-static void yield_to_peers(struct worker *worker)
-{
-    struct pacing *pacing = &worker->transports.pacing;
-    if (worker->sent_total == 0 && !awaits_replicas(worker) && !coordinators_are_busy(worker)) {
-        return;
-    }
-    const uint64_t now_us = clock_monotonic_us();
-    if (pacing_yields(pacing, now_us) && !node_has_busy_slots(worker->node)) {
-        (void)sched_yield();
-        pacing_note_yield(pacing, now_us, clock_monotonic_us());
-    }
 }
 
 /* There is more to do, which on_before_sleep sees to. */
@@ -362,7 +347,6 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         ev_idle_start(loop, &worker->more_to_do);
     } else {
         ev_idle_stop(loop, &worker->more_to_do);
-        yield_to_peers(worker);
     }
 }
 

@@ -31,7 +31,6 @@ struct bus_connection {
     bool held; /* stream: its next operation needs a view that this node does not have yet */
     struct buf in;
     struct buf out;
-    size_t withheld;            /* requests: `out` is not sent while it has only so many bytes */
     struct buf taken;           /* for `out` when there is room for more: see peer_intake.h */
     struct outgoing outgoing;   /* large responses, which leave in parts */
     struct intake_share intake; /* of the large message that `in` begins with */

@@ -24,7 +24,7 @@ struct answer {
     unsigned count; /* replies in it; if they may not be sent, this many errors take their place */
     bool guarded;   /* at least one reply needs the lease */
     uint64_t term;  /* the term in which that command was executed */
-    /* Nobody waits for it alone: it may leave with other things, and so may what it waits for. */
+    /* Nobody waits for it alone, so the effects that it waits for may be sent with later ones. */
     bool patient;
 };
 

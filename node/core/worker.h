@@ -167,9 +167,8 @@ struct worker {
     struct connection *room_waiters;   /* clients whose large request waits for room */
     struct bus_connection *bus_connections;
     uint64_t last_bus_number;
-    bool bus_withholds;  /* a response waits for the next tick: see bus_connection.withheld */
-    unsigned bus_held;   /* streams that wait for a view */
-    struct links *links; /* to the peers */
+    unsigned bus_held;                        /* streams that wait for a view */
+    struct links *links;                      /* to the peers */
     struct stream_sender *senders[NODES_MAX]; /* by peer; NULL until needed */
     bool acks_arrived;                        /* look at `waiting` before sleeping */
     struct operation *waiting;                /* operations that wait for acknowledgements */

@@ -6,13 +6,6 @@
 #define RATE_MIN 80000 /* receives a second; below it a worker has CPU to spare */
 #define PEER_SHARE 64  /* of the receives */
 
-/* A long yield adds a multiple of its time to a debt, which passing time and short yields repay. */
-#define YIELD_LONG_US 1000 /* a node has answered by then; a busy thread has not used its slice */
-#define LONG_YIELD_FACTOR 100
-#define LONG_YIELD_DEBT_MAX_US 2000000 /* the process may have been stopped */
-#define SHORT_YIELD_REPAYS_US 2000
-#define DEBT_ALLOWED_US 1000000 /* a few long ones say little */
-
 static uint32_t interval_after(const struct pacing *pacing, uint64_t window_us, uint32_t limit_us)
 {
     const uint64_t share = pacing->clients / CLIENT_SHARE;
@@ -36,24 +29,4 @@ uint32_t pacing_interval_us(struct pacing *pacing, uint64_t now_us, uint32_t lim
         pacing->clients = pacing->from_clients = pacing->from_peers = 0;
     }
     return pacing->interval_us;
-}
-
-bool pacing_yields(struct pacing *pacing, uint64_t now_us)
-{
-    const bool has_received = pacing->has_received;
-    pacing->has_received = false;
-    return has_received && now_us + DEBT_ALLOWED_US >= pacing->debt_until_us;
-}
-
-void pacing_note_yield(struct pacing *pacing, uint64_t began_us, uint64_t now_us)
-{
-    const uint64_t owed_us = pacing->debt_until_us > now_us ? pacing->debt_until_us - now_us : 0;
-    const uint64_t debt_us = (now_us - began_us) * LONG_YIELD_FACTOR;
-    if (now_us - began_us >= YIELD_LONG_US) {
-        pacing->debt_until_us =
-            now_us + owed_us +
-            (debt_us < LONG_YIELD_DEBT_MAX_US ? debt_us : LONG_YIELD_DEBT_MAX_US);
-    } else if (owed_us > 0) {
-        pacing->debt_until_us -= owed_us < SHORT_YIELD_REPAYS_US ? owed_us : SHORT_YIELD_REPAYS_US;
-    }
 }

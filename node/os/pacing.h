@@ -2,10 +2,8 @@
  * How a worker gets more requests into each round of its loop. With few in a round, they bear all
  * of its system calls and wake-ups. Pure; one thread.
  *
- * - With many busy clients it sleeps for the rest of a short interval, as a network card delays its
- *   interrupts. Not while other nodes take part, because a request passes several rounds then.
- * - While it awaits another node, it yields its core once before it sleeps. That returns at once on
- *   a core of its own. On a shared one the answer has often come by then, and has woken nobody.
+ * With many busy clients it sleeps for the rest of a short interval, as a network card delays its
+ * interrupts. Not while other nodes take part, because a request passes several rounds then.
  */
 #ifndef TORC_NODE_OS_PACING_H
 #define TORC_NODE_OS_PACING_H
@@ -18,8 +16,6 @@
 /* Zeroed = no interval. */
 struct pacing {
     uint32_t interval_us;
-    bool has_received;                 /* since pacing_yields was called */
-    uint64_t debt_until_us;            /* see pacing_note_yield */
     uint32_t window;                   /* its number */
     uint64_t began_us;                 /* of the window */
     uint32_t clients;                  /* different ones that have sent in it */
@@ -33,17 +29,10 @@ static inline void pacing_note(struct pacing *pacing, uint32_t *mark, bool from_
     pacing->from_clients += !from_peer;
     pacing->clients += !from_peer && *mark != pacing->window + 1;
     *mark = pacing->window + 1;
-    pacing->has_received = true;
 }
 
 /* Call it each round. Returns the least time from the start of one round to the next: 0, or at
  * most `limit_us`. */
 uint32_t pacing_interval_us(struct pacing *pacing, uint64_t now_us, uint32_t limit_us);
-
-/* True if the worker, which awaits another node, should yield now. */
-bool pacing_yields(struct pacing *pacing, uint64_t now_us);
-/* A yield has ended. A long one has handed the core to a thread that keeps it, and has delayed
- * clients. If that is frequent, yields pause, so that long ones take about 1 % of the time. */
-void pacing_note_yield(struct pacing *pacing, uint64_t began_us, uint64_t now_us);
 
 #endif

@@ -114,8 +114,7 @@ static inline void pass_messages_on(struct worker *worker, struct answer *answer
     }
 }
 
-/* Takes a large reply over instead of copying it. A patient one leaves with the next response, or
- * at the next tick. */
+/* Takes a large reply over instead of copying it. */
 static void respond(struct bus_connection *bus, uint64_t id, enum response_status status,
                     struct answer *answer)
 {
@@ -124,12 +123,7 @@ static void respond(struct bus_connection *bus, uint64_t id, enum response_statu
     if (TORC_LIKELY(buf_size(reply) < REQUEST_LARGE) || buf_size(reply) > BUS_FRAME_SIZE_MAX ||
         ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
         node_feature_level(bus->worker->node) < 1) {
-        const bool withholds = answer->patient && buf_size(&bus->out) == bus->withheld;
         bus_respond(bus, id, status, buf_bytes(reply));
-        if (TORC_UNLIKELY(withholds) && buf_size(&bus->out) <= KEEP_BYTES) {
-            bus->withheld = buf_size(&bus->out);
-            bus->worker->bus_withholds = true;
-        }
         return;
     }
     struct frame frame = {
@@ -244,7 +238,7 @@ static bool leaves_too_much(const struct bus_connection *bus)
 
 static bool has_output(const struct bus_connection *bus)
 {
-    return buf_size(&bus->out) > bus->withheld || bus->outgoing.first != NULL;
+    return buf_size(&bus->out) > 0 || bus->outgoing.first != NULL;
 }
 
 /* `out`, which gets a part of a large reply if nothing else is there. */
@@ -255,7 +249,6 @@ static struct bytes next_output(void *context)
     if (!has_output(bus)) {
         return (struct bytes){NULL, 0};
     }
-    bus->withheld = 0;
     if (buf_size(&bus->out) == 0) {
         (void)outgoing_next(&bus->outgoing, &bus->out, &left);
     }
@@ -729,13 +722,8 @@ static void tell_of_long_requests(struct bus_connection *bus, uint64_t now_ms)
 void bus_connections_tick(struct worker *worker, uint64_t now_ms)
 {
     struct bus_connection *bus = worker->bus_connections;
-    worker->bus_withholds = false;
     while (bus != NULL) {
         struct bus_connection *next = bus->next;
-        if (TORC_UNLIKELY(bus->withheld > 0)) {
-            bus->withheld = 0;
-            transport_want_send(&bus->transport);
-        }
         if (TORC_UNLIKELY(bus->first != NULL || buf_size(&bus->taken) > 0)) {
             tell_of_long_requests(bus, now_ms);
             peer_intake_go_on(bus);

@@ -166,10 +166,9 @@ void connection_count_sent(struct connection *connection, size_t size)
 static struct bytes next_output(void *context)
 {
     struct connection *connection = context;
-    if (connection->out.failed || buf_size(&connection->out) == connection->withheld) {
+    if (connection->out.failed || buf_size(&connection->out) == 0) {
         return (struct bytes){NULL, 0};
     }
-    connection->withheld = 0;
     return buf_bytes(&connection->out);
 }
 
@@ -212,7 +211,7 @@ static bool on_sent(void *context, ssize_t size)
     }
     if (size < 0 || no_memory || is_finished(connection) ||
         (TORC_UNLIKELY(buf_size(out) != stat_read(&connection->session.output_bytes)) &&
-         connection->withheld == 0 && !unread_note(connection))) {
+         !unread_note(connection))) {
         connection_close(connection);
         return false;
     }
@@ -223,7 +222,7 @@ static bool on_sent(void *context, ssize_t size)
         client_batch_resume(connection);
     }
     transport_set_reading(&connection->transport, wants_input(connection));
-    return buf_size(out) > connection->withheld;
+    return buf_size(out) > 0;
 }
 
 /* ---- reading ---- */

@@ -27,9 +27,8 @@ struct connection {
     struct worker *worker;
     struct transport transport;
     struct request_parser parser;
-    struct buf in;   /* unread requests; empty, without memory, while the client is idle */
-    struct buf out;  /* replies ready to be sent */
-    size_t withheld; /* `out` is not sent while it has only so many bytes: see replies_withhold */
+    struct buf in;  /* unread requests; empty, without memory, while the client is idle */
+    struct buf out; /* replies ready to be sent */
     struct bytes large_request; /* in `in`: the one being executed, if it is large; size 0 = none */
     struct operation *first, *last; /* replies that are awaited, in order */
     struct operation *unfinished;   /* the first of them that is not complete; NULL = none */

@@ -13,7 +13,6 @@
 #include <stdlib.h>
 
 #define TOLD_IN_TURN 32          /* clients that get messages in one round of the loop */
-#define WITHHELD_MAX 1024        /* bytes; they share a packet with the next reply */
 #define CHUNK_KEPT (256u * 1024) /* of the worker's buffer for chunks */
 
 /* ---- clients as askers ---- */
@@ -136,15 +135,6 @@ void replies_seal_late(struct connection *connection, uint64_t wait_ms)
     if (operation != NULL && operation != last && !operation->done) {
         operation->late = true;
         operation->deadline_ms = clock_monotonic_ms() + wait_ms;
-    }
-}
-
-void replies_withhold(struct connection *connection)
-{
-    replies_seal(connection);
-    if (connection->first == NULL && connection->session.reply_mode == REPLY_ON &&
-        buf_size(&connection->out) <= WITHHELD_MAX) {
-        connection->withheld = buf_size(&connection->out);
     }
 }
 

@@ -27,9 +27,6 @@ void replies_seal(struct connection *connection);
 /* The same for a chunk with one reply, an integer. If it is not acknowledged within `wait_ms`, the
  * reply is 0. */
 void replies_seal_late(struct connection *connection, uint64_t wait_ms);
-/* Seals the chunk. If the output is short, it is not sent before the next reply, which must come
- * without further input. That saves a packet, and waking the client. */
-void replies_withhold(struct connection *connection);
 /* Seals the chunk, then queues an operation whose reply comes next. */
 void replies_push(struct connection *connection, struct operation *operation);
 /* True if a message of the request under way would overtake none, if it were published now. */

@@ -36,15 +36,11 @@
 #define SILENCE_MS 1000                      /* without an answer the transaction begins again */
 #define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
 
-/* Early votes are wasted where slots are contended. So many transactions do without them then. */
-#define CAUTIOUS_AFTER_CONFLICT 8
-
 struct coordinators {
     struct worker *worker;
     struct coordinator *first;
     ev_timer timer; /* while something has to wait */
     struct settling *settling;
-    unsigned cautious_left; /* so many of the next transactions ask for no early votes */
 };
 
 void transactions_hear(struct node *node, uint64_t count)
@@ -137,8 +133,6 @@ bool transaction_coordinate(struct operation *operation)
         (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
                                  .run = self->head.name.run};
     self->is_long = request_is_large(buf_size(&operation->request));
-    self->is_cautious = all->cautious_left > 0;
-    all->cautious_left -= self->is_cautious;
     LIST_PREPEND(all->first, self, next, previous);
     return true;
 }
@@ -304,9 +298,6 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
 
 static void take_refusal(struct coordinator *self, struct step *step, int64_t why)
 {
-    if (why == STEP_WAITS) {
-        self->worker->coordinators->cautious_left = CAUTIOUS_AFTER_CONFLICT;
-    }
     if (why == STEP_LOST || why == STEP_IS_LONG || self->votes_early) {
         self->is_long = self->is_long || why == STEP_IS_LONG;
         self->lost = true;
@@ -547,7 +538,6 @@ static bool is_outdated(const struct coordinator *self)
  * overtake it again. Slots that have voted take no more steps. */
 static void execute_again(struct coordinator *self)
 {
-    self->worker->coordinators->cautious_left = CAUTIOUS_AFTER_CONFLICT;
     if (self->votes_early) {
         self->lost = true;
         return;
@@ -746,11 +736,6 @@ void coordinators_note_crash(struct worker *worker, const struct transaction_age
             self->crashed = true;
         }
     }
-}
-
-bool coordinators_are_busy(const struct worker *worker)
-{
-    return worker->coordinators != NULL && worker->coordinators->first != NULL;
 }
 
 void coordinators_tick(struct worker *worker, uint64_t now_ms)

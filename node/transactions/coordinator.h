@@ -39,8 +39,6 @@ bool transaction_coordinate(struct operation *operation);
 
 /* Before the worker sleeps: goes on with whatever has got an answer. */
 void coordinators_go_on(struct worker *worker);
-/* True if a transaction is under way. */
-bool coordinators_are_busy(const struct worker *worker);
 /* Regularly: settles what other nodes have left behind, after a failure. */
 void coordinators_tick(struct worker *worker, uint64_t now_ms);
 struct transaction_age;

@@ -198,7 +198,7 @@ void torc_transaction_run_command(struct call *call)
     slot_leave(call->worker, slot);
 }
 
-/* The request for the votes follows, and this reply leaves with theirs. */
+/* The request for the votes follows, so the replicas are sent nothing for this reply alone. */
 void torc_transaction_run_last_command(struct call *call)
 {
     torc_transaction_run_command(call);

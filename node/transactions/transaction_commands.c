@@ -14,7 +14,6 @@
 #include "node/requests/inner_command.h"
 #include "node/requests/instead.h"
 #include "node/requests/late_route.h"
-#include "node/requests/replies.h"
 #include "node/resp/number.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/transaction.h"
@@ -239,9 +238,6 @@ static enum filtered before(struct connection *connection, const struct prepared
     }
     if (!prepared_is_lawful(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
         return FILTER_PASS; /* it gets the error that it always gets */
-    }
-    if (is_exec(command)) {
-        replies_withhold(connection); /* +OK and +QUEUED are of no use alone */
     }
     if ((command->flags & COMMAND_IN_MULTI) != 0) {
         return FILTER_PASS;

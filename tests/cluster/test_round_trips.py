@@ -1,5 +1,5 @@
 """What saves packets in a transaction over slots, and that it changes no result: votes that are asked for
-with the last steps, replies that leave together, and pops that a script foresees."""
+with the last steps, and pops that a script foresees."""
 
 import random
 
@@ -44,15 +44,6 @@ def tag_at(cluster, node):
 
 def multi(*commands):
     return b"".join(encode(*words) for words in (("MULTI",), *commands, ("EXEC",)))
-
-
-@pytest.mark.parametrize("owners", [(0, 0), (1, 1), (0, 1), (1, 2)])
-def test_the_replies_to_a_transaction_leave_together(nodes, owners):
-    keys = [tag_at(nodes, nodes[owner]) + "together" for owner in owners]
-    with nodes[0].raw() as raw:
-        for _ in range(30):
-            raw.send(multi(*(("SET", key, 1) for key in keys)))
-            assert raw.socket.recv(1000) == b"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n"
 
 
 @pytest.mark.parametrize("silent", [False, True])

@@ -121,12 +121,6 @@ REPLACE(int, nanosleep, const struct timespec *time, struct timespec *left)
     return 0;
 }
 
-REPLACE(int, sched_yield, void)
-{
-    fiber_preempt();
-    return 0;
-}
-
 /* ---- mutexes and conditions ---- */
 
 /* What the memory of both holds here. Their static initializers zero it. */

@@ -59,54 +59,6 @@ START_TEST(a_pause_ends_the_waiting)
 }
 END_TEST
 
-static bool yields_after_input(void)
-{
-    pacing_note(&pacing, marks, false);
-    return pacing_yields(&pacing, now_us);
-}
-
-START_TEST(it_yields_once_after_input)
-{
-    ck_assert(!pacing_yields(&pacing, now_us));
-    ck_assert(yields_after_input());
-    ck_assert(!pacing_yields(&pacing, now_us));
-}
-END_TEST
-
-/* How much of ten seconds is spent in yields that last so long. */
-static uint64_t time_yielded_us(uint64_t each_us)
-{
-    uint64_t yielded_us = 0;
-    for (const uint64_t end_us = now_us + 10000000; now_us < end_us; now_us += 100) {
-        if (yields_after_input()) {
-            pacing_note_yield(&pacing, now_us, now_us + each_us);
-            now_us += each_us;
-            yielded_us += each_us;
-        }
-    }
-    return yielded_us;
-}
-
-START_TEST(a_neighbour_that_keeps_the_core_gets_it_seldom)
-{
-    ck_assert_uint_eq(time_yielded_us(100), 5000000);
-    const uint64_t yielded_us = time_yielded_us(4000);
-    ck_assert_uint_gt(yielded_us, 50000);
-    ck_assert_uint_lt(yielded_us, 120000);
-}
-END_TEST
-
-START_TEST(rare_long_yields_do_not_end_the_short_ones)
-{
-    for (int i = 0; i < 100000; i++) {
-        const uint64_t lasts_us = i % 100 == 0 ? 1500 : 20;
-        ck_assert(yields_after_input());
-        pacing_note_yield(&pacing, now_us, now_us + lasts_us);
-        now_us += lasts_us;
-    }
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("pacing");
@@ -115,9 +67,6 @@ int main(void)
     tcase_add_test(tests, it_waits_for_a_quarter_of_many_busy_clients);
     tcase_add_test(tests, it_does_not_wait_in_vain);
     tcase_add_test(tests, a_pause_ends_the_waiting);
-    tcase_add_test(tests, it_yields_once_after_input);
-    tcase_add_test(tests, a_neighbour_that_keeps_the_core_gets_it_seldom);
-    tcase_add_test(tests, rare_long_yields_do_not_end_the_short_ones);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
