@@ -1,6 +1,7 @@
 #include "node/commands/command.h"
 
 #include "node/commands/key_options.h"
+#include "node/commands/rank.h"
 #include "node/commands/stream_read_options.h"
 
 #include "base/attributes.h"
@@ -235,6 +236,9 @@ struct command_table *command_table_create(const struct command *const *families
     }
     number_parts(table);
     make_option_forms(table);
+    for (size_t i = 0; i < rows + option_forms; i++) {
+        copy[i].rank = copy[i].name == NULL ? RANK_FENCE : (uint8_t)rank_of_row(&copy[i]);
+    }
     return table;
 }
 

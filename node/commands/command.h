@@ -97,6 +97,17 @@ enum command_group {
     GROUP_CLUSTER,
 };
 
+/* What a command waits for in a pipeline, apart from earlier commands in its own slot: data first,
+ * then what refers to it, then messages. See "Order on a connection" in docs/safety.md. */
+enum command_rank {
+    RANK_READ,      /* waits for no other rank, and holds up only fences */
+    RANK_EXPIRY,    /* EXPIRE: waits for no other rank, and holds up only messages and fences */
+    RANK_DATA,      /* writes to strings and hashes; DEL */
+    RANK_REFERENCE, /* writes to lists, sets, sorted sets and streams: waits for data */
+    RANK_MESSAGE,   /* PUBLISH: waits for all writes */
+    RANK_FENCE,     /* waits for all before it, and all after it wait for it */
+};
+
 struct command {
     const char *name; /* lower case; a subcommand is "client|list" */
     int arity;        /* > 0: exactly; < 0: at least -arity; includes the name */
@@ -114,6 +125,7 @@ struct command {
      * the table, for each place where the keys may be, with and without BLOCK. */
     const struct command *subcommands;
     uint16_t number; /* given by the table, for counters; below COMMANDS_MAX */
+    uint8_t rank;    /* given by the table: enum command_rank, if its keys need no transaction */
 };
 
 #define COMMANDS_MAX 1024 /* with subcommands; a worker has counters for each */

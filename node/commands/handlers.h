@@ -250,6 +250,7 @@
     X(client_no_evict)                                                                             \
     X(client_no_touch)                                                                             \
     X(client_pause)                                                                                \
+    X(client_pipeline_order)                                                                       \
     X(client_reply)                                                                                \
     X(client_setinfo)                                                                              \
     X(client_setname)                                                                              \

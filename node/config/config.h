@@ -32,6 +32,8 @@ enum io_choice { IO_AUTO, IO_URING, IO_POLL };
 
 enum config_acks { ACKS_IN_SYNC, ACKS_PRIMARY };
 enum info_scope { INFO_SCOPE_NODE, INFO_SCOPE_CLUSTER };
+/* ORDER_DEFAULT is for a connection only: it follows the cluster. */
+enum pipeline_order { ORDER_DEFAULT, ORDER_RANKED, ORDER_STRICT };
 enum tls_clients { TLS_CLIENTS_NO, TLS_CLIENTS_OPTIONAL, TLS_CLIENTS_REQUIRED };
 enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT };
 
@@ -99,6 +101,7 @@ struct config {
     _Atomic uint64_t tracking_keys_max;       /* see tracking.h; 0 = no limit */
     _Atomic uint32_t tcp_keepalive_s;         /* of clients; default 300; 0 = none */
     _Atomic int info_scope;                   /* enum info_scope */
+    _Atomic int pipeline_order;               /* enum pipeline_order; default ORDER_RANKED */
     _Atomic int latency_tracking;    /* keep the times of commands for INFO latencystats; 0 = no */
     _Atomic uint32_t event_classes;  /* notify-keyspace-events: see event_classes.h; default 0 */
     _Atomic uint64_t stuck_after_ms; /* see control/watchdog.h; default 2000; CONFIG_OFF = never */

@@ -31,6 +31,8 @@ static const struct config_choice last_copy_choices[] = {{"empty", 0}, {"older",
 
 static const struct config_choice info_scope_choices[] = {
     {"node", INFO_SCOPE_NODE}, {"cluster", INFO_SCOPE_CLUSTER}, {NULL, 0}};
+static const struct config_choice pipeline_order_choices[] = {
+    {"ranked", ORDER_RANKED}, {"strict", ORDER_STRICT}, {NULL, 0}};
 static const struct config_choice yes_choices[] = {{"yes", 1}, {"no", 0}, {NULL, 0}};
 
 const struct config_choice config_eviction_choices[] = {
@@ -544,6 +546,18 @@ static const struct config_option options[] = {
      .shared = true,
      .initial = "5000",
      .help = "how long a request may wait for another node (default 5000)"},
+    {.name = "pipeline-order",
+     .argument = "ORDER",
+     .group = CONFIG_GROUP_RESOURCE,
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_ATOMIC_INT,
+     AT(pipeline_order),
+     .choices = pipeline_order_choices,
+     .changeable = true,
+     .shared = true,
+     .initial = "ranked",
+     .help = "ranked: in a pipeline, data is written before what refers to it, and messages come "
+             "last; strict: each command waits for the one before it (default ranked)"},
     {.name = "batch-wait-us",
      .argument = "US",
      .group = CONFIG_GROUP_RESOURCE,

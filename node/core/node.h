@@ -231,6 +231,18 @@ static inline bool node_has_expiries(const struct node *node)
     return store_has_expiries(node->store) || store_has_expiries(node->incoming_store);
 }
 
+/* True if each of the client's commands is a fence. Only for the worker that owns the session. */
+static inline bool session_order_is_strict(const struct node *node, const struct session *session)
+{
+    if (session->pipeline_order != ORDER_DEFAULT) {
+        return session->pipeline_order == ORDER_STRICT;
+    }
+    /* Another node sends the requests of many clients, and has ordered them already. */
+    return atomic_load_explicit(&node->config.pipeline_order, memory_order_relaxed) ==
+               ORDER_STRICT &&
+           session->access != ACCESS_BUS;
+}
+
 static inline bool node_may_evict(const struct node *node)
 {
     const enum eviction_policy policy =

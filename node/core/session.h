@@ -81,6 +81,7 @@ struct session {
     bool close_after_reply; /* after QUIT or a protocol error: see session_end */
     bool halted;            /* execute nothing that it sends: it is closing or blocked */
     bool no_touch;
+    uint8_t pipeline_order;          /* enum pipeline_order: see session_order_is_strict */
     bool anonymous;                  /* it has yet to log in, and may send only a little */
     bool counts_nodes;               /* it adds up what DBSIZE says of each node: see dispatch.c */
     bool readonly;                   /* READONLY: a replica may answer its reads */

@@ -111,6 +111,26 @@ void client_no_touch_command(struct call *call)
     }
 }
 
+/* Without an argument it replies with the order that is in force. */
+void client_pipeline_order_command(struct call *call)
+{
+    static const char *const names[] = {
+        [ORDER_DEFAULT] = "default", [ORDER_RANKED] = "ranked", [ORDER_STRICT] = "strict"};
+    if (call->argc == 2) {
+        bool strict = session_order_is_strict(worker_node(call->worker), call->session);
+        reply_bulk_text(call->reply, names[strict ? ORDER_STRICT : ORDER_RANKED]);
+        return;
+    }
+    for (size_t order = 0; order < sizeof(names) / sizeof(names[0]); order++) {
+        if (call->argc == 3 && call_argument_is(call, 2, names[order])) {
+            call->session->pipeline_order = (uint8_t)order;
+            reply_ok(call->reply);
+            return;
+        }
+    }
+    reply_error(call->reply, "ERR CLIENT PIPELINE-ORDER takes one of STRICT, RANKED and DEFAULT");
+}
+
 void client_pause_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);

@@ -124,6 +124,7 @@ void reset_command(struct call *call)
     put_name(call, (struct bytes){NULL, 0});
     session->reply_mode = REPLY_ON;
     session->no_touch = false;
+    session->pipeline_order = ORDER_DEFAULT;
     session->counts_nodes = false;
     session->readonly = false;
     session_select(session, 0);

@@ -211,6 +211,81 @@ START_TEST(key_positions)
 }
 END_TEST
 
+/* The rank of a request whose words single spaces separate. */
+static enum command_rank rank_of(const char *request)
+{
+    struct bytes argv[12] = {{0}};
+    size_t argc = 0;
+    for (const char *at = request; *at != '\0'; at += strspn(at, " ")) {
+        argv[argc] = (struct bytes){at, strcspn(at, " ")};
+        at += argv[argc++].size;
+    }
+    const struct command *command = command_find(h.commands, argv[0]);
+    ck_assert_msg(command != NULL, "%s", request);
+    return command_resolve(command, argv, argc)->rank;
+}
+
+START_TEST(ranks_of_requests)
+{
+    static const char *const requests[][24] = {
+        [RANK_READ] = {"get", "mget", "exists", "lrange", "ttl", "object encoding", "memory usage",
+                       "xread streams s 0", "sort_ro k", "sort_ro {a}k by {a}w*", "ping", "echo",
+                       "time", "command", "command docs", "config help", "multi", "discard",
+                       "select"},
+        [RANK_EXPIRY] = {"expire", "pexpireat", "persist", "getex", "hexpire", "hpersist"},
+        [RANK_DATA] = {"set", "mset", "incr", "getdel", "hset", "hdel", "setbit", "pfadd", "del",
+                       "unlink", "restore", "torc.lock"},
+        [RANK_REFERENCE] = {"lpush", "lpop", "ltrim", "lmove", "sadd", "zadd", "geoadd", "xadd",
+                            "xgroup create", "xreadgroup group g c streams s >", "sort k store d"},
+        [RANK_MESSAGE] = {"publish", "spublish"},
+        [RANK_FENCE] = {"exec",
+                        "eval",
+                        "evalsha_ro",
+                        "fcall",
+                        "blpop",
+                        "xread block 0 streams s $",
+                        "sort_ro k by w*",
+                        "rename",
+                        "watch",
+                        "wait",
+                        "subscribe",
+                        "keys",
+                        "dbsize",
+                        "flushall",
+                        "swapdb",
+                        "auth",
+                        "hello",
+                        "reset",
+                        "client setname",
+                        "script load",
+                        "config set",
+                        "info"},
+    };
+    for (unsigned rank = RANK_READ; rank <= RANK_FENCE; rank++) {
+        for (const char *const *request = requests[rank]; *request != NULL; request++) {
+            ck_assert_msg(rank_of(*request) == rank, "%s", *request);
+        }
+    }
+}
+END_TEST
+
+START_TEST(every_rank_fits_its_row)
+{
+    for (size_t number = 0; number < COMMANDS_MAX; number++) {
+        const struct command *command = command_of_number(h.commands, number);
+        if (command == NULL || command->rank == RANK_FENCE) {
+            continue;
+        }
+        const bool writes = (command->flags & COMMAND_WRITE) != 0;
+        const bool ranks_as_write = command->rank != RANK_READ && command->rank != RANK_MESSAGE;
+        ck_assert_msg(writes == ranks_as_write, "%s", command->name);
+        ck_assert_msg(!writes || command->first_key > 0, "%s", command->name);
+        ck_assert_msg(!command_is_node_wide(command), "%s", command->name);
+        ck_assert_msg((command->flags & COMMAND_BLOCKING) == 0, "%s", command->name);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("commands/command_table");
@@ -223,6 +298,8 @@ int main(void)
     tcase_add_test(tests, subcommands);
     tcase_add_test(tests, key_positions);
     tcase_add_test(tests, keys_behind_a_target);
+    tcase_add_test(tests, ranks_of_requests);
+    tcase_add_test(tests, every_rank_fits_its_row);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
