@@ -143,7 +143,7 @@ static void ask_all_nodes(struct call *call)
                                  "cluster run this release");
         return;
     }
-    struct bytes *argv = instead_begin(call->worker, "torc.hotkeys", call->argc, &hotkeys_asker);
+    struct bytes *argv = instead_begin(call, "torc.hotkeys", call->argc, &hotkeys_asker);
     if (argv == NULL) {
         call_reply_no_memory(call);
         return;

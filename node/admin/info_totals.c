@@ -154,7 +154,7 @@ bool info_asks_others(struct call *call)
         call->session->reply_mode != REPLY_ON || node_feature_level(node) < LEVEL_TOTALS) {
         return false;
     }
-    struct bytes *argv = instead_begin(call->worker, "torc.totals", call->argc, &info_asker);
+    struct bytes *argv = instead_begin(call, "torc.totals", call->argc, &info_asker);
     if (argv == NULL) {
         return false;
     }

@@ -176,6 +176,7 @@ void call_wait(struct call *call, size_t first, size_t count, enum object_type t
         return;
     }
     *call->wait = (struct call_wait){.count = count, .first = first, .type = type};
+    call->outcome = CALL_BLOCKS;
 }
 
 void call_reply_syntax_error(struct call *call)

@@ -22,14 +22,32 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct answer;
 struct call;
 struct command;
 struct copy;
+struct instead;
+struct operation;
 struct session;
 struct worker;
 
-/* What a blocking command waits for if it found nothing. Zeroed: it does not wait, it has
- * replied. */
+/* How a handler has ended. With any but the first it has written no reply that counts. */
+enum call_outcome {
+    CALL_REPLIED,
+    CALL_BLOCKS,        /* it waits for a value: see call_wait */
+    CALL_TAKES_LONG,    /* a helper is to call it again: see call_defer */
+    CALL_NEEDS_SLOTS,   /* a script wants a key of another slot, and was undone */
+    CALL_REWRITTEN,     /* another command is executed in its place: see requests/instead.h */
+    CALL_REPLIES_LATER, /* see requests/late_reply.h */
+};
+
+/* What a client's command without keys goes on as, by its outcome. */
+union call_sequel {
+    struct instead *instead;     /* CALL_REWRITTEN */
+    struct operation *operation; /* CALL_REPLIES_LATER */
+};
+
+/* What a blocking command waits for, with CALL_BLOCKS. */
 struct call_wait {
     size_t count; /* of the keys */
     size_t first; /* index of the first key's argument */
@@ -80,21 +98,29 @@ struct call {
     uint64_t hits, misses;           /* of keys that were looked up to be read */
     uint32_t expired;                /* keys that had expired and were deleted by this call */
     uint32_t expired_fields;         /* the same for fields of hashes */
-    bool applying;     /* a replica applies an effect: only the primary expires keys */
-    bool from_replica; /* a replica is read: change nothing, not even expired keys */
-    bool no_touch;     /* CLIENT NO-TOUCH: reads do not count for eviction */
-    bool may_defer;    /* see call_defer */
-    bool deferred;
-    bool inner;     /* part of another command: see requests/inner_command.h */
-    bool may_cross; /* that command is undone if `crosses` is set */
-    bool crosses;   /* with `deferred`: a script wants a key of another slot, and was undone */
-    bool changes_databases;          /* keys of other databases may have changed too */
-    bool no_memory;                  /* for COMMAND_SCRIPT: the node is over --memory */
-    bool may_spend;                  /* nobody needs its arguments again: see base/spend.h */
-    struct call_wait *wait;          /* for blocking commands; otherwise NULL */
-    struct large_value *large;       /* NULL on a worker */
+    enum call_outcome outcome;
+    uint16_t database;         /* that the client has selected; only where `keys` is NULL */
+    bool applying;             /* a replica applies an effect: only the primary expires keys */
+    bool from_replica;         /* a replica is read: change nothing, not even expired keys */
+    bool no_touch;             /* CLIENT NO-TOUCH: reads do not count for eviction */
+    bool may_defer;            /* see call_defer */
+    bool inner;                /* part of another command: see requests/inner_command.h */
+    bool may_cross;            /* that command is undone after CALL_NEEDS_SLOTS */
+    bool changes_databases;    /* keys of other databases may have changed too */
+    bool no_memory;            /* for COMMAND_SCRIPT: the node is over --memory */
+    bool may_spend;            /* nobody needs its arguments again: see base/spend.h */
+    struct call_wait *wait;    /* for blocking commands; otherwise NULL */
+    struct answer *answer;     /* where `keys` is NULL: what the reply has to wait for */
+    union call_sequel *sequel; /* likewise; NULL unless a client of this node asks */
+    struct large_value *large; /* NULL on a worker */
     struct transaction_clock *clock; /* NULL outside of a transaction over several slots */
 };
+
+/* True if the handler has changed nothing, and is to be called again elsewhere. */
+static inline bool call_is_deferred(const struct call *call)
+{
+    return call->outcome == CALL_TAKES_LONG || call->outcome == CALL_NEEDS_SLOTS;
+}
 
 /* Makes the call a part of that transaction. */
 static inline void call_set_clock(struct call *call, struct transaction_clock *clock)
@@ -217,7 +243,7 @@ static inline bool call_defer(struct call *call, uint64_t steps)
     if (TORC_LIKELY(steps <= CALL_STEPS_MAX) || !call->may_defer) {
         return false;
     }
-    call->deferred = true;
+    call->outcome = CALL_TAKES_LONG;
     return true;
 }
 static inline bool call_defer_bytes(struct call *call, uint64_t bytes)
@@ -231,8 +257,8 @@ static inline bool call_defer_copy(struct call *call, uint64_t bytes)
     if (TORC_LIKELY(call->large == NULL || call->large->make_room == NULL)) {
         return call_defer_bytes(call, bytes);
     }
-    call->deferred = !call->large->make_room(call, bytes);
-    return call->deferred;
+    call->outcome = call->large->make_room(call, bytes) ? CALL_REPLIED : CALL_TAKES_LONG;
+    return call_is_deferred(call);
 }
 /* True if the next effect need not copy this argument. */
 bool call_may_refer_to(const struct call *call, struct bytes argument);

@@ -12,14 +12,14 @@
 #include <math.h>
 #include <stdlib.h>
 
-enum operation { OPERATION_UNION, OPERATION_INTERSECTION, OPERATION_DIFFERENCE };
+enum set_operation { OPERATION_UNION, OPERATION_INTERSECTION, OPERATION_DIFFERENCE };
 enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
 
 /* What a command wants of the result. */
 enum purpose { PURPOSE_REPLY, PURPOSE_STORE, PURPOSE_COUNT };
 
 struct combination {
-    enum operation operation;
+    enum set_operation operation;
     enum purpose purpose;
     enum aggregate aggregate;
     bool with_scores;
@@ -259,7 +259,7 @@ static void combine_inputs(struct call *call, size_t index, struct combination *
     }
 }
 
-static void combine(struct call *call, enum operation operation, enum purpose purpose)
+static void combine(struct call *call, enum set_operation operation, enum purpose purpose)
 {
     struct combination combination = {.operation = operation, .purpose = purpose};
     size_t index = purpose == PURPOSE_STORE ? 2 : 1;

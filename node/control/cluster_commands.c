@@ -246,7 +246,7 @@ void cluster_countkeysinslot_command(struct call *call)
     if (!slot_lock_or_defer(call, slot)) {
         return;
     }
-    const struct keyspace *keys = keyspace_find_in(slot_keys(slot), worker_database(call->worker));
+    const struct keyspace *keys = keyspace_find_in(slot_keys(slot), call->database);
     size_t count = keys == NULL ? 0 : keyspace_count(keys);
     slot_unlock(slot);
     reply_integer(call->reply, (int64_t)count);
@@ -284,7 +284,7 @@ void cluster_getkeysinslot_command(struct call *call)
     if (!slot_lock_or_defer(call, slot)) {
         return;
     }
-    struct keyspace *there = keyspace_find_in(slot_keys(slot), worker_database(call->worker));
+    struct keyspace *there = keyspace_find_in(slot_keys(slot), call->database);
     const size_t total = there == NULL ? 0 : keyspace_count(there);
     const size_t count = total < collection.count_max ? total : collection.count_max;
     if (count > 0 && !call_defer(call, count)) {

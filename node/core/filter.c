@@ -13,13 +13,18 @@ void filters_refused(const struct node *node, struct session *session,
 }
 
 enum filtered filters_before(const struct node *node, struct connection *connection,
-                             const struct prepared *prepared, struct reply_writer *writer)
+                             const struct prepared *prepared, struct reply_writer *writer,
+                             struct instead **instead)
 {
     enum filtered result = FILTER_PASS;
     for (const struct session_filter *const *at = node->filters; *at != NULL; at++) {
         enum filtered one =
             (*at)->before == NULL ? FILTER_PASS : (*at)->before(connection, prepared, writer);
-        if (one == FILTER_ANSWERED || one == FILTER_INSTEAD) {
+        if (one == FILTER_INSTEAD) {
+            *instead = (*at)->instead(connection, prepared, writer);
+            return *instead != NULL ? FILTER_INSTEAD : FILTER_ANSWERED;
+        }
+        if (one == FILTER_ANSWERED) {
             return one;
         }
         result = one == FILTER_NOTE_READS ? one : result;

@@ -11,6 +11,7 @@
 
 struct command;
 struct connection;
+struct instead;
 struct node;
 struct prepared;
 struct session;
@@ -20,7 +21,7 @@ enum filtered {
     FILTER_PASS = 0,
     FILTER_NOTE_READS = 1, /* execute it, and tell the key listeners what it reads */
     FILTER_ANSWERED = 2,   /* the filter has written the reply: do not execute it */
-    FILTER_INSTEAD = 3,    /* it has set worker->instead: execute that */
+    FILTER_INSTEAD = 3,    /* execute what its function `instead` returns */
 };
 
 /* Functions may be NULL. One thread: the worker that owns the session. */
@@ -29,6 +30,9 @@ struct session_filter {
     void (*began)(struct worker *worker, struct session *session);
     enum filtered (*before)(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer);
+    /* After FILTER_INSTEAD. NULL: there is no memory, and it has replied. */
+    struct instead *(*instead)(struct connection *connection, const struct prepared *prepared,
+                               struct reply_writer *writer);
     /* A request was refused, by a filter or otherwise. `command` is NULL if it is not known. */
     void (*refused)(struct session *session, const struct command *command);
     /* The client's permissions may have changed. False: close the connection. */
@@ -37,9 +41,10 @@ struct session_filter {
     void (*ended)(struct node *node, struct session *session);
 };
 
-/* Asks the filters in order, until one has answered. */
+/* Asks the filters in order, until one has answered. *instead is set with FILTER_INSTEAD. */
 enum filtered filters_before(const struct node *node, struct connection *connection,
-                             const struct prepared *prepared, struct reply_writer *writer);
+                             const struct prepared *prepared, struct reply_writer *writer,
+                             struct instead **instead);
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command);
 void filters_began(struct worker *worker, struct session *session);

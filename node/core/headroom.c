@@ -255,9 +255,9 @@ static void call_on_helper(struct call *call)
     if (has_room) {
         call->command->handler(call);
     }
-    if (!has_room || (call->deferred && call->worker->headroom.refused)) {
+    if (!has_room || (call_is_deferred(call) && call->worker->headroom.refused)) {
         out->end = out->start + before;
-        call->deferred = false;
+        call->outcome = CALL_REPLIED;
         reply_error(call->reply, HEADROOM_ERROR);
     }
     call->large = outer;

@@ -344,10 +344,6 @@ uint64_t node_run(const struct node *node);
 /* For command handlers, which cannot see inside a worker. */
 struct node *worker_node(struct worker *worker);
 unsigned worker_index(const struct worker *worker);
-/* The database that the client has selected, for a command without a slot. */
-unsigned worker_database(const struct worker *worker);
-/* The command that is being executed writes `more` replies beyond its first. */
-void worker_expect_replies(struct worker *worker, unsigned more);
 struct worker_stats *worker_stats(struct worker *worker);
 /* Makes worker `index` look soon for clients to kill and for the end of a pause. Any thread. */
 void node_wake_worker(struct node *node, unsigned index);

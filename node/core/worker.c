@@ -120,16 +120,6 @@ unsigned worker_index(const struct worker *worker)
     return worker->index;
 }
 
-unsigned worker_database(const struct worker *worker)
-{
-    return worker->local_database;
-}
-
-void worker_expect_replies(struct worker *worker, unsigned more)
-{
-    worker->chunk.count += more;
-}
-
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count)
 {
     stat_add(&worker->stats.error_replies, count);

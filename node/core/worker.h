@@ -31,7 +31,6 @@
 
 struct bus_connection;
 struct copy_audit_walk;
-struct instead;
 struct client_index;
 struct guesses;
 struct connection;
@@ -132,9 +131,6 @@ struct worker {
     bool serves_waiters;          /* it is serving blocked commands of a slot: see blocking.c */
     struct answer chunk;          /* replies of the batch under way */
     struct buf filtered;          /* answers of session filters, before they join the others */
-    struct answer *local_answer;  /* of the execute_local that is running, */
-    uint16_t local_database;      /* and what its client has selected */
-    struct operation *late;       /* its reply comes later, from another thread; NULL = it came */
     struct coordinators *coordinators; /* of transactions over several slots */
     struct store *scratch;             /* where it brings values together; NULL until needed */
     struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
@@ -142,10 +138,8 @@ struct worker {
     struct replay *replay;    /* a script is executed that has keys in several slots; or NULL */
     struct headroom headroom; /* of a helper */
     bool pops_first;          /* the last pop from several slots found a value at its first key */
-    struct instead *instead;  /* to be carried out in its place, see execute.h; usually NULL */
     bool has_large_request;   /* it is under way, and has a batch of its own */
     struct late_copy *late_copy;  /* of the request under way; usually NULL */
-    uint64_t wait_ms;             /* how long the WAIT that was just executed has to wait */
     bool has_lease;               /* when the present batch began */
     bool may_execute;             /* it has the lease, and the request is not a large one */
     uint32_t missed_user_changes; /* of the node, when the present batch began */

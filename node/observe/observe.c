@@ -29,7 +29,7 @@ static void note_slow_call(const struct call *call, uint64_t time_us)
     struct node *node = call->worker->node;
     struct shown_command shown;
     /* A command such as EVAL only turns into another one, which is timed itself. */
-    if (call->worker->instead != NULL ||
+    if (call->outcome == CALL_REWRITTEN ||
         !shown_command_init(&shown, call->command, call->argv, call->argc)) {
         return;
     }

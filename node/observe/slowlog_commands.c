@@ -82,7 +82,7 @@ void slowlog_get_command(struct call *call)
         reply_error(call->reply, COUNT_INVALID);
     } else if (call->session->access == ACCESS_ANY && call->session->reply_mode == REPLY_ON &&
                node_feature_level(call->worker->node) >= OBSERVE_LEVEL) {
-        struct bytes *argv = instead_begin(call->worker, "torc.slowlog", 2, &merging_asker);
+        struct bytes *argv = instead_begin(call, "torc.slowlog", 2, &merging_asker);
         if (argv == NULL) {
             call_reply_no_memory(call);
         } else {

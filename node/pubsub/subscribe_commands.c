@@ -146,7 +146,7 @@ static void subscribe(struct call *call, enum listen_kind kind)
         for (size_t i = 0; i < count; i++) {
             add(connection, kind, names[i], call->reply);
         }
-        worker_expect_replies(call->worker, (unsigned)count - 1);
+        call->answer->count += (unsigned)count - 1;
         destroy(request);
         return;
     }
@@ -203,7 +203,7 @@ static void unsubscribe(struct call *call, enum listen_kind kind)
         reply_change(call->reply, call->session, kind, ends[kind], (struct bytes){NULL, 0});
         replies++;
     }
-    worker_expect_replies(call->worker, replies - 1);
+    call->answer->count += replies - 1;
 }
 
 void unsubscribe_command(struct call *call)

@@ -264,9 +264,9 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                   application->slot, command->name);
     }
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
-    adapter->deferred = call.deferred;
-    adapter->applied += !call.deferred;
-    return !call.deferred && !application->failed;
+    adapter->deferred = call_is_deferred(&call);
+    adapter->applied += !call_is_deferred(&call);
+    return !call_is_deferred(&call) && !application->failed;
 }
 
 typedef bool command_visitor(void *context, const struct bytes *argv, size_t argc);

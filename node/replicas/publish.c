@@ -70,5 +70,5 @@ void slot_replicate(struct call *call, struct slot *slot, size_t argc, const str
     }
     slot_publish(worker, slot, buf_bytes(&effect), NULL, 0);
     buf_deinit(&effect);
-    slot_collect_acks(worker, slot, &worker->local_answer->acks);
+    slot_collect_acks(worker, slot, &call->answer->acks);
 }

@@ -27,7 +27,7 @@ static struct slot *call_slots(const struct call *call)
 static struct keyspace *served_keys(const struct call *call, const struct slot *slot)
 {
     struct keyspace *keys =
-        slot_serves(slot) ? keyspace_find_in(slot_keys(slot), worker_database(call->worker)) : NULL;
+        slot_serves(slot) ? keyspace_find_in(slot_keys(slot), call->database) : NULL;
     return keys == NULL || keyspace_count(keys) == 0 ? NULL : keys;
 }
 
@@ -202,8 +202,7 @@ static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t ind
     }
     for (struct keyspace *keys = slot_keys(slot); slot_serves(slot) && keys != NULL;
          keys = keyspace_next(keys)) {
-        if (keyspace_count(keys) > 0 &&
-            (all || keyspace_number(keys) == worker_database(call->worker))) {
+        if (keyspace_count(keys) > 0 && (all || keyspace_number(keys) == call->database)) {
             keyspace_discard(keys);
             call->keys = keys;
             slot_replicate(call, slot, 2, effect);

@@ -73,5 +73,5 @@ void clusterscan_command(struct call *call)
                          .argv = request->argv,
                          .argc = argc,
                          .release = release};
-    call->worker->instead = &request->instead;
+    instead_return(call, &request->instead);
 }

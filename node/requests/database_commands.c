@@ -94,7 +94,7 @@ void swapdb_command(struct call *call)
                          .argv = swap->argv,
                          .argc = argc,
                          .release = release};
-    call->worker->instead = &swap->instead;
+    instead_return(call, &swap->instead);
 }
 
 static size_t count_in(struct keyspace *keys, unsigned database)

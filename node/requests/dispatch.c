@@ -287,25 +287,6 @@ static void wait_for_keys(struct connection *connection, const struct execution 
     }
 }
 
-/* Handles WAIT, which has no keys and waits for replicas, and the commands that wait for values. */
-static void carry_out_blocking(struct connection *connection, struct execution *execution)
-{
-    struct worker *worker = connection->worker;
-    if ((execution->command->flags & COMMAND_LONG) != 0) {
-        execution->slot = FRAME_NO_SLOT;
-        begin_operation(connection, execution, EXECUTE_BY_HELPER);
-    } else if (execution->command->route == ROUTE_LOCAL) {
-        worker->chunk.count--;
-        replies_seal(connection); /* what came before does not have to wait too */
-        worker->chunk.count = 1;
-        const enum executed executed = execute_local(worker, execution);
-        assert(executed == EXECUTED);
-        replies_seal_late(connection, worker->wait_ms);
-    } else {
-        wait_for_keys(connection, execution);
-    }
-}
-
 /* True if a command for all nodes means this one alone. So it is on the direct port; and on the
  * client port for DBSIZE, once a client has asked for CLUSTER NODES: `redis-cli --cluster` then
  * asks each of them, and adds up. */
@@ -359,22 +340,40 @@ static bool has_many_keys(const struct connection *connection, const struct exec
                command_keys_end(execution->command, execution->argv, execution->argc));
 }
 
-static void carry_out_instead(struct connection *connection, const struct execution *execution);
+static void carry_out_instead(struct connection *connection, const struct execution *execution,
+                              struct instead *instead);
 static void carry_out_together(struct connection *connection, const struct execution *execution);
 
 /* Carries out a command without keys at this node. */
 static void carry_out_here(struct connection *connection, struct execution *execution)
 {
-    struct worker *worker = connection->worker;
-    if (echoes_much(connection, execution) || execute_local(worker, execution) != EXECUTED) {
+    union call_sequel sequel = {NULL};
+    const enum call_outcome outcome =
+        echoes_much(connection, execution)
+            ? CALL_TAKES_LONG
+            : execute_for_client(connection->worker, execution, &sequel);
+    if (outcome == CALL_TAKES_LONG) {
         const struct operation *last = connection->last;
         execution->slot = FRAME_NO_SLOT;
         begin_operation(connection, execution, EXECUTE_BY_HELPER);
         await_begun(connection, last);
-    } else if (TORC_UNLIKELY(worker->late != NULL)) {
-        late_reply_push(connection);
-    } else if (TORC_UNLIKELY(worker->instead != NULL)) {
-        carry_out_instead(connection, execution);
+    } else if (outcome == CALL_REPLIES_LATER) {
+        late_reply_push(connection, sequel.operation);
+    } else if (outcome == CALL_REWRITTEN) {
+        carry_out_instead(connection, execution, sequel.instead);
+    }
+}
+
+/* Handles what is long from the start, WAIT, and the commands that wait for values. */
+static void carry_out_blocking(struct connection *connection, struct execution *execution)
+{
+    if ((execution->command->flags & COMMAND_LONG) != 0) {
+        execution->slot = FRAME_NO_SLOT;
+        begin_operation(connection, execution, EXECUTE_BY_HELPER);
+    } else if (execution->command->route == ROUTE_LOCAL) {
+        carry_out_here(connection, execution);
+    } else {
+        wait_for_keys(connection, execution);
     }
 }
 
@@ -469,11 +468,10 @@ static void carry_out_together(struct connection *connection, const struct execu
 }
 
 /* Carries out what a handler wants instead of its command. */
-static void carry_out_instead(struct connection *connection, const struct execution *execution)
+static void carry_out_instead(struct connection *connection, const struct execution *execution,
+                              struct instead *instead)
 {
     struct worker *worker = connection->worker;
-    struct instead *instead = worker->instead;
-    worker->instead = NULL;
     struct execution next = *execution;
     next.command = instead->command;
     next.argv = instead->argv;
@@ -507,10 +505,11 @@ void dispatch(struct connection *connection, const struct prepared *prepared)
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = session->protocol};
     enum filtered filtered = FILTER_PASS;
     uint64_t filter_errors = 0;
+    struct instead *instead = NULL;
     const bool plain = atomic_load_explicit(&session->modes, memory_order_relaxed) == 0;
     if (TORC_UNLIKELY(!plain)) {
         struct reply_writer answer = {.out = &worker->filtered, .protocol = session->protocol};
-        filtered = filters_before(worker->node, connection, prepared, &answer);
+        filtered = filters_before(worker->node, connection, prepared, &answer, &instead);
         filter_errors = answer.errors;
     }
     if (session->reply_mode == REPLY_SKIP_NEXT) {
@@ -527,7 +526,7 @@ void dispatch(struct connection *connection, const struct prepared *prepared)
                                                 .session = session,
                                                 .protocol = session->protocol,
                                                 .answer = &worker->chunk};
-            carry_out_instead(connection, &execution);
+            carry_out_instead(connection, &execution, instead);
         }
         if (filter_errors > 0) {
             refused_at(connection, prepared->command, before);

@@ -77,7 +77,7 @@ static void call_and_time(struct worker *worker, struct call *call)
     const size_t before = buf_size(call->reply->out);
     uint64_t started_ns = clock_monotonic_ns();
     headroom_call(call);
-    if (call->deferred) {
+    if (call_is_deferred(call)) {
         return;
     }
     const uint64_t time_ns = clock_monotonic_ns() - started_ns;
@@ -161,26 +161,26 @@ static bool replicas_overloaded(const struct slot *slot)
     return false;
 }
 
-/* True if it has refused a request that has crashed another node. */
-static inline bool is_banned(struct call *call, const struct execution *execution)
+/* True if it has replied to a request that has crashed another node, or was executed before. */
+static inline bool answer_known(struct node *node, const struct slot *slot,
+                                const struct execution *execution, struct reply_writer *writer)
 {
-    struct node *node = call->worker->node;
-    return TORC_UNLIKELY(fingerprint_any_banned(node)) &&
-           fingerprint_refuse(node, execution, call->reply);
+    return (TORC_UNLIKELY(fingerprint_any_banned(node)) &&
+            fingerprint_refuse(node, execution, writer)) ||
+           (TORC_UNLIKELY(execution->write_name != NULL) && answer_again(slot, execution, writer));
 }
 
-/* Replies without the handler, if the write was made before or cannot be made now. True if it has.
- * Slot lock held. */
-static inline bool answer_unexecuted(const struct slot *slot, const struct execution *execution,
-                                     struct call *call, bool no_memory)
+bool execute_answer_again(struct node *node, const struct slot *slot,
+                          const struct execution *execution)
 {
-    if (is_banned(call, execution)) {
-        return true;
-    }
-    if (TORC_UNLIKELY(execution->write_name != NULL) &&
-        answer_again(slot, execution, call->reply)) {
-        return true;
-    }
+    struct reply_writer writer = {.out = &execution->answer->bytes,
+                                  .protocol = execution->protocol};
+    return execution->write_name != NULL && answer_known(node, slot, execution, &writer);
+}
+
+/* Replies without the handler, if the write cannot be made now. True if it has. Slot lock held. */
+static inline bool refuse_write(const struct slot *slot, struct call *call, bool no_memory)
+{
     if (TORC_UNLIKELY(no_memory) && (call->command->flags & COMMAND_SCRIPT) != 0) {
         call->no_memory = true;
     } else if (TORC_UNLIKELY(no_memory)) {
@@ -189,13 +189,13 @@ static inline bool answer_unexecuted(const struct slot *slot, const struct execu
     }
     if (TORC_UNLIKELY((call->command->flags & COMMAND_WRITE) != 0 && replicas_overloaded(slot))) {
         reply_error(call->reply, "TRYAGAIN a replica of slot %u is too far behind",
-                    execution->slot);
+                    slot->copy.index);
         return true;
     }
     return false;
 }
 
-/* After answer_unexecuted. */
+/* The handler was not called. */
 static void count_refusal(struct worker *worker, const struct call *call, size_t before)
 {
     if (call->reply->errors > 0) {
@@ -290,7 +290,7 @@ static void report_keys(struct worker *worker, struct slot *slot, const struct e
                         struct call *call)
 {
     const struct session *session = execution->session;
-    const bool is_read = execution->tracked && !call->deferred;
+    const bool is_read = execution->tracked && !call_is_deferred(call);
     const struct key_user user = {.reader = is_read ? session : NULL,
                                   .writer = execution->writer != 0          ? execution->writer
                                             : session->access == ACCESS_BUS ? 0
@@ -394,95 +394,6 @@ static bool enter_database(struct call *call, uint16_t database)
     return call->keys != NULL;
 }
 
-static enum executed read_replica(struct worker *worker, struct slot *slot,
-                                  const struct execution *execution, struct reply_writer *writer,
-                                  bool may_defer)
-{
-    size_t before = buf_size(&execution->answer->bytes);
-    struct call call = call_in_slot(worker, slot, execution, writer);
-    call.effects = NULL; /* a read has no effects */
-    call.from_replica = true;
-    call.may_defer = may_defer;
-    if ((execution->database != 0 && !enter_database(&call, execution->database)) ||
-        is_banned(&call, execution)) {
-        return EXECUTED;
-    }
-    call_handler(worker, &call);
-    buf_reset(&worker->key_log, WORKER_BUFFER_KEPT);
-    if (call.deferred) {
-        drop_reply(execution, before);
-        return EXECUTE_BY_HELPER;
-    }
-    take_messages(worker, execution);
-    count_call(worker, &call, before);
-    return EXECUTED;
-}
-
-/* Makes a blocking command wait, if it found nothing. True if it waits. */
-static bool begin_waiting(struct slot *slot, const struct execution *execution,
-                          struct value_waiter *waiter, struct call *call)
-{
-    if (call->wait->count == 0) {
-        return false;
-    }
-    if (waiter->begin(waiter, slot, execution, call->wait) == TORC_OK) {
-        return true;
-    }
-    call_reply_no_memory(call);
-    return false;
-}
-
-/* The handler has called call_defer. All that it may have done is to delete expired keys. Slot lock
- * held. */
-static enum executed defer(struct worker *worker, struct slot *slot,
-                           const struct execution *execution, struct call *call, size_t before)
-{
-    drop_reply(execution, before);
-    slot->commands--;
-    if (call->changes > 0) {
-        publish(worker, slot, execution, call, NULL, before);
-        stat_add(&worker->stats.expired, call->expired);
-        stat_add(&worker->stats.expired_fields, call->expired_fields);
-    }
-    if (call->log.buffer != NULL) {
-        report_keys(worker, slot, execution, call);
-    }
-    return call->crosses ? EXECUTE_OVER_SLOTS : EXECUTE_BY_HELPER;
-}
-
-/* Slot lock held. */
-static enum executed place_of_large(const struct worker *worker, struct slot *slot,
-                                    const struct execution *execution)
-{
-    if ((slot_serves(slot) && worker->has_lease) || may_read_replica(slot, execution)) {
-        return EXECUTE_BY_HELPER;
-    }
-    slot->wanted = slot->wanted || slot_leads(slot);
-    return EXECUTE_ELSEWHERE;
-}
-
-/* Instead of executing a command. Slot lock held. */
-static enum executed refuse_to_run(struct worker *worker, struct slot *slot,
-                                   const struct execution *execution, struct reply_writer *writer,
-                                   bool may_defer)
-{
-    const bool large = worker->has_lease && !worker->may_execute;
-    return !large && may_read_replica(slot, execution)
-               ? read_replica(worker, slot, execution, writer, may_defer)
-               : place_of_large(worker, slot, execution);
-}
-
-enum executed execute_place_large(struct worker *worker, const struct execution *execution)
-{
-    struct slot *slot = &worker->node->slots[execution->slot];
-    if (!slot_try_lock(slot)) {
-        return EXECUTE_LATER;
-    }
-    const enum executed where = place_of_large(worker, slot, execution);
-    slot_unlock(slot);
-    return where;
-}
-
 /* Nothing can be evicted. True if the write fits all the same, once the large requests and replies
  * have passed that take the room now. A large request is among those itself. */
 static bool fits_afterwards(const struct worker *worker, const struct execution *execution)
@@ -522,153 +433,6 @@ static void lend_request(struct call *call, struct large_value *large)
     call->may_spend = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
 }
 
-/* Before the slot is unlocked: the reply rests on all that the members were sent. */
-static inline void end_call(struct worker *worker, struct slot *slot,
-                            const struct execution *execution, struct call *call)
-{
-    if (TORC_UNLIKELY(call->log.buffer != NULL)) {
-        report_keys(worker, slot, execution, call);
-    }
-    if (slot->copy.member_count > 0) {
-        slot_collect_acks(worker, slot, &execution->answer->acks);
-    }
-}
-
-/* This is always inlined, so that the compiler knows whether `waiter` is NULL and whether this is a
- * helper, and most commands pay nothing for the others. */
-static inline __attribute__((always_inline)) enum executed run(struct worker *worker,
-                                                               const struct execution *execution,
-                                                               struct value_waiter *waiter,
-                                                               bool by_helper)
-{
-    struct slot *slot = &worker->node->slots[execution->slot];
-    bool no_memory = lacks_memory(worker, execution);
-    struct reply_writer writer = {.out = &execution->answer->bytes,
-                                  .protocol = execution->protocol};
-
-    if (TORC_UNLIKELY(!slot_try_lock(slot))) {
-        return EXECUTE_LATER;
-    }
-    if (by_helper) {
-        slot_is_long(slot);
-    }
-    if (TORC_UNLIKELY(!slot_serves(slot) || !worker->may_execute)) {
-        enum executed executed =
-            refuse_to_run(worker, slot, execution, &writer, !by_helper && waiter == NULL);
-        by_helper ? slot_unlock_long(slot) : slot_unlock(slot);
-        return executed;
-    }
-    answer_guard(execution->answer, worker->term);
-    slot->commands++;
-    update_clocks(worker, slot, execution->command);
-    struct call call = call_in_slot(worker, slot, execution, &writer);
-    struct call_wait wait = {0};
-    struct large_value large = {0};
-    call.wait = waiter != NULL ? &wait : NULL;
-    if (by_helper) {
-        lend_request(&call, &large);
-    }
-    call.may_defer = !by_helper;
-    size_t before = buf_size(&execution->answer->bytes);
-    if (by_helper && execution->intake != NULL) {
-        intake_end(worker->node, execution->intake); /* now its values count as the slot's */
-    }
-    if (TORC_UNLIKELY((execution->database != 0 && !enter_database(&call, execution->database)) ||
-                      answer_unexecuted(slot, execution, &call, no_memory))) {
-        call.log.lacks_reads = writer.errors == 0; /* the reply is that of an earlier execution */
-        end_call(worker, slot, execution, &call);
-        by_helper ? slot_unlock_long(slot) : slot_unlock(slot);
-        count_refusal(worker, &call, before);
-        return EXECUTED;
-    }
-    call_handler(worker, &call);
-    if (TORC_UNLIKELY(by_helper ? call.crosses : call.deferred)) {
-        enum executed executed = defer(worker, slot, execution, &call, before);
-        by_helper ? slot_unlock_long(slot) : slot_unlock(slot);
-        return executed;
-    }
-    take_messages(worker, execution);
-    if (by_helper && call.changes > 0) {
-        protect_large_value(&call);
-    }
-    bool waits = waiter != NULL && begin_waiting(slot, execution, waiter, &call);
-    if (call.changes > 0) {
-        /* A command that waits was not executed yet. Its only effects are expired keys, so leave
-         * the name out. */
-        publish(worker, slot, execution, &call, waits ? NULL : execution->write_name, before);
-    }
-    end_call(worker, slot, execution, &call);
-    by_helper ? slot_unlock_long(slot) : slot_unlock(slot);
-    waits ? count_keys(worker, &call) : count_call(worker, &call, before);
-    return EXECUTED;
-}
-
-enum executed execute_in_slot(struct worker *worker, const struct execution *execution)
-{
-    const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
-    const enum executed executed = run(worker, execution, NULL, false);
-    activity_leave(&worker->activity, outer);
-    return executed;
-}
-
-enum executed execute_long(struct worker *helper, const struct execution *execution)
-{
-    const struct command *outer = activity_enter(&helper->activity, execution->command, execution);
-    const enum executed executed = run(helper, execution, NULL, true);
-    activity_leave(&helper->activity, outer);
-    return executed;
-}
-
-enum executed execute_blocking(struct worker *worker, const struct execution *execution,
-                               struct value_waiter *waiter)
-{
-    assert(waiter != NULL);
-    const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
-    const enum executed executed = run(worker, execution, waiter, false);
-    activity_leave(&worker->activity, outer);
-    return executed;
-}
-
-bool execute_waiting(struct worker *worker, struct slot *slot, const struct execution *execution)
-{
-    struct reply_writer writer = {.out = &execution->answer->bytes,
-                                  .protocol = execution->protocol};
-    struct call_wait wait = {0};
-    update_clocks(worker, slot, execution->command);
-    struct call call = call_in_slot(worker, slot, execution, &writer);
-    struct buf log = {0}; /* the worker's has the keys of the command that serves this one */
-    call.wait = &wait;
-    call.log.buffer = &log;
-    answer_guard(execution->answer, worker->term);
-    size_t before = buf_size(&execution->answer->bytes);
-    bool repeated = (execution->database != 0 && !enter_database(&call, execution->database)) ||
-                    (execution->write_name != NULL && answer_again(slot, execution, &writer));
-    if (!repeated) {
-        call_handler(worker, &call);
-    }
-    bool waits = wait.count > 0;
-    if (call.changes > 0) {
-        publish(worker, slot, execution, &call, waits ? NULL : execution->write_name, before);
-    }
-    report_keys(worker, slot, execution, &call);
-    buf_deinit(&log);
-    if (!waits && slot->copy.member_count > 0) {
-        slot_collect_acks(worker, slot, &execution->answer->acks);
-    }
-    waits || repeated ? count_keys(worker, &call) : count_call(worker, &call, before);
-    return !waits;
-}
-
-bool execute_answer_again(struct node *node, const struct slot *slot,
-                          const struct execution *execution)
-{
-    struct reply_writer writer = {.out = &execution->answer->bytes,
-                                  .protocol = execution->protocol};
-    return execution->write_name != NULL &&
-           ((fingerprint_any_banned(node) && fingerprint_refuse(node, execution, &writer)) ||
-            answer_again(slot, execution, &writer));
-}
-
 /* Notes in the slot what the call has changed. */
 static void note_effects(struct worker *worker, struct slot *slot, const struct call *call)
 {
@@ -683,34 +447,272 @@ static void note_effects(struct worker *worker, struct slot *slot, const struct 
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
+/* ---- the one way to a handler in a slot ---- */
+
+/* Who executes, and why. */
+enum run_mode {
+    RUN_REQUEST, /* a worker, for a request that has just come or was held */
+    RUN_LONG,    /* a helper, for such a request */
+    RUN_WAITER,  /* for a blocked command, in the middle of the one that has brought its value */
+    RUN_STEP,    /* for the transaction that has locked the slot, which publishes at its end */
+    RUN_REPLICA, /* a read of a copy that another node leads */
+};
+
+struct run {
+    enum run_mode mode;
+    bool no_memory;                  /* the command adds data, and nothing can be evicted */
+    struct value_waiter *waiter;     /* RUN_REQUEST of a blocking command; else NULL */
+    struct transaction_clock *clock; /* RUN_STEP */
+    struct buf *log;                 /* RUN_WAITER: the worker's is in use */
+};
+
+/* What differs between the modes before the handler is called. */
+static inline __attribute__((always_inline)) void
+prepare_call(struct worker *worker, struct call *call, struct run run, struct large_value *large)
+{
+    switch (run.mode) {
+    case RUN_REQUEST: call->may_defer = true; break;
+    case RUN_LONG: lend_request(call, large); break;
+    case RUN_WAITER: call->log.buffer = run.log; break;
+    case RUN_STEP:
+        call_set_clock(call, run.clock);
+        call->effects = &worker->effects; /* also without members: the slot may have some later */
+        call->events = NULL;              /* they follow when the transaction is decided */
+        call->log.buffer = &worker->key_log;
+        call->may_defer = !worker->is_helper;
+        call->may_spend = worker->is_helper; /* a step is never repeated */
+        break;
+    case RUN_REPLICA:
+        call->effects = NULL;
+        call->from_replica = true;
+        call->may_defer = !worker->is_helper && run.waiter == NULL;
+        break;
+    }
+}
+
+/* False: it has replied without the handler. */
+static inline bool may_call(struct slot *slot, const struct execution *execution, struct call *call,
+                            struct run run)
+{
+    if (TORC_UNLIKELY(execution->database != 0) && !enter_database(call, execution->database)) {
+        return false;
+    }
+    /* The request of a transaction or a waiter was admitted when it began. */
+    const bool is_new = run.mode == RUN_REQUEST || run.mode == RUN_LONG;
+    return run.mode == RUN_STEP ||
+           (!answer_known(call->worker->node, slot, execution, call->reply) &&
+            !(is_new && refuse_write(slot, call, run.no_memory)));
+}
+
+/* After an outcome other than CALL_REPLIED. All that the handler may have done is to delete expired
+ * keys. `before`: where its reply begins. */
+static void suspend(struct slot *slot, const struct execution *execution, struct call *call,
+                    struct run run, size_t before)
+{
+    if (call->outcome != CALL_BLOCKS) {
+        assert(call_is_deferred(call));
+        drop_reply(execution, before);
+    } else if (run.waiter != NULL &&
+               run.waiter->begin(run.waiter, slot, execution, call->wait) != TORC_OK) {
+        call->outcome = CALL_REPLIED;
+        call_reply_no_memory(call);
+    }
+}
+
+/* Passes on what the call has done: to the replicas, to those who observe its keys, and to the
+ * answer, which rests on all that the members were sent. */
+static inline void end_call(struct slot *slot, const struct execution *execution, struct call *call,
+                            enum run_mode mode, size_t before)
+{
+    struct worker *worker = call->worker;
+    const bool replied = call->outcome == CALL_REPLIED;
+    if (mode == RUN_STEP || mode == RUN_REPLICA) {
+        assert(mode == RUN_STEP || call->changes == 0);
+        if (call->changes > 0) {
+            note_effects(worker, slot, call);
+        }
+        buf_reset(&worker->key_log, WORKER_BUFFER_KEPT);
+        return;
+    }
+    if (call->changes > 0) {
+        publish(worker, slot, execution, call, replied ? execution->write_name : NULL, before);
+    }
+    if (TORC_UNLIKELY(call->log.buffer != NULL)) {
+        report_keys(worker, slot, execution, call);
+    }
+    if (slot->copy.member_count > 0 && replied) {
+        slot_collect_acks(worker, slot, &execution->answer->acks);
+    }
+}
+
+/*
+ * Every command on keys of a slot gets to its handler through here, with the slot's lock held:
+ * the guard of the lease, the handler, its effects, its observers, the acknowledgements, the
+ * counts. Always inlined, so that where the mode is known, most commands pay nothing for the
+ * others.
+ */
+static inline __attribute__((always_inline)) enum call_outcome
+run_in_slot(struct worker *worker, struct slot *slot, const struct execution *execution,
+            struct run run)
+{
+    struct answer *answer = execution->answer;
+    struct reply_writer writer = {.out = &answer->bytes, .protocol = execution->protocol};
+    const size_t before = buf_size(writer.out);
+    if (run.mode != RUN_STEP && run.mode != RUN_REPLICA) {
+        answer_guard(answer, worker->term);
+        update_clocks(worker, slot, execution->command);
+    }
+    struct call call = call_in_slot(worker, slot, execution, &writer);
+    struct call_wait wait = {0};
+    struct large_value large = {0};
+    const bool may_block =
+        run.mode == RUN_WAITER || (run.mode == RUN_REQUEST && run.waiter != NULL);
+    call.wait = may_block ? &wait : NULL;
+    prepare_call(worker, &call, run, &large);
+    if (TORC_UNLIKELY(!may_call(slot, execution, &call, run))) {
+        call.log.lacks_reads = writer.errors == 0; /* the reply is that of an earlier execution */
+        end_call(slot, execution, &call, run.mode, before);
+        count_refusal(worker, &call, before);
+        return CALL_REPLIED;
+    }
+    call_handler(worker, &call);
+    if (TORC_UNLIKELY(call.outcome != CALL_REPLIED)) {
+        suspend(slot, execution, &call, run, before);
+    } else if (run.mode != RUN_STEP && run.mode != RUN_WAITER) {
+        take_messages(worker, execution); /* else they belong to the command around this one */
+    }
+    if (run.mode == RUN_LONG && call.changes > 0 && call.outcome == CALL_REPLIED) {
+        protect_large_value(&call);
+    }
+    end_call(slot, execution, &call, run.mode, before);
+    if (TORC_LIKELY(call.outcome == CALL_REPLIED)) {
+        count_call(worker, &call, before);
+    } else if (run.mode != RUN_STEP) {
+        call.hits = call.outcome == CALL_BLOCKS ? call.hits : 0; /* it will look again */
+        call.misses = call.outcome == CALL_BLOCKS ? call.misses : 0;
+        count_keys(worker, &call);
+    }
+    return call.outcome;
+}
+
+/* The same, compiled once for all modes. */
+static __attribute__((noinline)) enum call_outcome
+run_in_any_mode(struct worker *worker, struct slot *slot, const struct execution *execution,
+                struct run run)
+{
+    return run_in_slot(worker, slot, execution, run);
+}
+
+bool execute_waiting(struct worker *worker, struct slot *slot, const struct execution *execution)
+{
+    struct buf log = {0};
+    const struct run run = {.mode = RUN_WAITER, .log = &log};
+    const enum call_outcome outcome = run_in_any_mode(worker, slot, execution, run);
+    buf_deinit(&log);
+    return outcome == CALL_REPLIED;
+}
+
 bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution,
                   struct transaction_clock *clock)
 {
-    struct reply_writer writer = {.out = &execution->answer->bytes,
-                                  .protocol = execution->protocol};
-    struct call call = call_in_slot(worker, slot, execution, &writer);
-    call_set_clock(&call, clock);
-    call.effects = &worker->effects; /* also without members: the slot may have some later */
-    call.events = NULL;              /* they follow when the transaction is decided */
-    call.log.buffer = &worker->key_log;
-    call.may_defer = !worker->is_helper;
-    call.may_spend = worker->is_helper; /* a step is never repeated */
-    size_t before = buf_size(writer.out);
-    if (execution->database != 0 && !enter_database(&call, execution->database)) {
-        return true;
-    }
-    call_handler(worker, &call);
-    if (call.changes > 0) {
-        note_effects(worker, slot, &call);
-    }
-    buf_reset(&worker->key_log, WORKER_BUFFER_KEPT);
-    if (!call.deferred) {
-        count_call(worker, &call, before);
-    }
-    return !call.deferred;
+    const struct run run = {.mode = RUN_STEP, .clock = clock};
+    return run_in_any_mode(worker, slot, execution, run) == CALL_REPLIED;
 }
 
-enum executed execute_local(struct worker *worker, const struct execution *execution)
+/* ---- requests, which have to lock the slot first ---- */
+
+static inline enum executed executed_after(enum call_outcome outcome)
+{
+    return outcome == CALL_TAKES_LONG    ? EXECUTE_BY_HELPER
+           : outcome == CALL_NEEDS_SLOTS ? EXECUTE_OVER_SLOTS
+                                         : EXECUTED;
+}
+
+/* Slot lock held. */
+static enum executed place_of_large(const struct worker *worker, struct slot *slot,
+                                    const struct execution *execution)
+{
+    if ((slot_serves(slot) && worker->has_lease) || may_read_replica(slot, execution)) {
+        return EXECUTE_BY_HELPER;
+    }
+    slot->wanted = slot->wanted || slot_leads(slot);
+    return EXECUTE_ELSEWHERE;
+}
+
+enum executed execute_place_large(struct worker *worker, const struct execution *execution)
+{
+    struct slot *slot = &worker->node->slots[execution->slot];
+    if (!slot_try_lock(slot)) {
+        return EXECUTE_LATER;
+    }
+    const enum executed where = place_of_large(worker, slot, execution);
+    slot_unlock(slot);
+    return where;
+}
+
+/* This thread cannot execute the request as the slot's primary. Slot lock held. */
+static enum executed run_unserved(struct worker *worker, struct slot *slot,
+                                  const struct execution *execution, struct run run)
+{
+    const bool large = worker->has_lease && !worker->may_execute;
+    if (large || !may_read_replica(slot, execution)) {
+        return place_of_large(worker, slot, execution);
+    }
+    run.mode = RUN_REPLICA;
+    return executed_after(run_in_any_mode(worker, slot, execution, run));
+}
+
+static inline __attribute__((always_inline)) enum executed
+lock_and_run(struct worker *worker, const struct execution *execution, struct run run)
+{
+    const bool is_long = run.mode == RUN_LONG;
+    struct slot *slot = &worker->node->slots[execution->slot];
+    const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
+    enum executed executed = EXECUTE_LATER;
+    run.no_memory = lacks_memory(worker, execution);
+    if (TORC_LIKELY(slot_try_lock(slot))) {
+        if (is_long) {
+            slot_is_long(slot);
+        }
+        if (TORC_UNLIKELY(!slot_serves(slot) || !worker->may_execute)) {
+            executed = run_unserved(worker, slot, execution, run);
+        } else {
+            if (is_long && execution->intake != NULL) {
+                intake_end(worker->node, execution->intake); /* its values count as the slot's */
+            }
+            executed = executed_after(is_long || run.waiter != NULL
+                                          ? run_in_any_mode(worker, slot, execution, run)
+                                          : run_in_slot(worker, slot, execution, run));
+            slot->commands += executed == EXECUTED;
+        }
+        is_long ? slot_unlock_long(slot) : slot_unlock(slot);
+    }
+    activity_leave(&worker->activity, outer);
+    return executed;
+}
+
+enum executed execute_in_slot(struct worker *worker, const struct execution *execution)
+{
+    return lock_and_run(worker, execution, (struct run){.mode = RUN_REQUEST});
+}
+
+enum executed execute_long(struct worker *helper, const struct execution *execution)
+{
+    assert(helper->is_helper);
+    return lock_and_run(helper, execution, (struct run){.mode = RUN_LONG});
+}
+
+enum executed execute_blocking(struct worker *worker, const struct execution *execution,
+                               struct value_waiter *waiter)
+{
+    assert(waiter != NULL && !worker->is_helper);
+    return lock_and_run(worker, execution, (struct run){.mode = RUN_REQUEST, .waiter = waiter});
+}
+
+/* ---- commands without a slot ---- */
+
+enum call_outcome execute_for_client(struct worker *worker, const struct execution *execution,
+                                     union call_sequel *sequel)
 {
     const unsigned flags = execution->command->flags;
     if (has_own_clock(execution->command)) {
@@ -726,10 +728,11 @@ enum executed execute_local(struct worker *worker, const struct execution *execu
                         .reply = &writer,
                         .session = execution->session,
                         .worker = worker,
+                        .database = execution->database,
                         .may_defer = !worker->is_helper && (flags & COMMAND_BATCH) == 0,
-                        .may_spend = worker->is_helper && (flags & COMMAND_ECHOES) != 0};
-    worker->local_answer = execution->answer;
-    worker->local_database = execution->database;
+                        .may_spend = worker->is_helper && (flags & COMMAND_ECHOES) != 0,
+                        .answer = execution->answer,
+                        .sequel = sequel};
     if (command_is_node_wide(execution->command)) {
         answer_guard(execution->answer, worker->term);
     }
@@ -737,12 +740,17 @@ enum executed execute_local(struct worker *worker, const struct execution *execu
     const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
     call_handler(worker, &call);
     activity_leave(&worker->activity, outer);
-    worker->local_answer = NULL;
-    if (TORC_UNLIKELY(call.deferred) && !worker->is_helper) {
+    if (TORC_UNLIKELY(call_is_deferred(&call))) {
+        assert(!worker->is_helper);
         drop_reply(execution, before);
-        return EXECUTE_BY_HELPER;
+        return CALL_TAKES_LONG;
     }
     take_messages(worker, execution);
     count_call(worker, &call, before);
-    return EXECUTED;
+    return call.outcome;
+}
+
+enum executed execute_local(struct worker *worker, const struct execution *execution)
+{
+    return executed_after(execute_for_client(worker, execution, NULL));
 }

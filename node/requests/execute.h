@@ -9,39 +9,14 @@
 #include "node/commands/command.h"
 #include "node/core/answer.h"
 #include "node/core/slot.h"
+#include "node/requests/execution.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-struct asker;
-struct intake_share;
 struct node;
-struct read_keys;
 struct worker;
-
-/* What to execute, for whom, and where the reply goes. */
-struct execution {
-    const struct command *command; /* the subcommand, if there is one */
-    const struct bytes *argv;
-    size_t argc;
-    uint64_t hash;           /* of the first key */
-    struct session *session; /* who asks */
-    struct answer *answer;   /* receives the reply, and what the reply must wait for */
-    int protocol;
-    uint16_t slot; /* of the keys; not used by execute_local */
-    bool tracked;  /* the client caches what it reads: see tracking.h */
-    bool instead;  /* it is not what the client has sent: see below */
-
-    /* Usually zero. They stand together, so that few instructions clear them. */
-    const struct write_name *write_name; /* of a named write; NULL = no name */
-    uint64_t write_name_age_ms;  /* for a client's name: time since the write was first sent */
-    struct intake_share *intake; /* execute_long: ends when the command begins; may be NULL */
-    uint64_t writer;             /* id of the client that writes; 0 = that of the session */
-    const struct asker *asker;   /* who gets the reply first; NULL = the client */
-    struct read_keys *reads;     /* gets the keys that were read; may be NULL */
-    uint16_t database;
-};
 
 enum executed {
     EXECUTED,
@@ -55,7 +30,7 @@ enum executed execute_in_slot(struct worker *worker,
                               const struct execution *execution) TORC_MUST_USE;
 /* Where a large request can be executed; never EXECUTED. Does not look at its arguments. */
 enum executed execute_place_large(struct worker *worker, const struct execution *execution);
-/* The same for a helper, which may take as long as it needs. */
+/* As execute_in_slot, for a helper, which may take as long as it needs. */
 enum executed execute_long(struct worker *helper, const struct execution *execution) TORC_MUST_USE;
 
 /* Called when a blocking command has to wait for values. */
@@ -88,5 +63,8 @@ struct bytes execute_outcome(const struct node *node, struct bytes reply, struct
 /* Executes a command without a slot, or this node's part of a command that concerns all nodes.
  * EXECUTED; or on a worker EXECUTE_BY_HELPER, if it would take long or have to wait for a slot. */
 enum executed execute_local(struct worker *worker, const struct execution *execution) TORC_MUST_USE;
+/* The same for a client's own command, which may have any outcome that needs no slot. */
+enum call_outcome execute_for_client(struct worker *worker, const struct execution *execution,
+                                     union call_sequel *sequel) TORC_MUST_USE;
 
 #endif

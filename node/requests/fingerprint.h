@@ -7,7 +7,8 @@
 #define TORC_NODE_REQUESTS_FINGERPRINT_H
 
 #include "node/core/node.h"
-#include "node/requests/execute.h"
+#include "node/requests/execution.h"
+#include "node/resp/reply.h"
 #include "replication/outcomes.h"
 
 #include <stdbool.h>

@@ -36,9 +36,11 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.wait = (command->flags & COMMAND_BLOCKING) != 0 ? &wait : NULL;
     one.may_defer = may_defer;
     one.inner = true;
+    one.sequel = NULL;
     headroom_call(&one);
     log_keys(&one);
-    if (wait.count > 0) {
+    if (one.outcome == CALL_BLOCKS) {
+        one.outcome = CALL_REPLIED;
         command_moves_value(command) ? reply_null(reply) : reply_null_array(reply);
     }
     call->changes = one.changes;
@@ -46,8 +48,7 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->misses = one.misses;
     call->expired = one.expired;
     call->expired_fields = one.expired_fields;
-    call->deferred = one.deferred;
-    call->crosses = one.crosses;
+    call->outcome = one.outcome;
     call->log = one.log;
     call->keys = one.keys; /* SELECT */
     call->changes_databases = one.changes_databases;

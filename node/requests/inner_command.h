@@ -10,7 +10,7 @@
 
 /* Executes a command, which is known and has the right number of arguments. Its reply goes to
  * `reply`. Nothing waits: a command that would wait for values replies that there are none.
- * `may_defer`: it may set call->deferred instead; see call_defer. */
+ * `may_defer`: it may be deferred instead; see call_defer. */
 void inner_command_run(struct call *call, const struct command *command, const struct bytes *argv,
                        size_t argc, struct reply_writer *reply, bool may_defer);
 

@@ -1,5 +1,6 @@
 #include "node/requests/instead.h"
 
+#include "node/commands/call.h"
 #include "node/core/worker.h"
 
 #include <stdlib.h>
@@ -14,8 +15,8 @@ static void release(struct instead *instead)
     free(instead);
 }
 
-struct bytes *instead_begin(struct worker *worker, const char *name, size_t argc,
-                            const struct asker *asker)
+struct instead *instead_create(struct worker *worker, const char *name, size_t argc,
+                               const struct asker *asker, struct bytes **argv)
 {
     struct with_arguments *made = malloc(sizeof(*made) + argc * sizeof(struct bytes));
     if (made == NULL) {
@@ -27,6 +28,29 @@ struct bytes *instead_begin(struct worker *worker, const char *name, size_t argc
                                      .argc = argc,
                                      .asker = asker,
                                      .release = release};
-    worker->instead = &made->instead;
-    return made->argv;
+    *argv = made->argv;
+    return &made->instead;
+}
+
+void instead_return(struct call *call, struct instead *instead)
+{
+    if (call->sequel == NULL) {
+        instead->release(instead);
+        reply_error(call->reply, "ERR only a client can send this command");
+        return;
+    }
+    call->outcome = CALL_REWRITTEN;
+    call->sequel->instead = instead;
+}
+
+struct bytes *instead_begin(struct call *call, const char *name, size_t argc,
+                            const struct asker *asker)
+{
+    struct bytes *argv = NULL;
+    struct instead *instead =
+        call->sequel == NULL ? NULL : instead_create(call->worker, name, argc, asker, &argv);
+    if (instead != NULL) {
+        instead_return(call, instead);
+    }
+    return argv;
 }

@@ -10,10 +10,11 @@
 #include <stddef.h>
 
 struct asker;
+struct call;
 struct worker;
 
 /* A command of the client alone that turns out to be one for a slot, as EXEC does: its handler
- * writes no reply, and sets worker->instead. */
+ * writes no reply, and calls instead_return. */
 struct instead {
     const struct command *command;
     const struct bytes *argv;
@@ -28,9 +29,13 @@ struct instead {
     void (*release)(struct instead *instead); /* any thread; the arguments are done with */
 };
 
-/* Has the worker carry out a command of so many arguments. Returns them, to be filled in behind the
- * name. NULL: there is no memory. */
-struct bytes *instead_begin(struct worker *worker, const char *name, size_t argc,
+/* A command of so many arguments. *argv is to be filled in behind the name. NULL without memory. */
+struct instead *instead_create(struct worker *worker, const char *name, size_t argc,
+                               const struct asker *asker, struct bytes **argv) TORC_MUST_USE;
+/* Makes it the outcome of the call, and takes it over. */
+void instead_return(struct call *call, struct instead *instead);
+/* Both. Returns the arguments; NULL without memory. */
+struct bytes *instead_begin(struct call *call, const char *name, size_t argc,
                             const struct asker *asker) TORC_MUST_USE;
 
 #endif

@@ -14,13 +14,14 @@
 struct operation *late_operation_begin(struct call *call)
 {
     struct worker *worker = call->worker;
-    if (call->session == NULL || call->session->access == ACCESS_BUS) {
+    if (call->sequel == NULL) {
         return NULL;
     }
     struct operation *operation = operation_create(worker, &client_asker);
     if (operation != NULL) {
         operation->protocol = call->reply->protocol;
-        worker->late = operation;
+        call->outcome = CALL_REPLIES_LATER;
+        call->sequel->operation = operation;
     }
     return operation;
 }
@@ -39,10 +40,8 @@ struct late_reply *late_reply_begin(struct call *call)
     return late;
 }
 
-void late_reply_push(struct connection *connection)
+void late_reply_push(struct connection *connection, struct operation *operation)
 {
-    struct operation *operation = connection->worker->late;
-    connection->worker->late = NULL;
     operation->silent = connection->session.reply_mode != REPLY_ON;
     if (operation->blocks) {
         connection->blocked = operation;
@@ -51,6 +50,8 @@ void late_reply_push(struct connection *connection)
     replies_push(connection, operation);
     if (operation->done) {
         operation_deliver(operation); /* PUBLISH, which waits only for its message */
+    } else if (operation->late) {
+        operation_finish(operation); /* WAIT, which waits for replicas */
     }
 }
 

@@ -39,7 +39,7 @@ void late_reply_finish(struct late_reply *late);
 struct operation *late_operation_begin(struct call *call);
 
 /* After a handler has called late_reply_begin: the reply takes its place in the client's queue. */
-void late_reply_push(struct connection *connection);
+void late_reply_push(struct connection *connection, struct operation *operation);
 /* Of the worker: sends what was given. */
 void late_replies_collect(struct worker *worker);
 

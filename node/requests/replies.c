@@ -127,17 +127,6 @@ void replies_seal(struct connection *connection)
     operation_finish(operation);
 }
 
-void replies_seal_late(struct connection *connection, uint64_t wait_ms)
-{
-    struct operation *last = connection->last;
-    replies_seal(connection);
-    struct operation *operation = connection->last;
-    if (operation != NULL && operation != last && !operation->done) {
-        operation->late = true;
-        operation->deadline_ms = clock_monotonic_ms() + wait_ms;
-    }
-}
-
 void replies_push(struct connection *connection, struct operation *operation)
 {
     /* The request was counted as part of the chunk, but its reply is not in there. */

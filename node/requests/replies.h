@@ -24,9 +24,6 @@ struct worker;
 
 /* Ends the present chunk: what follows on this connection is queued behind it. */
 void replies_seal(struct connection *connection);
-/* The same for a chunk with one reply, an integer. If it is not acknowledged within `wait_ms`, the
- * reply is 0. */
-void replies_seal_late(struct connection *connection, uint64_t wait_ms);
 /* Seals the chunk, then queues an operation whose reply comes next. */
 void replies_push(struct connection *connection, struct operation *operation);
 /* True if a message of the request under way would overtake none, if it were published now. */

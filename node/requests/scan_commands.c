@@ -85,7 +85,7 @@ static struct scan_position scan_walk(struct call *call, struct scan_walk *walk,
                                       void *context)
 {
     struct slot *slots = worker_node(call->worker)->slots;
-    walk->database = worker_database(call->worker);
+    walk->database = call->database;
     walk->visit.call = call;
     walk->failed = call->may_defer && node_key_count(worker_node(call->worker)) > CALL_STEPS_MAX &&
                    call_defer(call, walk->options->count);

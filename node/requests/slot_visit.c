@@ -22,8 +22,9 @@ bool slot_lock_or_defer(struct call *call, struct slot *slot)
         return true;
     }
     /* A task that has not begun yet comes first: it may be a request of the same client. */
-    call->deferred = slot_is_busy(slot) || !slot_try_lock(slot);
-    return !call->deferred;
+    const bool locked = !slot_is_busy(slot) && slot_try_lock(slot);
+    call->outcome = locked ? CALL_REPLIED : CALL_TAKES_LONG;
+    return locked;
 }
 
 /* Waits a moment for the transaction that has the slot. False: the command must end. */
@@ -32,7 +33,7 @@ static bool wait_for_transaction(struct slot_visit *visit, const struct slot *sl
     struct call *call = visit->call;
     const struct node *node = call->worker->node;
     if (!call->worker->is_helper) {
-        call->deferred = true; /* the transaction may need this worker */
+        call->outcome = CALL_TAKES_LONG; /* the transaction may need this worker */
         return false;
     }
     const uint64_t now_ms = clock_monotonic_ms();

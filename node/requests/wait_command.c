@@ -6,6 +6,9 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/late_reply.h"
+#include "node/requests/operation.h"
 #include "node/resp/number.h"
 
 /* The smallest number of replicas among the slots that this node leads. */
@@ -72,9 +75,20 @@ void wait_command(struct call *call)
                                             : "ERR timeout is negative");
         return;
     }
-    reply_integer(call->reply, count_replicas(worker->node));
-    if (wanted > 0 && worker->node->config.acks == ACKS_PRIMARY) {
-        collect_streams(worker, &worker->local_answer->acks);
-        worker->wait_ms = timeout_ms == 0 ? INT64_MAX / 2 : (uint64_t)timeout_ms;
+    if (wanted == 0 || worker->node->config.acks != ACKS_PRIMARY) {
+        reply_integer(call->reply, count_replicas(worker->node));
+        return;
     }
+    struct operation *operation = late_operation_begin(call);
+    if (operation == NULL) {
+        call_reply_no_memory(call);
+        return;
+    }
+    struct reply_writer writer = {.out = &operation->answer.bytes, .protocol = operation->protocol};
+    reply_integer(&writer, count_replicas(worker->node));
+    collect_streams(worker, &operation->answer.acks);
+    operation->command = call->command;
+    operation->late = true;
+    operation->deadline_ms =
+        timeout_ms == 0 ? UINT64_MAX : clock_monotonic_ms() + (uint64_t)timeout_ms;
 }

@@ -100,7 +100,7 @@ static void finish(struct call *call, struct eval *eval, size_t at, const struct
     } else {
         (void)complete(&eval->instead);
     }
-    call->worker->instead = &eval->instead;
+    instead_return(call, &eval->instead);
 }
 
 static const char *name_of_row(const struct script_request *request)
@@ -401,7 +401,7 @@ static void ask_others(struct call *call, bool readonly)
         eval->argv[2] = bytes_of(readonly ? "1" : "0");
         memcpy(eval->argv + 3, call->argv + 2, (call->argc - 2) * sizeof(struct bytes));
         eval->instead.asker = &text_asker;
-        call->worker->instead = &eval->instead;
+        instead_return(call, &eval->instead);
     }
 }
 

@@ -272,7 +272,7 @@ static const struct asker stats_asker = {.deliver = deliver_stats, .session = as
 void function_stats_command(struct call *call)
 {
     if (find_libraries(call) != NULL &&
-        instead_begin(call->worker, "torc.running", 1, &stats_asker) == NULL) {
+        instead_begin(call, "torc.running", 1, &stats_asker) == NULL) {
         reply_error(call->reply, "ERR out of memory");
     }
 }

@@ -336,7 +336,7 @@ static bool must_stop(void *context)
 {
     struct execution_of_script *execution = context;
     const struct node *node = execution->call->worker->node;
-    if (execution->call->deferred || execution->wants_key || execution->wants_reply ||
+    if (call_is_deferred(execution->call) || execution->wants_key || execution->wants_reply ||
         execution->crosses || execution->call->worker->headroom.refused) {
         return true;
     }
@@ -409,13 +409,13 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
     }
     if (execution->crosses) {
         go_back(execution);
-        call->crosses = call->deferred = true;
+        call->outcome = CALL_NEEDS_SLOTS;
         return SCRIPT_DEFERRED;
     }
-    const bool deferred = call->deferred;
+    const bool deferred = call_is_deferred(call);
     if (deferred || (call->may_defer && (execution->too_long || result == ENGINE_NO_MEMORY))) {
         go_back(execution);
-        call->deferred = true;
+        call->outcome = CALL_TAKES_LONG;
         return SCRIPT_DEFERRED;
     }
     if (call->keys == NULL && execution->ends_us != 0) {
@@ -470,7 +470,7 @@ static bool refuse(const struct execution_of_script *execution)
 static enum script_result end_unloaded(struct call *call, bool is_function)
 {
     if (call->may_defer) {
-        call->deferred = true;
+        call->outcome = CALL_TAKES_LONG;
         return SCRIPT_DEFERRED;
     }
     if (call->keys == NULL && !call->worker->is_helper) {

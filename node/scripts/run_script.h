@@ -22,7 +22,7 @@ struct script_request {
 
 enum script_result {
     SCRIPT_REPLIED,
-    SCRIPT_DEFERRED,    /* call->deferred is set, and nothing has changed */
+    SCRIPT_DEFERRED,    /* call->outcome says why; nothing has changed */
     SCRIPT_NEEDS_KEY,   /* without a slot: it has asked for *key, and nothing has changed */
     SCRIPT_TOO_LONG,    /* without a slot: it needs a helper */
     SCRIPT_NEEDS_REPLY, /* or a helper: see worker->replay */

@@ -75,7 +75,7 @@ void script_load_command(struct call *call)
     /* If a long text turns out to be faulty, EVALSHA says so where it is known. */
     if (takes_long && call->may_defer) {
         announce(call->worker, text, true);
-        call->deferred = true;
+        call->outcome = CALL_TAKES_LONG;
         return;
     }
     sha1_text(text, sha);

@@ -81,7 +81,7 @@ static bool run_all(struct call *call, struct batch_reader *reader, bool may_def
     size_t argc;
     while (batch_next(reader, &argv, &argc)) {
         run_one(call, argv, argc, may_defer);
-        if (call->deferred || call->worker->headroom.refused) {
+        if (call_is_deferred(call) || call->worker->headroom.refused) {
             return false;
         }
     }
@@ -110,10 +110,9 @@ static void run_with_way_back(struct call *call, struct batch_reader *reader)
             call->large->effect = (struct bytes){NULL, 0};
             call->large->effect_at = 0;
         }
-        const bool crosses = call->crosses;
+        const bool crosses = call->outcome == CALL_NEEDS_SLOTS;
         *call = before;
-        call->deferred = true;
-        call->crosses = crosses;
+        call->outcome = crosses ? CALL_NEEDS_SLOTS : CALL_TAKES_LONG;
     }
 }
 

@@ -53,7 +53,7 @@ void transactions_hear(struct node *node, uint64_t count)
 /* What executes it is the coordinator: see long_command_begin. */
 void torc_together_command(struct call *call)
 {
-    call->deferred = true;
+    call->outcome = CALL_TAKES_LONG;
 }
 
 /* ---- life ---- */

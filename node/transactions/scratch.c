@@ -45,5 +45,7 @@ enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,
                         .copy = &copy};
     call_set_clock(&call, clock);
     inner_command_run(&call, command, argv, argc, &writer, may_defer);
-    return call.deferred ? SCRATCH_TAKES_LONG : call.changes > 0 ? SCRATCH_WROTE : SCRATCH_READ;
+    return call_is_deferred(&call) ? SCRATCH_TAKES_LONG
+           : call.changes > 0      ? SCRATCH_WROTE
+                                   : SCRATCH_READ;
 }

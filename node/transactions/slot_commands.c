@@ -93,7 +93,7 @@ static void follow_clock(struct worker *thread, struct slot *slot,
 /* The reply rests on all that the slot's members were sent, and on the lease. */
 static void end_guarded(struct call *call, struct slot *slot)
 {
-    struct answer *answer = call->worker->local_answer;
+    struct answer *answer = call->answer;
     slot_collect_all_acks(slot, &answer->acks);
     answer_guard(answer, call->worker->term);
     slot_release_waiters(call->worker->node, slot);
@@ -122,11 +122,11 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
                                         .argv = call->argv + 2,
                                         .argc = call->argc - 2,
                                         .slot = slot->copy.index,
-                                        .database = worker->local_database,
+                                        .database = call->database,
                                         .hash = key_hash(call->argv[2 + command->first_key]),
                                         .session = call->session,
                                         .protocol = call->reply->protocol,
-                                        .answer = worker->local_answer};
+                                        .answer = call->answer};
     struct buf *out = call->reply->out;
     const size_t before = buf_size(out);
     node_note_transaction(worker->node, slot);
@@ -202,7 +202,7 @@ void torc_transaction_run_command(struct call *call)
 void torc_transaction_run_last_command(struct call *call)
 {
     torc_transaction_run_command(call);
-    call->worker->local_answer->patient = true;
+    call->answer->patient = true;
 }
 
 /* Several slots vote in one reply, so that it leaves once. */
@@ -345,7 +345,7 @@ void torc_transaction_settle_command(struct call *call)
         const bool counts = bytes_equal(call->argv[2], BYTES_LITERAL("1"));
         advance_to(slot, &head);
         reply_integer(call->reply, slot_settle(call->worker, slot, &head.name, counts));
-        call->worker->local_answer->patient = true;
+        call->answer->patient = true;
         end_guarded(call, slot);
     }
 }

@@ -161,17 +161,20 @@ static void deliver_script(struct operation *operation)
 
 static const struct asker script_asker = {.deliver = deliver_script, .session = asker_session};
 
-/* False without memory. */
-static bool find_script(struct worker *worker, const struct prepared *prepared)
+static struct instead *find_script(struct connection *connection, const struct prepared *prepared,
+                                   struct reply_writer *writer)
 {
     const size_t argc = prepared->request.count + 2;
-    struct bytes *argv = instead_begin(worker, "torc.script.find", argc, &script_asker);
-    if (argv == NULL) {
-        return false;
+    struct bytes *argv = NULL;
+    struct instead *instead =
+        instead_create(connection->worker, "torc.script.find", argc, &script_asker, &argv);
+    if (instead == NULL) {
+        reply_queued(writer, "ERR out of memory");
+        return NULL;
     }
     argv[1] = prepared->argv[1];
     memcpy(argv + 2, prepared->argv, (argc - 2) * sizeof(*argv));
-    return true;
+    return instead;
 }
 
 /* True if other nodes may know the script that the command names, and this one does not. */
@@ -245,8 +248,7 @@ static enum filtered before(struct connection *connection, const struct prepared
     const char *fault = prepared->named ? "ERR TORC.ONCE cannot be part of a transaction"
                                         : find_fault(connection->worker->node, command);
     const struct node *node = connection->worker->node;
-    if (fault == NULL && lacks_script(node, prepared) &&
-        find_script(connection->worker, prepared)) {
+    if (fault == NULL && lacks_script(node, prepared)) {
         return FILTER_INSTEAD;
     }
     if (fault == NULL) {
@@ -267,7 +269,7 @@ static void refused(struct session *session, const struct command *command)
 }
 
 const struct session_filter transaction_filter = {
-    .before = before, .refused = refused, .ended = ended};
+    .before = before, .instead = find_script, .refused = refused, .ended = ended};
 
 void multi_command(struct call *call)
 {
@@ -405,7 +407,7 @@ void exec_command(struct call *call)
         call->session->next_database = transaction->database;
         exec->instead.asker = &selecting_asker;
     }
-    call->worker->instead = &exec->instead;
+    instead_return(call, &exec->instead);
 }
 
 /* ---- watching ---- */
@@ -471,7 +473,7 @@ void watch_command(struct call *call)
         reply_error(call->reply, "ERR one WATCH may have %d keys", WAITED_KEYS_MAX);
         return;
     }
-    struct bytes *argv = instead_begin(call->worker, "torc.state", call->argc, &watch_asker);
+    struct bytes *argv = instead_begin(call, "torc.state", call->argc, &watch_asker);
     if (argv == NULL) {
         reply_error(call->reply, "ERR out of memory");
         return;

@@ -57,7 +57,7 @@ static bool is_deferred(int index, size_t size)
     }
     harness.may_defer = true;
     harness_run(&harness, cases[index].remove);
-    const bool deferred = harness.call.deferred;
+    const bool deferred = call_is_deferred(&harness.call);
     ck_assert(!deferred || harness.call.changes == 0);
     harness_deinit(&harness);
     free(member);

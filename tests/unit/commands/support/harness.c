@@ -128,7 +128,6 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
     buf_reset(&harness->reply, SIZE_MAX);
     buf_reset(&harness->effects, SIZE_MAX);
     struct reply_writer writer = {.out = &harness->reply, .protocol = harness->protocol};
-    harness->worker->local_database = (uint16_t)harness->database;
     harness->call = (struct call){.argv = argv,
                                   .argc = argc,
                                   .now_ms = harness->now_ms,
@@ -138,6 +137,7 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
                                   .prng = harness->applying ? NULL : &harness->prng,
                                   .effects = harness->applying ? NULL : &harness->effects,
                                   .log.buffer = &harness->key_log,
+                                  .database = (uint16_t)harness->database,
                                   .applying = harness->applying,
                                   .may_defer = harness->may_defer,
                                   .from_replica = harness->from_replica,

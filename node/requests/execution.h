@@ -1,0 +1,42 @@
+/* One command as it is about to be executed. It borrows everything. */
+#ifndef TORC_NODE_REQUESTS_EXECUTION_H
+#define TORC_NODE_REQUESTS_EXECUTION_H
+
+#include "base/bytes.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct answer;
+struct asker;
+struct command;
+struct intake_share;
+struct read_keys;
+struct session;
+struct write_name;
+
+/* What to execute, for whom, and where the reply goes. */
+struct execution {
+    const struct command *command; /* the subcommand, if there is one */
+    const struct bytes *argv;
+    size_t argc;
+    uint64_t hash;           /* of the first key */
+    struct session *session; /* who asks */
+    struct answer *answer;   /* receives the reply, and what the reply must wait for */
+    int protocol;
+    uint16_t slot; /* of the keys; not used by execute_local */
+    bool tracked;  /* the client caches what it reads: see tracking.h */
+    bool instead;  /* it is not what the client has sent: see below */
+
+    /* Usually zero. They stand together, so that few instructions clear them. */
+    const struct write_name *write_name; /* of a named write; NULL = no name */
+    uint64_t write_name_age_ms;  /* for a client's name: time since the write was first sent */
+    struct intake_share *intake; /* on a helper: ends when the command begins; may be NULL */
+    uint64_t writer;             /* id of the client that writes; 0 = that of the session */
+    const struct asker *asker;   /* who gets the reply first; NULL = the client */
+    struct read_keys *reads;     /* gets the keys that were read; may be NULL */
+    uint16_t database;
+};
+
+#endif
