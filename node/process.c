@@ -28,6 +28,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
 #include "node/requests/admission.h"
+#include "node/scripts/confined_call.h"
 #include "node/security/credentials.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
@@ -404,6 +405,7 @@ int process_run(struct node *node, int argc, char **argv)
     node->listeners = node_listeners;
     node->filters = node_filters;
     node->coordinate = transaction_coordinate;
+    node->script_is_confined = script_is_confined;
     node->hand_over_events = events_hand_over;
     config_defaults(&node->config);
     enum config_outcome outcome = config_parse(&node->config, argc, argv);

@@ -94,6 +94,11 @@ struct node {
     /* Executes an operation whose keys are in several slots; operation_returned follows. False:
      * there is no memory. See transactions/coordinator.h. */
     bool (*coordinate)(struct operation *operation);
+    /* True if this EVAL, EVALSHA or FCALL, as a client sends it, can use only the keys that it
+     * declares and cannot publish. False in doubt, and for a script that this node does not know.
+     * See scripts/confinement.h. */
+    bool (*script_is_confined)(struct worker *worker, const struct command *command,
+                               const struct bytes *argv, size_t argc);
     /* A helper gives its keyspace events to the worker whose task it has run. */
     void (*hand_over_events)(struct worker *helper, struct worker *worker);
     /* A call has reached config_slow_us. Its slot may be locked. NULL = nobody asks. */

@@ -16,10 +16,14 @@
 
 struct script_cache;
 
+/* What a script's text allows: see scripts/confinement.h. */
+enum script_reach { SCRIPT_NOT_ANALYSED, SCRIPT_CONFINED, SCRIPT_UNCONFINED };
+
 /* A script; retained, so that its text stays. */
 struct known_script {
     struct bytes text;
     char sha[SHA1_TEXT_SIZE];
+    _Atomic(enum script_reach) reach;
     /* for the cache alone */
     _Atomic unsigned references;
     bool loaded; /* by SCRIPT LOAD */

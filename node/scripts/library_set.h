@@ -8,6 +8,7 @@
 #ifndef TORC_NODE_SCRIPTS_LIBRARY_SET_H
 #define TORC_NODE_SCRIPTS_LIBRARY_SET_H
 
+#include "node/core/script_cache.h"
 #include "node/scripts/library.h"
 #include "ring/settings.h"
 
@@ -15,6 +16,7 @@ struct known_library {
     struct bytes name, text;
     size_t first, count;    /* its functions */
     struct library *loaded; /* by the thread's engine; or NULL */
+    enum script_reach reach;
 };
 
 struct known_function {

@@ -9,6 +9,7 @@
 #include "node/pubsub/events.h"
 #include "node/pubsub/pubsub.h"
 #include "node/requests/operation_pool.h"
+#include "node/scripts/confined_call.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
@@ -70,6 +71,7 @@ struct fake_node *fake_node_create(void)
     node->listeners = node_listeners;
     node->filters = node_filters;
     node->coordinate = transaction_coordinate;
+    node->script_is_confined = script_is_confined;
     node->hand_over_events = events_hand_over;
     node->id = fake_id(FAKE_SELF);
     node->incarnation = 1;
