@@ -1,6 +1,6 @@
 /*
- * Who gets the reply of an operation: a client (replies.c), the gather that the operation is a part
- * of (gather.c), or another node (bus_server.c).
+ * Who gets the reply of an operation: a client (replies.c), the parent whose child the
+ * operation is (join.c), or another node (bus_server.c).
  */
 #ifndef TORC_NODE_REQUESTS_ASKER_H
 #define TORC_NODE_REQUESTS_ASKER_H
@@ -32,7 +32,6 @@ struct session *asker_session(const struct operation *operation);
 struct session *asker_no_session(const struct operation *operation);
 
 extern const struct asker client_asker;
-extern const struct asker gather_asker;
 extern const struct asker peer_asker;
 
 #endif

@@ -138,6 +138,23 @@ static void refuse_without_memory(struct connection *connection, const struct ex
     refuse_with(connection, execution, "ERR out of memory");
 }
 
+/* For a command on all nodes, or on keys that are split by slot. */
+static void carry_out_in_parts(struct connection *connection, const struct execution *execution)
+{
+    struct operation *operation = make_empty_operation(connection, execution);
+    if (operation == NULL) {
+        refuse_without_memory(connection, execution);
+        return;
+    }
+    operation->slot = FRAME_NO_SLOT;
+    if (execution->asker != NULL) { /* it needs the reply, and may want to know what was asked */
+        request_append(&operation->request, execution->argc, execution->argv);
+    }
+    replies_push(connection, operation);
+    route_is_split(execution->command->route) ? gather_keys(operation, execution)
+                                              : gather_nodes(operation, execution);
+}
+
 /* Begins an operation, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also
  * if earlier requests for the slot are waiting. */
 static void begin_operation(struct connection *connection, const struct execution *execution,
@@ -401,7 +418,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     }
     if (is_node_wide(route)) {
         const struct operation *last = connection->last;
-        gather_nodes(connection, execution);
+        carry_out_in_parts(connection, execution);
         await_begun(connection, last); /* any node may leave its part to a helper */
         return;
     }
@@ -414,7 +431,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         !keys_in_one_slot(execution->command, execution->argv, execution->argc, execution->slot)) {
         if (route_is_split(route) && connection->session.access == ACCESS_ANY &&
             execution->write_name == NULL) {
-            gather_keys(connection, execution);
+            carry_out_in_parts(connection, execution);
         } else {
             carry_out_together(connection, execution);
         }

@@ -1,29 +1,34 @@
 /*
- * Commands over several slots or all nodes. They are split into parts, and the replies of the parts
- * are combined into one. Each part is an operation of its own, or is executed here at once.
+ * Commands over several slots or all nodes. Each part is executed here at once, or is a child of a
+ * join (join.h). Their replies are merged into that of the request (reply_merge.h), an operation
+ * that stands in its client's queue. One thread: the request's worker.
  */
 #ifndef TORC_NODE_REQUESTS_GATHER_H
 #define TORC_NODE_REQUESTS_GATHER_H
 
-#include "node/commands/command.h"
-#include "node/requests/execute.h"
+#include "base/attributes.h"
+#include "base/bytes.h"
 
-struct connection;
+#include <stddef.h>
+
+struct execution;
 struct gather;
 struct operation;
+struct worker;
 
-/* Splits the command by the slots of its keys (ROUTE_SPLIT_...). The reply comes through an
- * operation in the client's queue. */
-void gather_keys(struct connection *connection, const struct execution *execution);
-/* The same for very many keys, in two steps. A helper writes the parts, and sets place->gather;
- * false: there is no memory. Then the worker starts a few of them in each round of its loop. */
-bool gather_split(struct operation *place, const struct bytes *argv, size_t argc) TORC_MUST_USE;
+/* Splits the command by the slots of its keys (ROUTE_SPLIT_...), and later finishes `request`. */
+void gather_keys(struct operation *request, const struct execution *execution);
+/* The same for a command that goes to every node that is up (ROUTE_ALL_...). */
+void gather_nodes(struct operation *request, const struct execution *execution);
+
+/* gather_keys for very many keys, in two steps. A helper writes the parts; NULL without memory. */
+struct gather *gather_split(struct operation *request, const struct bytes *argv,
+                            size_t argc) TORC_MUST_USE;
+/* Then the worker starts a few of them in each round of its loop. Takes the gather over. */
 void gather_in_turns(struct gather *gather);
-/* Sends the command to every node that is up (ROUTE_ALL_...). */
-void gather_nodes(struct connection *connection, const struct execution *execution);
 
-void gather_destroy(struct gather *gather);
-/* Its operation in the client's queue. */
-const struct operation *gather_place(const struct gather *gather);
+/* Sends a command to every other node that is up. Nobody waits for the replies, so a node may miss
+ * it. */
+void notify_other_nodes(struct worker *worker, const struct bytes *argv, size_t argc);
 
 #endif

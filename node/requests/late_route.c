@@ -22,8 +22,9 @@
 struct late_route {
     struct task task;
     struct operation *operation;
-    bool may_cross;    /* its keys may be in several slots */
-    const char *error; /* NULL: the operation can start */
+    bool may_cross;        /* its keys may be in several slots */
+    const char *error;     /* NULL: the operation can start */
+    struct gather *gather; /* the parts, if the command is split by slot */
     /* The owners of the arguments: */
     struct buf request;
     struct argument_list arguments;
@@ -91,7 +92,8 @@ static const char *route(struct late_route *late, struct worker *helper)
         return HEADROOM_ERROR;
     }
     if (crosses && route_is_split(command->route)) {
-        return gather_split(operation, argv, argc) ? NULL : NO_MEMORY;
+        late->gather = gather_split(operation, argv, argc);
+        return late->gather != NULL ? NULL : NO_MEMORY;
     }
     write_request(operation, argv, argc, crosses);
     return operation->request.failed ? NO_MEMORY : NULL;
@@ -115,15 +117,16 @@ static void done(struct task *task)
 {
     struct operation *operation = ((struct late_route *)task)->operation;
     const char *error = ((struct late_route *)task)->error;
+    struct gather *gather = ((struct late_route *)task)->gather;
     struct worker *worker = task->worker;
     free(task);
     operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
-    if (atomic_load(&worker->node->stopping)) {
+    if (gather != NULL) {
+        gather_in_turns(gather);
+    } else if (atomic_load(&worker->node->stopping)) {
         operation_fail(operation, OPERATION_STOPPING);
     } else if (error != NULL) {
         operation_fail(operation, error);
-    } else if (operation->gather != NULL) {
-        gather_in_turns(operation->gather);
     } else {
         intake_adopt(worker->node, &operation->intake, buf_size(&operation->request));
         operation_start(operation);

@@ -15,7 +15,6 @@
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
 #include "node/requests/fingerprint.h"
-#include "node/requests/gather.h"
 #include "node/requests/long_command.h"
 #include "node/requests/operation_finish.h"
 #include "node/requests/operation_name.h"
@@ -48,7 +47,6 @@ void operation_destroy(struct operation *operation)
 {
     operation_forget_name(operation);
     blocking_destroy(operation->blocked);
-    gather_destroy(operation->gather);
     if (TORC_UNLIKELY(operation->intake.bytes > 0)) {
         intake_end(operation->worker->node, &operation->intake);
     }
@@ -58,7 +56,7 @@ void operation_destroy(struct operation *operation)
 /* The operation in the client's queue: the operation itself, or the one that it is a part of. */
 static const struct operation *place_of(const struct operation *operation)
 {
-    return operation->parent == NULL ? operation : gather_place(operation->parent);
+    return operation->parent == NULL ? operation : operation->parent;
 }
 
 /* Notes that the pause holds the operation, or no longer. */

@@ -4,7 +4,7 @@
  * still missing. One thread: the worker that created it.
  *
  *      asked by a client      in its connection's queue, answered in order
- *      asked by a gather      one part of a command over many keys or nodes
+ *      asked by a join        one child of a command or a transaction
  *      asked by a peer        a request on the bus, answered in any order
  *
  * Life: it is created; it is attempted any number of times (held, sent or executed); it is finished
@@ -33,22 +33,23 @@ struct blocked;
 struct bus_connection;
 struct command;
 struct connection;
-struct gather;
+struct join;
 struct worker;
 
 struct operation {
     struct worker *worker;
     const struct asker *asker;
-    struct connection *connection; /* asked by a client; NULL once the client is gone */
-    struct gather *parent;         /* asked by a gather: the gather */
-    void *context;                 /* for other askers */
-    struct bus_connection *bus;    /* asked by a peer; NULL once the connection is gone */
-    uint64_t peer_request_id;      /* asked by a peer: the id of its request */
-    struct request_origin origin;  /* what a crash is blamed on while it is executed */
-    size_t part;                   /* asked by a gather: number of the part */
+    struct connection *connection;  /* asked by a client; NULL once the client is gone */
+    struct join *join;              /* asked by a join; NULL once that has cancelled it */
+    const struct operation *parent; /* a part of a client's command: that command */
+    void *context;                  /* for other askers */
+    struct bus_connection *bus;     /* asked by a peer; NULL once the connection is gone */
+    uint64_t peer_request_id;       /* asked by a peer: the id of its request */
+    struct request_origin origin;   /* what a crash is blamed on while it is executed */
+    size_t part;                    /* asked by a join: which child it is */
     uint64_t sequence;          /* its place in the order in which the worker created operations */
     struct operation *next;     /* in the asker's queue */
-    struct operation *previous; /* likewise, if asked by a peer */
+    struct operation *previous; /* likewise, if asked by a peer or a join */
 
     struct answer answer;
     struct buf following; /* asked by a client: output that waits only for its turn behind this */
@@ -90,7 +91,6 @@ struct operation {
 
     struct read_keys reads;  /* if it is tracked */
     struct blocked *blocked; /* for a blocking command; owned; NULL otherwise */
-    struct gather *gather;   /* this operation holds the gather's place in the client's queue */
 };
 
 /* Deep pipelines have more operations under way than the CPU's cache holds. NULL is allowed. */

@@ -3,7 +3,7 @@
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/memory/replica_room.h"
-#include "node/requests/tell_others.h"
+#include "node/requests/gather.h"
 #include "node/resp/number.h"
 
 #define REPEAT_MS (REPLICA_ROOM_MS / 4)
@@ -37,5 +37,5 @@ void room_request_tick(struct worker *worker, uint64_t now_ms)
                                  {permille, format_uint64(permille, request % 1000)}};
     worker->room_request = request;
     worker->room_request_ms = now_ms;
-    tell_others(worker, argv, 4);
+    notify_other_nodes(worker, argv, 4);
 }

@@ -22,7 +22,6 @@
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
-#include "node/requests/gather.h"
 #include "node/requests/instead.h"
 #include "node/requests/late_route.h"
 #include "node/requests/operation.h"
@@ -148,8 +147,6 @@ static void become(struct operation *operation, size_t argc, const struct bytes 
         operation->slot =
             operation->command->first_key == 0 ? FRAME_NO_SLOT : slot_of_key(argv[KEYS_AT]);
     }
-    gather_destroy(operation->gather);
-    operation->gather = NULL;
     buf_deinit(&operation->request);
     operation->request = request;
     buf_reset(&operation->answer.bytes, 0);

@@ -4,7 +4,7 @@
 #include "node/commands/handlers.h"
 #include "node/commands/help.h"
 #include "node/core/worker.h"
-#include "node/requests/tell_others.h"
+#include "node/requests/gather.h"
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/script_worker.h"
 
@@ -28,7 +28,7 @@ static void announce(struct worker *worker, struct bytes text, bool loaded)
     const struct bytes argv[] = {BYTES_LITERAL("torc.script.add"), bytes_of(loaded ? "1" : "0"),
                                  text};
     if (!worker->is_helper) {
-        tell_others(worker, argv, 3);
+        notify_other_nodes(worker, argv, 3);
     }
 }
 

@@ -1,0 +1,169 @@
+#include "node/bus/broadcast.h"
+
+#include "base/error.h"
+#include "node/bus/links.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/os/clock.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#define REQUEST_BYTES_KEPT 1024 /* of a recipient's buffer, between requests */
+
+bool recipients_next(struct recipients *recipients)
+{
+    const struct view *view = recipients->view;
+    const enum broadcast_scope scope = recipients->scope;
+    while (view != NULL && recipients->next < view->node_count) {
+        const struct view_node *member = &view->nodes[recipients->next++];
+        if (scope == TO_OTHERS_ALIVE ? member->status == NODE_DOWN : member->status != NODE_UP) {
+            continue;
+        }
+        const bool is_self = node_id_equal(&member->id, &recipients->node->id);
+        recipients->id = &member->id;
+        recipients->peer = is_self ? NULL : peers_get(recipients->node->peers, &member->id);
+        if (recipients->peer != NULL || scope == TO_ALL_UP) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- life ---- */
+
+void broadcast_init(struct broadcast *broadcast, const struct broadcast_type *type,
+                    struct links *links, void *owner)
+{
+    assert(broadcast->type == NULL);
+    assert(type->recipient_size >= sizeof(struct recipient));
+    broadcast->type = type;
+    broadcast->links = links;
+    broadcast->owner = owner;
+}
+
+static void recipient_destroy(struct recipient *recipient)
+{
+    buf_deinit(&recipient->request);
+    free(recipient);
+}
+
+void broadcast_deinit(struct broadcast *broadcast)
+{
+    while (broadcast->all != NULL) {
+        struct recipient *recipient = broadcast->all;
+        broadcast->all = recipient->next;
+        recipient->broadcast = NULL;
+        if (recipient->in_flight) {
+            assert(recipient->attachment.size == 0); /* its owner is about to free that */
+        } else {
+            recipient_destroy(recipient);
+        }
+    }
+}
+
+/* ---- nodes that join and leave ---- */
+
+struct recipient *broadcast_add(struct broadcast *broadcast, uint16_t peer)
+{
+    struct recipient *recipient = broadcast->by_peer[peer];
+    if (recipient == NULL) {
+        recipient = calloc(1, broadcast->type->recipient_size);
+        if (recipient == NULL) {
+            return NULL;
+        }
+        *recipient =
+            (struct recipient){.broadcast = broadcast, .next = broadcast->all, .peer = peer};
+        broadcast->by_peer[peer] = broadcast->all = recipient;
+    }
+    recipient->is_member = true;
+    return recipient;
+}
+
+static bool is_request_of(void *recipient, const struct link_request *request)
+{
+    return request == recipient;
+}
+
+void broadcast_remove(struct recipient *recipient)
+{
+    const struct broadcast *broadcast = recipient->broadcast;
+    assert(recipient->is_member);
+    recipient->is_member = false;
+    if (recipient->in_flight) {
+        link_give_up(links_get(broadcast->links, recipient->peer), is_request_of, recipient);
+    }
+    if (broadcast->type->left != NULL) {
+        broadcast->type->left(recipient);
+    }
+}
+
+void broadcast_follow_view(struct broadcast *broadcast, const struct view *view,
+                           enum broadcast_scope scope)
+{
+    assert(scope != TO_ALL_UP);
+    struct recipients others = {
+        .node = broadcast->links->trunks.node, .view = view, .scope = scope};
+    while (recipients_next(&others)) {
+        struct recipient *recipient = broadcast_add(broadcast, others.peer->index);
+        if (recipient != NULL) {
+            recipient->epoch = view->epoch;
+        }
+    }
+    for (struct recipient *at = broadcast->all; view != NULL && at != NULL; at = at->next) {
+        if (at->is_member && at->epoch != view->epoch) {
+            broadcast_remove(at);
+        }
+    }
+}
+
+/* ---- requests ---- */
+
+static void on_response(struct link_request *request, int result, const struct frame *frame)
+{
+    struct recipient *recipient = (struct recipient *)request;
+    struct broadcast *broadcast = recipient->broadcast;
+    assert(recipient->in_flight);
+    if (broadcast == NULL) {
+        recipient_destroy(recipient);
+        return;
+    }
+    recipient->in_flight = false;
+    recipient->retry_at_ms = result == TORC_OK ? 0 : clock_monotonic_ms() + BROADCAST_RETRY_MS;
+    recipient->attachment = (struct bytes){NULL, 0};
+    buf_reset(&recipient->request, REQUEST_BYTES_KEPT);
+    broadcast->in_flight--;
+    broadcast->type->take_reply(recipient, result == TORC_OK ? &frame->payload : NULL);
+}
+
+static void send_request(struct recipient *recipient, uint64_t now_ms)
+{
+    struct broadcast *broadcast = recipient->broadcast;
+    struct link_request *request = &recipient->link_request;
+    struct link *link = links_get(broadcast->links, recipient->peer);
+    /* The link copies the first piece, and borrows the second if that is large. */
+    const bool attached = recipient->attachment.size > 0;
+    const struct bytes first = attached ? buf_bytes(&recipient->request) : (struct bytes){NULL, 0};
+    const struct bytes second = attached ? recipient->attachment : buf_bytes(&recipient->request);
+    request->deadline_ms = now_ms + broadcast->type->timeout_ms;
+    request->done = on_response;
+    recipient->in_flight = true;
+    broadcast->in_flight++;
+    const int result = link == NULL || recipient->request.failed
+                           ? TORC_ENOMEM
+                           : link_send(link, request, FRAME_NO_SLOT, 0, first, second);
+    if (result != TORC_OK) {
+        on_response(request, result, NULL);
+    }
+}
+
+void broadcast_send(struct broadcast *broadcast, uint64_t now_ms)
+{
+    for (struct recipient *at = broadcast->all; at != NULL; at = at->next) {
+        struct reply_writer writer = {.out = &at->request, .protocol = 2};
+        if (at->is_member && !at->in_flight && now_ms >= at->retry_at_ms &&
+            broadcast->type->write(at, &writer, now_ms)) {
+            send_request(at, now_ms);
+        }
+    }
+}

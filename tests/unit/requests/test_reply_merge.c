@@ -1,0 +1,105 @@
+/* The replies to the parts of a command, merged by each route. */
+#include "base/prng.h"
+#include "node/requests/reply_merge.h"
+
+#include <check.h>
+#include <stdlib.h>
+
+#define PARTS 3
+
+struct example {
+    enum command_route route;
+    const char *replies[PARTS];
+    const char *merged;
+};
+
+static const struct example examples[] = {
+    {ROUTE_SPLIT_SUM, {":1\r\n", ":0\r\n", ":20\r\n"}, ":21\r\n"},
+    {ROUTE_SPLIT_OK, {"+OK\r\n", "+OK\r\n", "+OK\r\n"}, "+OK\r\n"},
+    {ROUTE_SPLIT_ARRAY,
+     {"*2\r\n$2\r\n\r\n\r\n$-1\r\n", "*1\r\n_\r\n", "*1\r\n$0\r\n\r\n"},
+     "*4\r\n$0\r\n\r\n$2\r\n\r\n\r\n_\r\n$-1\r\n"},
+    {ROUTE_ALL_CONCAT,
+     {"*1\r\n$1\r\na\r\n", "*0\r\n", "*1\r\n$1\r\nb\r\n"},
+     "*2\r\n$1\r\na\r\n$1\r\nb\r\n"},
+    /* These need every part, so the first error is the reply. */
+    {ROUTE_ALL_SUM, {":1\r\n", "-ERR one\r\n", "-ERR two\r\n"}, "-ERR one\r\n"},
+    {ROUTE_SPLIT_OK, {"+OK\r\n", "", "+OK\r\n"}, "-ERR out of memory\r\n"},
+    {ROUTE_ALL_PICK, {"$1\r\na\r\n", "-ERR no\r\n", "$-1\r\n"}, "-ERR no\r\n"},
+    /* For these one part is enough. */
+    {ROUTE_ALL_TEXT, {"$2\r\na\n\r\n", "-ERR no\r\n", "=6\r\ntxt:b\n\r\n"}, "$4\r\na\nb\n\r\n"},
+    {ROUTE_ALL_TEXT, {"-ERR one\r\n", "-ERR two\r\n", ""}, "-ERR one\r\n"},
+    {ROUTE_ALL_ANY, {":2\r\n", "-1 error\r\n", ":3\r\n"}, ":5\r\n"},
+    {ROUTE_ALL_ANY, {"-NOTBUSY\r\n", "+OK\r\n", "-NOTBUSY\r\n"}, "+OK\r\n"},
+    {ROUTE_ALL_ANY, {"-NOTBUSY\r\n", "-UNKILLABLE\r\n", "-NOTBUSY\r\n"}, "-UNKILLABLE\r\n"},
+    {ROUTE_ALL_MAX,
+     {"*2\r\n:0\r\n:1\r\n", "*2\r\n:1\r\n:0\r\n", "-ERR no\r\n"},
+     "*2\r\n:1\r\n:1\r\n"},
+    {ROUTE_ALL_FIRST, {"$-1\r\n", "$1\r\na\r\n", "$1\r\nb\r\n"}, "$1\r\na\r\n"},
+    {ROUTE_ALL_FIRST, {"$-1\r\n", "-ERR no\r\n", "_\r\n"}, "$-1\r\n"},
+};
+
+/* The caller frees the text. */
+static char *merge(const struct example *example, uint64_t *weights, struct prng *prng)
+{
+    struct buf items[PARTS] = {0};
+    struct buf out = {0};
+    struct reply_writer writer = {.out = &out, .protocol = 2};
+    uint32_t part_of[] = {2, 0, 1, 0};
+    struct part_replies parts = {.route = example->route,
+                                 .items = items,
+                                 .count = PARTS,
+                                 .part_of = part_of,
+                                 .key_count = 4,
+                                 .prng = prng};
+    parts.weights = weights;
+    for (size_t i = 0; i < PARTS; i++) {
+        buf_append_text(&items[i], example->replies[i]);
+    }
+    reply_merge(&parts, &writer);
+    for (size_t i = 0; i < PARTS; i++) {
+        buf_deinit(&items[i]);
+    }
+    buf_append(&out, "", 1);
+    return out.data;
+}
+
+START_TEST(each_route_has_its_rule)
+{
+    char *merged = merge(&examples[_i], NULL, NULL);
+    ck_assert_str_eq(merged, examples[_i].merged);
+    free(merged);
+}
+END_TEST
+
+START_TEST(a_random_key_comes_more_often_from_a_fuller_node)
+{
+    const struct example keys = {ROUTE_ALL_PICK, {"$1\r\na\r\n", "$-1\r\n", "$1\r\nb\r\n"}, NULL};
+    uint64_t weights[PARTS] = {99, 1000, 899};
+    struct prng prng;
+    unsigned from_first = 0;
+    prng_init(&prng, 1);
+    for (unsigned i = 0; i < 1000; i++) {
+        char *merged = merge(&keys, weights, &prng);
+        ck_assert_int_eq(merged[1], '1');
+        from_first += merged[4] == 'a';
+        free(merged);
+    }
+    ck_assert_uint_gt(from_first, 50);
+    ck_assert_uint_lt(from_first, 150);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("requests/reply_merge");
+    TCase *cases = tcase_create("all");
+    tcase_add_loop_test(cases, each_route_has_its_rule, 0, sizeof(examples) / sizeof(examples[0]));
+    tcase_add_test(cases, a_random_key_comes_more_often_from_a_fuller_node);
+    suite_add_tcase(suite, cases);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    const int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? 0 : 1;
+}
