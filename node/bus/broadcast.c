@@ -32,14 +32,17 @@ bool recipients_next(struct recipients *recipients)
 
 /* ---- life ---- */
 
-void broadcast_init(struct broadcast *broadcast, const struct broadcast_type *type,
-                    struct links *links, void *owner)
+struct broadcast *broadcast_create(const struct broadcast_type *type, struct links *links,
+                                   void *owner)
 {
-    assert(broadcast->type == NULL);
     assert(type->recipient_size >= sizeof(struct recipient));
-    broadcast->type = type;
-    broadcast->links = links;
-    broadcast->owner = owner;
+    struct broadcast *broadcast = calloc(1, sizeof(*broadcast));
+    if (broadcast != NULL) {
+        broadcast->type = type;
+        broadcast->links = links;
+        broadcast->owner = owner;
+    }
+    return broadcast;
 }
 
 static void recipient_destroy(struct recipient *recipient)
@@ -48,9 +51,9 @@ static void recipient_destroy(struct recipient *recipient)
     free(recipient);
 }
 
-void broadcast_deinit(struct broadcast *broadcast)
+void broadcast_destroy(struct broadcast *broadcast)
 {
-    while (broadcast->all != NULL) {
+    while (broadcast != NULL && broadcast->all != NULL) {
         struct recipient *recipient = broadcast->all;
         broadcast->all = recipient->next;
         recipient->broadcast = NULL;
@@ -60,6 +63,7 @@ void broadcast_deinit(struct broadcast *broadcast)
             recipient_destroy(recipient);
         }
     }
+    free(broadcast);
 }
 
 /* ---- nodes that join and leave ---- */
@@ -102,15 +106,21 @@ void broadcast_follow_view(struct broadcast *broadcast, const struct view *view,
                            enum broadcast_scope scope)
 {
     assert(scope != TO_ALL_UP);
+    if (view == NULL || view->epoch == broadcast->epoch) {
+        return;
+    }
+    broadcast->epoch = view->epoch;
     struct recipients others = {
         .node = broadcast->links->trunks.node, .view = view, .scope = scope};
     while (recipients_next(&others)) {
         struct recipient *recipient = broadcast_add(broadcast, others.peer->index);
         if (recipient != NULL) {
             recipient->epoch = view->epoch;
+        } else {
+            broadcast->epoch = 0;
         }
     }
-    for (struct recipient *at = broadcast->all; view != NULL && at != NULL; at = at->next) {
+    for (struct recipient *at = broadcast->all; at != NULL; at = at->next) {
         if (at->is_member && at->epoch != view->epoch) {
             broadcast_remove(at);
         }

@@ -49,7 +49,7 @@ bool recipients_next(struct recipients *recipients);
 /* The first member of the owner's struct for one node, which begins zeroed. */
 struct recipient {
     struct link_request link_request; /* must be first */
-    struct broadcast *broadcast;      /* NULL after broadcast_deinit: the response frees it */
+    struct broadcast *broadcast;      /* NULL after broadcast_destroy: the response frees it */
     struct recipient *next;           /* in `all` */
     uint16_t peer;
     bool is_member; /* false: it has left, and gets nothing until it joins again */
@@ -80,13 +80,15 @@ struct broadcast {
     struct recipient *all; /* also those that have left */
     struct recipient *by_peer[NODES_MAX];
     size_t in_flight; /* requests */
+    uint64_t epoch;   /* of the view that it has followed */
 };
 
-/* The memory must be zeroed. */
-void broadcast_init(struct broadcast *broadcast, const struct broadcast_type *type,
-                    struct links *links, void *owner);
-/* No callback follows. May be called for zeroed memory, and from `take_reply` of a response. */
-void broadcast_deinit(struct broadcast *broadcast);
+/* Without recipients. NULL without memory. */
+struct broadcast *broadcast_create(const struct broadcast_type *type, struct links *links,
+                                   void *owner);
+/* No callback follows. NULL is allowed. `take_reply` may call it, unless a function below has
+ * called that. */
+void broadcast_destroy(struct broadcast *broadcast);
 
 /* Makes the peer a recipient, unless it is one. NULL without memory. */
 struct recipient *broadcast_add(struct broadcast *broadcast, uint16_t peer);

@@ -1,6 +1,7 @@
 #include "node/control/peer_figures.h"
 
 #include "base/error.h"
+#include "node/bus/broadcast.h"
 #include "node/control/control.h"
 #include "node/control/control_request.h"
 #include "node/core/node.h"
@@ -129,15 +130,9 @@ static void ask_all(struct ev_loop *loop, ev_async *watcher, int events)
     struct control *control = watcher->data;
     struct node *node = control->node;
     const struct view *view = node_view(node);
-    for (size_t i = 0; view != NULL && i < view->node_count; i++) {
-        const struct view_node *other = &view->nodes[i];
-        if (other->status == NODE_DOWN || node_id_equal(&other->id, &node->id)) {
-            continue;
-        }
-        struct peer *peer = peers_get(node->peers, &other->id);
-        if (peer != NULL) {
-            ask(control, peer);
-        }
+    struct recipients others = {.node = node, .view = view, .scope = TO_OTHERS_ALIVE};
+    while (recipients_next(&others)) {
+        ask(control, others.peer);
     }
     view_release(view);
 }

@@ -2,11 +2,9 @@
  * A client that has sent MONITOR. A timer reads the feed of this node for it, and on the client
  * port also those of the other nodes: see monitored.h. One thread: the client's worker.
  */
-#include "base/error.h"
-#include "node/bus/links.h"
+#include "node/bus/broadcast.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/core/peers.h"
 #include "node/observe/monitored.h"
 #include "node/observe/observe.h"
 #include "node/os/clock.h"
@@ -27,37 +25,21 @@
 
 /* The feed of another node. */
 struct source {
-    struct link_request request; /* must be first */
-    struct monitor *monitor;     /* NULL unless the request is in flight */
+    struct recipient recipient;
     uint64_t position;
-    struct buf command; /* borrowed by the link */
 };
 
 struct monitor {
-    struct worker *worker;
-    struct connection *connection; /* NULL once the client is gone; then the last answer frees it */
-    struct late_reply *reply;      /* to MONITOR, until every node has started its feed */
+    struct connection *connection;
+    struct late_reply *reply; /* to MONITOR, until every node has started its feed */
     ev_timer timer;
-    uint64_t position;                 /* in this node's feed */
-    struct source *sources[NODES_MAX]; /* by peer; NULL until needed */
-    size_t in_flight;
+    uint64_t position;         /* in this node's feed */
+    struct broadcast *sources; /* of the other nodes */
 };
-
-static void destroy(struct monitor *monitor)
-{
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        if (monitor->sources[i] != NULL) {
-            buf_deinit(&monitor->sources[i]->command);
-            free(monitor->sources[i]);
-        }
-    }
-    free(monitor);
-}
 
 static void send_lines(struct monitor *monitor, struct bytes lines)
 {
-    if (monitor->connection != NULL && lines.size > 0 &&
-        unread_has_room(monitor->connection, lines.size)) {
+    if (lines.size > 0 && unread_has_room(monitor->connection, lines.size)) {
         replies_tell_bytes(monitor->connection, lines);
     }
 }
@@ -77,84 +59,55 @@ static bool parse_answer(struct bytes answer, uint64_t *position, struct bytes *
            parse_uint64(number, position);
 }
 
-/* After a failure the position stays, so the next request fetches the same lines. */
-static void on_answer(struct link_request *request, int result, const struct frame *frame)
+static bool write_position(struct recipient *recipient, struct reply_writer *writer,
+                           uint64_t now_ms)
 {
-    struct source *source = (struct source *)request;
-    struct monitor *monitor = source->monitor;
+    (void)now_ms;
+    char position[NUMBER_INT64_SIZE];
+    const struct bytes argv[] = {
+        BYTES_LITERAL("torc.monitor"),
+        {position, format_uint64(position, ((struct source *)recipient)->position)}};
+    request_append(writer->out, 2, argv);
+    return true;
+}
+
+/* After a failure the position stays, so the next request fetches the same lines. */
+static void take_lines(struct recipient *recipient, const struct bytes *reply)
+{
+    struct monitor *monitor = recipient->broadcast->owner;
     struct bytes lines;
-    source->monitor = NULL;
-    if (result == TORC_OK && parse_answer(frame->payload, &source->position, &lines)) {
+    if (reply != NULL && parse_answer(*reply, &((struct source *)recipient)->position, &lines)) {
         send_lines(monitor, lines);
     }
-    if (--monitor->in_flight > 0) {
-        return;
-    }
-    struct late_reply *reply = monitor->reply;
-    monitor->reply = NULL;
-    if (monitor->connection == NULL) {
-        destroy(monitor);
-    }
-    if (reply != NULL) {
-        buf_append_text(&reply->bytes, "+OK\r\n");
-        late_reply_finish(reply);
+    struct late_reply *late = monitor->reply;
+    if (late != NULL && monitor->sources->in_flight == 0) {
+        monitor->reply = NULL;
+        buf_append_text(&late->bytes, "+OK\r\n");
+        late_reply_finish(late);
     }
 }
 
-static void ask_peer(struct monitor *monitor, uint16_t peer)
-{
-    if (monitor->sources[peer] == NULL) {
-        monitor->sources[peer] = calloc(1, sizeof(struct source));
-    }
-    struct source *source = monitor->sources[peer];
-    struct link *link = links_get(monitor->worker->links, peer);
-    if (source == NULL || link == NULL || source->monitor != NULL) {
-        return;
-    }
-    char position[NUMBER_INT64_SIZE];
-    const struct bytes argv[] = {BYTES_LITERAL("torc.monitor"),
-                                 {position, format_uint64(position, source->position)}};
-    buf_reset(&source->command, SIZE_MAX);
-    request_append(&source->command, 2, argv);
-    source->request.deadline_ms = clock_monotonic_ms() + ANSWER_LIMIT_MS;
-    source->request.done = on_answer;
-    if (!source->command.failed &&
-        link_send(link, &source->request, FRAME_NO_SLOT, 0, (struct bytes){NULL, 0},
-                  buf_bytes(&source->command)) == TORC_OK) {
-        source->monitor = monitor;
-        monitor->in_flight++;
-    }
-}
-
-static void ask_peers(struct monitor *monitor)
-{
-    struct node *node = monitor->worker->node;
-    const struct view *view = worker_view(monitor->worker);
-    if (view == NULL || view->level < OBSERVE_LEVEL) {
-        return;
-    }
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct node_id *id = &view->nodes[i].id;
-        const bool asked = view->nodes[i].status != NODE_DOWN && !node_id_equal(id, &node->id);
-        const struct peer *peer = asked ? peers_get(node->peers, id) : NULL;
-        if (peer != NULL) {
-            ask_peer(monitor, peer->index);
-        }
-    }
-}
+static const struct broadcast_type feed_broadcast = {.recipient_size = sizeof(struct source),
+                                                     .timeout_ms = ANSWER_LIMIT_MS,
+                                                     .write = write_position,
+                                                     .take_reply = take_lines};
 
 /* ---- the client ---- */
 
 static void read_feeds(struct monitor *monitor)
 {
+    struct worker *worker = monitor->connection->worker;
+    const struct view *view = worker_view(worker);
     struct buf lines = {0};
-    monitored_read(monitor->worker->node, &monitor->position, &lines);
+    monitored_read(worker->node, &monitor->position, &lines);
     if (!lines.failed) {
         send_lines(monitor, buf_bytes(&lines));
     }
     buf_deinit(&lines);
-    if (monitor->connection->session.access == ACCESS_ANY) {
-        ask_peers(monitor);
+    if (monitor->connection->session.access == ACCESS_ANY && view != NULL &&
+        view->level >= OBSERVE_LEVEL) {
+        broadcast_follow_view(monitor->sources, view, TO_OTHERS_ALIVE);
+        broadcast_send(monitor->sources, clock_monotonic_ms());
     }
 }
 
@@ -179,11 +132,12 @@ void monitor_command(struct call *call)
         return;
     }
     struct monitor *monitor = calloc(1, sizeof(*monitor));
-    if (monitor == NULL) {
+    if (monitor == NULL ||
+        (monitor->sources = broadcast_create(&feed_broadcast, worker->links, monitor)) == NULL) {
+        free(monitor);
         call_reply_no_memory(call);
         return;
     }
-    monitor->worker = worker;
     monitor->connection = connection;
     call->session->monitor = monitor;
     atomic_fetch_or(&call->session->modes, SESSION_MONITOR);
@@ -191,7 +145,7 @@ void monitor_command(struct call *call)
     monitor->timer.data = monitor;
     ev_timer_start(worker->loop, &monitor->timer);
     read_feeds(monitor);
-    monitor->reply = monitor->in_flight > 0 ? late_reply_begin(call) : NULL;
+    monitor->reply = monitor->sources->in_flight > 0 ? late_reply_begin(call) : NULL;
     if (monitor->reply == NULL) {
         reply_ok(call->reply);
     }
@@ -222,11 +176,12 @@ static void ended(struct node *node, struct session *session)
     }
     session->monitor = NULL;
     atomic_fetch_and(&session->modes, ~(unsigned)SESSION_MONITOR);
-    ev_timer_stop(monitor->worker->loop, &monitor->timer);
-    monitor->connection = NULL;
-    if (monitor->in_flight == 0) {
-        destroy(monitor);
+    ev_timer_stop(monitor->connection->worker->loop, &monitor->timer);
+    if (monitor->reply != NULL) {
+        late_reply_give(monitor->reply); /* the client is gone */
     }
+    broadcast_destroy(monitor->sources);
+    free(monitor);
 }
 
 const struct session_filter monitor_filter = {.before = before, .ended = ended};

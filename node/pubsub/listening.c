@@ -1,8 +1,8 @@
 #include "node/pubsub/listening.h"
 
 #include "base/error.h"
+#include "node/bus/broadcast.h"
 #include "node/bus/bus_connection.h"
-#include "node/bus/links.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/peers.h"
@@ -14,23 +14,13 @@
 #include <stdlib.h>
 
 #define ANSWER_LIMIT_MS 1000
-#define AGAIN_MS 20 /* after a failure */
 #define SWEEP_MS 5000
 #define ALONE_LIMIT_MS 5000 /* a client waits so long at a node without a lease */
 
 /* Another node, to which worker 0 sends. */
 struct listener_peer {
-    struct link_request request;
-    struct node *node;
-    uint16_t peer;
-    bool asking;          /* a message is under way, */
-    uint64_t epoch;       /* with this in it */
-    uint64_t again_at_ms; /* monotonic */
-};
-
-struct listening {
-    struct listener_peer *peers[TELLING_PEERS_MAX]; /* NULL until needed */
-    uint64_t sweep_at_ms;                           /* monotonic */
+    struct recipient recipient;
+    uint64_t epoch; /* in the message in flight */
 };
 
 /* ---- clients that subscribe ---- */
@@ -106,98 +96,79 @@ static void let_go_on(struct node *node, uint64_t now_ms)
     }
 }
 
-/* ---- telling others ---- */
+/* ---- sending to others ---- */
 
-static void on_answer(struct link_request *request, int result, const struct frame *frame)
+static bool write_changes(struct recipient *recipient, struct reply_writer *writer, uint64_t now_ms)
 {
-    struct listener_peer *peer =
-        (struct listener_peer *)(void *)((char *)request - offsetof(struct listener_peer, request));
-    struct pubsub *pubsub = peer->node->pubsub;
-    const uint64_t now_ms = clock_monotonic_ms();
-    uint64_t version = 0;
-    const size_t around = 3; /* ":" and the end of the line */
-    peer->asking = false;
-    if (result != TORC_OK || frame->payload.size <= around || frame->payload.data[0] != ':' ||
-        !parse_uint64((struct bytes){frame->payload.data + 1, frame->payload.size - around},
-                      &version)) {
-        peer->again_at_ms = now_ms + AGAIN_MS;
-        return;
-    }
-    spin_lock(&pubsub->telling);
-    teller_answered(pubsub->teller, peer->peer, peer->epoch, version);
-    spin_unlock(&pubsub->telling);
-    let_go_on(peer->node, now_ms);
-    atomic_store(&pubsub->is_due, true); /* there may be more to tell */
-}
-
-static struct listener_peer *peer_of(struct node *node, uint16_t index)
-{
-    struct listener_peer **peer = &node->pubsub->listening->peers[index];
-    if (*peer == NULL) {
-        *peer = calloc(1, sizeof(**peer));
-        if (*peer != NULL) {
-            **peer = (struct listener_peer){.node = node, .peer = index};
-        }
-    }
-    return *peer;
-}
-
-static void tell(struct worker *worker, uint16_t index, uint64_t now_ms)
-{
-    struct pubsub *pubsub = worker->node->pubsub;
-    struct listener_peer *peer = peer_of(worker->node, index);
-    if (peer == NULL || peer->asking || now_ms < peer->again_at_ms) {
-        return;
-    }
+    (void)now_ms;
+    const struct node *node = recipient->broadcast->owner;
+    struct pubsub *pubsub = node->pubsub;
     struct buf message = {0};
-    struct buf command = {0};
-    struct reply_writer writer = {.out = &command, .protocol = 2};
     spin_lock(&pubsub->telling);
-    const bool owes = teller_owes(pubsub->teller, index);
+    const bool owes = teller_owes(pubsub->teller, recipient->peer);
     if (owes) {
-        teller_write(pubsub->teller, index, &message);
-        peer->epoch = pubsub->teller->view.epoch;
+        teller_write(pubsub->teller, recipient->peer, &message);
+        ((struct listener_peer *)recipient)->epoch = pubsub->teller->view.epoch;
     }
     spin_unlock(&pubsub->telling);
-    if (owes && !message.failed) {
-        reply_array(&writer, 3);
-        reply_bulk_text(&writer, "torc.listens");
-        reply_bulk_integer(&writer, (int64_t)worker->node->incarnation);
-        reply_bulk(&writer, buf_bytes(&message));
-        struct link *link = links_get(worker->links, index);
-        peer->request.deadline_ms = now_ms + ANSWER_LIMIT_MS;
-        peer->request.done = on_answer;
-        peer->asking = link != NULL && !command.failed &&
-                       link_send(link, &peer->request, FRAME_NO_SLOT, 0, (struct bytes){NULL, 0},
-                                 buf_bytes(&command)) == TORC_OK;
-        peer->again_at_ms = peer->asking ? 0 : now_ms + AGAIN_MS;
+    if (owes) {
+        reply_array(writer, 3);
+        reply_bulk_text(writer, "torc.listens");
+        reply_bulk_integer(writer, (int64_t)node->incarnation);
+        reply_bulk(writer, buf_bytes(&message));
+        writer->out->failed = writer->out->failed || message.failed;
     }
     buf_deinit(&message);
-    buf_deinit(&command);
+    return owes;
 }
+
+static void take_version(struct recipient *recipient, const struct bytes *reply)
+{
+    struct node *node = recipient->broadcast->owner;
+    struct pubsub *pubsub = node->pubsub;
+    uint64_t version = 0;
+    const size_t around = 3; /* ":" and the end of the line */
+    if (reply == NULL || reply->size <= around || reply->data[0] != ':' ||
+        !parse_uint64((struct bytes){reply->data + 1, reply->size - around}, &version)) {
+        recipient->retry_at_ms = clock_monotonic_ms() + BROADCAST_RETRY_MS;
+        return;
+    }
+    spin_lock(&pubsub->telling);
+    teller_answered(pubsub->teller, recipient->peer, ((struct listener_peer *)recipient)->epoch,
+                    version);
+    spin_unlock(&pubsub->telling);
+    let_go_on(node, clock_monotonic_ms());
+    atomic_store(&pubsub->is_due, true); /* there may be more to send */
+}
+
+static const struct broadcast_type interest_broadcast = {.recipient_size =
+                                                             sizeof(struct listener_peer),
+                                                         .timeout_ms = ANSWER_LIMIT_MS,
+                                                         .write = write_changes,
+                                                         .take_reply = take_version};
 
 void listening_step(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
-    const size_t count = atomic_load_explicit(&node->peers->count, memory_order_acquire);
-    for (size_t i = 0; i < count && node_feature_level(node) >= PUBSUB_LEVEL; i++) {
-        tell(worker, (uint16_t)i, now_ms);
+    struct broadcast **broadcast = &node->pubsub->interest_broadcast;
+    if (*broadcast == NULL && node_feature_level(node) >= PUBSUB_LEVEL) {
+        *broadcast = broadcast_create(&interest_broadcast, worker->links, node);
+    }
+    if (*broadcast != NULL && node_feature_level(node) >= PUBSUB_LEVEL) {
+        broadcast_follow_view(*broadcast, worker->view, TO_OTHERS_ALIVE);
+        broadcast_send(*broadcast, now_ms);
     }
 }
 
-/* The nodes of the view that are not down, by their numbers as peers. */
+/* The recipients, by their numbers as peers. */
 static void look_at_view(struct node *node, const struct view *view, struct telling_view *out)
 {
+    struct recipients others = {.node = node, .view = view, .scope = TO_OTHERS_ALIVE};
     *out = (struct telling_view){.epoch = view->epoch};
-    for (size_t i = 0; i < view->node_count; i++) {
-        const struct view_node *other = &view->nodes[i];
-        const struct peer *peer = other->status == NODE_DOWN || node_id_equal(&other->id, &node->id)
-                                      ? NULL
-                                      : peers_get(node->peers, &other->id);
-        if (peer != NULL) {
-            out->has[peer->index] = true;
-            out->size = peer->index >= out->size ? (size_t)peer->index + 1 : out->size;
-        }
+    while (recipients_next(&others)) {
+        const size_t index = others.peer->index;
+        out->has[index] = true;
+        out->size = index >= out->size ? index + 1 : out->size;
     }
 }
 
@@ -226,8 +197,8 @@ void listening_follow_view(struct worker *worker)
 void listening_tick(struct worker *worker, uint64_t now_ms)
 {
     struct pubsub *pubsub = worker->node->pubsub;
-    if (now_ms >= pubsub->listening->sweep_at_ms) {
-        pubsub->listening->sweep_at_ms = now_ms + SWEEP_MS;
+    if (now_ms >= pubsub->sweep_at_ms) {
+        pubsub->sweep_at_ms = now_ms + SWEEP_MS;
         spin_lock(&pubsub->telling);
         if (pubsub->teller->interest.version > 0) {
             interest_sweep(&pubsub->teller->interest);
@@ -236,19 +207,6 @@ void listening_tick(struct worker *worker, uint64_t now_ms)
     }
     let_go_on(worker->node, now_ms);
     listening_step(worker, now_ms);
-}
-
-struct listening *listening_create(void)
-{
-    return calloc(1, sizeof(struct listening));
-}
-
-void listening_destroy(struct listening *listening)
-{
-    for (size_t i = 0; listening != NULL && i < TELLING_PEERS_MAX; i++) {
-        free(listening->peers[i]);
-    }
-    free(listening);
 }
 
 /* ---- hearing of others ---- */

@@ -42,7 +42,5 @@ void listening_end(struct node *node, enum listen_kind kind, struct bytes name);
 void listening_step(struct worker *worker, uint64_t now_ms);
 void listening_follow_view(struct worker *worker);
 void listening_tick(struct worker *worker, uint64_t now_ms);
-struct listening *listening_create(void); /* NULL without memory */
-void listening_destroy(struct listening *listening);
 
 #endif

@@ -1,18 +1,16 @@
 #include "node/pubsub/outbox.h"
 
-#include "base/error.h"
-#include "node/bus/links.h"
+#include "node/bus/broadcast.h"
 #include "node/core/peers.h"
-#include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
+#include "node/resp/element.h"
 #include "node/resp/reply.h"
-#include "node/resp/request_text.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define LEVEL_BATCH_EPOCH 2     /* feature level */
 #define ANSWER_LIMIT_MS 10000   /* a view gives a silent node up sooner */
-#define AGAIN_MS 20             /* after a failure */
 #define BATCH_MESSAGES_MAX 4096 /* larger batches would keep the receiver from others */
 #define BATCH_BYTES_MAX (1024u * 1024)
 
@@ -25,19 +23,9 @@ struct batch {
 };
 
 struct outbox {
-    struct link_request request;
-    struct worker *worker;
-    uint16_t peer;
-    bool sending;         /* the first batch is under way */
-    uint64_t again_at_ms; /* monotonic */
-    uint64_t last_number; /* of a batch */
-    struct batch *first, *last;
-    struct outbox *next; /* of the worker: all of them */
-};
-
-struct outboxes {
-    struct outbox *by_peer[TELLING_PEERS_MAX]; /* NULL until needed */
-    struct outbox *first;
+    struct recipient recipient;
+    uint64_t last_number;       /* of a batch */
+    struct batch *first, *last; /* only the first can be in flight */
 };
 
 static void stop_without_memory(const struct worker *worker)
@@ -58,20 +46,9 @@ static void answer_one(struct publishing *publishing, size_t count)
     }
 }
 
-/* Reads the next number of an array of integers; 0 if there is none. */
-static size_t next_number(struct bytes *text)
+static bool has_batches(const struct recipient *recipient)
 {
-    size_t number = 0;
-    size_t at = 0;
-    while (at < text->size && text->data[at] != '\n') {
-        if (text->data[at] >= '0' && text->data[at] <= '9') {
-            number = 10 * number + (size_t)(text->data[at] - '0');
-        }
-        at++;
-    }
-    at += at < text->size;
-    *text = (struct bytes){text->data + at, text->size - at};
-    return number;
+    return ((const struct outbox *)recipient)->first != NULL;
 }
 
 /* Takes the first batch out. `answer`: the reply to it; empty if the node is gone, or is of a
@@ -84,10 +61,10 @@ static void finish_first(struct outbox *outbox, struct bytes answer)
     if (answer.size == 0 || answer.data[0] != '*') {
         answer = (struct bytes){"", 0};
     }
-    (void)next_number(&answer); /* how many there are */
+    (void)element_number(answer, &answer); /* how many there are */
     for (unsigned i = 0; i < batch->count; i++) {
         struct publishing *publishing;
-        const size_t count = next_number(&answer);
+        const size_t count = (size_t)element_number(answer, &answer);
         memcpy(&publishing, buf_head(&batch->publishers) + i * sizeof(struct publishing *),
                sizeof(struct publishing *));
         answer_one(publishing, count);
@@ -111,81 +88,69 @@ static bool is_gone(const struct worker *worker, uint16_t index)
     return at < 0 || view->nodes[at].status == NODE_DOWN;
 }
 
-static void on_answer(struct link_request *request, int result, const struct frame *frame)
+/* Writes the first batch, again if need be. It stays until it is answered. */
+static bool write_first(struct recipient *recipient, struct reply_writer *writer, uint64_t now_ms)
 {
-    struct outbox *outbox =
-        (struct outbox *)(void *)((char *)request - offsetof(struct outbox, request));
-    outbox->sending = false;
-    if (result == TORC_OK) {
-        finish_first(outbox, frame->payload);
-    } else {
-        outbox->again_at_ms = clock_monotonic_ms() + AGAIN_MS;
-    }
-}
-
-/* Sends the first batch, again if need be. A large one is not copied: it stays until it is
- * answered. */
-static void send_first(struct outbox *outbox, uint64_t now_ms)
-{
-    struct worker *worker = outbox->worker;
+    (void)now_ms;
+    struct outbox *outbox = (struct outbox *)recipient;
+    const struct worker *worker = recipient->broadcast->owner;
     struct batch *batch = outbox->first;
-    struct buf head = {0};
-    struct reply_writer writer = {.out = &head, .protocol = 2};
-    struct link *link = links_get(worker->links, outbox->peer);
+    if (batch == NULL) {
+        return false;
+    }
     batch->number = batch->number != 0 ? batch->number : ++outbox->last_number;
     const bool has_epoch = node_feature_level(worker->node) >= LEVEL_BATCH_EPOCH;
-    reply_array(&writer, (has_epoch ? 5 : 4) + 3 * (size_t)batch->count);
-    reply_bulk_text(&writer, "torc.messages");
-    reply_bulk_integer(&writer, (int64_t)worker->node->incarnation);
-    reply_bulk_integer(&writer, worker->index);
-    reply_bulk_integer(&writer, (int64_t)batch->number);
+    reply_array(writer, (has_epoch ? 5 : 4) + 3 * (size_t)batch->count);
+    reply_bulk_text(writer, "torc.messages");
+    reply_bulk_integer(writer, (int64_t)worker->node->incarnation);
+    reply_bulk_integer(writer, worker->index);
+    reply_bulk_integer(writer, (int64_t)batch->number);
     if (has_epoch) {
         const struct hearer *hearer = worker->node->pubsub->hearer;
-        reply_bulk_integer(&writer, (int64_t)atomic_load(&hearer->epochs[outbox->peer]));
+        reply_bulk_integer(writer, (int64_t)atomic_load(&hearer->epochs[recipient->peer]));
     }
-    outbox->request.deadline_ms = now_ms + ANSWER_LIMIT_MS;
-    outbox->request.done = on_answer;
-    outbox->sending = link != NULL && !head.failed &&
-                      link_send(link, &outbox->request, FRAME_NO_SLOT, 0, buf_bytes(&head),
-                                buf_bytes(&batch->messages)) == TORC_OK;
-    outbox->again_at_ms = outbox->sending ? 0 : now_ms + AGAIN_MS;
-    buf_deinit(&head);
+    recipient->attachment = buf_bytes(&batch->messages);
+    return true;
 }
 
-static bool is_its_request(void *context, const struct link_request *request)
+static void take_counts(struct recipient *recipient, const struct bytes *reply)
 {
-    return request == &((struct outbox *)context)->request;
+    if (reply != NULL) {
+        finish_first((struct outbox *)recipient, *reply);
+    }
 }
 
-/* The node is down: nobody waits for its answers any more. */
-static void give_up(struct outbox *outbox)
+/* Nobody waits for the node's answers any more. */
+static void drop_batches(struct recipient *recipient)
 {
-    if (outbox->sending) {
-        link_give_up(links_get(outbox->worker->links, outbox->peer), is_its_request, outbox);
-    }
-    while (outbox->first != NULL) {
-        finish_first(outbox, (struct bytes){NULL, 0});
+    assert(!recipient->in_flight);
+    while (has_batches(recipient)) {
+        finish_first((struct outbox *)recipient, (struct bytes){NULL, 0});
     }
 }
+
+static const struct broadcast_type message_broadcast = {.recipient_size = sizeof(struct outbox),
+                                                        .timeout_ms = ANSWER_LIMIT_MS,
+                                                        .write = write_first,
+                                                        .take_reply = take_counts,
+                                                        .left = drop_batches};
 
 void outboxes_step(struct worker *worker, uint64_t now_ms)
 {
-    const struct outboxes *outboxes = pubsub_worker_of(worker)->outboxes;
-    for (struct outbox *at = outboxes == NULL ? NULL : outboxes->first; at != NULL; at = at->next) {
-        if (at->first != NULL && is_gone(worker, at->peer)) {
-            give_up(at);
-        }
-        if (at->first != NULL && !at->sending && now_ms >= at->again_at_ms) {
-            send_first(at, now_ms);
+    struct broadcast *outboxes = pubsub_worker_of(worker)->outboxes;
+    for (struct recipient *at = outboxes->all; at != NULL; at = at->next) {
+        if (has_batches(at) && is_gone(worker, at->peer)) {
+            broadcast_remove(at);
         }
     }
+    broadcast_send(outboxes, now_ms);
 }
 
 bool outboxes_wait(const struct worker *worker)
 {
-    const struct outboxes *outboxes = pubsub_worker_of(worker)->outboxes;
-    const struct outbox *at = outboxes == NULL ? NULL : outboxes->first;
-    while (at != NULL && at->first == NULL) {
+    const struct broadcast *outboxes = pubsub_worker_of(worker)->outboxes;
+    const struct recipient *at = outboxes == NULL ? NULL : outboxes->all;
+    while (at != NULL && !has_batches(at)) {
         at = at->next;
     }
     return at != NULL;
@@ -193,23 +158,18 @@ bool outboxes_wait(const struct worker *worker)
 
 /* ---- adding ---- */
 
+/* The recipients do not follow the view: a node may be heard from under a newer one. */
 static struct outbox *outbox_of(struct worker *worker, uint16_t peer)
 {
     struct pubsub_worker *own = pubsub_worker_of(worker);
     if (own->outboxes == NULL) {
-        own->outboxes = calloc(1, sizeof(*own->outboxes));
+        own->outboxes = broadcast_create(&message_broadcast, worker->links, worker);
     }
-    if (own->outboxes != NULL && own->outboxes->by_peer[peer] == NULL) {
-        struct outbox *outbox = calloc(1, sizeof(*outbox));
-        if (outbox != NULL) {
-            *outbox = (struct outbox){.worker = worker, .peer = peer, .next = own->outboxes->first};
-            own->outboxes->by_peer[peer] = own->outboxes->first = outbox;
-        }
-    }
-    if (own->outboxes == NULL || own->outboxes->by_peer[peer] == NULL) {
+    struct recipient *recipient = own->outboxes == NULL ? NULL : broadcast_add(own->outboxes, peer);
+    if (recipient == NULL) {
         stop_without_memory(worker);
     }
-    return own->outboxes->by_peer[peer];
+    return (struct outbox *)recipient;
 }
 
 /* The batch that the next message joins. */
@@ -222,7 +182,7 @@ static struct batch *open_batch(struct outbox *outbox)
     }
     struct batch *batch = calloc(1, sizeof(*batch));
     if (batch == NULL) {
-        stop_without_memory(outbox->worker);
+        stop_without_memory(outbox->recipient.broadcast->owner);
     }
     if (last == NULL) {
         outbox->first = batch;
@@ -243,7 +203,7 @@ static void add(struct outbox *outbox, const struct message *message, struct pub
     buf_append(&batch->publishers, &publishing, sizeof(struct publishing *));
     batch->count++;
     if (batch->messages.failed || batch->publishers.failed) {
-        stop_without_memory(outbox->worker);
+        stop_without_memory(outbox->recipient.broadcast->owner);
     }
 }
 
@@ -297,14 +257,10 @@ size_t outbox_reaches(const struct worker *worker, const struct message *message
 void outboxes_destroy(struct worker *worker)
 {
     struct pubsub_worker *own = pubsub_worker_of(worker);
-    while (own->outboxes != NULL && own->outboxes->first != NULL) {
-        struct outbox *outbox = own->outboxes->first;
-        own->outboxes->first = outbox->next;
-        while (outbox->first != NULL) {
-            finish_first(outbox, (struct bytes){NULL, 0});
-        }
-        free(outbox);
+    for (struct recipient *at = own->outboxes == NULL ? NULL : own->outboxes->all; at != NULL;
+         at = at->next) {
+        drop_batches(at);
     }
-    free(own->outboxes);
+    broadcast_destroy(own->outboxes);
     own->outboxes = NULL;
 }

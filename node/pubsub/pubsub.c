@@ -1,6 +1,7 @@
 #include "node/pubsub/pubsub.h"
 
 #include "base/error.h"
+#include "node/bus/broadcast.h"
 #include "node/os/clock.h"
 #include "node/pubsub/delivery.h"
 #include "node/pubsub/events.h"
@@ -23,10 +24,9 @@ int pubsub_create(struct node *node)
     pubsub->channels = channels_create(node->config.threads);
     pubsub->teller = calloc(1, sizeof(*pubsub->teller));
     pubsub->hearer = calloc(1, sizeof(*pubsub->hearer));
-    pubsub->listening = listening_create();
     pubsub->workers = calloc(node->config.threads, sizeof(*pubsub->workers));
     return pubsub->channels == NULL || pubsub->teller == NULL || pubsub->hearer == NULL ||
-                   pubsub->listening == NULL || pubsub->workers == NULL
+                   pubsub->workers == NULL
                ? TORC_ENOMEM
                : TORC_OK;
 }
@@ -37,7 +37,7 @@ void pubsub_destroy(struct node *node)
     if (pubsub == NULL) {
         return;
     }
-    listening_destroy(pubsub->listening);
+    broadcast_destroy(pubsub->interest_broadcast);
     inbox_destroy(pubsub);
     if (pubsub->hearer != NULL) {
         hearer_deinit(pubsub->hearer);

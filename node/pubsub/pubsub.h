@@ -22,9 +22,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct broadcast;
 struct event_batch;
-struct listening;
-struct outboxes;
 struct received;
 struct subscribing;
 
@@ -39,8 +38,9 @@ struct pubsub {
     struct teller *teller;       /* `telling` guards it, */
     struct subscribing *waiting; /* and subscriptions of which some node does not know yet */
     struct spinlock telling;
-    _Atomic bool is_due;         /* worker 0 has something to tell other nodes */
-    struct listening *listening; /* worker 0 */
+    _Atomic bool is_due;                  /* worker 0 has something to tell other nodes */
+    struct broadcast *interest_broadcast; /* worker 0; NULL until needed */
+    uint64_t sweep_at_ms;                 /* worker 0; monotonic */
     _Atomic(struct received *) received[TELLING_PEERS_MAX]; /* by peer: see inbox.c */
     struct pubsub_worker *workers;
 };
@@ -48,7 +48,7 @@ struct pubsub {
 /* Of one worker. */
 struct pubsub_worker {
     struct mailbox mail;        /* for its clients: see delivery.h */
-    struct outboxes *outboxes;  /* to other nodes; NULL until needed */
+    struct broadcast *outboxes; /* to other nodes; NULL until needed */
     struct audience audience;   /* of the message that is being delivered */
     struct buf texts[2];        /* the same, in RESP2 and RESP3 */
     struct buf withheld;        /* messages for its clients that wait for the lease */

@@ -1,13 +1,12 @@
 #include "node/tracking/remote_changes.h"
 
-#include "base/error.h"
+#include "node/bus/broadcast.h"
 #include "node/bus/links.h"
 #include "node/commands/call.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/late_reply.h"
-#include "node/resp/request_text.h"
 #include "node/tracking/remote_reads.h"
 #include "node/tracking/tracking.h"
 
@@ -18,16 +17,11 @@
 
 /* Another node. */
 struct source {
-    struct link_request request;
-    struct remote_changes *changes;
-    uint16_t peer;
-    bool is_up;  /* by the view */
-    bool asking; /* a request is under way */
-    bool tells;  /* it tells of changes to keys with the first `confirmed` prefixes */
-    bool missed; /* it may have changed keys unheard */
+    struct recipient recipient;
+    bool reports;     /* it reports changes to keys with the first `confirmed` prefixes */
+    bool is_complete; /* false: it may have changed keys unheard */
     size_t asked_for, confirmed; /* prefixes */
     uint64_t ask_at_ms;          /* monotonic */
-    struct buf command;          /* what was sent last: a large one leaves in parts, from here */
 };
 
 /* A client that waits for its reply. */
@@ -41,31 +35,26 @@ struct beginner {
 struct remote_changes {
     struct worker *worker;
     struct links links;
-    struct source *sources[NODES_MAX]; /* by peer; NULL until needed */
-    struct bytes *prefixes;            /* of all clients since the first one; owned */
+    struct broadcast *sources;
+    struct bytes *prefixes; /* of all clients since the first one; owned */
     size_t prefix_count;
     struct beginner *beginners;
 };
 
-static size_t peer_count(const struct remote_changes *changes)
-{
-    return atomic_load_explicit(&changes->worker->node->peers->count, memory_order_acquire);
-}
-
 /* ---- what is heard ---- */
 
 /* Any key may have changed. */
-static void tell_all(struct remote_changes *changes)
+static void invalidate_all(struct remote_changes *changes)
 {
     remote_reads_overtaken(changes->worker, FRAME_NO_SLOT);
     tracking_tell_everywhere(changes->worker, (struct bytes){NULL, 0}, 0);
 }
 
-static void on_told(struct link *link, const struct frame *frame)
+static void on_invalidation(struct link *link, const struct frame *frame)
 {
     struct remote_changes *changes = link->context;
     if (frame->slot == FRAME_NO_SLOT) {
-        tell_all(changes);
+        invalidate_all(changes);
         return;
     }
     struct bytes key = {frame->payload.size == 0 ? "" : frame->payload.data, frame->payload.size};
@@ -73,58 +62,53 @@ static void on_told(struct link *link, const struct frame *frame)
     tracking_tell_everywhere(changes->worker, key, frame->id);
 }
 
-static void lose(struct source *source)
+/* What the node had yet to report may never come. */
+static void lose(struct recipient *recipient)
 {
-    bool told = source->tells;
-    source->tells = false;
-    source->missed = true;
+    struct source *source = (struct source *)recipient;
+    const bool reported = source->reports;
+    source->reports = false;
+    source->is_complete = false;
     source->confirmed = 0;
-    source->ask_at_ms = 0; /* at the next tick */
-    if (told) {
-        tell_all(source->changes);
+    source->ask_at_ms = 0;
+    if (reported) {
+        invalidate_all(recipient->broadcast->owner);
     }
 }
 
 static void on_lost(struct link *link)
 {
     const struct remote_changes *changes = link->context;
-    struct source *source = changes->sources[link->peer->index];
-    if (source != NULL) {
-        lose(source);
-    }
+    lose(changes->sources->by_peer[link->peer->index]);
 }
 
 /* ---- clients that wait for their reply ---- */
 
-static bool all_tell(const struct remote_changes *changes, size_t prefix_count)
+/* True if every node reports changes for so many prefixes. With `gives_up`, those that do not yet
+ * will invalidate everything once they do. */
+static bool all_report(const struct remote_changes *changes, size_t prefix_count, bool gives_up)
 {
-    for (size_t i = 0; i < peer_count(changes); i++) {
-        const struct source *source = changes->sources[i];
-        if (source != NULL && source->is_up &&
-            !(source->tells && source->confirmed >= prefix_count)) {
-            return false;
+    bool all = true;
+    for (struct recipient *at = changes->sources->all; at != NULL; at = at->next) {
+        struct source *source = (struct source *)at;
+        if (at->is_member && source->confirmed < prefix_count) {
+            source->is_complete = source->is_complete && !gives_up;
+            all = false;
         }
     }
-    return true;
+    return all;
 }
 
-/* Replies to the clients for which every node tells of changes. After its deadline a client gets
- * its reply anyway, and is told more when the last node answers. */
+/* After its deadline a client gets its reply anyway. */
 static void reply_to_beginners(struct remote_changes *changes, uint64_t now_ms)
 {
     struct beginner **at = &changes->beginners;
     while (*at != NULL) {
         struct beginner *beginner = *at;
-        bool late = now_ms >= beginner->deadline_ms;
-        if (!late && !all_tell(changes, beginner->prefix_count)) {
+        const bool overdue = now_ms >= beginner->deadline_ms;
+        if (!all_report(changes, beginner->prefix_count, overdue) && !overdue) {
             at = &beginner->next;
             continue;
-        }
-        for (size_t i = 0; late && i < peer_count(changes); i++) {
-            struct source *source = changes->sources[i];
-            if (source != NULL && source->confirmed < beginner->prefix_count) {
-                source->missed = true;
-            }
         }
         *at = beginner->next;
         buf_append_text(&beginner->reply->bytes, "+OK\r\n");
@@ -135,98 +119,54 @@ static void reply_to_beginners(struct remote_changes *changes, uint64_t now_ms)
 
 /* ---- asking ---- */
 
-static void on_answer(struct link_request *request, int result, const struct frame *frame)
+/* Asks the node for changes to keys with the prefixes that it has not confirmed yet. Without any it
+ * only shows that it is there. */
+static bool write_prefixes(struct recipient *recipient, struct reply_writer *writer,
+                           uint64_t now_ms)
 {
-    struct source *source = (struct source *)((char *)request - offsetof(struct source, request));
-    struct remote_changes *changes = source->changes;
-    source->asking = false;
-    if (result != TORC_OK || frame->payload.size == 0 || frame->payload.data[0] != '+') {
-        lose(source);
+    struct source *source = (struct source *)recipient;
+    const struct remote_changes *changes = recipient->broadcast->owner;
+    const bool has_news = source->reports && source->confirmed < changes->prefix_count;
+    if (!has_news && now_ms < source->ask_at_ms) {
+        return false;
+    }
+    reply_array(writer, 1 + changes->prefix_count - source->confirmed);
+    reply_bulk_text(writer, "torc.changes");
+    for (size_t i = source->confirmed; i < changes->prefix_count; i++) {
+        reply_bulk(writer, changes->prefixes[i]);
+    }
+    source->asked_for = changes->prefix_count;
+    source->ask_at_ms = now_ms + REMOTE_ASK_PERIOD_MS;
+    return true;
+}
+
+static void take_confirmation(struct recipient *recipient, const struct bytes *reply)
+{
+    struct source *source = (struct source *)recipient;
+    struct remote_changes *changes = recipient->broadcast->owner;
+    if (reply == NULL || reply->size == 0 || reply->data[0] != '+') {
+        lose(recipient);
         return;
     }
-    source->tells = true;
+    source->reports = true;
     source->confirmed = source->asked_for;
-    if (source->missed) {
-        source->missed = false;
-        tell_all(changes);
+    if (!source->is_complete) {
+        source->is_complete = true;
+        invalidate_all(changes);
     }
     reply_to_beginners(changes, clock_monotonic_ms());
 }
 
-/* Asks the node for changes to keys with the prefixes that it has not confirmed yet. Without any it
- * only shows that it is there. */
-static void ask(struct source *source, uint64_t now_ms)
-{
-    struct remote_changes *changes = source->changes;
-    struct link *link = links_get(&changes->links, source->peer);
-    struct reply_writer writer = {.out = &source->command, .protocol = 2};
-    buf_reset(&source->command, 0);
-    reply_array(&writer, 1 + changes->prefix_count - source->confirmed);
-    reply_bulk_text(&writer, "torc.changes");
-    for (size_t i = source->confirmed; i < changes->prefix_count; i++) {
-        reply_bulk(&writer, changes->prefixes[i]);
-    }
-    source->asked_for = changes->prefix_count;
-    source->ask_at_ms = now_ms + REMOTE_ASK_PERIOD_MS;
-    source->request.deadline_ms = now_ms + REMOTE_ANSWER_LIMIT_MS;
-    source->request.done = on_answer;
-    source->asking = link != NULL && !source->command.failed &&
-                     link_send(link, &source->request, FRAME_NO_SLOT, 0, (struct bytes){NULL, 0},
-                               buf_bytes(&source->command)) == TORC_OK;
-    if (!source->asking) {
-        lose(source);
-    }
-}
+static const struct broadcast_type prefix_broadcast = {.recipient_size = sizeof(struct source),
+                                                       .timeout_ms = REMOTE_ANSWER_LIMIT_MS,
+                                                       .write = write_prefixes,
+                                                       .take_reply = take_confirmation,
+                                                       .left = lose};
 
-/* Sets `is_up` of every source, and adds one for each node that has come up. `missed`: it may have
- * changed keys since then. */
-static void follow_view(struct remote_changes *changes, bool missed)
+static void ask_all(struct remote_changes *changes, uint64_t now_ms)
 {
-    const struct worker *worker = changes->worker;
-    const struct view *view = worker->view;
-    for (size_t i = 0; i < peer_count(changes); i++) {
-        if (changes->sources[i] != NULL) {
-            changes->sources[i]->is_up = false;
-        }
-    }
-    for (size_t i = 0; view != NULL && i < view->node_count; i++) {
-        const struct node_id *id = &view->nodes[i].id;
-        const struct peer *peer =
-            view->nodes[i].status != NODE_UP || node_id_equal(id, &worker->node->id)
-                ? NULL
-                : peers_get(worker->node->peers, id);
-        if (peer == NULL) {
-            continue;
-        }
-        struct source *source = changes->sources[peer->index];
-        if (source == NULL) {
-            source = calloc(1, sizeof(*source));
-            if (source == NULL) {
-                continue; /* it is tried again at the next tick */
-            }
-            *source = (struct source){.changes = changes, .peer = peer->index, .missed = missed};
-            changes->sources[peer->index] = source;
-        }
-        source->is_up = true;
-    }
-}
-
-/* Asks those nodes that must be asked now. */
-static void ask_all(struct remote_changes *changes, uint64_t now_ms, bool missed)
-{
-    follow_view(changes, missed);
-    for (size_t i = 0; i < peer_count(changes); i++) {
-        struct source *source = changes->sources[i];
-        if (source == NULL) {
-            continue;
-        }
-        bool wanted = source->tells && source->confirmed < changes->prefix_count;
-        if (source->is_up && !source->asking && (wanted || now_ms >= source->ask_at_ms)) {
-            ask(source, now_ms);
-        } else if (!source->is_up && source->tells) {
-            lose(source); /* what it had yet to tell may never come */
-        }
-    }
+    broadcast_follow_view(changes->sources, changes->worker->view, TO_OTHERS_UP);
+    broadcast_send(changes->sources, now_ms);
 }
 
 /* ---- the worker ---- */
@@ -253,26 +193,34 @@ static bool add_prefix(struct remote_changes *changes, struct bytes prefix)
     return true;
 }
 
-static struct remote_changes *changes_of(struct worker *worker)
+/* NULL without memory. */
+static struct remote_changes *changes_create(struct worker *worker)
 {
-    if (worker->remote_changes == NULL) {
-        struct remote_changes *changes = calloc(1, sizeof(*changes));
-        if (changes != NULL) {
-            changes->worker = worker;
-            changes->links =
-                (struct links){.trunks = {.node = worker->node, .transports = &worker->transports},
-                               .told = on_told,
-                               .lost = on_lost,
-                               .context = changes};
-        }
-        worker->remote_changes = changes;
+    struct remote_changes *changes = calloc(1, sizeof(*changes));
+    if (changes == NULL || (changes->sources = broadcast_create(&prefix_broadcast, &changes->links,
+                                                                changes)) == NULL) {
+        free(changes);
+        return NULL;
     }
-    return worker->remote_changes;
+    changes->worker = worker;
+    changes->links =
+        (struct links){.trunks = {.node = worker->node, .transports = &worker->transports},
+                       .told = on_invalidation,
+                       .lost = on_lost,
+                       .context = changes};
+    broadcast_follow_view(changes->sources, worker->view, TO_OTHERS_UP);
+    for (struct recipient *at = changes->sources->all; at != NULL; at = at->next) {
+        ((struct source *)at)->is_complete = true; /* no client has got its reply yet */
+    }
+    return changes;
 }
 
 bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_t count)
 {
-    struct remote_changes *changes = changes_of(call->worker);
+    if (call->worker->remote_changes == NULL) {
+        call->worker->remote_changes = changes_create(call->worker);
+    }
+    struct remote_changes *changes = call->worker->remote_changes;
     const struct bytes any = {"", 0};
     uint64_t now_ms = clock_monotonic_ms();
     bool added = changes != NULL;
@@ -284,8 +232,8 @@ bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_
         log_error(&worker_node(call->worker)->log, "out of memory for tracking: stopping");
         abort(); /* otherwise the client would never hear of some changes */
     }
-    ask_all(changes, now_ms, false);
-    if (all_tell(changes, changes->prefix_count)) {
+    ask_all(changes, now_ms);
+    if (all_report(changes, changes->prefix_count, false)) {
         free(beginner);
         return false;
     }
@@ -313,7 +261,7 @@ void remote_changes_tick(struct worker *worker, uint64_t now_ms)
         remote_changes_destroy(changes);
         return;
     }
-    ask_all(changes, now_ms, true);
+    ask_all(changes, now_ms);
     reply_to_beginners(changes, now_ms);
 }
 
@@ -324,12 +272,7 @@ void remote_changes_destroy(struct remote_changes *changes)
     }
     reply_to_beginners(changes, UINT64_MAX);
     links_close(&changes->links);
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        if (changes->sources[i] != NULL) {
-            buf_deinit(&changes->sources[i]->command);
-        }
-        free(changes->sources[i]);
-    }
+    broadcast_destroy(changes->sources);
     for (size_t i = 0; i < changes->prefix_count; i++) {
         free((void *)(uintptr_t)changes->prefixes[i].data);
     }

@@ -1,11 +1,9 @@
 #include "node/tracking/remote_reads.h"
 
-#include "base/error.h"
-#include "node/bus/links.h"
+#include "node/bus/broadcast.h"
 #include "node/core/peers.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
 #include "node/requests/operation.h"
 #include "node/tracking/tracking.h"
 #include "ring/slot.h"
@@ -13,41 +11,70 @@
 #include <stdlib.h>
 
 struct remote_reads_peer {
-    struct link_request request; /* the PING */
-    struct worker *worker;
-    uint16_t peer;
-    bool asking;
-    uint64_t ask_at_ms; /* monotonic */
+    struct recipient recipient; /* of the PINGs */
+    uint64_t ask_at_ms;         /* monotonic */
     struct tracked *keys;
 };
+
+static struct remote_reads_peer *peer_at(const struct remote_reads *remote_reads, size_t index)
+{
+    return remote_reads->peers == NULL
+               ? NULL
+               : (struct remote_reads_peer *)remote_reads->peers->by_peer[index];
+}
+
+/* All peers are below this index. */
+static size_t peer_count(const struct worker *worker)
+{
+    return worker->remote_reads->peers == NULL
+               ? 0
+               : atomic_load_explicit(&worker->node->peers->count, memory_order_acquire);
+}
 
 void remote_reads_deinit(struct remote_reads *remote_reads)
 {
     for (size_t i = 0; i < NODES_MAX; i++) {
-        struct remote_reads_peer *peer = remote_reads->peers[i];
-        if (peer != NULL) {
-            struct tracked_key *key;
-            while ((key = tracked_take_any(&peer->keys, 0)) != NULL) {
-                tracked_key_free(key);
-            }
-            free(peer);
+        struct remote_reads_peer *peer = peer_at(remote_reads, i);
+        struct tracked_key *key;
+        while (peer != NULL && (key = tracked_take_any(&peer->keys, 0)) != NULL) {
+            tracked_key_free(key);
         }
+    }
+    broadcast_destroy(remote_reads->peers);
+}
+
+static bool write_ping(struct recipient *recipient, struct reply_writer *writer, uint64_t now_ms)
+{
+    struct remote_reads_peer *peer = (struct remote_reads_peer *)recipient;
+    if (peer->keys == NULL || now_ms < peer->ask_at_ms) {
+        return false;
+    }
+    peer->ask_at_ms = now_ms + REMOTE_ASK_PERIOD_MS;
+    buf_append_text(writer->out, "*1\r\n$4\r\nPING\r\n");
+    return true;
+}
+
+static void take_pong(struct recipient *recipient, const struct bytes *reply)
+{
+    if (reply == NULL) {
+        remote_reads_lost(recipient->broadcast->owner, recipient->peer);
     }
 }
 
+static const struct broadcast_type ping_broadcast = {.recipient_size =
+                                                         sizeof(struct remote_reads_peer),
+                                                     .timeout_ms = REMOTE_ANSWER_LIMIT_MS,
+                                                     .write = write_ping,
+                                                     .take_reply = take_pong};
+
+/* NULL without memory. */
 static struct remote_reads_peer *peer_reads_of(struct worker *worker, uint16_t peer)
 {
-    struct remote_reads *remote_reads = worker->remote_reads;
-    if (remote_reads->peers[peer] == NULL) {
-        struct remote_reads_peer *made = calloc(1, sizeof(*made));
-        if (made != NULL) {
-            made->worker = worker;
-            made->peer = peer;
-            remote_reads->count++;
-        }
-        remote_reads->peers[peer] = made;
+    struct broadcast **peers = &worker->remote_reads->peers;
+    if (*peers == NULL) {
+        *peers = broadcast_create(&ping_broadcast, worker->links, worker);
     }
-    return remote_reads->peers[peer];
+    return *peers == NULL ? NULL : (struct remote_reads_peer *)broadcast_add(*peers, peer);
 }
 
 void remote_reads_sent(struct operation *operation)
@@ -88,7 +115,7 @@ void remote_reads_told(struct worker *worker, uint16_t index, const struct frame
         remote_reads_lost(worker, index);
         return;
     }
-    struct remote_reads_peer *peer = worker->remote_reads->peers[index];
+    struct remote_reads_peer *peer = peer_at(worker->remote_reads, index);
     worker->remote_reads->told[frame->slot]++;
     if (peer != NULL) {
         tracking_tell_taken(
@@ -107,7 +134,7 @@ void remote_reads_overtaken(struct worker *worker, uint16_t slot)
 
 void remote_reads_lost(struct worker *worker, uint16_t index)
 {
-    struct remote_reads_peer *peer = worker->remote_reads->peers[index];
+    struct remote_reads_peer *peer = peer_at(worker->remote_reads, index);
     struct tracked_key *taken = NULL;
     struct tracked_key *key;
     worker->remote_reads->told_all++;
@@ -137,11 +164,9 @@ static bool is_misplaced(void *context, const struct tracked_key *key)
 
 void remote_reads_follow_view(struct worker *worker)
 {
-    size_t count = worker->remote_reads->count == 0 || worker->view == NULL
-                       ? 0
-                       : atomic_load_explicit(&worker->node->peers->count, memory_order_acquire);
+    const size_t count = worker->view == NULL ? 0 : peer_count(worker);
     for (size_t i = 0; i < count; i++) {
-        struct remote_reads_peer *peer = worker->remote_reads->peers[i];
+        struct remote_reads_peer *peer = peer_at(worker->remote_reads, i);
         if (peer != NULL) {
             struct misplacing misplacing = {worker, (uint16_t)i};
             tracking_tell_taken(worker, tracked_take_where(&peer->keys, is_misplaced, &misplacing),
@@ -150,52 +175,19 @@ void remote_reads_follow_view(struct worker *worker)
     }
 }
 
-static void on_answer(struct link_request *request, int result, const struct frame *frame)
-{
-    (void)frame;
-    struct remote_reads_peer *peer =
-        (struct remote_reads_peer *)((char *)request - offsetof(struct remote_reads_peer, request));
-    peer->asking = false;
-    if (result != TORC_OK) {
-        remote_reads_lost(peer->worker, peer->peer);
-    }
-}
-
-static void ask(struct remote_reads_peer *peer, uint64_t now_ms)
-{
-    struct link *link = links_get(peer->worker->links, peer->peer);
-    peer->ask_at_ms = now_ms + REMOTE_ASK_PERIOD_MS;
-    peer->request.deadline_ms = now_ms + REMOTE_ANSWER_LIMIT_MS;
-    peer->request.done = on_answer;
-    peer->asking =
-        link != NULL && link_send(link, &peer->request, FRAME_NO_SLOT, 0, (struct bytes){NULL, 0},
-                                  BYTES_LITERAL("*1\r\n$4\r\nPING\r\n")) == TORC_OK;
-    if (!peer->asking) {
-        remote_reads_lost(peer->worker, peer->peer);
-    }
-}
-
 void remote_reads_tick(struct worker *worker, uint64_t now_ms)
 {
-    size_t count = worker->remote_reads->count == 0
-                       ? 0
-                       : atomic_load_explicit(&worker->node->peers->count, memory_order_acquire);
-    for (size_t i = 0; i < count; i++) {
-        struct remote_reads_peer *peer = worker->remote_reads->peers[i];
-        if (peer != NULL && peer->keys != NULL && !peer->asking && now_ms >= peer->ask_at_ms) {
-            ask(peer, now_ms);
-        }
+    if (worker->remote_reads->peers != NULL) {
+        broadcast_send(worker->remote_reads->peers, now_ms);
     }
 }
 
 bool remote_reads_forget_any(struct worker *worker)
 {
-    size_t count = worker->remote_reads->count == 0
-                       ? 0
-                       : atomic_load_explicit(&worker->node->peers->count, memory_order_acquire);
+    const size_t count = peer_count(worker);
     uint64_t seed = prng_next(&worker->prng);
     for (size_t i = 0; i < count; i++) {
-        struct remote_reads_peer *peer = worker->remote_reads->peers[(i + seed) % count];
+        struct remote_reads_peer *peer = peer_at(worker->remote_reads, (i + seed) % count);
         if (peer != NULL && peer->keys != NULL) {
             tracking_tell_taken(worker, tracked_take_any(&peer->keys, seed >> 16), 0);
             return true;

@@ -21,16 +21,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct remote_reads_peer;
+struct broadcast;
 struct operation;
 struct session;
 struct worker;
 
 struct remote_reads {
-    struct remote_reads_peer *peers[NODES_MAX]; /* by peer; NULL until needed */
-    size_t count;                               /* number of peers in use */
-    uint32_t told[SLOT_COUNT];                  /* changes that were reported, by slot */
-    uint32_t told_all;                          /* how often any key may have changed */
+    struct broadcast *peers;   /* that have noted keys; NULL until needed */
+    uint32_t told[SLOT_COUNT]; /* changes that were reported, by slot */
+    uint32_t told_all;         /* how often any key may have changed */
 };
 
 /* How often a node that tells of changes is asked whether it is there, and how long it may take.
