@@ -20,8 +20,8 @@
 #include "node/resp/element.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator_state.h"
-#include "node/transactions/errand.h"
 #include "node/transactions/plan.h"
+#include "node/transactions/rpc.h"
 #include "node/transactions/scratch.h"
 #include "node/transactions/settling.h"
 #include "node/transactions/slot_steps.h"
@@ -29,8 +29,8 @@
 #include "node/transactions/waits.h"
 #include "replication/ballot.h"
 
+#include <assert.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define AGAIN_MS 1                           /* until a slot that was taken is asked for again */
 #define SILENCE_MS 1000                      /* without an answer the transaction begins again */
@@ -84,9 +84,10 @@ static struct coordinators *coordinators_of(struct worker *worker)
 
 static void destroy(struct coordinator *self)
 {
-    errands_abandon(&self->errands);
+    join_cancel(&self->rpcs);
+    join_cancel(&self->unawaited);
     LIST_REMOVE(self->worker->coordinators->first, self, next, previous);
-    plan_destroy(self->plan);
+    transaction_plan_destroy(self->plan);
     ballot_deinit(&self->ballot);
     buf_deinit(&self->prepared);
     answer_deinit(&self->decision);
@@ -109,14 +110,25 @@ static void make_plan(struct coordinator *self)
                                        .protocol = operation->protocol,
                                        .clock = &self->clock};
     if (request_parse_whole(buf_head(request), buf_size(request), &self->arguments)) {
-        self->plan =
-            plan_create(&origin, self->arguments.items + first, self->arguments.count - first);
+        self->plan = transaction_plan_create(&origin, self->arguments.items + first,
+                                             self->arguments.count - first);
     }
 }
+
+static void note_crash(void *owner, struct operation *child)
+{
+    struct coordinator *self = owner;
+    if (bytes_equal(buf_bytes(&child->answer.bytes), BYTES_LITERAL("-" CRASHED_ERROR "\r\n"))) {
+        self->crashed = true;
+    }
+}
+
+static void take_reply(void *owner, struct operation *child);
 
 bool transaction_coordinate(struct operation *operation)
 {
     struct worker *worker = operation->worker;
+    assert(!worker->is_helper);
     if (operation->blocked != NULL) {
         return waits_begin(operation);
     }
@@ -127,6 +139,9 @@ bool transaction_coordinate(struct operation *operation)
     }
     self->worker = worker;
     self->operation = operation;
+    self->rpcs = self->unawaited = (struct join){
+        .worker = worker, .owner = self, .take_reply = note_crash, .at_most_once = true};
+    self->rpcs.take_reply = take_reply;
     self->head = (struct transaction_head){
         .name = {.run = node_run(worker->node), .home = operation->slot}, .slot = operation->slot};
     self->head.age =
@@ -142,6 +157,8 @@ bool transaction_coordinate(struct operation *operation)
 static void help(struct task *task, struct worker *helper, bool stopping)
 {
     struct coordinator *self = (struct coordinator *)task;
+    assert(helper->is_helper);
+    assert(self->help == HELP_RUNS);
     const struct outer_activity outer = coordinator_enter(helper, self);
     self->long_work(task, helper, stopping);
     coordinator_leave(helper, outer);
@@ -157,6 +174,8 @@ static void help_done(struct task *task)
 static void ask_helper(struct coordinator *self,
                        void (*run)(struct task *task, struct worker *helper, bool stopping))
 {
+    assert(self->help == HELP_NONE);
+    assert(self->rpcs.children == NULL); /* a reply would race with the helper */
     if (self->is_long && self->stage != STAGE_PARSE) {
         long_hold_mark(home_of(self));
     }
@@ -187,25 +206,24 @@ static bool release_home(struct coordinator *self)
     return true;
 }
 
-static void tell_release(struct coordinator *self, uint16_t slot)
+static void abort_in(struct coordinator *self, uint16_t slot)
 {
     if (slot != self->head.slot) {
-        struct transaction_head head = self->head;
-        head.slot = slot;
-        errand_settle(self->worker, &head, false);
+        (void)rpc_settle(&self->unawaited, &self->head, slot, false); /* else the slot asks */
     }
 }
 
 /* Gives all slots back. False: not all of it now. */
 static bool release_all(struct coordinator *self)
 {
-    errands_abandon(&self->errands);
+    assert(!self->decided);
+    join_move(&self->rpcs, &self->unawaited);
     for (size_t i = 0; i < self->ballot.count; i++) {
-        tell_release(self, self->ballot.parts[i].slot);
+        abort_in(self, self->ballot.parts[i].slot);
     }
     for (const struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
         if (at->asked && ballot_find(&self->ballot, at->slot) == NULL) {
-            tell_release(self, at->slot);
+            abort_in(self, at->slot);
         }
     }
     ballot_deinit(&self->ballot);
@@ -224,18 +242,19 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     }
     self->head.name.number = ++self->worker->last_transaction * WORKERS_MAX + self->worker->index;
     self->long_attempts += self->is_long || self->plans_on_helper;
-    self->is_cautious = self->is_cautious || self->votes_early;
+    self->votes_last = self->votes_last || self->votes_early;
     self->votes_early = false;
     self->lost = false;
-    self->stage = STAGE_HOME;
+    set_stage(self, STAGE_HOME);
 }
 
 /* Hands the request back: it was executed, or another node leads the home slot. */
 static void end(struct coordinator *self, bool executed)
 {
     struct operation *operation = self->operation;
+    assert(self->stage != STAGE_VOTES || self->decided);
     self->operation = NULL;
-    self->stage = STAGE_OVER;
+    set_stage(self, STAGE_OVER);
     operation_returned(operation, executed);
     if (executed && (!self->decided || buf_size(&self->prepared) == 0)) {
         operations_retry_slot(self->worker, self->head.slot); /* else settling.c does */
@@ -260,7 +279,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     struct slot *slot = home_of(self);
     self->next_ms = now_ms + AGAIN_MS;
     if (slot_is_worth_waiting(worker->node, slot)) {
-        renew_patience(self);
+        extend_deadline(self);
     }
     if (!slot_try_lock(slot)) {
         return;
@@ -289,7 +308,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         end(self, made);
     } else if (result == HOLD_GRANTED) {
         self->next_ms = 0;
-        self->stage = STAGE_STEPS;
+        set_stage(self, STAGE_STEPS);
         begin_execution(self, node_feature_level(worker->node) >= LEVEL_ONE_CLOCK);
     }
 }
@@ -304,7 +323,7 @@ static void take_refusal(struct coordinator *self, struct step *step, int64_t wh
         return;
     }
     if (why == STEP_WAITS_LONG) {
-        renew_patience(self);
+        extend_deadline(self);
         long_hold_mark(home_of(self));
     }
     step->asked = false; /* another transaction has the slot, or it changes hands */
@@ -330,12 +349,13 @@ static void take_times(struct coordinator *self, struct buf *reply)
     }
 }
 
-static void take_step_answer(struct errand *errand, struct bytes reply)
+static void take_step_reply(struct coordinator *self, struct step *step, struct operation *child)
 {
-    struct coordinator *self = errand->owner;
-    struct step *step = errand->context;
+    struct bytes reply = rpc_reply(child);
     struct bytes body;
-    self->answer_ms = clock_monotonic_ms();
+    assert(self->stage == STAGE_STEPS);
+    assert(step->asked);
+    assert(!step->replied);
     if (reply.size == 0 || *reply.data != '*') {
         const bool is_number = reply.size > 0 && *reply.data == ':';
         take_refusal(self, step, is_number ? element_number(reply, &body) : STEP_LOST);
@@ -343,8 +363,8 @@ static void take_step_answer(struct errand *errand, struct bytes reply)
     }
     (void)element_number(reply, &reply); /* its hold, and the reply */
     const int64_t hold = element_number(reply, &body);
-    step->reply = *errand->reply;
-    buf_init(errand->reply);
+    step->reply = child->answer.bytes;
+    buf_init(&child->answer.bytes);
     buf_consume(&step->reply, buf_size(&step->reply) - body.size);
     if (self->head.clock_us != 0) {
         take_times(self, &step->reply);
@@ -354,11 +374,24 @@ static void take_step_answer(struct errand *errand, struct bytes reply)
     self->plans_on_helper = self->plans_on_helper || self->reply_bytes > WORKER_BYTES_MAX;
     self->is_long = self->is_long || request_is_large(self->reply_bytes);
     if (self->is_long) {
-        renew_patience(self);
+        extend_deadline(self);
     }
     if (step->slot != self->head.slot && ballot_find(&self->ballot, step->slot) == NULL &&
         ballot_add(&self->ballot, step->slot, (uint64_t)hold) != TORC_OK) {
         self->lost = true;
+    }
+}
+
+static void take_reply(void *owner, struct operation *child)
+{
+    struct coordinator *self = owner;
+    assert(self->help == HELP_NONE);
+    note_crash(self, child);
+    self->answer_ms = clock_monotonic_ms();
+    if (child->context != NULL) {
+        take_step_reply(self, child->context, child);
+    } else {
+        decision_take_votes(self, (uint16_t)child->part, rpc_reply(child));
     }
 }
 
@@ -375,20 +408,19 @@ static void ask_step(struct coordinator *self, struct step *step)
 {
     const struct transaction_head head = head_of(self, step);
     step->asked = true;
-    struct errand *errand = errand_create(self->worker, &self->errands, take_step_answer);
-    if (errand == NULL) {
+    const struct rpc rpc = {.command = self->is_long       ? "torc.txn.run.long"
+                                       : self->votes_early ? "torc.txn.run.last"
+                                                           : "torc.txn.run",
+                            .head = &head,
+                            .argv = step->argv,
+                            .argc = step->argc,
+                            .protocol = step->protocol,
+                            .database = plan_database(self->plan),
+                            .encoded = &step->request,
+                            .context = step};
+    if (!rpc_send(&self->rpcs, &rpc)) {
         self->lost = true;
-        return;
     }
-    errand->owner = self;
-    errand->context = step;
-    errand->database = plan_database(self->plan);
-    errand->request = step->request;
-    buf_init(&step->request);
-    const char *command = self->is_long       ? "torc.txn.run.long"
-                          : self->votes_early ? "torc.txn.run.last"
-                                              : "torc.txn.run";
-    errand_send(errand, command, &head, step->argv, step->argc, step->protocol);
 }
 
 /* True if all steps of the round have replied. */
@@ -416,7 +448,7 @@ static void begin_last_round(struct coordinator *self)
     bool refused = false;
     for (struct step *at = plan_steps(self->plan); at != NULL && !self->lost; at = at->next) {
         bool here;
-        (void)errand_leader(self->worker, at->slot, &here);
+        (void)rpc_leader(self->worker, at->slot, &here);
         writes = writes || (at->batch->flags & COMMAND_WRITE) != 0;
         if (here) {
             ask_step(self, at);
@@ -465,13 +497,17 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
     helper->headroom.can_undo = true;
     if (complete && may_have_room(self, helper)) {
         self->state = plan_next(self->plan, helper);
-        renew_patience(self);
+        extend_deadline(self);
     }
     for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
         if (self->state == PLAN_STEPS && self->is_long && !step->asked &&
             headroom_await(helper, arguments_size(step->argv, step->argc), self->reply_bytes)) {
             const struct transaction_head head = head_of(self, step);
-            errand_encode(&step->request, "torc.txn.run.long", &head, step->argv, step->argc);
+            const struct rpc rpc = {.command = "torc.txn.run.long",
+                                    .head = &head,
+                                    .argv = step->argv,
+                                    .argc = step->argc};
+            rpc_encode(&step->request, &rpc);
         }
     }
     if (helper->headroom.refused) {
@@ -481,47 +517,42 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
 
 /* ---- going on ---- */
 
-static void end_with(struct coordinator *self, struct buf *reply)
+/* Nothing is kept, and the client gets the reply that the request has by now. */
+static void fail(struct coordinator *self)
+{
+    set_stage(self, STAGE_RELEASE);
+    if (release_all(self)) {
+        end(self, true);
+    }
+}
+
+static void take_plan_reply(struct coordinator *self)
 {
     buf_deinit(&self->operation->answer.bytes);
-    self->operation->answer.bytes = *reply;
-    *reply = (struct buf){0};
-    end(self, true);
+    self->operation->answer.bytes = *plan_reply(self->plan);
+    buf_init(plan_reply(self->plan));
 }
 
-/* Nothing is kept, and the client gets this reply. */
-static void fail(struct coordinator *self, struct buf *reply)
-{
-    struct buf taken = *reply;
-    *reply = (struct buf){0};
-    if (!release_all(self)) {
-        self->ends = true; /* the slot is busy */
-        self->stage = STAGE_RELEASE;
-        *plan_reply(self->plan) = taken;
-        return;
-    }
-    end_with(self, &taken);
-}
-
-/* Tells the slots, the subscribers and the client of the decision. */
+/* Sends the decision to the slots, the messages to their subscribers, and the reply. */
 static void announce(struct coordinator *self)
 {
     struct worker *worker = self->worker;
+    assert(self->decided);
     stat_add(&worker->stats.transactions_committed, 1);
     messages_move(plan_messages(self->plan), 0, &self->operation->answer.messages);
     if (buf_size(&self->prepared) > 0) {
-        settling_tell(worker->coordinators->settling, &self->head, buf_bytes(&self->prepared),
-                      &self->decision);
+        settling_commit(worker, &self->head, buf_bytes(&self->prepared), &self->decision);
     }
     answer_join(&self->operation->answer, &self->decision);
-    end_with(self, plan_reply(self->plan));
+    take_plan_reply(self);
+    end(self, true);
 }
 
 static void begin_round(struct coordinator *self)
 {
     if (self->votes_early) {
         self->lost = true; /* a script wants more than it did on its guesses */
-    } else if (!self->is_long && !self->is_cautious && plan_is_last_round(self->plan)) {
+    } else if (!self->is_long && !self->votes_last && plan_is_last_round(self->plan)) {
         begin_last_round(self);
     } else {
         (void)do_steps(self);
@@ -542,7 +573,7 @@ static void execute_again(struct coordinator *self)
         self->lost = true;
         return;
     }
-    self->is_cautious = true;
+    self->votes_last = true;
     plan_restart(self->plan);
     begin_execution(self, true);
 }
@@ -558,12 +589,15 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
     case PLAN_LONG: self->plans_on_helper = true; break;
     case PLAN_AGAIN_LONG: self->is_long = self->lost = true; break;
     case PLAN_AGAIN: self->lost = true; break;
-    case PLAN_FAILED: fail(self, plan_reply(self->plan)); break;
+    case PLAN_FAILED:
+        take_plan_reply(self);
+        fail(self);
+        break;
     case PLAN_DONE:
         self->next_ms = now_ms + AGAIN_MS; /* if the home slot is busy */
         if (decision_fix_home(self)) {
             self->next_ms = 0;
-            self->stage = STAGE_VOTES;
+            set_stage(self, STAGE_VOTES);
             decision_ask_votes(self);
         }
         break;
@@ -573,7 +607,7 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
 static void go_on_with_steps(struct coordinator *self, uint64_t now_ms)
 {
     while (self->stage == STAGE_STEPS && !self->lost && now_ms >= self->next_ms) {
-        if (self->is_long || self->votes_early ? self->errands != NULL : !do_steps(self)) {
+        if (self->is_long || self->votes_early ? self->rpcs.children != NULL : !do_steps(self)) {
             return;
         }
         if (self->is_long || self->plans_on_helper) {
@@ -624,8 +658,8 @@ static void begin(struct coordinator *self, uint64_t now_ms)
         end(self, true);
         return;
     }
-    self->give_up_ms = now_ms + patience_ms(self->worker);
-    self->stage = STAGE_HOME;
+    self->deadline_ms = now_ms + operation_timeout_ms(self->worker);
+    set_stage(self, STAGE_HOME);
     self->lost = true; /* the first attempt begins like any other */
 }
 
@@ -654,28 +688,27 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     } else if (self->stage == STAGE_PARSE && self->help == HELP_NONE) {
         ask_helper(self, parse_on_helper);
     }
-    /* Long errands need no watch: they time out when their node stops working on them. */
+    /* Long RPCs need no watch: they time out when their node stops working on them. */
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
-        (self->is_long && self->errands != NULL && !self->lost && !self->crashed)) {
+        (self->is_long && self->rpcs.children != NULL && !self->lost && !self->crashed)) {
         return;
     }
     if (self->stage == STAGE_RELEASE) {
         if (release_home(self)) {
-            end_with(self, plan_reply(self->plan));
+            end(self, true);
         }
         return;
     }
-    if (self->crashed || now_ms > self->give_up_ms) {
-        struct buf reply = {0};
-        buf_append_text(&reply,
+    if (self->crashed || now_ms > self->deadline_ms) {
+        buf_append_text(&self->operation->answer.bytes,
                         self->crashed
                             ? "-" CRASHED_ERROR "\r\n"
                             : "-TRYAGAIN the slots of these keys were not free in time; nothing "
                               "was executed\r\n");
-        fail(self, &reply);
+        fail(self);
         return;
     }
-    if (self->lost || (self->errands != NULL && now_ms > self->answer_ms + SILENCE_MS)) {
+    if (self->lost || (self->rpcs.children != NULL && now_ms > self->answer_ms + SILENCE_MS)) {
         begin_again(self, now_ms);
         self->answer_ms = now_ms;
     }
@@ -701,6 +734,7 @@ static uint64_t due_ms(const struct coordinator *self, uint64_t now_ms)
 void coordinators_go_on(struct worker *worker)
 {
     struct coordinators *all = worker->coordinators;
+    assert(!worker->is_helper);
     if (all->first == NULL) {
         return;
     }
@@ -725,16 +759,6 @@ void coordinators_go_on(struct worker *worker)
     if (next_ms != UINT64_MAX) {
         ev_timer_set(&all->timer, (double)(next_ms - now_ms) / 1000, 0);
         ev_timer_start(worker->loop, &all->timer);
-    }
-}
-
-void coordinators_note_crash(struct worker *worker, const struct transaction_age *age)
-{
-    struct coordinator *self = worker->coordinators == NULL ? NULL : worker->coordinators->first;
-    for (; self != NULL; self = self->next) {
-        if (self->head.age.count == age->count && self->head.age.run == age->run) {
-            self->crashed = true;
-        }
     }
 }
 

@@ -8,7 +8,7 @@
  * taken, or a script wants more, the transaction begins again and asks afterwards.
  *
  * If a slot is lost before the decision, the transaction begins again. After the decision the
- * client gets its reply, and the other slots are told.
+ * client gets its reply, and the other slots get the commit.
  *
  * A transaction has one clock, which is read when it has its home slot. Others may use its other
  * slots at later times before it takes them, and so come before it. Hence each step reports its
@@ -41,9 +41,6 @@ bool transaction_coordinate(struct operation *operation);
 void coordinators_go_on(struct worker *worker);
 /* Regularly: settles what other nodes have left behind, after a failure. */
 void coordinators_tick(struct worker *worker, uint64_t now_ms);
-struct transaction_age;
-/* A message of that transaction has crashed its receiver: it ends with an error. */
-void coordinators_note_crash(struct worker *worker, const struct transaction_age *age);
 /* When the worker ends. */
 void coordinators_destroy(struct worker *worker);
 

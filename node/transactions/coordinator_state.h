@@ -9,25 +9,34 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/execute.h"
+#include "node/requests/join.h"
 #include "node/requests/operation.h"
+#include "node/requests/operation_finish.h"
 #include "node/transactions/messages.h"
 #include "node/transactions/plan.h"
 #include "replication/ballot.h"
 
-#define LONG_ATTEMPTS_MAX 3 /* then the time of long steps counts against the client's patience */
+#include <assert.h>
 
+#define LONG_ATTEMPTS_MAX 3 /* then long steps do not extend the deadline any more */
+
+/*
+ *      PARSE ──► HOME ──► STEPS ──► VOTES ──► OVER
+ *                ▲ │        │         │         ▲
+ *                └─┴────────┴─────────┴─► RELEASE
+ */
 enum stage {
     STAGE_PARSE,   /* reads the request; a large one on a helper */
     STAGE_HOME,    /* takes the home slot */
     STAGE_STEPS,   /* commands are executed */
     STAGE_VOTES,   /* the other slots prepare */
-    STAGE_RELEASE, /* gives all slots back, */
-    STAGE_OVER,    /* and has replied, or hands the operation back */
+    STAGE_RELEASE, /* has failed, and gives all slots back */
+    STAGE_OVER,    /* has handed the request back, with a reply or to be sent elsewhere */
 };
 
 enum help {
     HELP_NONE,
-    HELP_RUNS, /* the coordinator belongs to a helper; no errand is under way */
+    HELP_RUNS, /* the coordinator belongs to a helper; no RPC is awaited */
     HELP_DONE, /* `state` or `decided` has its result */
 };
 
@@ -41,16 +50,16 @@ struct coordinator {
     struct transaction_head head;   /* slot and hold: the home slot */
     struct transaction_clock clock; /* of this execution of the plan */
     struct ballot ballot;
-    struct errand *errands; /* messages without an answer yet */
+    struct join rpcs;      /* steps and requests for votes of this attempt */
+    struct join unawaited; /* aborts, and the RPCs of earlier attempts: only a crash matters */
     enum stage stage;
     bool lost;          /* a slot was lost, or an answer: begin again */
     bool crashed;       /* a step has crashed its node: do not begin again */
     bool votes_early;   /* votes were asked for with the last steps: it must not wait for a slot */
-    bool is_cautious;   /* it asks for votes only after the last steps have replied */
-    bool ends;          /* after STAGE_RELEASE, with the reply of the plan */
+    bool votes_last;    /* it asks for votes only after the last steps have replied */
     uint64_t next_ms;   /* nothing is done before; monotonic clock */
     uint64_t answer_ms; /* when the last answer came */
-    uint64_t give_up_ms;
+    uint64_t deadline_ms; /* for so long the client waits for slots that others have */
     size_t reply_bytes;   /* of the steps of this attempt */
     size_t checked_bytes; /* of its values, when it last looked whether their copies fit */
     bool plans_on_helper; /* a script or its values are too large for the worker */
@@ -64,10 +73,20 @@ struct coordinator {
     struct answer decision; /* without bytes: what must hold before anybody hears of it */
 };
 
-/* For so long a client waits for slots that others have. */
-static inline uint64_t patience_ms(const struct worker *worker)
+static inline void set_stage(struct coordinator *self, enum stage next)
 {
-    return atomic_load_explicit(&worker->node->config.proxy_timeout_ms, memory_order_relaxed);
+    static const unsigned allowed[] = {
+        [STAGE_PARSE] = 1u << STAGE_HOME | 1u << STAGE_OVER,
+        [STAGE_HOME] =
+            1u << STAGE_HOME | 1u << STAGE_STEPS | 1u << STAGE_RELEASE | 1u << STAGE_OVER,
+        [STAGE_STEPS] = 1u << STAGE_HOME | 1u << STAGE_VOTES | 1u << STAGE_RELEASE,
+        [STAGE_VOTES] = 1u << STAGE_HOME | 1u << STAGE_RELEASE | 1u << STAGE_OVER,
+        [STAGE_RELEASE] = 1u << STAGE_OVER,
+        [STAGE_OVER] = 0};
+    assert((allowed[self->stage] & 1u << next) != 0);
+    assert(self->help == HELP_NONE);
+    assert(next == STAGE_OVER || !self->decided); /* a decision is final */
+    self->stage = next;
 }
 
 static inline struct slot *home_of(const struct coordinator *self)
@@ -75,11 +94,11 @@ static inline struct slot *home_of(const struct coordinator *self)
     return &self->worker->node->slots[self->head.slot];
 }
 
-/* The time so far was spent on long work, its own or that of others. */
-static inline void renew_patience(struct coordinator *self)
+/* The time so far went into long work, its own or that of others. */
+static inline void extend_deadline(struct coordinator *self)
 {
     if (self->long_attempts <= LONG_ATTEMPTS_MAX) {
-        self->give_up_ms = clock_monotonic_ms() + patience_ms(self->worker);
+        self->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(self->worker);
     }
 }
 
@@ -120,6 +139,8 @@ void decision_ask_votes(struct coordinator *self);
 /* The same while steps are under way at other nodes. `last`: the only such step, or NULL. With
  * `all`, every slot is asked; else only that of `last`. */
 void decision_ask_early_votes(struct coordinator *self, const struct step *last, bool all);
+/* Takes the reply to a request for votes that went to this slot. */
+void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes reply);
 /* All slots have voted yes. Sets `decided` or `lost`; neither if the home slot is busy. `thread`:
  * the worker, or a helper. */
 void decision_make(struct coordinator *self, struct worker *thread);

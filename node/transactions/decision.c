@@ -3,35 +3,34 @@
 #include "node/replicas/publish.h"
 #include "node/resp/element.h"
 #include "node/transactions/coordinator_state.h"
-#include "node/transactions/errand.h"
+#include "node/transactions/rpc.h"
 #include "node/transactions/slot_steps.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* Of one slot, or of several: then each vote stands behind the number of its slot. */
-static void take_votes(struct errand *errand, struct bytes reply)
+void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes reply)
 {
-    struct coordinator *self = errand->owner;
-    self->answer_ms = clock_monotonic_ms();
+    assert(self->stage == STAGE_VOTES || self->votes_early);
     if (self->is_long) {
-        renew_patience(self);
+        extend_deadline(self);
     }
     if (reply.size > 0 && *reply.data == ':') {
-        ballot_vote(&self->ballot, errand->slot,
-                    (enum transaction_vote)element_number(reply, &reply));
+        ballot_vote(&self->ballot, slot, (enum transaction_vote)element_number(reply, &reply));
         return;
     }
     self->lost = self->lost || reply.size == 0 || *reply.data != '*';
     (void)element_number(reply, &reply);
     while (!self->lost && reply.size > 0) {
-        const uint16_t slot = (uint16_t)element_number(reply, &reply);
-        ballot_vote(&self->ballot, slot, (enum transaction_vote)element_number(reply, &reply));
+        const uint16_t voter = (uint16_t)element_number(reply, &reply);
+        ballot_vote(&self->ballot, voter, (enum transaction_vote)element_number(reply, &reply));
     }
 }
 
 /* Asks the node that leads the part's slot. With `others`, also for the later parts that it leads
  * and that were not asked yet. */
-static bool ask_node(struct coordinator *self, const char *command, size_t first, bool others)
+static void ask_node(struct coordinator *self, const char *command, size_t first, bool others)
 {
     struct ballot *ballot = &self->ballot;
     struct bytes *more = malloc(ballot->count * sizeof(*more));
@@ -40,11 +39,11 @@ static bool ask_node(struct coordinator *self, const char *command, size_t first
     size_t count = 0;
     bool here;
     bool same_here;
-    const uint16_t leader = errand_leader(self->worker, ballot->parts[first].slot, &here);
+    const uint16_t leader = rpc_leader(self->worker, ballot->parts[first].slot, &here);
     ballot->parts[first].asked = true;
     for (size_t i = first + 1; others && i < ballot->count; i++) {
         struct ballot_part *part = &ballot->parts[i];
-        if (!part->asked && errand_leader(self->worker, part->slot, &same_here) == leader &&
+        if (!part->asked && rpc_leader(self->worker, part->slot, &same_here) == leader &&
             same_here == here) {
             part->asked = true;
             head.slot = part->slot;
@@ -53,29 +52,25 @@ static bool ask_node(struct coordinator *self, const char *command, size_t first
             count++;
         }
     }
-    struct errand *errand = more == NULL || heads.failed
-                                ? NULL
-                                : errand_create(self->worker, &self->errands, take_votes);
-    if (errand != NULL) {
-        for (size_t i = 0; i < count; i++) {
-            const size_t size = buf_size(&heads) / count;
-            more[i] = (struct bytes){buf_head(&heads) + i * size, size};
-        }
-        head.slot = ballot->parts[first].slot;
-        head.hold = ballot->parts[first].hold;
-        errand->owner = self;
-        errand_send(errand, command, &head, more, count, 2);
+    for (size_t i = 0; more != NULL && !heads.failed && i < count; i++) {
+        const size_t size = buf_size(&heads) / count;
+        more[i] = (struct bytes){buf_head(&heads) + i * size, size};
+    }
+    head.slot = ballot->parts[first].slot;
+    head.hold = ballot->parts[first].hold;
+    const struct rpc rpc = {.command = command, .head = &head, .argv = more, .argc = count};
+    if (more == NULL || heads.failed || !rpc_send(&self->rpcs, &rpc)) {
+        self->lost = true;
     }
     free(more);
     buf_deinit(&heads);
-    return errand != NULL;
 }
 
 static void ask_nodes(struct coordinator *self, const char *command)
 {
     for (size_t i = 0; i < self->ballot.count && !self->lost; i++) {
-        if (!self->ballot.parts[i].asked && !ask_node(self, command, i, true)) {
-            self->lost = true;
+        if (!self->ballot.parts[i].asked) {
+            ask_node(self, command, i, true);
         }
     }
 }
@@ -106,9 +101,7 @@ void decision_ask_early_votes(struct coordinator *self, const struct step *last,
     }
     if (last != NULL && !self->lost) { /* all other slots are held, so its vote may free it */
         const size_t index = (size_t)(ballot_find(ballot, last->slot) - ballot->parts);
-        if (!ask_node(self, "torc.txn.prepare", index, false)) {
-            self->lost = true;
-        }
+        ask_node(self, "torc.txn.prepare", index, false);
     }
     if (all) {
         ask_nodes(self, "torc.txn.prepare.early");
@@ -119,6 +112,11 @@ void decision_make(struct coordinator *self, struct worker *thread)
 {
     struct slot *slot = home_of(self);
     struct buf *prepared = &self->prepared;
+    assert(self->stage == STAGE_VOTES);
+    assert(!self->lost);
+    assert(!self->decided);
+    assert(ballot_result(&self->ballot) == BALLOT_YES);
+    assert(thread->is_helper == (self->help == HELP_RUNS));
     if (!slot_enter(thread, slot)) {
         return;
     }

@@ -45,7 +45,8 @@ struct item {
     size_t argc;
 };
 
-struct plan *plan_create(const struct plan_origin *origin, const struct bytes *argv, size_t argc)
+struct plan *transaction_plan_create(const struct plan_origin *origin, const struct bytes *argv,
+                                     size_t argc)
 {
     struct plan *plan = calloc(1, sizeof(*plan));
     if (plan != NULL) {
@@ -76,7 +77,7 @@ static void drop_steps(struct plan *plan)
     plan->step_count = 0;
 }
 
-void plan_destroy(struct plan *plan)
+void transaction_plan_destroy(struct plan *plan)
 {
     if (plan != NULL) {
         drop_steps(plan);

@@ -48,10 +48,11 @@ struct plan_origin {
     struct read_keys *reads;         /* gets the keys that it reads; may be NULL */
     unsigned misled; /* so often a script was, by guesses: after two it makes none */
 };
-/* `argv` is a command, or a batch of them; borrowed until plan_destroy. NULL without memory. */
-struct plan *plan_create(const struct plan_origin *origin, const struct bytes *argv,
-                         size_t argc) TORC_MUST_USE;
-void plan_destroy(struct plan *plan);
+/* `argv` is a command, or a batch of them; borrowed until transaction_plan_destroy. NULL without
+ * memory. */
+struct plan *transaction_plan_create(const struct plan_origin *origin, const struct bytes *argv,
+                                     size_t argc) TORC_MUST_USE;
+void transaction_plan_destroy(struct plan *plan);
 /* Begins anew: what the steps have done before was undone. */
 void plan_restart(struct plan *plan);
 

@@ -100,7 +100,7 @@ void script_steps_destroy(struct script_steps *script)
     if (script == NULL) {
         return;
     }
-    plan_destroy(script->inner);
+    transaction_plan_destroy(script->inner);
     buf_deinit(&script->wanted);
     argument_list_deinit(&script->arguments);
     replay_deinit(&script->replay);
@@ -175,7 +175,8 @@ static enum plan_state begin_wanted(struct script_steps *script, struct buf *rep
         struct plan_origin origin = script->origin;
         origin.protocol = script->replay.protocol;
         origin.database = script->replay.database;
-        script->inner = plan_create(&origin, script->arguments.items, script->arguments.count);
+        script->inner =
+            transaction_plan_create(&origin, script->arguments.items, script->arguments.count);
     }
     return script->inner == NULL ? fail(reply, "ERR out of memory") : PLAN_STEPS;
 }
@@ -235,7 +236,7 @@ enum plan_state script_steps_next(struct script_steps *script, struct worker *th
                                        ? "ERR out of memory"
                                        : "ERR a node has replied nothing");
             }
-            plan_destroy(script->inner);
+            transaction_plan_destroy(script->inner);
             script->inner = NULL;
             buf_reset(&script->wanted, WORKER_BUFFER_KEPT);
         }

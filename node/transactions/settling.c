@@ -6,26 +6,28 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
+#include "node/requests/join.h"
 #include "node/requests/operation.h"
 #include "node/resp/element.h"
-#include "node/transactions/errand.h"
+#include "node/transactions/rpc.h"
 #include "node/transactions/slot_steps.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define LOOK_MS 100      /* between two looks at the slots */
-#define SILENCE_MS 200   /* a slot asks, and is told again, after that */
+#define SILENCE_MS 200   /* after that a slot asks, and a commit is sent again */
 #define UNANSWERED_MAX 5 /* then a slot that has not voted gives the transaction up */
 #define SEEN_LISTS 251   /* one SORT may hold all slots; a prime spreads those of each worker */
 
-/* A decision that slots are told. */
-struct telling {
-    struct settling *all;
+/* A decision on its way to the slots. */
+struct commit {
+    struct join join; /* first the wait for the home slot's members, then an RPC for each slot */
     struct transaction_head head;
-    size_t unsettled;   /* slots */
-    size_t unanswered;  /* errands under way */
-    struct bytes slots; /* u16 each; owned */
+    bool is_safe;     /* those members have the decision */
+    size_t unsettled; /* slots */
+    size_t slots_size;
+    char slots[]; /* u16 each */
 };
 
 /* Something that a slot knew of a transaction at the last looks. */
@@ -43,20 +45,26 @@ struct settling {
     struct worker *worker;
     struct seen *seen[SEEN_LISTS]; /* by slot */
     uint64_t look_at_ms;
+    struct join queries; /* to home slots */
 };
+
+static void take_state(void *owner, struct operation *child);
 
 struct settling *settling_create(struct worker *worker)
 {
     struct settling *settling = calloc(1, sizeof(*settling));
     if (settling != NULL) {
         settling->worker = worker;
+        settling->queries = (struct join){
+            .worker = worker, .owner = settling, .take_reply = take_state, .at_most_once = true};
     }
     return settling;
 }
 
 void settling_destroy(struct settling *settling)
 {
-    for (size_t i = 0; settling != NULL && i < SEEN_LISTS; i++) {
+    join_cancel(&settling->queries);
+    for (size_t i = 0; i < SEEN_LISTS; i++) {
         while (settling->seen[i] != NULL) {
             struct seen *seen = settling->seen[i];
             settling->seen[i] = seen->next;
@@ -66,91 +74,66 @@ void settling_destroy(struct settling *settling)
     free(settling);
 }
 
-/* ---- telling ---- */
+/* ---- commits ---- */
 
-static void forget(const struct telling *telling)
+static void take_settled(void *owner, struct operation *child)
 {
-    struct worker *worker = telling->all->worker;
-    struct slot *slot = &worker->node->slots[telling->head.name.home];
-    if (slot_try_lock(slot)) { /* else at the next look */
-        copy_forget(&slot->copy, &worker->adapter->copies, &telling->head.name);
-        slot_unlock(slot);
+    struct commit *commit = owner;
+    commit->unsettled -= bytes_equal(rpc_reply(child), BYTES_LITERAL(":1\r\n"));
+}
+
+/* If a slot lacks the commit, or the home slot is busy, the next look goes on. */
+static void end_commit(void *owner)
+{
+    struct commit *commit = owner;
+    struct worker *worker = commit->join.worker;
+    struct slot *home = &worker->node->slots[commit->head.name.home];
+    if (commit->is_safe && commit->unsettled == 0 && slot_try_lock(home)) {
+        copy_forget(&home->copy, &worker->adapter->copies, &commit->head.name);
+        slot_unlock(home);
     }
+    free(commit);
 }
 
-static void release(struct telling *telling)
+/* It is not safe if the node has lost its lease before. */
+static void take_safe(void *owner, struct operation *child)
 {
-    if (telling->unanswered == 0) {
-        if (telling->unsettled == 0) {
-            forget(telling);
-        }
-        free((void *)(uintptr_t)telling->slots.data);
-        free(telling);
-    }
+    ((struct commit *)owner)->is_safe = rpc_reply(child).size > 0;
 }
 
-static void take_settled(struct errand *errand, struct bytes reply)
+static void send_commit(void *owner)
 {
-    struct telling *telling = errand->owner;
-    struct bytes body;
-    telling->unanswered--;
-    telling->unsettled -= reply.size > 0 && *reply.data == ':' && element_number(reply, &body) == 1;
-    release(telling);
-}
-
-static void tell(struct telling *telling)
-{
-    struct reader reader;
-    reader_init(&reader, telling->slots);
-    telling->unanswered++; /* until all are sent */
-    while (reader_left(&reader) > 0) {
-        struct transaction_head head = telling->head;
-        head.slot = read_u16(&reader);
-        const struct bytes counts = BYTES_LITERAL("1");
-        struct errand *errand = errand_create(telling->all->worker, NULL, take_settled);
-        if (errand != NULL) {
-            errand->owner = telling;
-            telling->unanswered++;
-            errand_send(errand, "torc.txn.settle", &head, &counts, 1, 2);
-        }
-    }
-    telling->unanswered--;
-    release(telling);
-}
-
-/* The home slot's members have the decision; or the node has lost its lease before. */
-static void take_safe(struct errand *errand, struct bytes reply)
-{
-    struct telling *telling = errand->owner;
+    struct commit *commit = owner;
+    struct reader slots;
     /* Not earlier: the next transaction would find the other slots still taken. */
-    operations_retry_slot(errand->worker, telling->head.name.home);
-    if (reply.size > 0) {
-        tell(telling);
-    } else {
-        telling->unsettled = 1;
-        release(telling);
+    operations_retry_slot(commit->join.worker, commit->head.name.home);
+    commit->join.take_reply = take_settled;
+    commit->join.done = end_commit;
+    reader_init(&slots, (struct bytes){commit->slots, commit->slots_size});
+    while (commit->is_safe && reader_left(&slots) > 0) {
+        commit->unsettled++;
+        (void)rpc_settle(&commit->join, &commit->head, read_u16(&slots), true);
     }
+    join_wait(&commit->join);
 }
 
-void settling_tell(struct settling *settling, const struct transaction_head *head,
-                   struct bytes slots, const struct answer *decision)
+void settling_commit(struct worker *worker, const struct transaction_head *head, struct bytes slots,
+                     const struct answer *decision)
 {
-    struct telling *telling = calloc(1, sizeof(*telling));
-    char *copied = malloc(slots.size + 1);
-    struct errand *errand = errand_create(settling->worker, NULL, take_safe);
-    if (telling == NULL || copied == NULL || errand == NULL) {
-        free(telling);
-        free(copied);
-        free(errand);
+    struct commit *commit = malloc(sizeof(*commit) + slots.size);
+    if (commit == NULL) {
         return; /* the next look finds it */
     }
-    memcpy(copied, slots.data, slots.size);
-    *telling = (struct telling){.all = settling,
-                                .head = {.name = head->name, .latest_us = head->latest_us},
-                                .unsettled = slots.size / sizeof(uint16_t),
-                                .slots = {copied, slots.size}};
-    errand->owner = telling;
-    errand_await(errand, decision);
+    *commit = (struct commit){.join = {.worker = worker,
+                                       .owner = commit,
+                                       .take_reply = take_safe,
+                                       .done = send_commit,
+                                       .at_most_once = true},
+                              .head = {.name = head->name, .latest_us = head->latest_us},
+                              .slots_size = slots.size};
+    memcpy(commit->slots, slots.data, slots.size);
+    rpc_await(&commit->join, decision);
+    join_wait(&commit->join);
 }
 
 /* ---- what was left behind ---- */
@@ -182,11 +165,12 @@ static struct seen *look(struct settling *settling, uint16_t slot, bool decided,
     return seen;
 }
 
-static void take_state(struct errand *errand, struct bytes reply)
+static void take_state(void *owner, struct operation *child)
 {
-    struct settling *settling = errand->owner;
+    struct settling *settling = owner;
+    const struct bytes reply = rpc_reply(child);
     struct worker *worker = settling->worker;
-    struct transaction_head *about = errand->context; /* the slot that wants to know */
+    struct transaction_head *about = child->context; /* the slot that wants to know */
     struct slot *slot = &worker->node->slots[about->slot];
     struct bytes body;
     const int64_t state =
@@ -214,25 +198,23 @@ static void take_state(struct errand *errand, struct bytes reply)
 static void ask(struct settling *settling, struct seen *seen)
 {
     struct transaction_head *about = calloc(1, sizeof(*about));
-    struct errand *errand = errand_create(settling->worker, NULL, take_state);
     const struct transaction_head head = {.name = seen->name, .slot = seen->name.home};
-    if (about == NULL || errand == NULL) {
-        free(about);
-        free(errand);
+    if (about == NULL) {
         return;
     }
     *about = (struct transaction_head){.name = seen->name, .slot = seen->slot};
-    errand->owner = settling;
-    errand->context = about;
     seen->unanswered++;
-    errand_send(errand, "torc.txn.find", &head, NULL, 0, 2);
+    if (!rpc_send(&settling->queries,
+                  &(struct rpc){.command = "torc.txn.find", .head = &head, .context = about})) {
+        free(about);
+    }
 }
 
 struct looking {
     struct settling *settling;
     struct slot *slot;
     uint64_t now_ms;
-    struct buf untold; /* decisions that somebody has not heard of for long */
+    struct buf unsettled; /* decisions that somebody has not heard of for long */
 };
 
 static void look_at_decided(void *context, const struct decided *decided)
@@ -240,24 +222,24 @@ static void look_at_decided(void *context, const struct decided *decided)
     struct looking *looking = context;
     if (look(looking->settling, looking->slot->copy.index, true, &decided->name, looking->now_ms) !=
         NULL) {
-        decided_encode(&looking->untold, decided);
+        decided_encode(&looking->unsettled, decided);
     }
 }
 
-static void tell_untold(struct looking *looking, const struct answer *answer)
+static void commit_again(struct looking *looking, const struct answer *answer)
 {
-    const struct worker *worker = looking->settling->worker;
+    struct worker *worker = looking->settling->worker;
     struct decided decided;
-    struct bytes list = buf_bytes(&looking->untold);
-    while (!looking->untold.failed && decided_decode(&list, &decided) == TORC_OK) {
+    struct bytes list = buf_bytes(&looking->unsettled);
+    while (!looking->unsettled.failed && decided_decode(&list, &decided) == TORC_OK) {
         /* Its clock is not known any more. The present time is no earlier. */
         const struct transaction_head head = {
             .name = decided.name,
             .latest_us =
                 node_feature_level(worker->node) >= LEVEL_ONE_CLOCK ? worker->now_wall_us : 0};
-        settling_tell(looking->settling, &head, decided.slots, answer);
+        settling_commit(worker, &head, decided.slots, answer);
     }
-    buf_deinit(&looking->untold);
+    buf_deinit(&looking->unsettled);
 }
 
 static void look_at_slot(struct settling *settling, struct slot *slot, uint64_t now_ms)
@@ -288,7 +270,7 @@ static void look_at_slot(struct settling *settling, struct slot *slot, uint64_t 
         }
     }
     slot_unlock(slot);
-    tell_untold(&looking, &answer);
+    commit_again(&looking, &answer);
     answer_deinit(&answer);
     if (silent != NULL) {
         ask(settling, silent);

@@ -1,44 +1,40 @@
 #include "node/transactions/waits.h"
 
-#include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream_read_options.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/asker.h"
 #include "node/requests/blocking.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/operation.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
-#include "node/resp/request_text.h"
 #include "node/transactions/scratch.h"
 #include "node/transactions/stream_waits.h"
+#include "node/transactions/wait_parent.h"
 #include "ring/slot.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define NO_KEY SIZE_MAX
-#define ATTEMPT_MS 1 /* how long one waits in the slot where a value has come */
+#define POP_MS 1 /* how long one waits in the slot where a value has come */
 
-struct waits {
-    struct operation *operation; /* the client's */
-    struct operation **parts;    /* that wait, one in each slot; NULL = it has ended */
-    size_t part_count, waiting;
-    bool starting;   /* parts are being started: look at them afterwards */
-    bool looking;    /* the parts do not wait: they say at once which keys have values */
-    bool trying;     /* an attempt is under way */
-    bool failed;     /* a part has failed, or could not begin */
-    size_t first;    /* of the keys that have one; NO_KEY = none is known */
-    uint16_t chosen; /* slot of that key */
+enum phase {
+    PHASE_LOOK, /* each slot says at once which keys have values */
+    PHASE_WAIT, /* each slot replies when a value comes */
+    PHASE_POP,  /* one child executes the command */
 };
 
-static void begin_parts(struct waits *waits, bool looking);
-static void end_looking(struct waits *waits);
-static void begin_attempt(struct waits *waits);
+struct waits {
+    struct wait_parent parent;
+    enum phase phase;
+    bool failed;     /* a child that looks or waits has failed, or could not begin */
+    size_t first;    /* of the keys that have a value; NO_KEY = none is known */
+    uint16_t chosen; /* slot of that key */
+};
 
 /* ---- in each slot ---- */
 
@@ -105,47 +101,7 @@ void torc_look_command(struct call *call)
     }
 }
 
-/* ---- ends ---- */
-
-static void destroy(struct waits *waits)
-{
-    free(waits->parts);
-    free(waits);
-}
-
-/* The client's operation is no longer ours. */
-static struct operation *hand_back(struct waits *waits)
-{
-    struct operation *operation = waits->operation;
-    blocking_hand_back(operation);
-    destroy(waits);
-    return operation;
-}
-
-static void abandon_parts(struct waits *waits)
-{
-    for (size_t i = 0; i < waits->part_count; i++) {
-        struct operation *part = waits->parts[i];
-        waits->parts[i] = NULL;
-        if (part != NULL) {
-            part->context = NULL;
-            blocking_abandon(part);
-        }
-    }
-    waits->waiting = 0;
-}
-
-/* The client is gone, or is to wait no longer: blocking_ends says what it gets. */
-static void on_recall(struct operation *operation)
-{
-    struct waits *waits = operation->context;
-    if (!waits->trying && !waits->looking) { /* those end soon */
-        abandon_parts(waits);
-        operation_start(hand_back(waits));
-    }
-}
-
-/* ---- waiting ---- */
+/* ---- looking and waiting ---- */
 
 /* XREADGROUP. It reads all streams in one transaction, as Redis does. */
 static bool is_group_read(const struct command *command)
@@ -158,107 +114,8 @@ static bool needs_all_keys(const struct command *command)
     return command_moves_value(command) || is_group_read(command);
 }
 
-/* True if the transaction that has filled a key may also have filled one before it, which is the
- * one to pop from. */
-static bool may_be_outranked(const struct waits *waits)
-{
-    const struct command *command = waits->operation->command;
-    return !waits->failed && !is_group_read(command) && waits->first != (size_t)command->first_key;
-}
-
-static void look_at_parts(struct waits *waits)
-{
-    if (waits->looking) {
-        if (waits->waiting == 0) {
-            end_looking(waits);
-        }
-    } else if (waits->first != NO_KEY || waits->failed) { /* no slot may go unwatched */
-        abandon_parts(waits);
-        may_be_outranked(waits) ? begin_parts(waits, true) : begin_attempt(waits);
-    } else if (waits->waiting == 0) {
-        struct operation *operation = hand_back(waits);
-        operation->blocked->reason = UNBLOCK_TIMEOUT;
-        operation_start(operation);
-    }
-}
-
-/* The key with this index among the client's keys of that slot. */
-static size_t key_of_part(const struct waits *waits, uint16_t slot, size_t index)
-{
-    const struct operation *operation = waits->operation;
-    size_t argc = 0;
-    const struct bytes *argv = operation_parse(waits->operation, operation->worker, &argc);
-    size_t i = (size_t)operation->command->first_key;
-    while (slot_of_key(argv[i]) != slot || index-- > 0) {
-        i++;
-    }
-    return i;
-}
-
-static void note_value(struct waits *waits, const struct operation *part)
-{
-    struct bytes body;
-    const struct bytes reply = buf_bytes(&part->answer.bytes);
-    if (reply.size == 0 || *reply.data != ':') {
-        /* Without an error, the time of a part that waits is over. */
-        waits->failed = waits->failed || waits->looking || (reply.size > 0 && *reply.data == '-');
-        return;
-    }
-    const int64_t index = element_number(reply, &body);
-    if (index >= 0) {
-        const size_t key = key_of_part(waits, part->slot, (size_t)index);
-        if (key < waits->first) {
-            waits->first = key;
-            waits->chosen = part->slot;
-        }
-    }
-}
-
-static void deliver_part(struct operation *part)
-{
-    struct waits *waits = part->context;
-    if (waits != NULL) {
-        waits->parts[part->part] = NULL;
-        waits->waiting--;
-        note_value(waits, part);
-    }
-    operation_destroy(part);
-    if (waits != NULL && !waits->starting) {
-        look_at_parts(waits);
-    }
-}
-
-static const struct asker part_asker = {.deliver = deliver_part, .session = asker_no_session};
-
-/* Asks for the keys of one slot, or waits for them. */
-static void begin_part(struct waits *waits, size_t index, const struct bytes *argv, size_t argc)
-{
-    const struct blocked *blocked = waits->operation->blocked;
-    struct operation *part = operation_create(waits->operation->worker, &part_asker);
-    if (part == NULL) {
-        waits->failed = true;
-        return;
-    }
-    part->command = command_find(part->worker->node->commands, argv[0]);
-    part->slot = slot_of_key(argv[2]);
-    part->database = waits->operation->database;
-    part->protocol = 2;
-    part->part = index;
-    part->context = waits;
-    request_append(&part->request, argc, argv);
-    if (part->request.failed ||
-        (!waits->looking &&
-         blocking_of_part(part, blocked->waiter.since_ms, blocked->until_ms) != TORC_OK)) {
-        waits->failed = true;
-        operation_destroy(part);
-        return;
-    }
-    waits->parts[index] = part;
-    waits->waiting++;
-    operation_start(part);
-}
-
-/* What the parts wait for: see type_of. Of XREADGROUP with the group's name, written to `out`. */
+/* What the children wait for: see type_of. Of XREADGROUP with the group's name, written to `out`.
+ */
 static struct bytes awaited_type(const struct command *command, const struct bytes *argv,
                                  size_t argc, struct buf *out)
 {
@@ -278,13 +135,19 @@ static size_t keys_to_wait_for(const struct command *command, const struct bytes
     return command_moves_value(command) ? 1 : command_keys_end(command, argv, argc) - first;
 }
 
-/* Asks each slot for values, or waits in each. */
-static void begin_parts(struct waits *waits, bool looking)
+static void set_phase(struct waits *waits, enum phase phase)
 {
-    const struct operation *operation = waits->operation;
-    const struct command *command = operation->command;
+    waits->phase = phase;
+    waits->parent.blocks = phase == PHASE_WAIT;
+}
+
+/* Asks each slot for values, or waits in each. */
+static void ask_slots(struct waits *waits, enum phase phase)
+{
+    struct operation *request = waits->parent.request;
+    const struct command *command = request->command;
     size_t argc = 0;
-    const struct bytes *argv = operation_parse(waits->operation, operation->worker, &argc);
+    const struct bytes *argv = operation_parse(request, request->worker, &argc);
     const struct bytes *keys = argv + command->first_key;
     const size_t count = keys_to_wait_for(command, argv, argc);
     size_t slots = 0;
@@ -293,50 +156,68 @@ static void begin_parts(struct waits *waits, bool looking)
     struct bytes *own = malloc(count * sizeof(*own)); /* the list of arguments is used again */
     struct buf type = {0};
     const struct bytes awaited = awaited_type(command, argv, argc, &type);
-    free(waits->parts);
-    waits->parts = calloc(slots + 1, sizeof(struct operation *));
-    waits->part_count = waits->parts == NULL ? 0 : slots;
-    waits->looking = looking;
-    waits->failed =
-        placed == NULL || words == NULL || own == NULL || type.failed || waits->parts == NULL;
+    set_phase(waits, phase);
+    waits->failed = placed == NULL || words == NULL || own == NULL || type.failed;
     waits->first = NO_KEY;
-    waits->starting = true;
     if (!waits->failed) {
         memcpy(own, keys, count * sizeof(*own));
-        words[0] = bytes_of(looking ? "torc.look" : "torc.await");
+        words[0] = bytes_of(phase == PHASE_LOOK ? "torc.look" : "torc.await");
         words[1] = awaited;
-        size_t part = 0;
-        for (size_t i = 0; i < count && part < waits->part_count; part++) {
-            const uint16_t slot = placed[i].slot;
-            size_t words_count = 2;
-            for (; i < count && placed[i].slot == slot; i++) {
-                words[words_count++] = own[placed[i].index];
+        for (size_t i = 0; i < count;) {
+            struct wait_child child = {.argv = words,
+                                       .argc = 2,
+                                       .slot = placed[i].slot,
+                                       .protocol = 2,
+                                       .blocks = phase == PHASE_WAIT,
+                                       .until_ms = request->blocked->until_ms};
+            for (; i < count && placed[i].slot == child.slot; i++) {
+                words[child.argc++] = own[placed[i].index];
             }
-            begin_part(waits, part, words, words_count);
+            if (!wait_parent_start(&waits->parent, &child)) {
+                waits->failed = true;
+                waits->parent.join.has_result = true;
+            }
         }
     }
-    waits->starting = false;
     buf_deinit(&type);
     free(placed);
     free(words);
     free(own);
-    look_at_parts(waits);
+    join_wait(&waits->parent.join);
 }
 
-/* All slots have said which keys have values. */
-static void end_looking(struct waits *waits)
+/* The key with this index among the client's keys of that slot. */
+static size_t key_in_slot(struct operation *request, uint16_t slot, size_t index)
 {
-    const struct blocked *blocked = waits->operation->blocked;
-    if (blocked->gone || blocked->reason != UNBLOCK_NONE) {
-        operation_start(hand_back(waits));
-    } else if (waits->first != NO_KEY || waits->failed) {
-        begin_attempt(waits);
-    } else {
-        begin_parts(waits, false);
+    size_t argc = 0;
+    const struct bytes *argv = operation_parse(request, request->worker, &argc);
+    size_t i = (size_t)request->command->first_key;
+    while (slot_of_key(argv[i]) != slot || index-- > 0) {
+        i++;
+    }
+    return i;
+}
+
+static void take_slot_reply(struct waits *waits, const struct operation *child)
+{
+    struct bytes body;
+    const struct bytes reply = buf_bytes(&child->answer.bytes);
+    if (reply.size == 0 || *reply.data != ':') {
+        /* Without an error, the time of a child that waits is over. */
+        waits->failed =
+            waits->failed || waits->phase == PHASE_LOOK || (reply.size > 0 && *reply.data == '-');
+        return;
+    }
+    const int64_t index = element_number(reply, &body);
+    const size_t key =
+        index < 0 ? NO_KEY : key_in_slot(waits->parent.request, child->slot, (size_t)index);
+    if (key < waits->first) {
+        waits->first = key;
+        waits->chosen = child->slot;
     }
 }
 
-/* ---- attempts ---- */
+/* ---- popping ---- */
 
 static bool is_null(struct bytes reply)
 {
@@ -357,33 +238,6 @@ static bool is_first_alone(const struct operation *operation, const struct bytes
     return i == end;
 }
 
-static void deliver_attempt(struct operation *attempt)
-{
-    struct waits *waits = attempt->context;
-    const bool has_value = !is_null(buf_bytes(&attempt->answer.bytes));
-    waits->trying = false;
-    attempt->worker->pops_first =
-        has_value && waits->first == (size_t)waits->operation->command->first_key;
-    if (has_value) {
-        struct operation *operation = hand_back(waits);
-        buf_deinit(&operation->answer.bytes);
-        operation->answer.bytes = attempt->answer.bytes;
-        attempt->answer.bytes = (struct buf){0};
-        operation_destroy(attempt);
-        operation_finish(operation);
-        return;
-    }
-    operation_destroy(attempt);
-    const struct blocked *blocked = waits->operation->blocked;
-    if (blocked->gone || blocked->reason != UNBLOCK_NONE) {
-        operation_start(hand_back(waits));
-    } else {
-        begin_parts(waits, !needs_all_keys(waits->operation->command));
-    }
-}
-
-static const struct asker attempt_asker = {.deliver = deliver_attempt, .session = asker_no_session};
-
 /* A transaction over all keys. */
 static size_t write_whole(const struct command *command, const struct bytes *argv, size_t argc,
                           struct bytes *words)
@@ -396,43 +250,73 @@ static size_t write_whole(const struct command *command, const struct bytes *arg
 
 /* If a value has come to one slot, the command is executed there, as if it had waited for these
  * keys alone. */
-static void begin_attempt(struct waits *waits)
+static void pop(struct waits *waits)
 {
-    struct operation *operation = waits->operation;
-    struct worker *worker = operation->worker;
-    struct operation *attempt = operation_create(worker, &attempt_asker);
+    struct operation *request = waits->parent.request;
+    const struct command *command = request->command;
     size_t argc = 0;
     char number[NUMBER_INT64_SIZE];
-    const struct bytes *argv = operation_parse(operation, worker, &argc);
-    const bool in_one_slot =
-        waits->first != NO_KEY && !waits->failed && !needs_all_keys(operation->command);
+    const struct bytes *argv = operation_parse(request, request->worker, &argc);
+    const bool in_one_slot = waits->first != NO_KEY && !waits->failed && !needs_all_keys(command);
     struct bytes *words = malloc((argc + 2) * sizeof(*words));
-    bool failed = attempt == NULL || words == NULL;
-    if (!failed) {
-        argc = in_one_slot
-                   ? keys_in_slot(operation->command, argv, argc, waits->chosen, words, number)
-                   : write_whole(operation->command, argv, argc, words);
-        request_append(&attempt->request, argc, words);
-        attempt->command =
-            command_resolve(command_find(worker->node->commands, words[0]), words, argc);
-        attempt->slot = in_one_slot ? waits->chosen : slot_of_key(words[1]);
-        attempt->database = operation->database;
-        attempt->protocol = operation->protocol;
-        attempt->context = waits;
-        failed = attempt->request.failed ||
-                 (in_one_slot && blocking_of_part(attempt, operation->blocked->waiter.since_ms,
-                                                  clock_monotonic_ms() + ATTEMPT_MS) != TORC_OK);
+    bool started = false;
+    set_phase(waits, PHASE_POP);
+    if (words != NULL) {
+        const struct wait_child child = {
+            .argv = words,
+            .argc = in_one_slot ? keys_in_slot(command, argv, argc, waits->chosen, words, number)
+                                : write_whole(command, argv, argc, words),
+            .slot = in_one_slot ? waits->chosen : slot_of_key(argv[command->first_key]),
+            .protocol = request->protocol,
+            .blocks = in_one_slot,
+            .until_ms = clock_monotonic_ms() + POP_MS};
+        started = wait_parent_start(&waits->parent, &child);
     }
     free(words);
-    if (failed) {
-        if (attempt != NULL) {
-            operation_destroy(attempt);
-        }
-        operation_fail(hand_back(waits), "ERR out of memory");
-        return;
+    started ? join_wait(&waits->parent.join)
+            : operation_fail(wait_parent_end(&waits->parent), "ERR out of memory");
+}
+
+/* ---- from phase to phase ---- */
+
+static void take_reply(void *owner, struct operation *child)
+{
+    struct waits *waits = owner;
+    if (waits->phase != PHASE_POP) {
+        take_slot_reply(waits, child);
+        /* An error ends the wait too, because no slot may go unwatched. */
+        waits->parent.join.has_result =
+            waits->phase == PHASE_WAIT && (waits->first != NO_KEY || waits->failed);
+    } else if (!is_null(buf_bytes(&child->answer.bytes))) {
+        wait_parent_keep(&waits->parent, child);
     }
-    waits->trying = true;
-    operation_start(attempt);
+}
+
+static void end_phase(void *owner)
+{
+    struct waits *waits = owner;
+    struct wait_parent *parent = &waits->parent;
+    const struct command *command = parent->request->command;
+    const bool popped = buf_size(&parent->reply) > 0;
+    const bool is_first_key = waits->first == (size_t)command->first_key;
+    if (waits->phase == PHASE_POP) {
+        parent->join.worker->pops_first = popped && is_first_key;
+    }
+    if (popped) {
+        operation_finish(wait_parent_end(parent));
+    } else if (wait_parent_end_if_unblocked(parent)) {
+        return;
+    } else if (waits->phase == PHASE_POP) {
+        ask_slots(waits, needs_all_keys(command) ? PHASE_WAIT : PHASE_LOOK);
+    } else if (waits->first == NO_KEY && !waits->failed) {
+        waits->phase == PHASE_LOOK ? ask_slots(waits, PHASE_WAIT) : wait_parent_time_out(parent);
+    } else if (waits->phase == PHASE_WAIT && !waits->failed && !is_first_key &&
+               !is_group_read(command)) {
+        /* The transaction that has filled this key may also have filled one before it. */
+        ask_slots(waits, PHASE_LOOK);
+    } else {
+        pop(waits);
+    }
 }
 
 /* There is no group among no keys. */
@@ -482,8 +366,9 @@ bool waits_begin(struct operation *operation)
     if (waits == NULL) {
         return false;
     }
-    waits->operation = operation;
-    blocking_hand_over(operation, waits, on_recall);
+    waits->parent = (struct wait_parent){
+        .join = {.owner = waits, .take_reply = take_reply, .done = end_phase}, .destroy = free};
+    wait_parent_begin(&waits->parent, operation);
     waits->first = NO_KEY;
     size_t argc = 0;
     const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
@@ -492,6 +377,6 @@ bool waits_begin(struct operation *operation)
         waits->first = (size_t)operation->command->first_key; /* a queue that others fill */
         waits->chosen = slot_of_key(argv[waits->first]);
     }
-    whole || waits->first != NO_KEY ? begin_attempt(waits) : begin_parts(waits, true);
+    whole || waits->first != NO_KEY ? pop(waits) : ask_slots(waits, PHASE_LOOK);
     return true;
 }

@@ -1,0 +1,126 @@
+#include "node/transactions/rpc.h"
+
+#include "node/core/peers.h"
+#include "node/core/worker.h"
+#include "node/requests/execute.h"
+#include "node/requests/join.h"
+#include "node/requests/operation.h"
+#include "node/resp/reply.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here)
+{
+    uint16_t owners[COPIES_MAX];
+    const struct view *view = worker->view;
+    *here = false;
+    if (view == NULL || view_owners(view, slot, owners) == 0) {
+        return PEER_NONE;
+    }
+    const struct node_id *id = &view->nodes[owners[0]].id;
+    const struct peer *peer = peers_get(worker->node->peers, id);
+    *here = node_id_equal(id, &worker->node->id);
+    return *here || peer == NULL ? PEER_NONE : peer->index;
+}
+
+static void execute_here(struct operation *operation, const struct rpc *rpc)
+{
+    struct bytes *argv = malloc((rpc->argc + 2) * sizeof(*argv));
+    transaction_head_encode(&operation->request, rpc->head);
+    if (argv == NULL || operation->request.failed) {
+        free(argv);
+        operation_fail(operation, "ERR out of memory");
+        return;
+    }
+    argv[0] = bytes_of(operation->command->name);
+    argv[1] = buf_bytes(&operation->request);
+    if (rpc->argc > 0) {
+        memcpy(argv + 2, rpc->argv, rpc->argc * sizeof(*argv));
+    }
+    const struct execution execution = {.command = operation->command,
+                                        .argv = argv,
+                                        .argc = rpc->argc + 2,
+                                        .database = operation->database,
+                                        .session = &operation->worker->peer_session,
+                                        .protocol = operation->protocol,
+                                        .answer = &operation->answer};
+    const enum executed executed = execute_local(operation->worker, &execution);
+    assert(executed == EXECUTED); /* a step that would take long says so in its reply */
+    free(argv);
+    operation_finish(operation);
+}
+
+void rpc_encode(struct buf *out, const struct rpc *rpc)
+{
+    struct reply_writer writer = {.out = out, .protocol = 2};
+    struct buf head = {0};
+    transaction_head_encode(&head, rpc->head);
+    out->failed = out->failed || head.failed;
+    reply_array(&writer, rpc->argc + 2);
+    reply_bulk_text(&writer, rpc->command);
+    reply_bulk(&writer, buf_bytes(&head));
+    for (size_t i = 0; i < rpc->argc; i++) {
+        reply_bulk(&writer, rpc->argv[i]);
+    }
+    buf_deinit(&head);
+}
+
+bool rpc_send(struct join *join, const struct rpc *rpc)
+{
+    assert(join->at_most_once);
+    struct worker *worker = join->worker;
+    bool here = false;
+    const uint16_t peer = rpc_leader(worker, rpc->head->slot, &here);
+    const bool possible = (here || peer != PEER_NONE) && !atomic_load(&worker->node->stopping);
+    struct operation *child = possible ? join_add(join, rpc->head->slot) : NULL;
+    if (child == NULL) {
+        return false;
+    }
+    child->context = rpc->context;
+    child->command = command_find(worker->node->commands, bytes_of(rpc->command));
+    child->protocol = rpc->protocol == 0 ? 2 : rpc->protocol;
+    child->database = rpc->database;
+    child->target = peer;
+    if (here && (child->command->flags & COMMAND_LONG) == 0) {
+        execute_here(child, rpc);
+        return true;
+    }
+    if (rpc->encoded != NULL && buf_size(rpc->encoded) > 0) {
+        buf_deinit(&child->request);
+        child->request = *rpc->encoded;
+        buf_init(rpc->encoded);
+    } else {
+        rpc_encode(&child->request, rpc);
+    }
+    operation_start(child);
+    return true;
+}
+
+bool rpc_settle(struct join *join, const struct transaction_head *head, uint16_t slot, bool commits)
+{
+    const struct bytes outcome = bytes_of(commits ? "1" : "0");
+    struct transaction_head to = *head;
+    to.slot = slot;
+    return rpc_send(
+        join,
+        &(struct rpc){.command = "torc.txn.settle", .head = &to, .argv = &outcome, .argc = 1});
+}
+
+void rpc_await(struct join *join, const struct answer *answer)
+{
+    struct operation *child = join_add(join, 0);
+    if (child != NULL) {
+        child->answer.guarded = answer->guarded;
+        child->answer.term = answer->term;
+        ack_set_merge(&child->answer.acks, &answer->acks);
+        buf_append_text(&child->answer.bytes, "+OK\r\n");
+        operation_finish(child);
+    }
+}
+
+struct bytes rpc_reply(const struct operation *child)
+{
+    return child->uncertain ? (struct bytes){NULL, 0} : buf_bytes(&child->answer.bytes);
+}

@@ -1,0 +1,87 @@
+#include "node/transactions/wait_parent.h"
+
+#include "base/error.h"
+#include "node/core/worker.h"
+#include "node/requests/blocking.h"
+#include "node/requests/operation.h"
+#include "node/resp/request_text.h"
+
+#include <assert.h>
+
+struct operation *wait_parent_end(struct wait_parent *parent)
+{
+    struct operation *request = parent->request;
+    join_cancel(&parent->join);
+    blocking_hand_back(request);
+    buf_deinit(&request->answer.bytes);
+    request->answer.bytes = parent->reply;
+    parent->destroy(parent->join.owner);
+    return request;
+}
+
+/* Without a reply: blocking_ends says what the client gets. */
+static void end_empty(struct wait_parent *parent)
+{
+    buf_deinit(&parent->reply);
+    operation_start(wait_parent_end(parent));
+}
+
+bool wait_parent_end_if_unblocked(struct wait_parent *parent)
+{
+    const struct blocked *blocked = parent->request->blocked;
+    const bool ends = blocked->gone || blocked->reason != UNBLOCK_NONE;
+    if (ends) {
+        end_empty(parent);
+    }
+    return ends;
+}
+
+void wait_parent_time_out(struct wait_parent *parent)
+{
+    parent->request->blocked->reason = UNBLOCK_TIMEOUT;
+    end_empty(parent);
+}
+
+static void on_recall(struct operation *request)
+{
+    struct wait_parent *parent = request->context;
+    if (parent->blocks) { /* otherwise the owner looks after the last reply */
+        end_empty(parent);
+    }
+}
+
+void wait_parent_begin(struct wait_parent *parent, struct operation *request)
+{
+    parent->request = request;
+    parent->join.worker = request->worker;
+    blocking_hand_over(request, parent, on_recall);
+}
+
+bool wait_parent_start(struct wait_parent *parent, const struct wait_child *child)
+{
+    const struct operation *request = parent->request;
+    struct operation *operation = join_add(&parent->join, child->index);
+    if (operation == NULL) {
+        return false;
+    }
+    const struct command *command = command_find(request->worker->node->commands, child->argv[0]);
+    operation->command = command_resolve(command, child->argv, child->argc);
+    operation->slot = child->slot;
+    operation->database = request->database;
+    operation->protocol = child->protocol;
+    request_append(&operation->request, child->argc, child->argv);
+    if (child->blocks && blocking_of_part(operation, request->blocked->waiter.since_ms,
+                                          child->until_ms) != TORC_OK) {
+        operation_fail(operation, "ERR out of memory");
+    } else {
+        operation_start(operation);
+    }
+    return true;
+}
+
+void wait_parent_keep(struct wait_parent *parent, struct operation *child)
+{
+    assert(parent->reply.data == NULL);
+    parent->reply = child->answer.bytes;
+    buf_init(&child->answer.bytes);
+}
