@@ -233,6 +233,7 @@ static bool release_all(struct coordinator *self)
 
 static void begin_again(struct coordinator *self, uint64_t now_ms)
 {
+    self->lost = true; /* also if the home slot is busy: the other slots abort now */
     if (self->head.name.number != 0) {
         if (!release_all(self)) {
             self->next_ms = now_ms + AGAIN_MS;
