@@ -158,37 +158,12 @@ static void read_scored(struct reader *in, bool text, struct values *values)
 /* How a type of the format holds its values. */
 struct form {
     uint8_t rdb;
-    enum object_type type;
-    enum { FORM_STRINGS, FORM_RUN, FORM_RUNS, FORM_SCORED } kind;
-    enum rdb_run run; /* FORM_RUN */
+    uint8_t type; /* of the portable dump */
+    void (*read)(struct reader *in, const struct form *form,
+                 struct buf *out);                                /* appends its payload */
+    enum { FORM_STRINGS, FORM_RUN, FORM_RUNS, FORM_SCORED } kind; /* for read_container */
+    enum rdb_run run;                                             /* FORM_RUN */
 };
-
-static const struct form forms[] = {
-    {RDB_LIST, OBJECT_LIST, FORM_STRINGS, 0},
-    {RDB_SET, OBJECT_SET, FORM_STRINGS, 0},
-    {RDB_ZSET_TEXT, OBJECT_ZSET, FORM_SCORED, 0},
-    {RDB_HASH, OBJECT_HASH, FORM_STRINGS, 0},
-    {RDB_ZSET, OBJECT_ZSET, FORM_SCORED, 0},
-    {RDB_HASH_ZIPMAP, OBJECT_HASH, FORM_RUN, RDB_RUN_ZIPMAP},
-    {RDB_LIST_ZIPLIST, OBJECT_LIST, FORM_RUN, RDB_RUN_ZIPLIST},
-    {RDB_SET_INTSET, OBJECT_SET, FORM_RUN, RDB_RUN_INTSET},
-    {RDB_ZSET_ZIPLIST, OBJECT_ZSET, FORM_RUN, RDB_RUN_ZIPLIST},
-    {RDB_HASH_ZIPLIST, OBJECT_HASH, FORM_RUN, RDB_RUN_ZIPLIST},
-    {RDB_LIST_ZIPLISTS, OBJECT_LIST, FORM_RUNS, 0},
-    {RDB_HASH_LISTPACK, OBJECT_HASH, FORM_RUN, RDB_RUN_LISTPACK},
-    {RDB_ZSET_LISTPACK, OBJECT_ZSET, FORM_RUN, RDB_RUN_LISTPACK},
-    {RDB_LIST_LISTPACKS, OBJECT_LIST, FORM_RUNS, 0},
-    {RDB_SET_LISTPACK, OBJECT_SET, FORM_RUN, RDB_RUN_LISTPACK},
-};
-
-static const struct form *find_form(uint8_t rdb)
-{
-    const struct form *found = NULL;
-    for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
-        found = forms[i].rdb == rdb ? &forms[i] : found;
-    }
-    return found;
-}
 
 static void read_values(struct reader *in, const struct form *form, struct values *values)
 {
@@ -239,12 +214,56 @@ static void read_container(struct reader *in, const struct form *form, struct bu
     }
 }
 
-static void read_text(struct reader *in, struct buf *out)
+static void read_text(struct reader *in, const struct form *form, struct buf *out)
 {
+    (void)form;
     struct buf scratch = {0};
     dump_write_string(out, rdb_read_string(in, &scratch));
     out->failed = out->failed || scratch.failed;
     buf_deinit(&scratch);
+}
+
+static void read_stream(struct reader *in, const struct form *form, struct buf *out)
+{
+    rdb_read_stream(in, form->rdb, out);
+}
+
+static void read_timed_hash(struct reader *in, const struct form *form, struct buf *out)
+{
+    rdb_read_timed_hash(in, form->rdb, out);
+}
+
+static const struct form forms[] = {
+    {RDB_LIST, OBJECT_LIST, read_container, FORM_STRINGS, 0},
+    {RDB_SET, OBJECT_SET, read_container, FORM_STRINGS, 0},
+    {RDB_ZSET_TEXT, OBJECT_ZSET, read_container, FORM_SCORED, 0},
+    {RDB_HASH, OBJECT_HASH, read_container, FORM_STRINGS, 0},
+    {RDB_ZSET, OBJECT_ZSET, read_container, FORM_SCORED, 0},
+    {RDB_HASH_ZIPMAP, OBJECT_HASH, read_container, FORM_RUN, RDB_RUN_ZIPMAP},
+    {RDB_LIST_ZIPLIST, OBJECT_LIST, read_container, FORM_RUN, RDB_RUN_ZIPLIST},
+    {RDB_SET_INTSET, OBJECT_SET, read_container, FORM_RUN, RDB_RUN_INTSET},
+    {RDB_ZSET_ZIPLIST, OBJECT_ZSET, read_container, FORM_RUN, RDB_RUN_ZIPLIST},
+    {RDB_HASH_ZIPLIST, OBJECT_HASH, read_container, FORM_RUN, RDB_RUN_ZIPLIST},
+    {RDB_LIST_ZIPLISTS, OBJECT_LIST, read_container, FORM_RUNS, 0},
+    {RDB_HASH_LISTPACK, OBJECT_HASH, read_container, FORM_RUN, RDB_RUN_LISTPACK},
+    {RDB_ZSET_LISTPACK, OBJECT_ZSET, read_container, FORM_RUN, RDB_RUN_LISTPACK},
+    {RDB_LIST_LISTPACKS, OBJECT_LIST, read_container, FORM_RUNS, 0},
+    {RDB_SET_LISTPACK, OBJECT_SET, read_container, FORM_RUN, RDB_RUN_LISTPACK},
+    {.rdb = RDB_STRING, .type = OBJECT_STRING, .read = read_text},
+    {.rdb = RDB_STREAM, .type = OBJECT_STREAM, .read = read_stream},
+    {.rdb = RDB_STREAM_7_0, .type = OBJECT_STREAM, .read = read_stream},
+    {.rdb = RDB_STREAM_7_2, .type = OBJECT_STREAM, .read = read_stream},
+    {.rdb = RDB_HASH_TIMED, .type = DUMP_TIMED_HASH, .read = read_timed_hash},
+    {.rdb = RDB_HASH_TIMED_LISTPACK, .type = DUMP_TIMED_HASH, .read = read_timed_hash},
+};
+
+static const struct form *find_form(uint8_t rdb)
+{
+    const struct form *found = NULL;
+    for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
+        found = forms[i].rdb == rdb ? &forms[i] : found;
+    }
+    return found;
 }
 
 int rdb_to_object(struct bytes dump, struct buf *out)
@@ -256,22 +275,12 @@ int rdb_to_object(struct bytes dump, struct buf *out)
     }
     uint8_t type = read_u8(&in);
     const struct form *form = find_form(type);
-    size_t begin = buf_size(out);
-    if (form != NULL) {
-        dump_begin(out, (uint8_t)form->type);
-        read_container(&in, form, out);
-    } else if (type == RDB_STRING) {
-        dump_begin(out, OBJECT_STRING);
-        read_text(&in, out);
-    } else if (rdb_is_stream(type)) {
-        dump_begin(out, OBJECT_STREAM);
-        rdb_read_stream(&in, type, out);
-    } else if (type == RDB_HASH_TIMED || type == RDB_HASH_TIMED_LISTPACK) {
-        dump_begin(out, DUMP_TIMED_HASH);
-        rdb_read_timed_hash(&in, type, out);
-    } else {
+    if (form == NULL) {
         return type <= RDB_TYPE_MAX ? TORC_EUNSUPPORTED : TORC_ECORRUPT;
     }
+    size_t begin = buf_size(out);
+    dump_begin(out, form->type);
+    form->read(&in, form, out);
     int result = reader_finish(&in);
     if (out->failed) {
         return TORC_ENOMEM;

@@ -23,11 +23,6 @@ enum rdb_stream_flag {
     RDB_STREAM_SAME_FIELDS = 2,
 };
 
-static inline bool rdb_is_stream(uint8_t type)
-{
-    return type == RDB_STREAM || type == RDB_STREAM_7_0 || type == RDB_STREAM_7_2;
-}
-
 /* Appends the payload of the portable form. Damage shows in in->failed, no memory in
  * out->failed. */
 void rdb_read_stream(struct reader *in, uint8_t type, struct buf *out);

@@ -30,7 +30,7 @@ struct chunks {
     size_t count;         /* values */
     size_t size;          /* that the values take in runs */
     size_t memory;        /* bytes allocated, with this struct */
-    size_t largest;       /* see container_largest */
+    size_t largest;       /* see struct container_type */
     struct packed *index; /* has `capacity` places; NULL if that is 0 */
     size_t capacity;
     size_t first;  /* the first place in use */

@@ -9,8 +9,10 @@
 #include "node/store/integer.h"
 #include "node/store/object.h"
 
-/* In dumps and pieces, the type of a hash whose fields are each followed by an expiry. */
-#define DUMP_TIMED_HASH (0x80 | OBJECT_HASH)
+/* Added to the type of a dump or piece that has the type's second format. */
+#define DUMP_EXTENDED 0x80
+/* A hash whose fields are each followed by an expiry. */
+#define DUMP_TIMED_HASH (DUMP_EXTENDED | OBJECT_HASH)
 
 /* The type that a dump or piece of the object has. */
 uint8_t dump_type(const struct object *object);

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/store/field_times.h"
+#include "node/store/hash_form.h"
 #include "node/store/hash_small.h"
 #include "node/store/journal.h"
 #include "node/store/members.h"

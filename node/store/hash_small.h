@@ -1,6 +1,6 @@
 /*
  * The small form of a hash: names and values alternate in a run, and their expiry times follow (see
- * field_times.h). Only for hash.c and hash_dump.c. Functions that return a result give 0 or
+ * field_times.h). Only for hash.c and hash_type.c. Functions that return a result give 0 or
  * TORC_ENOMEM, and then nothing has changed.
  */
 #ifndef TORC_NODE_STORE_HASH_SMALL_H

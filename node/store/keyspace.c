@@ -2,11 +2,11 @@
 
 #include "base/error.h"
 #include "node/store/allocate.h"
-#include "node/store/container.h"
 #include "node/store/hash.h"
 #include "node/store/integer.h"
 #include "node/store/journal.h"
 #include "node/store/remains.h"
+#include "node/store/value_type.h"
 
 /* A string that grows gets as much again, and from a mebibyte on an eighth: either way a byte is
  * copied a bounded number of times however often the string is appended to. */
@@ -282,7 +282,7 @@ static int remake_value(struct keyspace *keys, struct place place, size_t size, 
     struct bytes value = object_string(old, scratch);
     struct object_draft draft = {
         .type = object_type(old),
-        .encoding = ENCODING_EDITED,
+        .encoding = object_type(old) == OBJECT_STRING ? ENCODING_EDITED : ENCODING_PACKED,
         .key = object_key(old),
         .value = {NULL, size},
         .slack = slack,
@@ -320,7 +320,7 @@ static int enlarge_value(struct keyspace *keys, struct place place, size_t size,
 int keyspace_resize_at(struct keyspace *keys, struct place place, size_t size, size_t slack)
 {
     struct object *object = place_object(place);
-    bool is_integer = object_encoding(object) == ENCODING_INTEGER;
+    bool is_integer = object_is_stored_integer(object);
     if (!is_integer && object_resize(object, size)) {
         return 0;
     }
@@ -457,14 +457,15 @@ int keyspace_copy(struct keyspace *from, struct bytes key, uint64_t hash, struct
     if (!object_is_outside(source)) {
         return keyspace_put(to, to_hash, &draft, expire_at_ms, NULL);
     }
-    void *clone = container_clone(draft.type, object_outside(source));
+    const struct container_type *container = value_type_of(source)->container;
+    void *clone = container->clone(object_outside(source));
     if (clone == NULL) {
         return TORC_ENOMEM;
     }
     draft.value = (struct bytes){(const char *)&clone, sizeof(clone)};
     int result = keyspace_put(to, to_hash, &draft, expire_at_ms, NULL);
     if (result != 0) {
-        container_destroy(draft.type, clone);
+        container_destroy(container, clone);
     }
     return result;
 }

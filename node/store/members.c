@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "node/store/allocate.h"
 #include "node/store/dump_value.h"
+#include "node/store/value_type.h"
 
 static_assert(CONTAINER_SIZE_MAX / 4 <= UINT32_MAX, "the count of the shortest members");
 
@@ -259,3 +260,30 @@ int members_read(struct reader *payload, enum member_form form, struct members *
     *out = members;
     return 0;
 }
+
+static size_t outside_memory(const void *outside)
+{
+    return members_memory(outside);
+}
+
+static size_t outside_largest(const void *outside)
+{
+    return ((const struct members *)outside)->largest;
+}
+
+static void *outside_clone(const void *outside)
+{
+    return members_clone(outside);
+}
+
+static bool outside_free_some(void *outside, struct freeing *freeing)
+{
+    return members_free_some(outside, freeing);
+}
+
+const struct container_type members_container = {
+    .memory = outside_memory,
+    .largest = outside_largest,
+    .clone = outside_clone,
+    .free_some = outside_free_some,
+};

@@ -20,8 +20,11 @@
 struct members {
     struct table table;
     size_t size;    /* bytes that all members and values would take in a packed run */
-    size_t largest; /* see container_largest */
+    size_t largest; /* see struct container_type */
 };
+
+/* For the types that keep them: see value_type.h. */
+extern const struct container_type members_container;
 
 /* Creates an empty one. NULL if there is no memory. */
 struct members *members_create(void);

@@ -2,15 +2,11 @@
 
 #include "base/spend.h"
 #include "node/store/allocate.h"
-#include "node/store/container.h"
 #include "node/store/freeing.h"
-#include "node/store/hash.h"
 #include "node/store/integer.h"
-#include "node/store/set_form.h"
+#include "node/store/value_type.h"
 
 #include <assert.h>
-
-#define EMBEDDED_SIZE_MAX 44u /* up to which Redis calls a string "embstr" */
 
 static size_t round_up(size_t size)
 {
@@ -60,9 +56,15 @@ static void write_key_size(struct object *object, size_t size)
     }
 }
 
-static void write_encoding(struct object *object, enum object_encoding encoding)
+static void write_string_encoding(struct object *object, enum object_encoding encoding)
 {
-    object->kind = (uint8_t)((object->kind & ~(3u << 3)) | (unsigned)encoding << 3);
+    object->kind =
+        (uint8_t)((object->kind & ~OBJECT_KIND_FORM) | (OBJECT_STRING + (unsigned)encoding));
+}
+
+static const struct container_type *container_of(const struct object *object)
+{
+    return value_type_of(object)->container;
 }
 
 enum object_width object_width_for(size_t key_size, size_t value_size)
@@ -88,7 +90,7 @@ struct object *object_create(const struct object_draft *draft)
         return NULL;
     }
     object->kind =
-        (uint8_t)((unsigned)draft->type | (unsigned)draft->encoding << 3 | (unsigned)width << 6);
+        (uint8_t)(((unsigned)draft->type + (unsigned)draft->encoding) | (unsigned)width << 6);
     memset(object->clock, 0, sizeof(object->clock));
     write_key_size(object, draft->key.size);
     write_value_size(object, draft->value.size);
@@ -116,7 +118,7 @@ struct object *object_clone(const struct object *object)
 void object_destroy(struct object *object)
 {
     if (TORC_UNLIKELY(object_is_outside(object))) {
-        container_destroy(object_type(object), object_outside(object));
+        container_destroy(container_of(object), object_outside(object));
     }
     store_release(object);
 }
@@ -124,7 +126,7 @@ void object_destroy(struct object *object)
 bool object_free_some(struct object *object, struct freeing *freeing)
 {
     if (TORC_UNLIKELY(object_is_outside(object)) &&
-        container_free_some(object_type(object), object_outside(object), freeing)) {
+        container_of(object)->free_some(object_outside(object), freeing)) {
         return true;
     }
     freeing_release(freeing, object);
@@ -152,7 +154,7 @@ bool object_overwrite(struct object *object, const struct object_draft *draft)
         memmove((char *)object + offset + key_size, draft->value.data, draft->value.size);
     }
     write_value_size(object, draft->value.size);
-    write_encoding(object, draft->encoding);
+    write_string_encoding(object, draft->encoding);
     return true;
 }
 
@@ -179,7 +181,9 @@ bool object_resize(struct object *object, size_t size)
         memset(object_value_data(object) + old_size, 0, size - old_size);
     }
     write_value_size(object, size);
-    write_encoding(object, ENCODING_EDITED);
+    if (object_type(object) == OBJECT_STRING) {
+        write_string_encoding(object, ENCODING_EDITED);
+    }
     return true;
 }
 
@@ -271,50 +275,18 @@ void *object_outside(const struct object *object)
 
 enum object_type object_type(const struct object *object)
 {
-    return (enum object_type)(object->kind & 7);
+    const unsigned form = object->kind & (OBJECT_KIND_FORM & ~(unsigned)ENCODING_OUTSIDE);
+    return form <= OBJECT_TYPE_MAX ? (enum object_type)form : OBJECT_STRING;
 }
 
 const char *object_type_name(const struct object *object)
 {
-    switch (object_type(object)) {
-    case OBJECT_STRING: return "string";
-    case OBJECT_LIST: return "list";
-    case OBJECT_HASH: return "hash";
-    case OBJECT_SET: return "set";
-    case OBJECT_ZSET: return "zset";
-    case OBJECT_STREAM: return "stream";
-    }
-    return "unknown";
-}
-
-static const char *string_encoding_name(const struct object *object)
-{
-    switch (object_encoding(object)) {
-    case ENCODING_INTEGER: return "int";
-    case ENCODING_EDITED: return "raw";
-    case ENCODING_OUTSIDE:
-    case ENCODING_TEXT: break;
-    }
-    return object_value_size(object) <= EMBEDDED_SIZE_MAX ? "embstr" : "raw";
+    return value_type_of(object)->name;
 }
 
 const char *object_encoding_name(const struct object *object)
 {
-    switch (object_type(object)) {
-    case OBJECT_STRING: break;
-    case OBJECT_LIST: return object_is_outside(object) ? "quicklist" : "listpack";
-    case OBJECT_HASH:
-        return object_is_outside(object)      ? "hashtable"
-               : object_is_timed_hash(object) ? "listpackex"
-                                              : "listpack";
-    case OBJECT_SET:
-        return set_is_integers(object)     ? "intset"
-               : object_is_outside(object) ? "hashtable"
-                                           : "listpack";
-    case OBJECT_ZSET: return object_is_outside(object) ? "skiplist" : "listpack";
-    case OBJECT_STREAM: return "stream";
-    }
-    return string_encoding_name(object);
+    return value_type_of(object)->encoding_name(object);
 }
 
 struct bytes object_key(const struct object *object)
@@ -325,9 +297,8 @@ struct bytes object_key(const struct object *object)
 size_t object_members_memory(const struct object *object, size_t count, size_t total)
 {
     const size_t all = object_memory(object);
-    const size_t largest = object_is_outside(object)
-                               ? container_largest(object_type(object), object_outside(object))
-                               : 0;
+    const size_t largest =
+        object_is_outside(object) ? container_of(object)->largest(object_outside(object)) : 0;
     const size_t likely = all / total * count > largest ? all / total * count : largest;
     return likely < all ? likely : all;
 }
@@ -336,14 +307,14 @@ size_t object_memory(const struct object *object)
 {
     size_t memory = store_allocated_size(object);
     if (TORC_UNLIKELY(object_is_outside(object))) {
-        memory += container_memory(object_type(object), object_outside(object));
+        memory += container_of(object)->memory(object_outside(object));
     }
     return memory;
 }
 
 struct bytes object_string(const struct object *object, char scratch[OBJECT_SCRATCH_SIZE])
 {
-    if (object_encoding(object) != ENCODING_INTEGER) {
+    if (!object_is_stored_integer(object)) {
         return object_value(object);
     }
     return (struct bytes){scratch, integer_format(object_stored_integer(object), scratch)};
@@ -357,7 +328,7 @@ size_t object_string_size(const struct object *object)
 
 bool object_integer(const struct object *object, int64_t *out)
 {
-    if (object_encoding(object) != ENCODING_INTEGER) {
+    if (!object_is_stored_integer(object)) {
         return integer_parse(object_value(object), out);
     }
     *out = object_stored_integer(object);

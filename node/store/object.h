@@ -15,6 +15,7 @@
 
 #include "node/store/store.h"
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -22,23 +23,35 @@
 
 #define OBJECT_SIZE_MAX UINT32_MAX /* of a key or a value: limit of a length field */
 
+/* The sum of an object's type and its encoding is its *form*, which takes five bits:
+ *
+ *      1, 14, 15    a string: text, integer, edited
+ *      2 to 13      a small container of that type
+ *      18 to 29     a large one
+ */
 enum object_encoding {
+    /* of a string */
     ENCODING_TEXT = 0,
-    ENCODING_INTEGER = 1, /* little-endian two's complement, in as few bytes (1 to 8) as possible */
-    ENCODING_EDITED = 2,  /* text that was resized in place; there may be unused bytes after it */
-    ENCODING_PACKED = 2,  /* the same layout, for a small container */
-    ENCODING_OUTSIDE = 3, /* a pointer to the container's structure: see container.h */
+    ENCODING_INTEGER = 13, /* little-endian two's complement, in 1 to 8 bytes: as few as possible */
+    ENCODING_EDITED = 14,  /* text that was resized in place; there may be unused bytes after it */
+    /* of a container */
+    ENCODING_PACKED = 0,   /* it lies in the object; there may be unused bytes after it */
+    ENCODING_OUTSIDE = 16, /* a pointer to its structure: see struct container_type */
 };
+
+#define OBJECT_TYPE_MAX 13 /* that a form can hold */
+static_assert(OBJECT_TYPE_LAST <= OBJECT_TYPE_MAX, "the type would be read as a string");
 
 struct freeing;
 
 struct object {
-    uint8_t kind;     /* type: bits 0-2, encoding: 3-4, expires: 5, width of lengths: 6-7 */
+    uint8_t kind;     /* form: bits 0-4, expires: 5, width of lengths: 6-7 */
     uint8_t clock[3]; /* the mark: see eviction.h; little-endian; 0 = none yet */
     uint8_t rest[];
 };
 
 #define OBJECT_HEAD_SIZE 4
+#define OBJECT_KIND_FORM 0x1fu
 #define OBJECT_KIND_EXPIRES 0x20u
 
 /* Width of the two lengths, as stored in `kind`. */
@@ -65,13 +78,18 @@ static inline enum object_width object_width(const struct object *object)
 
 static inline enum object_encoding object_encoding(const struct object *object)
 {
-    return (enum object_encoding)((object->kind >> 3) & 3);
+    return (enum object_encoding)((object->kind & OBJECT_KIND_FORM) - object_type(object));
+}
+
+static inline bool object_is_stored_integer(const struct object *object)
+{
+    return (object->kind & OBJECT_KIND_FORM) == OBJECT_STRING + ENCODING_INTEGER;
 }
 
 /* True if the value is a pointer (perhaps unaligned) to a structure that the object owns. */
 static inline bool object_is_outside(const struct object *object)
 {
-    return object_encoding(object) == ENCODING_OUTSIDE;
+    return (object->kind & ENCODING_OUTSIDE) != 0;
 }
 
 static inline bool object_expires(const struct object *object)

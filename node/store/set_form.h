@@ -1,5 +1,5 @@
 /*
- * How a set is stored, for code that creates whole sets, and its dump. Internal to the store.
+ * How a set is stored, for code that creates whole sets. Internal to the store.
  */
 #ifndef TORC_NODE_STORE_SET_FORM_H
 #define TORC_NODE_STORE_SET_FORM_H
@@ -13,10 +13,8 @@ bool set_is_integers(const struct object *object);
 int set_put(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t expire_at_ms,
             struct members *members) TORC_MUST_USE;
 
-/* Writes the payload of a dump. Source: docs/protocol.md. */
-void set_dump(const struct object *object, struct buf *out);
-/* Reads the whole payload. 0, TORC_ECORRUPT, TORC_ENOMEM; on failure nothing changed. */
-int set_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
-                uint64_t expire_at_ms) TORC_MUST_USE;
+/* Before elements change: see journal.h. */
+void journal_set_member(struct keyspace *keys, struct bytes key, uint64_t hash,
+                        struct bytes member);
 
 #endif

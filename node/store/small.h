@@ -1,10 +1,10 @@
 /*
  * The two forms of a container, as far as they are the same for all types. A small container has
  * its values inside its object: a count and a packed run. A large one has them in a structure
- * outside (see container.h). Internal to the store; the caller holds the slot's lock.
+ * outside (see value_type.h). Internal to the store; the caller holds the slot's lock.
  *
  *      small    object { header | key | count u16 | packed run }
- *      large    object { header | key | pointer } ──► see container.h
+ *      large    object { header | key | pointer } ──► structure
  */
 #ifndef TORC_NODE_STORE_SMALL_H
 #define TORC_NODE_STORE_SMALL_H

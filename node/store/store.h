@@ -23,7 +23,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* These numbers are part of the dump's format and never change. */
+/* These numbers are part of the dump's format and never change. value_type.h says what a type must
+ * provide. */
 enum object_type {
     OBJECT_STRING = 1,
     OBJECT_LIST = 2,
@@ -32,6 +33,7 @@ enum object_type {
     OBJECT_ZSET = 5,
     OBJECT_STREAM = 6,
 };
+#define OBJECT_TYPE_LAST OBJECT_STREAM
 
 #define OBJECT_SCRATCH_SIZE 24 /* enough for any int64 as text */
 

@@ -24,7 +24,7 @@ struct stream {
     /* Internal to the store: */
     uint64_t count;             /* entries */
     size_t memory;              /* bytes allocated, with this struct and without groups */
-    size_t largest;             /* see container_largest */
+    size_t largest;             /* see struct container_type */
     size_t accounted;           /* bytes with groups that the keyspace knows of */
     size_t size;                /* bytes that the entries take in a dump */
     uint64_t next_number;       /* of a new block at the end */

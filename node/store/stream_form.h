@@ -32,4 +32,17 @@ uint64_t stream_piece(const struct object *object, uint64_t cursor, size_t budge
 int stream_add_piece(struct keyspace *keys, struct bytes key, uint64_t hash,
                      struct reader *piece) TORC_MUST_USE;
 
+/* ---- before a change: see journal.h ---- */
+
+/* Entries of a stream, which must exist, and what is said of it as a whole. */
+void journal_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash,
+                        struct stream_id id);
+void journal_stream_delete(struct keyspace *keys, struct bytes key, uint64_t hash,
+                           struct stream_id id);
+void journal_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t count);
+/* Anything but entries: ids, numbers and groups. */
+void journal_stream_change(struct keyspace *keys, struct bytes key, uint64_t hash);
+/* After it. `groups` are those of the stream. */
+void journal_stream_changed(struct keyspace *keys, struct groups *groups);
+
 #endif

@@ -1,11 +1,10 @@
 /*
- * How a sorted set is stored, for code that creates whole ones: zset.c and the dump. Internal to
+ * How a sorted set is stored, for code that creates whole ones: zset.c and zset_type.c. Internal to
  * the store.
  */
 #ifndef TORC_NODE_STORE_ZSET_FORM_H
 #define TORC_NODE_STORE_ZSET_FORM_H
 
-#include "base/codec.h"
 #include "node/store/keyspace.h"
 #include "node/store/packed.h"
 #include "node/store/zset_large.h"
@@ -15,11 +14,11 @@
 int zset_put_small(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t expire_at_ms,
                    const struct packed *run) TORC_MUST_USE;
 
-/* Writes the payload of a dump. Source: docs/protocol.md. */
-void zset_dump(const struct object *zset, struct buf *out);
-/* Reads the whole payload. 0, TORC_ECORRUPT, TORC_ENOMEM; on failure nothing changed. */
-int zset_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
-                 uint64_t expire_at_ms) TORC_MUST_USE;
+/* Before elements change: see journal.h. */
+void journal_zset_add(struct keyspace *keys, struct bytes key, uint64_t hash,
+                      const struct zset_change *change);
+void journal_zset_remove(struct keyspace *keys, struct bytes key, uint64_t hash, size_t rank,
+                         size_t count);
 
 /* True if ZADD's options allow this change of a member's score; `before` is its present score. */
 static inline bool zset_takes(unsigned conditions, bool present, double before, double score)

@@ -18,7 +18,7 @@ struct zset_large {
     struct table table;
     struct order order; /* empty while results are collected */
     size_t size;        /* bytes that members and scores take in a dump */
-    size_t largest;     /* see container_largest */
+    size_t largest;     /* see struct container_type */
 };
 
 /* The most that an entry adds to `size`. */

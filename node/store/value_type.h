@@ -1,0 +1,89 @@
+/*
+ * One table of functions for each type of value. The store sizes, copies, frees, dumps, compares
+ * and restores values only through it. Each type defines its table in its own file, such as
+ * list_type.c. Source of all formats: docs/protocol.md. Internal to the store; the caller holds the
+ * slot's lock.
+ */
+#ifndef TORC_NODE_STORE_VALUE_TYPE_H
+#define TORC_NODE_STORE_VALUE_TYPE_H
+
+#include "base/codec.h"
+#include "node/store/freeing.h"
+#include "node/store/store.h"
+
+struct digest_part;
+struct note;
+
+/* The structure that a large container keeps outside its object. Types may share one. */
+struct container_type {
+    /* Bytes allocated. In constant time, because it is called at every change. */
+    size_t (*memory)(const void *outside);
+    /* No member takes more bytes. Removing the largest one does not lower it. */
+    size_t (*largest)(const void *outside);
+    /* NULL without memory. */
+    void *(*clone)(const void *outside);
+    /* See freeing.h. */
+    bool (*free_some)(void *outside, struct freeing *freeing);
+};
+
+/* How a value travels: whole as the payload of a dump, or in pieces. */
+struct value_format {
+    void (*dump)(const struct object *object, struct buf *out);
+    /* Reads the whole payload. 0, TORC_ECORRUPT, TORC_ENOMEM; on failure nothing changed. */
+    int (*restore)(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
+                   uint64_t expire_at_ms);
+    /* As object_piece, without the byte that names the type. */
+    uint64_t (*piece)(const struct object *object, uint64_t cursor, size_t budget, struct buf *out);
+    /* Adds such a piece, and creates the key if it is absent. 0, TORC_ECORRUPT, TORC_ETYPE,
+     * TORC_ETOOBIG, TORC_ENOMEM. Malformed bytes may show only in piece->failed. */
+    int (*add_piece)(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece);
+};
+
+struct value_type {
+    const char *name;                                          /* for TYPE */
+    const char *(*encoding_name)(const struct object *object); /* for OBJECT ENCODING */
+    size_t (*count)(const struct object *object);              /* of elements; a string's bytes */
+    /* As keyspace_scan, over the members. NULL: elements are addressed by their index. */
+    uint64_t (*scan)(const struct object *object, uint64_t cursor, size_t budget,
+                     member_visitor *visit, void *context);
+    const struct container_type *container; /* NULL: the value always lies in its object */
+
+    struct value_format format;
+    /* A second format, for values that the first cannot hold. NULL: the type has none. */
+    bool (*is_extended)(const struct object *object);
+    struct value_format extended_format;
+
+    /* Adds the elements of the part to part->digest: see digest.h. */
+    void (*digest)(const struct object *object, struct digest_part *part);
+
+    /* Undoes one change that the type has noted: see journal_note.h. */
+    void (*undo)(struct keyspace *keys, struct note *note);
+    /* Frees what such a note owns, undone or not. NULL: they own nothing. */
+    void (*release_note)(struct keyspace *keys, struct note *note);
+};
+
+extern const struct value_type string_value_type;
+extern const struct value_type list_value_type;
+extern const struct value_type hash_value_type;
+extern const struct value_type set_value_type;
+extern const struct value_type zset_value_type;
+extern const struct value_type stream_value_type;
+
+/* By enum object_type. */
+extern const struct value_type *const value_types[OBJECT_TYPE_LAST + 1];
+
+static inline const struct value_type *value_type_of(const struct object *object)
+{
+    return value_types[object_type(object)];
+}
+
+/* The format that a dump or piece names: see dump_type. NULL if there is none. */
+const struct value_format *value_format_find(uint8_t dump_type);
+
+static inline void container_destroy(const struct container_type *container, void *outside)
+{
+    struct freeing all = FREEING_ALL;
+    (void)container->free_some(outside, &all);
+}
+
+#endif

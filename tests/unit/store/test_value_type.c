@@ -1,0 +1,79 @@
+#include "node/store/dump_value.h"
+#include "node/store/value_type.h"
+#include "tests/unit/store/support.h"
+
+static void expect_complete(const struct value_format *format)
+{
+    ck_assert(format != NULL);
+    ck_assert(format->dump != NULL && format->restore != NULL);
+    ck_assert(format->piece != NULL && format->add_piece != NULL);
+}
+
+/* The compiler does not notice a function that a table lacks. */
+START_TEST(every_type_has_all_its_functions)
+{
+    const struct value_type *type = value_types[_i];
+    ck_assert_ptr_nonnull(type);
+    ck_assert(type->name != NULL && type->encoding_name != NULL && type->count != NULL);
+    ck_assert(type->digest != NULL && type->undo != NULL);
+    expect_complete(value_format_find((uint8_t)_i));
+    if (type->is_extended != NULL) {
+        expect_complete(value_format_find((uint8_t)(DUMP_EXTENDED | _i)));
+    }
+    const struct container_type *container = type->container;
+    if (container != NULL) {
+        ck_assert(container->memory != NULL && container->largest != NULL);
+        ck_assert(container->clone != NULL && container->free_some != NULL);
+    }
+}
+END_TEST
+
+START_TEST(no_other_byte_names_a_format)
+{
+    for (unsigned byte = 0; byte <= UINT8_MAX; byte++) {
+        const bool known =
+            (byte >= OBJECT_STRING && byte <= OBJECT_TYPE_LAST) || byte == DUMP_TIMED_HASH;
+        ck_assert_int_eq(value_format_find((uint8_t)byte) != NULL, known);
+    }
+}
+END_TEST
+
+static void expect_form(enum object_type type, enum object_encoding encoding)
+{
+    const struct object_draft draft = {
+        .type = type, .encoding = encoding, .key = bytes_of("key"), .value = bytes_of("value")};
+    struct object *object = object_create(&draft);
+    ck_assert_ptr_nonnull(object);
+    ck_assert(!object_expires(object));
+    object_set_expires(object, true);
+    ck_assert_int_eq(object_type(object), type);
+    ck_assert_int_eq(object_encoding(object), encoding);
+    ck_assert_int_eq(object_is_outside(object), encoding == ENCODING_OUTSIDE);
+    ck_assert_int_eq(object_is_stored_integer(object), encoding == ENCODING_INTEGER);
+    ck_assert(bytes_equal(object_value(object), draft.value));
+    store_release(object);
+}
+
+START_TEST(an_object_holds_every_type_in_every_encoding)
+{
+    expect_form(OBJECT_STRING, ENCODING_TEXT);
+    expect_form(OBJECT_STRING, ENCODING_INTEGER);
+    expect_form(OBJECT_STRING, ENCODING_EDITED);
+    for (unsigned type = OBJECT_LIST; type <= OBJECT_TYPE_MAX; type++) {
+        expect_form((enum object_type)type, ENCODING_PACKED);
+        expect_form((enum object_type)type, ENCODING_OUTSIDE);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("value_type");
+    TCase *tests = tcase_create("value_type");
+    tcase_add_loop_test(tests, every_type_has_all_its_functions, OBJECT_STRING,
+                        OBJECT_TYPE_LAST + 1);
+    tcase_add_test(tests, no_other_byte_names_a_format);
+    tcase_add_test(tests, an_object_holds_every_type_in_every_encoding);
+    suite_add_tcase(suite, tests);
+    return run_suite(suite);
+}
