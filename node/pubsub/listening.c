@@ -151,10 +151,13 @@ void listening_step(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
     struct broadcast **broadcast = &node->pubsub->interest_broadcast;
-    if (*broadcast == NULL && node_feature_level(node) >= PUBSUB_LEVEL) {
+    if (node_feature_level(node) < PUBSUB_LEVEL) {
+        return;
+    }
+    if (*broadcast == NULL) {
         *broadcast = broadcast_create(&interest_broadcast, worker->links, node);
     }
-    if (*broadcast != NULL && node_feature_level(node) >= PUBSUB_LEVEL) {
+    if (*broadcast != NULL) {
         broadcast_follow_view(*broadcast, worker->view, TO_OTHERS_ALIVE);
         broadcast_send(*broadcast, now_ms);
     }

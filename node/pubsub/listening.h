@@ -1,5 +1,5 @@
 /*
- * Tells all other nodes what the clients of this one listen to, and hears the same of them. A
+ * Broadcasts what the clients of this one listen to, and hears the same of them. A
  * client whose subscription is new to some node waits for its reply until all of them know of it,
  * or are down. The rules are in ring/telling.h. Worker 0 sends; any thread may call the first
  * functions.
@@ -38,7 +38,7 @@ void listening_end(struct node *node, enum listen_kind kind, struct bytes name);
 
 /* ---- worker 0 ---- */
 
-/* Tells nodes what they do not know yet. */
+/* Sends each node the changes that it lacks. */
 void listening_step(struct worker *worker, uint64_t now_ms);
 void listening_follow_view(struct worker *worker);
 void listening_tick(struct worker *worker, uint64_t now_ms);

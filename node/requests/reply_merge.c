@@ -173,6 +173,6 @@ void reply_merge(const struct part_replies *parts, struct reply_writer *writer)
     case ROUTE_ALL_COUNTS: name_merge_counts(parts->items, parts->count, writer); break;
     case ROUTE_ALL_SCAN: scan_merge(parts->items, parts->count, writer); break;
     case ROUTE_LOCAL:
-    case ROUTE_SLOT: assert(!"the command has no parts");
+    case ROUTE_SLOT: assert(false); /* such a command has no parts */
     }
 }
