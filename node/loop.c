@@ -19,14 +19,17 @@
 #include "node/pubsub/pubsub_hooks.h"
 #include "node/replicas/stream_sender.h"
 #include "node/requests/admission.h"
+#include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/bus_server.h"
 #include "node/requests/client_batch.h"
+#include "node/requests/client_socket.h"
 #include "node/requests/connection.h"
+#include "node/requests/forward.h"
 #include "node/requests/large_request.h"
 #include "node/requests/late_reply.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_pool.h"
+#include "node/requests/order.h"
 #include "node/requests/refused_client.h"
 #include "node/requests/replies.h"
 #include "node/requests/room_request.h"
@@ -235,12 +238,12 @@ static bool awaits_replicas(const struct worker *worker)
 static void set_tick(struct worker *worker)
 {
     bool expires = maintenance_sweep_wanted(worker);
-    bool busy = worker->held_first != NULL || refills_wanted(worker->refills) ||
+    bool busy = worker->waits.held != NULL || refills_wanted(worker->refills) ||
                 awaits_replicas(worker) || worker->bus_held > 0 || pubsub_waits(worker) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
-    bool waits = worker->waiting != NULL;
+    bool waits = worker->waits.unacknowledged != NULL;
     bool frees = deferred_free_needs_ticks(worker->node);
     bool hurry = worker->sweep_behind || intake_waits(worker->node) ||
                  (worker->index == 0 &&
@@ -312,6 +315,10 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         retry_held(worker); /* the next transaction then shares packets with the end of the last */
         coordinators_go_on(worker);
     }
+    if (worker->waits.deferring != NULL) {
+        worker_begin(worker);
+        order_release(worker);
+    }
     if (TORC_UNLIKELY(worker->tracks_too_much)) {
         tracking_trim(worker);
     }
@@ -339,10 +346,10 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     /* libev does not sleep while an idle watcher is active. An event that is fed here would be
      * handled before it sleeps. */
     if (transports_have_work(&worker->transports) || worker->told != NULL ||
-        worker->turns != NULL || worker->acks_arrived || worker->refills->again ||
-        !mailbox_is_empty(&worker->posted) || !mailbox_is_empty(&worker->late_replies) ||
-        !mailbox_is_empty(&worker->tasks_done) || !mailbox_is_empty(&worker->invalidations) ||
-        pubsub_has_work(worker) ||
+        worker->turns != NULL || worker->waits.deferring != NULL || worker->acks_arrived ||
+        worker->refills->again || !mailbox_is_empty(&worker->posted) ||
+        !mailbox_is_empty(&worker->late_replies) || !mailbox_is_empty(&worker->tasks_done) ||
+        !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
         atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed)) {
         ev_idle_start(loop, &worker->more_to_do);
     } else {
@@ -429,10 +436,10 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     worker_trim_arguments(worker);
     drop_failed_ring(worker);
     if (node_rests(worker->node)) {
-        operation_pool_clear(worker);
+        operations_free_spare(worker);
     }
     /* Replies may be waiting only for the lease, and nothing wakes the worker when it returns. */
-    worker->acks_arrived = worker->acks_arrived || worker->waiting != NULL;
+    worker->acks_arrived = worker->acks_arrived || worker->waits.unacknowledged != NULL;
     links_expire(worker->links, now_ms);
     if (worker->accept_paused_until_ms != 0 && now_ms >= worker->accept_paused_until_ms) {
         worker->accept_paused_until_ms = 0;
@@ -592,7 +599,7 @@ void worker_destroy(struct worker *worker)
     argument_list_deinit(&worker->arguments);
     argument_list_deinit(&worker->replayed);
     argument_list_deinit(&worker->looked_at);
-    operation_pool_clear(worker);
+    operations_free_spare(worker);
     buf_deinit(&worker->frame_head);
     buf_deinit(&worker->effects);
     buf_deinit(&worker->key_log);

@@ -13,6 +13,7 @@
 #include "node/requests/asker.h"
 #include "node/requests/instead.h"
 #include "node/requests/operation.h"
+#include "node/requests/replies.h"
 #include "node/resp/element.h"
 
 #include <string.h>
@@ -133,7 +134,7 @@ static void deliver(struct operation *operation)
     client_asker.deliver(operation);
 }
 
-static const struct asker hotkeys_asker = {.deliver = deliver, .session = asker_session};
+static const struct asker hotkeys_asker = {.deliver = deliver};
 
 static void ask_all_nodes(struct call *call)
 {

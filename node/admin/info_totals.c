@@ -12,6 +12,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/instead.h"
 #include "node/requests/operation.h"
+#include "node/requests/replies.h"
 #include "node/resp/element.h"
 #include "node/resp/info_text.h"
 
@@ -141,7 +142,7 @@ static void deliver(struct operation *operation)
     client_asker.deliver(operation);
 }
 
-static const struct asker info_asker = {.deliver = deliver, .session = asker_session};
+static const struct asker info_asker = {.deliver = deliver};
 
 bool info_asks_others(struct call *call)
 {

@@ -32,6 +32,17 @@ enum filtered filters_before(const struct node *node, struct connection *connect
     return result;
 }
 
+bool filters_place(const struct node *node, const struct session *session,
+                   const struct command *command, struct place *place)
+{
+    for (const struct session_filter *const *at = node->filters; *at != NULL; at++) {
+        if ((*at)->place != NULL && (*at)->place(session, command, place)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void filters_began(struct worker *worker, struct session *session)
 {
     for (const struct session_filter *const *at = worker_node(worker)->filters; *at != NULL; at++) {

@@ -9,6 +9,9 @@
 
 #include "node/resp/reply.h"
 
+#include <stdbool.h>
+#include <stdint.h>
+
 struct command;
 struct connection;
 struct instead;
@@ -24,12 +27,21 @@ enum filtered {
     FILTER_INSTEAD = 3,    /* execute what its function `instead` returns */
 };
 
+/* Where a request stands in the order of its connection: see requests/order.h. */
+struct place {
+    uint8_t rank;  /* enum command_rank */
+    uint16_t slot; /* of all its keys; FRAME_NO_SLOT = several, or any */
+};
+
 /* Functions may be NULL. One thread: the worker that owns the session. */
 struct session_filter {
     /* A client's session begins, or begins again after RESET. */
     void (*began)(struct worker *worker, struct session *session);
     enum filtered (*before)(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer);
+    /* Before `before`. True if it has set the place of the command. */
+    bool (*place)(const struct session *session, const struct command *command,
+                  struct place *place);
     /* After FILTER_INSTEAD. NULL: there is no memory, and it has replied. */
     struct instead *(*instead)(struct connection *connection, const struct prepared *prepared,
                                struct reply_writer *writer);
@@ -45,6 +57,8 @@ struct session_filter {
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer,
                              struct instead **instead);
+bool filters_place(const struct node *node, const struct session *session,
+                   const struct command *command, struct place *place);
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command);
 void filters_began(struct worker *worker, struct session *session);

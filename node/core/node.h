@@ -152,8 +152,7 @@ struct node {
     _Atomic uint64_t transaction_count;   /* above all that it has heard: see copy_transaction.h */
     /* A bit for each slot that may know of such a transaction; the slot's lock. */
     _Atomic uint64_t transacting[SLOT_COUNT / 64];
-    _Atomic uint32_t scripts_in_one_slot; /* since the last one that used several, or the most */
-    _Atomic uint64_t pause_until_ms;      /* CLIENT PAUSE; wall clock; 0 = not paused */
+    _Atomic uint64_t pause_until_ms; /* CLIENT PAUSE; wall clock; 0 = not paused */
     _Atomic bool pause_writes_only;
     _Atomic uint64_t http_warning_due_ms; /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes; /* times it learned of new users or limits late */
@@ -305,24 +304,6 @@ static inline void node_note_transaction(struct node *node, const struct slot *s
     if (slot->copy.hold != NULL || slot->copy.transactions != NULL) {
         atomic_fetch_or_explicit(&node->transacting[index / 64], UINT64_C(1) << index % 64,
                                  memory_order_relaxed);
-    }
-}
-
-/* A script may use keys that it does not declare, in other slots, so that the client's next
- * commands have to wait for it. That would slow down all scripts in pipelines. So they wait only
- * while there are such scripts: one in the last SCRIPTS_TO_WAIT_FOR that this node has heard of. */
-#define SCRIPTS_TO_WAIT_FOR 1000
-static inline bool node_waits_for_scripts(const struct node *node)
-{
-    return atomic_load_explicit(&node->scripts_in_one_slot, memory_order_relaxed) <
-           SCRIPTS_TO_WAIT_FOR;
-}
-static inline void node_note_script(struct node *node, bool several_slots)
-{
-    if (several_slots) {
-        atomic_store_explicit(&node->scripts_in_one_slot, 0, memory_order_relaxed);
-    } else if (node_waits_for_scripts(node)) {
-        atomic_fetch_add_explicit(&node->scripts_in_one_slot, 1, memory_order_relaxed);
     }
 }
 

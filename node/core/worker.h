@@ -81,6 +81,16 @@ struct slot_route {
     bool recalled;
 };
 
+/* Each request that waits is in one of these lists, by its reason: see requests/operation.h. */
+struct wait_lists {
+    struct operation *held;           /* are tried again at each tick, and when a view comes */
+    struct operation *unacknowledged; /* by the replicas */
+    struct operation *publishers;     /* whose messages are due, in order: see replies.h */
+    struct operation *others;         /* somebody wakes them */
+    bool held_unsorted;               /* not in the order in which they began */
+    struct connection *deferring;     /* clients whose deferred requests may be due: see order.h */
+};
+
 struct worker {
     /* constant */
     struct node *node;
@@ -98,7 +108,7 @@ struct worker {
     _Atomic bool compacting;      /* it is moving keys out of sparse pages, slot by slot */
     _Atomic bool stats_reset;     /* CONFIG RESETSTAT: see command_stats_restart */
     _Atomic bool view_came;       /* there is a new view: held operations may be able to go on */
-    _Atomic size_t waiting_count; /* length of `waiting`; only this worker writes it */
+    _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
     struct mailbox posted;     /* blocked operations of this worker that were served or taken out */
     struct mailbox tasks_done; /* by helpers: see helpers.h */
     struct mailbox late_replies;  /* given by other threads: see late_reply.h */
@@ -123,14 +133,13 @@ struct worker {
                                        above are in use */
     const struct key_events *events; /* NULL: nobody wants any; set by worker_begin */
     struct key_events all_events;
-    struct answer new_events;     /* its messages: the events of this round; see pubsub/events.h */
-    struct buf messages;          /* of the command that is being executed: see messages.h */
-    struct operation *publishers; /* whose messages are due, in order: see replies.h */
-    struct buf effects;           /* of the command that is being executed */
-    struct buf key_log;           /* the same */
-    bool serves_waiters;          /* it is serving blocked commands of a slot: see blocking.c */
-    struct answer chunk;          /* replies of the batch under way */
-    struct buf filtered;          /* answers of session filters, before they join the others */
+    struct answer new_events; /* its messages: the events of this round; see pubsub/events.h */
+    struct buf messages;      /* of the command that is being executed: see messages.h */
+    struct buf effects;       /* of the command that is being executed */
+    struct buf key_log;       /* the same */
+    bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
+    struct answer chunk;      /* replies of the batch under way */
+    struct buf filtered;      /* answers of session filters, before they join the others */
     struct coordinators *coordinators; /* of transactions over several slots */
     struct store *scratch;             /* where it brings values together; NULL until needed */
     struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
@@ -164,23 +173,21 @@ struct worker {
     unsigned bus_held;                        /* streams that wait for a view */
     struct links *links;                      /* to the peers */
     struct stream_sender *senders[NODES_MAX]; /* by peer; NULL until needed */
-    bool acks_arrived;                        /* look at `waiting` before sleeping */
-    struct operation *waiting;                /* operations that wait for acknowledgements */
-    size_t patient_count;                     /* of them: nobody waits for their replies */
-    struct operation *held_first, *held_last; /* waiting for a view or a take-over, oldest first */
-    struct names names;                       /* of writes that it forwards */
+    bool acks_arrived;                        /* look at waits.unacknowledged before sleeping */
+    struct wait_lists waits;
+    size_t patient_count;    /* of the unacknowledged: nobody waits for their replies */
+    struct names names;      /* of writes that it forwards */
     struct names wait_names; /* of blocking commands; they have their own origin, since one that
                                 waits for long would keep later writes from being settled */
     uint64_t age_at_ms;      /* when to age outcomes next; monotonic clock */
-    struct operation *spare_operations; /* see operation_pool.h */
+    struct operation *spare_operations; /* see operation.h */
     size_t spare_bytes;
     struct buf frame_head; /* what precedes the command in the request that is being forwarded */
     struct slot_route routes[SLOT_COUNT];
     bool knows_leaders; /* otherwise no route has one */
     uint32_t held_count[SLOT_COUNT];
-    bool held_unsorted;        /* the held list is not in the order in which operations began */
-    uint64_t last_sequence;    /* of the last operation that began */
-    uint64_t last_transaction; /* the number of the last attempt that it began */
+    uint64_t last_sequence;                /* of the last operation that began */
+    uint64_t last_transaction;             /* the number of the last attempt that it began */
     struct remote_reads *remote_reads;     /* keys that its clients cache from other nodes */
     struct remote_changes *remote_changes; /* changes at other nodes; NULL until a client asks */
     unsigned told_everywhere;              /* number of those clients */

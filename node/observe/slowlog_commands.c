@@ -6,6 +6,7 @@
 #include "node/requests/asker.h"
 #include "node/requests/instead.h"
 #include "node/requests/operation.h"
+#include "node/requests/replies.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 
@@ -70,7 +71,7 @@ static void deliver(struct operation *operation)
     client_asker.deliver(operation);
 }
 
-static const struct asker merging_asker = {.deliver = deliver, .session = asker_session};
+static const struct asker merging_asker = {.deliver = deliver};
 
 void slowlog_get_command(struct call *call)
 {

@@ -1,16 +1,15 @@
 #include "node/pubsub/publish.h"
 
 #include "base/limits.h"
-#include "base/list.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/handlers.h"
 #include "node/pubsub/outbox.h"
 #include "node/pubsub/pubsub.h"
+#include "node/requests/advance.h"
 #include "node/requests/connection.h"
 #include "node/requests/late_reply.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_finish.h"
 #include "node/requests/replies.h"
 #include "node/resp/reply.h"
 
@@ -55,13 +54,13 @@ static struct operation *end_publishing(struct publishing *publishing)
         reply_integer(&writer, (int64_t)publishing->count);
     }
     free(publishing);
-    operation->publishing = false;
+    operation_wake(operation, WAIT_SUBSCRIBERS);
     return operation;
 }
 
 static void on_published(struct publishing *publishing)
 {
-    operation_deliver(end_publishing(publishing));
+    client_asker.deliver(end_publishing(publishing));
 }
 
 static struct publishing *begin_publishing(struct operation *operation)
@@ -72,7 +71,8 @@ static struct publishing *begin_publishing(struct operation *operation)
         abort();
     }
     *publisher = (struct publisher){.publishing = {.done = on_published}, .operation = operation};
-    operation->publishing = true;
+    operation_wake_any(operation);
+    operation_wait(operation, WAIT_SUBSCRIBERS);
     return &publisher->publishing;
 }
 
@@ -93,7 +93,6 @@ static void publish_for(struct operation *operation)
 
 static void give_up(struct operation *operation)
 {
-    operation->publishing = false;
     operation_fail(operation,
                    counts_receivers(operation)
                        ? "CLUSTERDOWN this node has lost contact with the others: the message was "
@@ -105,9 +104,9 @@ static void give_up(struct operation *operation)
 void publish_waiting(struct worker *worker, uint64_t now_ms)
 {
     const bool possible = publish_is_possible(worker);
-    while (worker->publishers != NULL && (possible || now_ms >= worker->publishers->deadline_ms)) {
-        struct operation *operation = worker->publishers;
-        LIST_REMOVE(worker->publishers, operation, wait_next, wait_previous);
+    while (worker->waits.publishers != NULL &&
+           (possible || now_ms >= worker->waits.publishers->deadline_ms)) {
+        struct operation *operation = worker->waits.publishers;
         possible ? publish_for(operation) : give_up(operation);
     }
 }
@@ -169,7 +168,6 @@ static void publish(struct call *call, enum listen_kind kind)
         return;
     }
     operation->command = call->command;
-    operation->done = true;
     if (!at_once) {
         message_write(&worker->messages, &message);
         messages_move(&worker->messages, 0, &operation->answer.messages);

@@ -21,7 +21,8 @@ bool publish_is_possible(const struct worker *worker);
 /* Sends a message to all who listen, if that is so. `publishing`: see outbox_send. */
 void publish_message(struct worker *worker, const struct message *message,
                      struct publishing *publishing);
-/* Publishes for worker->publishers, if it is possible; refuses those who have waited too long. */
+/* Publishes for worker->waits.publishers, if it is possible; refuses those who have waited too
+ * long. */
 void publish_waiting(struct worker *worker, uint64_t now_ms);
 
 #endif

@@ -9,6 +9,7 @@
 #include "node/pubsub/listening.h"
 #include "node/pubsub/outbox.h"
 #include "node/pubsub/publish.h"
+#include "node/requests/client_socket.h"
 #include "node/requests/connection.h"
 
 #include <assert.h>
@@ -99,14 +100,14 @@ static void follow_term(struct worker *worker)
 
 static bool has_unpublished(const struct worker *worker)
 {
-    return worker->publishers != NULL || events_wait(worker);
+    return worker->waits.publishers != NULL || events_wait(worker);
 }
 
 bool pubsub_has_work(const struct worker *worker)
 {
     const struct pubsub_worker *own = pubsub_worker_of(worker);
     return !mailbox_is_empty(&own->mail) || buf_size(&worker->new_events.messages) > 0 ||
-           (worker->publishers != NULL && publish_is_possible(worker)) ||
+           (worker->waits.publishers != NULL && publish_is_possible(worker)) ||
            (worker->index == 0 &&
             atomic_load_explicit(&worker->node->pubsub->is_due, memory_order_relaxed));
 }

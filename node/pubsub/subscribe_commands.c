@@ -9,6 +9,7 @@
 #include "node/pubsub/subscriptions.h"
 #include "node/requests/connection.h"
 #include "node/requests/late_reply.h"
+#include "node/requests/operation.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>

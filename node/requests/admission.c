@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/bus/links.h"
 #include "node/requests/bus_server.h"
+#include "node/requests/client_socket.h"
 #include "node/requests/connection.h"
 #include "node/security/credentials.h"
 #include "node/security/handshaker.h"

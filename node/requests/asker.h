@@ -6,6 +6,7 @@
 #define TORC_NODE_REQUESTS_ASKER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 struct operation;
 struct session;
@@ -13,8 +14,8 @@ struct session;
 struct asker {
     /* The reply is complete and may leave. Takes the operation over. */
     void (*deliver)(struct operation *operation);
-    /* The session under which the operation is executed. NULL: none, so nobody is told of changes
-     * to what it reads. */
+    /* The session under which the operation is executed; NULL: none, so nobody is told of changes
+     * to what it reads. Without this function it is that of its connection, if it has one. */
     struct session *(*session)(const struct operation *operation);
     /* Its requests change something without being named writes: if one may have arrived, it is not
      * sent again. */
@@ -27,11 +28,9 @@ struct asker {
     void (*drop)(struct operation *operation);         /* it was sent again: do not reply */
 };
 
-/* For `session`: that of the client, and none. */
-struct session *asker_session(const struct operation *operation);
-struct session *asker_no_session(const struct operation *operation);
-
-extern const struct asker client_asker;
-extern const struct asker peer_asker;
+static inline bool asker_is_peer(const struct asker *asker)
+{
+    return asker->refuse != NULL;
+}
 
 #endif

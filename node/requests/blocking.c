@@ -1,18 +1,14 @@
 #include "node/requests/blocking.h"
 
 #include "base/error.h"
-#include "node/bus/links.h"
 #include "node/commands/stream_read_options.h"
 #include "node/commands/timeout.h"
 #include "node/core/listener.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
-#include "node/requests/connection.h"
 #include "node/requests/execute.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_name.h"
-#include "node/requests/redirect.h"
 #include "node/store/databases.h"
 #include "node/store/list.h"
 #include "node/store/zset.h"
@@ -21,11 +17,9 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#define TRY_AGAIN_SECONDS 0.01
 #define KEPT_MS 100  /* enough for a transaction to take hold of the slot */
 #define KEPT_TURNS 3 /* so a value lies there for 0.3 s at most while somebody waits for it */
 
-static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events);
 static int begin(struct value_waiter *waiter, struct slot *slot, const struct execution *execution,
                  const struct call_wait *wait);
 
@@ -41,8 +35,6 @@ static int attach(struct operation *operation, uint64_t since_ms, uint64_t until
     blocked->execution.begin = begin;
     blocked->until_ms = until_ms;
     blocked->waiter.since_ms = since_ms;
-    ev_timer_init(&blocked->timer, on_timer, 0, 0);
-    blocked->timer.data = blocked;
     operation->blocked = blocked;
     /* It may be held for as long as it may wait: a slot that no node serves has no values. */
     operation->deadline_ms =
@@ -75,93 +67,6 @@ int blocking_of_part(struct operation *operation, uint64_t since_ms, uint64_t un
     return attach(operation, since_ms, until_ms);
 }
 
-static void forget_call(struct blocked *blocked)
-{
-    free(blocked->argv);
-    blocked->argv = NULL;
-    answer_deinit(&blocked->answer);
-}
-
-void blocking_destroy(struct blocked *blocked)
-{
-    if (blocked != NULL) {
-        assert(!blocked->waiting);
-        forget_call(blocked);
-        free(blocked);
-    }
-}
-
-/* ---- ends ---- */
-
-/* Ends the wait without a value. */
-static void end_empty(struct operation *operation)
-{
-    struct command_stats *stats = &operation->worker->command_stats;
-    const struct blocked *blocked = operation->blocked;
-    struct reply_writer writer = {.out = &operation->answer.bytes, .protocol = operation->protocol};
-    if (operation->asker->nothing_came != NULL) {
-        operation->asker->nothing_came(operation);
-        return;
-    }
-    command_stats_called(stats, operation->command);
-    if (blocked->reason == UNBLOCK_ERROR) {
-        reply_error(&writer, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-        worker_count_errors(operation->worker, BYTES_LITERAL("UNBLOCKED "), 1);
-        command_stats_failed(stats, operation->command);
-    } else {
-        reply_null_array(&writer);
-    }
-    operation_finish(operation);
-}
-
-static bool is_served_here(const struct operation *operation)
-{
-    struct slot *slot = &operation->worker->node->slots[operation->slot];
-    if (!slot_try_lock(slot)) {
-        return true; /* a long command goes on here */
-    }
-    bool served = slot_serves(slot);
-    slot_unlock(slot);
-    return served;
-}
-
-bool blocking_ends(struct operation *operation)
-{
-    const struct blocked *blocked = operation->blocked;
-    struct reply_writer writer = {.out = &operation->answer.bytes, .protocol = operation->protocol};
-    if (blocked->gone) {
-        operation_finish(operation); /* nobody gets the reply */
-        return true;
-    }
-    if (blocked->reason != UNBLOCK_NONE) {
-        end_empty(operation);
-        return true;
-    }
-    if (operation->connection != NULL && operation->connection->session.access == ACCESS_DIRECT &&
-        !operation->uncertain && !is_served_here(operation) &&
-        redirect_moved(operation->worker, operation->slot, operation->connection->session.tls,
-                       &writer)) {
-        operation_finish(operation);
-        return true;
-    }
-    return false;
-}
-
-void blocking_done(struct operation *operation)
-{
-    struct blocked *blocked = operation->blocked;
-    if (blocked->done) {
-        return;
-    }
-    blocked->done = true;
-    /* From here on it waits for acknowledgements, like any other operation. */
-    operation->deadline_ms =
-        clock_monotonic_ms() + operation->worker->node->config.proxy_timeout_ms;
-    if (operation->connection != NULL) {
-        connection_unblock(operation->connection);
-    }
-}
-
 /* Counts a waiter who is also told when the value goes, in each of its queues. */
 static void count_if_gone(const struct blocked *blocked, int one)
 {
@@ -182,154 +87,35 @@ static void leave_queues(struct slot *slot, struct blocked *blocked)
                               memory_order_relaxed);
 }
 
-/* True if it was still in its queues. Otherwise another worker has served it or taken it out, and
- * will post it; or a long command holds the slot, and on_timer tries again. */
-static bool take_back(struct blocked *blocked)
+enum taken_back blocking_take_back(struct blocked *blocked)
 {
-    struct operation *operation = blocked->operation;
+    const struct operation *operation = blocked->operation;
     struct slot *slot = &operation->worker->node->slots[operation->slot];
     if (!slot_try_lock(slot)) {
-        ev_timer_stop(operation->worker->loop, &blocked->timer);
-        ev_timer_set(&blocked->timer, TRY_AGAIN_SECONDS, 0);
-        ev_timer_start(operation->worker->loop, &blocked->timer);
-        return false;
+        return TAKE_BACK_LATER;
     }
-    bool queued = blocked->waiter.queued;
+    const bool queued = blocked->waiter.queued;
     if (queued) {
         leave_queues(slot, blocked);
     }
     slot_unlock(slot);
-    if (queued) {
-        blocked->waiting = false;
-        ev_timer_stop(operation->worker->loop, &blocked->timer);
-        forget_call(blocked);
-    }
-    return queued;
-}
-
-static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
-{
-    (void)loop;
-    (void)events;
-    struct blocked *blocked = watcher->data;
-    if (!take_back(blocked)) {
-        return;
-    }
-    if (blocked->gone) {
-        operation_destroy(blocked->operation);
-    } else {
-        end_empty(blocked->operation);
-    }
-}
-
-/* Asks the node where it waits to return it. */
-static void recall(struct operation *operation)
-{
-    if (operation->blocked->recall != NULL) {
-        operation->blocked->recall(operation);
-        return;
-    }
-    link_cancel(links_get(operation->worker->links, operation->target_sent),
-                &operation->link_request);
-}
-
-void blocking_abandon(struct operation *operation)
-{
-    struct blocked *blocked = operation->blocked;
-    blocked->gone = true;
-    if (blocked->done) {
-        return;
-    }
-    if (blocked->waiting) {
-        if (take_back(blocked)) {
-            operation_destroy(operation);
-        }
-    } else if (blocked->sent) {
-        recall(operation);
-    }
+    return queued ? TAKEN_BACK : TAKEN_BY_OTHERS;
 }
 
 void blocking_hand_over(struct operation *operation, void *context,
                         void (*end_wait)(struct operation *operation))
 {
     operation->context = context;
-    operation->blocked->sent = true;
     operation->blocked->recall = end_wait;
+    operation_wake_any(operation);
+    operation_wait(operation, WAIT_CHILDREN);
 }
 
 void blocking_hand_back(struct operation *operation)
 {
     operation->context = NULL;
-    operation->blocked->sent = false;
     operation->blocked->recall = NULL;
-}
-
-void blocking_end_early(struct operation *operation, enum unblock_reason reason)
-{
-    struct blocked *blocked = operation->blocked;
-    if (blocked->done || blocked->reason != UNBLOCK_NONE) {
-        return;
-    }
-    blocked->reason = reason;
-    if (blocked->waiting) {
-        if (take_back(blocked)) {
-            end_empty(operation);
-        }
-    } else if (blocked->sent) {
-        recall(operation);
-    }
-}
-
-/* ---- waiting here ---- */
-
-void blocking_begin_wait(struct operation *operation)
-{
-    struct blocked *blocked = operation->blocked;
-    struct ev_loop *loop = operation->worker->loop;
-    ack_set_deinit(&operation->answer.acks); /* it has not read anything after all */
-    if (blocked->until_ms == 0) {
-        return;
-    }
-    uint64_t now_ms = clock_monotonic_ms();
-    uint64_t left_ms = blocked->until_ms > now_ms ? blocked->until_ms - now_ms : 0;
-    ev_now_update(loop); /* the batch may have taken a while */
-    ev_timer_set(&blocked->timer, (double)left_ms / 1000, 0);
-    ev_timer_start(loop, &blocked->timer);
-}
-
-static void go_on(struct blocked *blocked)
-{
-    struct operation *operation = blocked->operation;
-    blocked->waiting = false;
-    ev_timer_stop(operation->worker->loop, &blocked->timer);
-    if (blocked->superseded) {
-        operation->asker->drop(operation); /* its request id is no longer in use */
-        return;
-    }
-    if (!blocked->served) {
-        forget_call(blocked);
-        operation_start(operation);
-        return;
-    }
-    answer_deinit(&operation->answer);
-    answer_move(&operation->answer, &blocked->answer);
-    operation->answer.count = 1;
-    operation_finish_untracked(operation);
-}
-
-static struct blocked *blocked_of(struct mail *mail)
-{
-    return (struct blocked *)(void *)((char *)mail - offsetof(struct blocked, mail));
-}
-
-void blocking_collect(struct worker *worker)
-{
-    struct mail *mail = mailbox_take(&worker->posted);
-    while (mail != NULL) {
-        struct blocked *blocked = blocked_of(mail);
-        mail = mail->next;
-        go_on(blocked);
-    }
+    operation_wake(operation, WAIT_CHILDREN);
 }
 
 /* ---- waiting at another node ---- */
@@ -349,19 +135,6 @@ struct wait_terms blocking_terms(const struct operation *operation, uint64_t now
     }
     *due_ms = now_ms + terms.limit_ms + operation->worker->node->config.proxy_timeout_ms;
     return terms;
-}
-
-void blocking_nothing_came(struct operation *operation)
-{
-    const struct blocked *blocked = operation->blocked;
-    bool over = blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms();
-    operation->uncertain = false; /* the slot's leader says that it was not executed */
-    operation_forget_name(operation);
-    if (over && !blocked->gone) {
-        end_empty(operation);
-    } else {
-        operation_start(operation);
-    }
 }
 
 /* ---- under the slot's lock ---- */
@@ -395,7 +168,7 @@ static void put_out_namesake(struct slot *slot, const struct blocked *blocked,
         waiters_first(slot->waiters, blocked->operation->database, keys[0], key_hash(keys[0]));
     while (place != NULL) {
         struct blocked *other = (struct blocked *)place->waiter;
-        if (other->operation->asker == &peer_asker &&
+        if (asker_is_peer(other->operation->asker) &&
             same_name(&other->operation->write_name, name)) {
             leave_queues(slot, other);
             other->served = false;
@@ -415,7 +188,7 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
     struct blocked *blocked =
         (struct blocked *)(void *)((char *)waiter - offsetof(struct blocked, execution));
     const struct bytes *keys = execution->argv + wait->first;
-    if (blocked->operation->asker == &peer_asker && blocked->again) {
+    if (asker_is_peer(blocked->operation->asker) && blocked->again) {
         put_out_namesake(slot, blocked, keys);
     }
     struct bytes *argv = malloc(execution->argc * sizeof(*argv));
@@ -447,19 +220,12 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
 /* Executes a waiting command. True if it has its reply now. */
 static bool serve(struct worker *worker, struct slot *slot, struct blocked *blocked)
 {
-    const struct operation *operation = blocked->operation;
-    const struct execution execution = {
-        .command = blocked->command,
-        .argv = blocked->argv,
-        .argc = blocked->argc,
-        .slot = operation->slot,
-        .database = operation->database,
-        .hash = key_hash(blocked->argv[blocked->command->first_key]),
-        .session = &worker->peer_session,
-        .protocol = operation->protocol,
-        .write_name = operation->write_name.id != 0 ? &operation->write_name : NULL,
-        .answer = &blocked->answer,
-        .writer = operation->writer};
+    struct execution execution = operation_execution(blocked->operation, &worker->peer_session);
+    execution.command = blocked->command;
+    execution.argv = blocked->argv;
+    execution.argc = blocked->argc;
+    execution.hash = key_hash(blocked->argv[blocked->command->first_key]);
+    execution.answer = &blocked->answer;
     if (!execute_waiting(worker, slot, &execution)) {
         return false;
     }

@@ -15,6 +15,8 @@
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/replicas/stream_receiver.h"
+#include "node/requests/admit.h"
+#include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/blocking.h"
 #include "node/requests/bus_greeting.h"
@@ -224,11 +226,11 @@ static void nothing_came(struct operation *operation)
     destroy(operation);
 }
 
-const struct asker peer_asker = {.deliver = deliver,
-                                 .session = session_of,
-                                 .refuse = refuse_operation,
-                                 .nothing_came = nothing_came,
-                                 .drop = destroy};
+static const struct asker peer_asker = {.deliver = deliver,
+                                        .session = session_of,
+                                        .refuse = refuse_operation,
+                                        .nothing_came = nothing_came,
+                                        .drop = destroy};
 
 /* True if so many large replies are leaving that no more may be made. */
 static bool leaves_too_much(const struct bus_connection *bus)
@@ -431,20 +433,20 @@ static void answer_request(struct bus_connection *bus, const struct frame *frame
 }
 
 /* False: it has to wait, or another thread is to execute it. */
-static bool execute_at_once(struct worker *worker, const struct frame *frame,
-                            struct execution *execution)
+static bool try_at_once(struct worker *worker, const struct frame *frame,
+                        struct execution *execution)
 {
     const struct command *command = execution->command;
     if (TORC_UNLIKELY(execution->tracked) && command_hides_reads(command)) {
         return false; /* an operation collects the keys that it reads */
     }
     if (command->first_key > 0) {
+        if (request_is_large(frame->payload.size)) {
+            return false;
+        }
         execution->hash = key_hash(execution->argv[command->first_key]);
-        return !operations_must_hold(worker, command, frame->slot) &&
-               !worker_is_behind(worker, frame->slot) && !request_is_large(frame->payload.size) &&
-               execute_in_slot(worker, execution) == EXECUTED;
     }
-    return (command->flags & COMMAND_LONG) == 0 && execute_local(worker, execution) == EXECUTED;
+    return execute_at_once(worker, execution, false) == EXECUTED;
 }
 
 static void count_request(struct worker *worker, const struct command *command)
@@ -512,12 +514,12 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
         refuse_slot(bus, frame->slot, frame->id);
         return true;
     }
-    if (!keyed && command_is_node_wide(command) && atomic_load(&worker->node->unserved_slots) > 0) {
+    if (!keyed && lacks_slots(worker, command)) {
         bus_respond(bus, frame->id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
         return true; /* this node's part would lack the slots that it is taking over: the peer asks
                         again */
     }
-    const bool executed = execute_at_once(worker, frame, &execution);
+    const bool executed = try_at_once(worker, frame, &execution);
     answer_request(bus, frame, &execution, executed);
     return true;
 }

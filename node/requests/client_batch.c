@@ -11,10 +11,13 @@
 #include "node/requests/late_copy.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
+#include "node/requests/order.h"
 #include "node/requests/pause.h"
 #include "node/requests/replies.h"
 #include "node/requests/unread.h"
 #include "node/resp/request_text.h"
+
+#include <assert.h>
 
 /* ---- who has to wait ---- */
 
@@ -38,7 +41,7 @@ static bool is_paused(const struct connection *connection)
 
 bool client_batch_accepts(const struct connection *connection)
 {
-    return connection->awaited == NULL && connection->pending_count < CONNECTION_PENDING_MAX &&
+    return !order_stalls(connection) && connection->pending_count < CONNECTION_PENDING_MAX &&
            !awaits_much(connection) && has_read(connection) && !connection->session.halted;
 }
 
@@ -48,13 +51,12 @@ static bool may_begin(const struct connection *connection)
     return client_batch_accepts(connection) && !is_paused(connection);
 }
 
-/* True if the rest of a batch has to wait: for the end of an operation, because the client has left
+/* True if the rest of a batch has to wait: because the client has left
  * too much unread, or because others must have their turn. A batch of small replies that are
  * awaited cannot come to too much. */
 static inline bool must_stop(const struct connection *connection)
 {
-    return connection->awaited != NULL || connection->worker->made >= CONNECTION_TURN_BYTES ||
-           !has_read(connection) ||
+    return connection->worker->made >= CONNECTION_TURN_BYTES || !has_read(connection) ||
            (connection->reply_size >= CONNECTION_PENDING_BYTES / CONNECTION_BATCH_MAX &&
             awaits_much(connection));
 }
@@ -76,6 +78,10 @@ static size_t parse_requests(struct client_input *input, struct prepared *batch,
 {
     struct connection *connection = input->connection;
     connection->stalled = false;
+    /* A large request is a fence: it cannot be put back, and takes its memory last. */
+    connection->order.stalled =
+        TORC_UNLIKELY(connection->order.stalled || request_is_large(input->size)) &&
+        connection->first != NULL;
     if (input->made >= CONNECTION_TURN_BYTES || !may_begin(connection)) {
         stall(connection);
         input->ended = true;
@@ -135,14 +141,16 @@ static size_t execute_requests(struct connection *connection, struct prepared *b
     struct worker *worker = connection->worker;
     size_t done = 0;
     while (done < count && !connection->session.halted) {
-        const struct prepared *prepared = &batch[done++];
-        if (prepared->request.count > 0) {
-            dispatch(connection, prepared);
-        } else {
+        const struct prepared *prepared = &batch[done];
+        if (prepared->request.count == 0) {
             worker->chunk.count++;
             worker_count_errors(worker, BYTES_LITERAL("ERR "), 1);
             connection_protocol_error(connection, prepared->request.error);
+        } else if (TORC_UNLIKELY(!dispatch(connection, prepared))) {
+            connection->order.stalled = true;
+            break;
         }
+        done++;
         if (TORC_UNLIKELY(buf_size(&worker->chunk.bytes) >= REPLIES_SENT_MIN)) {
             worker->made += buf_size(&worker->chunk.bytes);
             replies_seal(connection); /* so that the chunk does not grow with the batch */
@@ -187,13 +195,13 @@ static bool execute_large(struct connection *connection, char *data, size_t end,
     connection->large_request = (struct bytes){data + end - size, size};
     worker->may_execute = false; /* a helper does it: see long_command.h */
     worker->has_large_request = true;
-    (void)execute_requests(connection, prepared, 1);
+    order_note_progress(connection);
+    const size_t done = execute_requests(connection, prepared, 1);
+    assert(done == 1 || connection->session.halted); /* nothing is before it */
     worker->has_large_request = false;
     late_copy_finish(connection, NULL);
     worker->may_execute = worker->has_lease;
-    /* Large requests leave in parts: what follows would overtake it. */
-    connection->awaited =
-        connection->last != NULL && !connection->last->done ? connection->last : NULL;
+    order_fence(connection, FRAME_NO_SLOT); /* it leaves in parts: others would overtake it */
     bool taken = connection->large_request.size == 0;
     connection->large_request = (struct bytes){NULL, 0};
     return taken;

@@ -1,6 +1,6 @@
 /*
- * One client's connection: receives requests for client_batch.h, sends the replies in order, and
- * stops reading while too much is outstanding or unread. One thread: its worker.
+ * One client's connection. client_socket.h moves its bytes, client_batch.h executes its requests,
+ * and replies.h keeps their replies in order. One thread: its worker.
  *
  *      socket ─► in ─► batch of requests ─► executed ─► chunk ─┬─► out ─► socket
  *                                   └─► operations, in order ──┘
@@ -12,7 +12,6 @@
 #include "node/core/session.h"
 #include "node/core/worker.h"
 #include "node/requests/large_request.h"
-#include "node/requests/operation.h"
 #include "node/resp/request.h"
 
 #include <stdbool.h>
@@ -21,7 +20,20 @@
 
 #define CONNECTION_KEPT_BYTES 8192 /* of buffer that an idle connection keeps between bursts */
 
-struct tunnel;
+struct operation;
+
+/* What is unfinished on a connection. The slots are sets: see order.h. */
+struct order {
+    uint16_t unfinished;     /* slots of all requests since the queue was empty */
+    uint16_t data;           /* of writes with RANK_DATA; may name some that are done */
+    uint16_t chunk_data;     /* of those among them whose replies are in the worker's chunk */
+    bool fenced;             /* the last request is a fence */
+    bool stalled;            /* the next request waits in the input until the queue is empty */
+    bool listed;             /* in waits.deferring */
+    uint32_t deferred_count; /* of the operations in the queue */
+    uint8_t *deferred_slots; /* a bit for the slot of each; may be NULL without any */
+    struct connection *next, *previous;
+};
 
 struct connection {
     struct worker *worker;
@@ -33,10 +45,11 @@ struct connection {
     struct operation *first, *last; /* replies that are awaited, in order */
     struct operation *unfinished;   /* the first of them that is not complete; NULL = none */
     struct operation *blocked;      /* the last of them, if it is a blocking command that waits */
-    struct operation *awaited;      /* nothing is begun before its end; NULL = none */
+    struct order order;
     size_t pending_count;
     size_t reply_size; /* recent average; estimates the size of the pending replies */
     bool half_closed;  /* the client sends no more, but still gets its replies */
+    bool gone;         /* it gets no replies either, but what it has sent is executed */
     bool refused;      /* after a protocol error: see refused_client.h */
     bool stalled;      /* `in` may hold requests that were left because too much was outstanding */
     bool paused;       /* the same, because of CLIENT PAUSE */
@@ -54,18 +67,12 @@ struct connection {
     struct session session;
 };
 
-/* Takes over the socket and its tunnel (NULL = none), and closes them on failure. */
-void connection_open(struct worker *worker, int fd, enum session_access access,
-                     struct tunnel *tunnel);
-/* Frees the connection. Operations in progress finish without it. */
-void connection_close(struct connection *connection);
-/* Queues and starts a blocking command. Nothing that comes after it is executed until it has its
- * reply. */
-void connection_block(struct connection *connection, struct operation *operation);
 /* The blocking command has its reply: resume the client. */
 void connection_unblock(struct connection *connection);
-/* Ends the wait if CLIENT UNBLOCK has asked for that. False if it has not. */
-bool connection_end_waiting(struct connection *connection);
+/* Every refusal of a client's request ends here: it is counted, and aborts the client's
+ * transaction. The caller replies with `error`. `command` is NULL if it is not known. */
+void connection_refused(struct connection *connection, const struct command *command,
+                        struct bytes error);
 /* Replies with an error to input that is not a valid request. Nothing after it is executed, and the
  * connection closes. The caller counts the error. */
 void connection_protocol_error(struct connection *connection, const char *error);

@@ -8,10 +8,12 @@
 #include "node/core/filter.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
-#include "node/requests/asker.h"
+#include "node/requests/admit.h"
+#include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
+#include "node/requests/forward.h"
 #include "node/requests/gather.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/late_copy.h"
@@ -20,8 +22,7 @@
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_name.h"
-#include "node/requests/pause.h"
+#include "node/requests/order.h"
 #include "node/requests/redirect.h"
 #include "node/requests/replies.h"
 #include "node/resp/request_text.h"
@@ -78,6 +79,8 @@ static struct operation *make_empty_operation(struct connection *connection,
         operation->protocol = execution->protocol;
         operation->silent = connection->session.reply_mode != REPLY_ON;
         operation->tracked = execution->tracked;
+        operation->rank = execution->rank;
+        operation->deferred = execution->deferred;
         operation->writer = session_writer(&connection->session);
         if (execution->write_name != NULL) {
             operation_set_name(operation, execution->write_name, execution->write_name_age_ms);
@@ -105,23 +108,12 @@ static struct operation *make_operation(struct connection *connection,
     return operation;
 }
 
-void dispatch_refused(struct connection *connection, const struct command *command,
-                      struct bytes error)
-{
-    struct worker *worker = connection->worker;
-    filters_refused(worker->node, &connection->session, command);
-    worker_count_errors(worker, error, 1);
-    if (command != NULL && command->handler != NULL) {
-        command_stats_refused(&worker->command_stats, command);
-    }
-}
-
-/* The same for an error that begins at `before` in the worker's chunk. */
+/* Counts a refusal whose error begins at `before` in the worker's chunk. */
 static void refused_at(struct connection *connection, const struct command *command, size_t before)
 {
     const struct buf *out = &connection->worker->chunk.bytes;
-    dispatch_refused(connection, command,
-                     (struct bytes){buf_head(out) + before, buf_size(out) - before});
+    connection_refused(connection, command,
+                       (struct bytes){buf_head(out) + before, buf_size(out) - before});
 }
 
 static void refuse_with(struct connection *connection, const struct execution *execution,
@@ -130,7 +122,7 @@ static void refuse_with(struct connection *connection, const struct execution *e
     struct reply_writer writer = {.out = &connection->worker->chunk.bytes,
                                   .protocol = execution->protocol};
     reply_error(&writer, "%s", error);
-    dispatch_refused(connection, execution->command, bytes_of(error));
+    connection_refused(connection, execution->command, bytes_of(error));
 }
 
 static void refuse_without_memory(struct connection *connection, const struct execution *execution)
@@ -151,6 +143,7 @@ static void carry_out_in_parts(struct connection *connection, const struct execu
         request_append(&operation->request, execution->argc, execution->argv);
     }
     replies_push(connection, operation);
+    operation_wait(operation, WAIT_CHILDREN);
     route_is_split(execution->command->route) ? gather_keys(operation, execution)
                                               : gather_nodes(operation, execution);
 }
@@ -179,7 +172,8 @@ static void begin_operation(struct connection *connection, const struct executio
     }
     replies_push(connection, operation);
     if (TORC_UNLIKELY(request_is_large(buf_size(&operation->request)))) {
-        connection->awaited = operation; /* it leaves in parts: what follows would overtake it */
+        order_fence(connection,
+                    FRAME_NO_SLOT); /* it leaves in parts: what follows would overtake it */
     }
     operation_start(operation);
 }
@@ -197,7 +191,15 @@ static void begin_blocking(struct connection *connection, const struct execution
         return;
     }
     operation->crosses = crosses;
-    connection_block(connection, operation);
+    connection->blocked = operation;
+    connection->session.halted = true;
+    replies_push(connection, operation);
+    operation_start(operation);
+    if (connection->blocked != NULL) {
+        atomic_store(&connection->session.blocking, SESSION_BLOCKED);
+        atomic_fetch_add_explicit(&connection->worker->node->blocked_clients, 1,
+                                  memory_order_relaxed);
+    }
 }
 
 /* As in Redis, these two names reveal an HTTP request whose first line did not look like one. */
@@ -210,13 +212,6 @@ static void refuse_unknown(struct connection *connection, const struct prepared 
     } else {
         reply_unknown_command(writer, prepared->argv, prepared->request.count);
     }
-}
-
-bool prepared_is_lawful(const struct prepared *prepared)
-{
-    const struct command *command = prepared->command;
-    return command != NULL && command->handler != NULL &&
-           command_arity_ok(command, prepared->request.count);
 }
 
 /* Replies with an error if the request cannot be executed at all. False if it can. */
@@ -243,15 +238,6 @@ static bool refuse(struct connection *connection, const struct prepared *prepare
         return false;
     }
     return true;
-}
-
-/* True if requests for this slot are in flight to another node, and may have to be executed first.
- * On the direct port only the connection's own requests count, because replicas answer reads there
- * all the time. */
-static bool must_wait_behind(const struct connection *connection, uint16_t slot)
-{
-    return worker_is_behind(connection->worker, slot) &&
-           (connection->session.access == ACCESS_ANY || connection->last != NULL);
 }
 
 /* True if the request goes to another node without a look at the slot. */
@@ -322,15 +308,6 @@ static bool echoes_much(const struct connection *connection, const struct execut
            connection->worker->has_lease;
 }
 
-/* If an operation was begun behind `last`, the client's next requests wait for it. */
-static void await_begun(struct connection *connection, const struct operation *last)
-{
-    struct operation *begun = connection->last != last ? connection->last : NULL;
-    if (begun != NULL && !begun->done) {
-        connection->awaited = begun;
-    }
-}
-
 /* Leaves a request with very many arguments to a helper. Takes `instead` over; it may be NULL. */
 static void carry_out_late(struct connection *connection, const struct execution *execution,
                            struct instead *instead)
@@ -370,10 +347,8 @@ static void carry_out_here(struct connection *connection, struct execution *exec
             ? CALL_TAKES_LONG
             : execute_for_client(connection->worker, execution, &sequel);
     if (outcome == CALL_TAKES_LONG) {
-        const struct operation *last = connection->last;
         execution->slot = FRAME_NO_SLOT;
         begin_operation(connection, execution, EXECUTE_BY_HELPER);
-        await_begun(connection, last);
     } else if (outcome == CALL_REPLIES_LATER) {
         late_reply_push(connection, sequel.operation);
     } else if (outcome == CALL_REWRITTEN) {
@@ -417,9 +392,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     if (is_node_wide(route)) {
-        const struct operation *last = connection->last;
         carry_out_in_parts(connection, execution);
-        await_begun(connection, last); /* any node may leave its part to a helper */
         return;
     }
     bool single_key = execution->command->last_key == execution->command->first_key;
@@ -438,23 +411,22 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     enum executed executed = EXECUTE_ELSEWHERE;
-    if (execution->asker == NULL && !is_forwarded(connection, execution->slot) &&
-        (!operations_must_hold(worker, execution->command, execution->slot) ||
-         (connection->first == NULL && pause_spares(worker->node, execution->command))) &&
-        !must_wait_behind(connection, execution->slot)) {
-        executed = execute_in_slot(worker, execution);
+    if (execution->asker == NULL && !execution->deferred &&
+        !is_forwarded(connection, execution->slot)) {
+        executed = execute_at_once(worker, execution, connection->first == NULL);
     }
     if (executed != EXECUTED) {
         begin_operation(connection, execution, executed);
+    } else if (worker->chunk.acks.count != 0 && execution->rank != RANK_READ) {
+        order_note_executed(&connection->order, (struct place){execution->rank, execution->slot});
     }
 }
 
-/* Carries out a command on which the client's next one rests, which then waits. */
+/* Carries out a command that has turned out to be a fence. */
 static void carry_out_first(struct connection *connection, struct execution *execution)
 {
-    const struct operation *last = connection->last;
     carry_out(connection, execution);
-    await_begun(connection, last);
+    order_fence(connection, FRAME_NO_SLOT);
 }
 
 /* Carries out a command whose keys are in several slots. The node that leads the slot of the first
@@ -488,7 +460,6 @@ static void carry_out_together(struct connection *connection, const struct execu
 static void carry_out_instead(struct connection *connection, const struct execution *execution,
                               struct instead *instead)
 {
-    struct worker *worker = connection->worker;
     struct execution next = *execution;
     next.command = instead->command;
     next.argv = instead->argv;
@@ -503,11 +474,9 @@ static void carry_out_instead(struct connection *connection, const struct execut
         next.slot = slot_of_key(next.argv[next.command->first_key]);
         next.hash = key_hash(next.argv[next.command->first_key]);
     }
-    const bool waits_for_it =
-        instead->has_scripts && may_cross(connection) && node_waits_for_scripts(worker->node);
     if (instead->any_slot) {
         carry_out_together(connection, &next);
-    } else if (next.asker != NULL || waits_for_it) {
+    } else if (next.asker != NULL) {
         carry_out_first(connection, &next);
     } else {
         carry_out(connection, &next);
@@ -515,69 +484,94 @@ static void carry_out_instead(struct connection *connection, const struct execut
     late_copy_finish(connection, instead);
 }
 
-void dispatch(struct connection *connection, const struct prepared *prepared)
+/* `plain`: the session has no modes. */
+static inline void carry_out_lawful(struct connection *connection, const struct prepared *prepared,
+                                    struct execution *execution, bool plain)
+{
+    struct session *session = &connection->session;
+    struct write_name write_name;
+    if (TORC_UNLIKELY(!plain)) {
+        execution->database = atomic_load_explicit(&session->database, memory_order_relaxed);
+    }
+    if (TORC_UNLIKELY(prepared->named)) {
+        named_write_read(prepared, &write_name, &execution->write_name_age_ms);
+        execution->write_name = &write_name;
+    }
+    atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
+    carry_out(connection, execution);
+    execution->write_name = NULL;
+}
+
+/* A filter has answered the request in worker->filtered, or replaces it. */
+static void take_filtered(struct connection *connection, const struct execution *execution,
+                          bool is_error, struct instead *instead)
 {
     struct worker *worker = connection->worker;
+    const size_t before = buf_size(&worker->chunk.bytes);
+    buf_append(&worker->chunk.bytes, buf_head(&worker->filtered), buf_size(&worker->filtered));
+    buf_reset(&worker->filtered, ANSWER_KEPT);
+    if (instead != NULL) {
+        carry_out_instead(connection, execution, instead);
+    } else if (is_error) {
+        refused_at(connection, execution->command, before);
+    }
+}
+
+bool dispatch(struct connection *connection, const struct prepared *prepared)
+{
+    struct place place;
+    const enum turn turn = order_turn(connection, prepared, &place);
+    if (TORC_UNLIKELY(turn == TURN_STALLED)) {
+        return false;
+    }
+    struct answer *chunk = &connection->worker->chunk;
     struct session *session = &connection->session;
-    struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = session->protocol};
-    enum filtered filtered = FILTER_PASS;
-    uint64_t filter_errors = 0;
-    struct instead *instead = NULL;
+    struct reply_writer writer = {.out = &chunk->bytes, .protocol = session->protocol};
+    struct execution execution = {.command = prepared->command,
+                                  .argv = prepared->argv,
+                                  .argc = prepared->request.count,
+                                  .slot = prepared->slot,
+                                  .hash = prepared->hash,
+                                  .session = session,
+                                  .protocol = session->protocol,
+                                  .answer = chunk,
+                                  .rank = place.rank,
+                                  .deferred = turn == TURN_DEFERRED};
     const bool plain = atomic_load_explicit(&session->modes, memory_order_relaxed) == 0;
-    if (TORC_UNLIKELY(!plain)) {
+    enum filtered filtered = FILTER_PASS;
+    struct instead *instead = NULL;
+    bool is_error = false;
+    if (TORC_UNLIKELY(!plain)) { /* a filter may seal the chunk */
+        struct worker *worker = connection->worker;
         struct reply_writer answer = {.out = &worker->filtered, .protocol = session->protocol};
         filtered = filters_before(worker->node, connection, prepared, &answer, &instead);
-        filter_errors = answer.errors;
+        is_error = answer.errors > 0;
+        execution.tracked = filtered == FILTER_NOTE_READS;
     }
+    const size_t before = buf_size(&chunk->bytes);
+    const struct operation *last = connection->last;
     if (session->reply_mode == REPLY_SKIP_NEXT) {
         session->reply_mode = REPLY_SKIP_THIS;
     }
-    size_t before = buf_size(&worker->chunk.bytes);
-    struct operation *last = connection->last;
-    worker->chunk.count++;
+    chunk->count++;
     if (TORC_UNLIKELY(filtered >= FILTER_ANSWERED)) {
-        buf_append(&worker->chunk.bytes, buf_head(&worker->filtered), buf_size(&worker->filtered));
-        buf_reset(&worker->filtered, ANSWER_KEPT);
-        if (filtered == FILTER_INSTEAD) {
-            const struct execution execution = {.command = prepared->command,
-                                                .session = session,
-                                                .protocol = session->protocol,
-                                                .answer = &worker->chunk};
-            carry_out_instead(connection, &execution, instead);
-        }
-        if (filter_errors > 0) {
-            refused_at(connection, prepared->command, before);
-        }
+        take_filtered(connection, &execution, is_error, instead);
     } else if (refuse(connection, prepared, &writer)) {
         refused_at(connection, prepared->command, before);
     } else {
-        struct execution execution = {.command = prepared->command,
-                                      .argv = prepared->argv,
-                                      .argc = prepared->request.count,
-                                      .slot = prepared->slot,
-                                      .hash = prepared->hash,
-                                      .session = session,
-                                      .protocol = session->protocol,
-                                      .answer = &worker->chunk};
-        if (TORC_UNLIKELY(!plain)) {
-            execution.database = atomic_load_explicit(&session->database, memory_order_relaxed);
-            execution.tracked = filtered == FILTER_NOTE_READS;
-        }
-        struct write_name write_name;
-        if (TORC_UNLIKELY(prepared->named)) {
-            named_write_read(prepared, &write_name, &execution.write_name_age_ms);
-            execution.write_name = &write_name;
-        }
-        atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
-        carry_out(connection, &execution);
+        carry_out_lawful(connection, prepared, &execution, plain);
+    }
+    if (TORC_UNLIKELY(place.rank == RANK_FENCE)) {
+        order_fence(connection, place.slot);
     }
     if (TORC_UNLIKELY(session->reply_mode != REPLY_ON)) {
-        if (connection->last == last && buf_size(&worker->chunk.bytes) >= before) {
-            worker->chunk.bytes.end = worker->chunk.bytes.start + before;
-            worker->chunk.count--;
+        if (connection->last == last && buf_size(&chunk->bytes) >= before) {
+            chunk->bytes.end = chunk->bytes.start + before;
+            chunk->count--;
         }
         if (session->reply_mode == REPLY_SKIP_THIS) {
             session->reply_mode = REPLY_ON;
         }
     }
+    return true;
 }

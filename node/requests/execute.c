@@ -625,6 +625,7 @@ static inline enum executed executed_after(enum call_outcome outcome)
 {
     return outcome == CALL_TAKES_LONG    ? EXECUTE_BY_HELPER
            : outcome == CALL_NEEDS_SLOTS ? EXECUTE_OVER_SLOTS
+           : outcome == CALL_BLOCKS      ? EXECUTE_BLOCKS
                                          : EXECUTED;
 }
 
@@ -683,7 +684,7 @@ lock_and_run(struct worker *worker, const struct execution *execution, struct ru
             executed = executed_after(is_long || run.waiter != NULL
                                           ? run_in_any_mode(worker, slot, execution, run)
                                           : run_in_slot(worker, slot, execution, run));
-            slot->commands += executed == EXECUTED;
+            slot->commands += executed == EXECUTED || executed == EXECUTE_BLOCKS;
         }
         is_long ? slot_unlock_long(slot) : slot_unlock(slot);
     }

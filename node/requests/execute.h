@@ -20,6 +20,7 @@ struct worker;
 
 enum executed {
     EXECUTED,
+    EXECUTE_BLOCKS,     /* it waits for a value now: see execute_blocking */
     EXECUTE_ELSEWHERE,  /* this node does not serve the slot now, or has no lease */
     EXECUTE_LATER,      /* a long command holds the slot */
     EXECUTE_BY_HELPER,  /* it would take long: see long_command.h */

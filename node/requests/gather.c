@@ -5,14 +5,15 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/requests/admit.h"
+#include "node/requests/advance.h"
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
 #include "node/requests/join.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/late_copy.h"
+#include "node/requests/offload.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_finish.h"
-#include "node/requests/pause.h"
 #include "node/requests/reply_merge.h"
 #include "node/requests/scan_merge.h"
 #include "node/resp/request_text.h"
@@ -24,7 +25,7 @@
 #define TURN_BYTES (64u * 1024) /* of requests: about a millisecond of work */
 
 struct gather {
-    struct task task; /* merges large replies, or waits for the next turn; must be first */
+    struct offload work; /* merges large replies, or waits for the next turn; must be first */
     struct join join;
     struct operation *request;
     struct part_replies parts;
@@ -60,11 +61,11 @@ static void merge(struct gather *gather)
     reply_merge(&gather->parts, &writer);
 }
 
-static void merge_on_helper(struct task *task, struct worker *helper, bool stopping)
+static void merge_on_helper(struct offload *work, struct worker *helper, bool stopping)
 {
     (void)helper;
     (void)stopping;
-    struct gather *gather = (struct gather *)task;
+    struct gather *gather = (struct gather *)work;
     /* A failure stays noted in the buffer. */
     (void)!buf_reserve(&gather->request->answer.bytes, gather->reply_bytes);
     merge(gather);
@@ -73,10 +74,10 @@ static void merge_on_helper(struct task *task, struct worker *helper, bool stopp
     }
 }
 
-static void finish(struct task *task)
+static void finish(struct offload *work)
 {
-    struct operation *request = ((struct gather *)task)->request;
-    gather_destroy((struct gather *)task);
+    struct operation *request = ((struct gather *)work)->request;
+    gather_destroy((struct gather *)work);
     operation_finish(request);
 }
 
@@ -92,17 +93,18 @@ static void all_replied(void *owner)
     const enum command_route route = gather->parts.route;
     /* After an error the rest is left out: each turn might wait for a time-out. */
     if (gather->slots != NULL && gather->started < gather->parts.count && !gather->failed) {
-        gather->task = (struct task){.done = take_turn};
-        atomic_load(&worker->node->stopping) ? take_turn(&gather->task)
-                                             : helpers_yield(worker, &gather->task);
+        gather->work.task = (struct task){.done = take_turn};
+        atomic_load(&worker->node->stopping) ? take_turn(&gather->work.task)
+                                             : helpers_yield(worker, &gather->work.task);
     } else if (gather->reply_bytes >= LATE_COPY_SIZE_MIN &&
                (route == ROUTE_SPLIT_ARRAY || route == ROUTE_ALL_CONCAT) &&
                helpers_are_free(worker->node->helpers)) {
-        gather->task = (struct task){.slot = SLOT_COUNT, .run = merge_on_helper, .done = finish};
-        helpers_post(worker, &gather->task);
+        gather->work =
+            (struct offload){.operation = gather->request, .run = merge_on_helper, .done = finish};
+        offload(&gather->work, WAIT_MERGE);
     } else {
         merge(gather);
-        finish(&gather->task);
+        finish(&gather->work);
     }
 }
 
@@ -177,33 +179,16 @@ static void start_child(struct gather *gather, const struct execution *part, siz
     }
 }
 
-/* True if the part need not wait behind writes that CLIENT PAUSE holds. */
-static bool is_spared(const struct operation *request, const struct command *command)
-{
-    return request->connection->first == request && pause_spares(request->worker->node, command);
-}
-
-/* True if the part was executed at once. */
-static bool execute_here(const struct operation *request, struct execution *part)
-{
-    struct worker *worker = request->worker;
-    if (part->slot == FRAME_NO_SLOT) {
-        const bool lacks_slots =
-            command_is_node_wide(part->command) && atomic_load(&worker->node->unserved_slots) > 0;
-        return !lacks_slots && execute_local(worker, part) == EXECUTED;
-    }
-    part->hash = key_hash(part->argv[part->command->first_key]);
-    return (!operations_must_hold(worker, part->command, part->slot) ||
-            is_spared(request, part->command)) &&
-           !worker_is_behind(worker, part->slot) && execute_in_slot(worker, part) == EXECUTED;
-}
-
 /* Executes the part here, or starts a child for it. */
 static void begin_part(struct gather *gather, struct execution part, size_t index)
 {
     struct answer answer = {0};
     part.answer = &answer;
-    if (execute_here(gather->request, &part)) {
+    if (part.slot != FRAME_NO_SLOT) {
+        part.hash = key_hash(part.argv[part.command->first_key]);
+    }
+    const bool is_first = gather->request->connection->first == gather->request;
+    if (execute_at_once(gather->join.worker, &part, is_first) == EXECUTED) {
         answer_join(&gather->request->answer, &answer); /* the whole waits for what a part does */
         keep_reply(gather, index, &answer.bytes);
     } else {
@@ -277,7 +262,9 @@ void gather_in_turns(struct gather *gather)
         operation_fail(request, OPERATION_STOPPING);
         return;
     }
-    request->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(request->worker);
+    operation_wake_any(request);
+    operation_wait(request, WAIT_CHILDREN);
+    operation_renew_deadline(request);
     for (size_t bytes = 0; bytes < TURN_BYTES && gather->started < gather->parts.count;) {
         const size_t index = gather->started++;
         struct buf *text = &gather->parts.items[index];

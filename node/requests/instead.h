@@ -20,7 +20,6 @@ struct instead {
     const struct bytes *argv;
     size_t argc;
     const struct asker *asker; /* who gets the reply first; NULL = the client */
-    bool has_scripts;          /* see node_waits_for_scripts */
     bool any_slot;             /* it contains a command with COMMAND_ANY_SLOT */
     bool owns_arguments;       /* nobody else has their bytes, so copying may spend them */
     /* Not NULL if it has so many arguments that a helper has to fill them in: see late_route.h.

@@ -2,6 +2,7 @@
 
 #include "base/list.h"
 #include "node/core/worker.h"
+#include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/blocking.h"
 #include "node/requests/operation.h"
@@ -35,7 +36,7 @@ static void deliver(struct operation *child)
 /* A tracked read is noted for the client of the parent. */
 static struct session *session_of(const struct operation *child)
 {
-    return child->tracked ? asker_session(child->parent) : NULL;
+    return child->tracked ? operation_session(child->parent) : NULL;
 }
 
 static const struct asker child_asker = {.deliver = deliver, .session = session_of};

@@ -5,7 +5,6 @@
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
 #include "node/requests/connection.h"
-#include "node/requests/dispatch.h"
 #include "node/requests/replies.h"
 #include "node/resp/reply.h"
 
@@ -91,7 +90,7 @@ static void reply_refusal(struct connection *connection, const char *error)
     struct worker *worker = connection->worker;
     struct session *session = &connection->session;
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = session->protocol};
-    dispatch_refused(connection, NULL, bytes_of(error));
+    connection_refused(connection, NULL, bytes_of(error));
     if (session->reply_mode == REPLY_ON) {
         worker->chunk.count++;
         reply_error(&writer, "%s", error);

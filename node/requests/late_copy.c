@@ -6,10 +6,11 @@
 #include "node/memory/deferred_free.h"
 #include "node/memory/intake.h"
 #include "node/os/clock.h"
+#include "node/requests/advance.h"
 #include "node/requests/connection.h"
 #include "node/requests/instead.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_finish.h"
+#include "node/requests/order.h"
 #include "node/resp/request_text.h"
 
 #include <stdlib.h>
@@ -125,7 +126,7 @@ static void done(struct task *task)
         if (atomic_load(&worker->node->stopping)) {
             operation_fail(operation, OPERATION_STOPPING);
         } else {
-            operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
+            operation_renew_deadline(operation);
             intake_adopt(worker->node, &operation->intake, buf_size(&operation->request));
             operation_start(operation);
         }
@@ -148,7 +149,7 @@ void late_copy_finish(struct connection *connection, struct instead *instead)
     if (connection->large_request.size > 0) {
         connection_take_request(connection, &copy->request);
     }
-    connection->awaited = connection->last;
+    order_fence(connection, FRAME_NO_SLOT);
     copy->instead = instead;
     copy->task = (struct task){.slot = SLOT_COUNT, .run = run, .done = done};
     helpers_post(worker, &copy->task);

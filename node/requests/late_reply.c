@@ -2,10 +2,10 @@
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"
+#include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_finish.h"
 #include "node/requests/replies.h"
 
 #include <stddef.h>
@@ -34,7 +34,7 @@ struct late_reply *late_reply_begin(struct call *call)
         free(late);
         return NULL;
     }
-    operation->blocks = true;
+    operation_wait(operation, WAIT_NODE);
     late->worker = call->worker;
     late->operation = operation;
     return late;
@@ -43,15 +43,15 @@ struct late_reply *late_reply_begin(struct call *call)
 void late_reply_push(struct connection *connection, struct operation *operation)
 {
     operation->silent = connection->session.reply_mode != REPLY_ON;
-    if (operation->blocks) {
+    if (operation->wait == WAIT_NODE) {
         connection->blocked = operation;
         connection->session.halted = true;
     }
     replies_push(connection, operation);
-    if (operation->done) {
-        operation_deliver(operation); /* PUBLISH, which waits only for its message */
-    } else if (operation->late) {
-        operation_finish(operation); /* WAIT, which waits for replicas */
+    if (operation->state == STATE_NEW) {
+        operation_finish(operation); /* it waits only for replicas, or for its turn to publish */
+    } else if (operation->state == STATE_COMMITTED) {
+        client_asker.deliver(operation); /* its message has left */
     }
 }
 

@@ -4,12 +4,14 @@
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
 #include "node/os/clock.h"
+#include "node/requests/advance.h"
 #include "node/requests/connection.h"
 #include "node/requests/gather.h"
 #include "node/requests/instead.h"
 #include "node/requests/keys_by_slot.h"
+#include "node/requests/offload.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_finish.h"
+#include "node/requests/order.h"
 #include "node/requests/replies.h"
 #include "node/resp/request_text.h"
 #include "ring/slot.h"
@@ -20,8 +22,7 @@
 #define MANY_ARGUMENTS 8192 /* a worker needs a millisecond to route or rewrite so many */
 
 struct late_route {
-    struct task task;
-    struct operation *operation;
+    struct offload work;
     bool may_cross;        /* its keys may be in several slots */
     const char *error;     /* NULL: the operation can start */
     struct gather *gather; /* the parts, if the command is split by slot */
@@ -70,7 +71,7 @@ static void write_request(struct operation *operation, const struct bytes *argv,
 /* Returns an error, or NULL. */
 static const char *route(struct late_route *late, struct worker *helper)
 {
-    struct operation *operation = late->operation;
+    struct operation *operation = late->work.operation;
     const struct command *command = operation->command;
     const struct instead *instead = late->instead;
     const struct bytes *argv = instead != NULL ? instead->argv : late->arguments.items;
@@ -99,9 +100,9 @@ static const char *route(struct late_route *late, struct worker *helper)
     return operation->request.failed ? NO_MEMORY : NULL;
 }
 
-static void run(struct task *task, struct worker *helper, bool stopping)
+static void run(struct offload *work, struct worker *helper, bool stopping)
 {
-    struct late_route *late = (struct late_route *)task;
+    struct late_route *late = (struct late_route *)work;
     struct instead *instead = late->instead;
     late->error = stopping                                        ? OPERATION_STOPPING
                   : instead == NULL || instead->complete(instead) ? route(late, helper)
@@ -113,14 +114,13 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     argument_list_deinit(&late->arguments);
 }
 
-static void done(struct task *task)
+static void done(struct offload *work)
 {
-    struct operation *operation = ((struct late_route *)task)->operation;
-    const char *error = ((struct late_route *)task)->error;
-    struct gather *gather = ((struct late_route *)task)->gather;
-    struct worker *worker = task->worker;
-    free(task);
-    operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
+    struct operation *operation = work->operation;
+    const char *error = ((struct late_route *)work)->error;
+    struct gather *gather = ((struct late_route *)work)->gather;
+    struct worker *worker = operation->worker;
+    free(work);
     if (gather != NULL) {
         gather_in_turns(gather);
     } else if (atomic_load(&worker->node->stopping)) {
@@ -141,8 +141,7 @@ bool late_route_begin(struct connection *connection, struct operation *operation
     if (late == NULL) {
         return false;
     }
-    *late = (struct late_route){.task = {.slot = SLOT_COUNT, .run = run, .done = done},
-                                .operation = operation,
+    *late = (struct late_route){.work = {.operation = operation, .run = run, .done = done},
                                 .may_cross = connection->session.access == ACCESS_ANY,
                                 .instead = instead};
     if (connection->large_request.size > 0) {
@@ -153,7 +152,7 @@ bool late_route_begin(struct connection *connection, struct operation *operation
         connection->large.intake = (struct intake_share){0};
     }
     replies_push(connection, operation);
-    connection->awaited = operation;
-    helpers_post(worker, &late->task);
+    order_fence(connection, FRAME_NO_SLOT);
+    offload(&late->work, WAIT_ARGUMENTS);
     return true;
 }

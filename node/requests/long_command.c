@@ -3,8 +3,8 @@
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/asker.h"
 #include "node/requests/execute.h"
+#include "node/requests/offload.h"
 #include "node/requests/operation.h"
 
 #include <stdlib.h>
@@ -12,8 +12,8 @@
 #include <time.h>
 
 struct long_command {
-    struct task task;
-    struct operation *operation;
+    struct offload work;
+    void (*done)(struct operation *operation, enum long_result result);
     struct session session; /* what the handler may ask of it: the client may go meanwhile */
     enum executed executed;
 };
@@ -40,8 +40,8 @@ static bool outlast_scripts(struct node *node)
 
 static void execute(struct long_command *command, struct worker *helper)
 {
-    struct task *task = &command->task;
-    struct operation *operation = command->operation;
+    struct task *task = &command->work.task;
+    struct operation *operation = command->work.operation;
     size_t argc = 0;
     const struct bytes *argv = operation_parse(operation, helper, &argc);
     if (argv == NULL) {
@@ -49,20 +49,11 @@ static void execute(struct long_command *command, struct worker *helper)
         command->executed = EXECUTED;
         return;
     }
-    struct execution execution = {
-        .command = operation->command,
-        .argv = argv,
-        .argc = argc,
-        .slot = operation->slot,
-        .database = operation->database,
-        .session = &command->session,
-        .protocol = operation->protocol,
-        .write_name = operation->write_name.id != 0 ? &operation->write_name : NULL,
-        .answer = &operation->answer,
-        .intake = &operation->intake,
-        .writer = operation->writer,
-        .reads = operation_reads(operation),
-    };
+    struct execution execution = operation_execution(operation, &command->session);
+    execution.argv = argv;
+    execution.argc = argc;
+    execution.intake = &operation->intake;
+    execution.reads = operation_reads(operation);
     if (task->waits && !outlast_scripts(helper->node)) {
         task->refused = true;
         return;
@@ -80,48 +71,33 @@ static void execute(struct long_command *command, struct worker *helper)
     }
 }
 
-static void run(struct task *task, struct worker *helper, bool stopping)
+static void run(struct offload *work, struct worker *helper, bool stopping)
 {
-    struct long_command *command = (struct long_command *)task;
-    command->executed = EXECUTE_ELSEWHERE;
     if (!stopping) {
-        const struct request_origin outer =
-            activity_serve(&helper->activity, command->operation->origin);
-        execute(command, helper);
-        activity_serve(&helper->activity, outer);
+        execute((struct long_command *)work, helper);
     }
 }
 
-static void done(struct task *task)
+static void end(struct offload *work)
 {
-    struct long_command *command = (struct long_command *)task;
-    struct operation *operation = command->operation;
-    struct node *node = operation->worker->node;
-    bool executed = command->executed == EXECUTED;
-    bool refused = task->refused;
-    if (operation->slot != FRAME_NO_SLOT) {
-        node_count_task(node, &node->slots[operation->slot], -1);
-    }
+    struct long_command *command = (struct long_command *)work;
+    command->done(work->operation, work->task.refused              ? LONG_REFUSED
+                                   : command->executed == EXECUTED ? LONG_EXECUTED
+                                                                   : LONG_UNEXECUTED);
     free(command);
-    refused ? operation_refused(operation) : operation_returned(operation, executed);
-    workers_look_again(node); /* others may have waited for the slot */
 }
 
-bool long_command_begin(struct operation *operation)
+bool long_command_begin(struct operation *operation,
+                        void (*done)(struct operation *operation, enum long_result result))
 {
-    struct worker *worker = operation->worker;
-    if (operation->crosses && operation->blocked == NULL) {
-        node_note_script(worker->node, true);
-    }
-    if (operation->crosses || (operation->command->flags & COMMAND_TOGETHER) != 0) {
-        return worker->node->coordinate(operation);
-    }
+    const unsigned flags = operation->command->flags;
+    const bool has_slot = operation->slot != FRAME_NO_SLOT;
     struct long_command *command = calloc(1, sizeof(*command));
     if (command == NULL) {
         return false;
     }
-    const struct session *asker = operation->asker->session(operation);
-    if (asker != NULL) {
+    const struct session *asker = operation_session(operation);
+    if (asker != &operation->worker->peer_session) {
         command->session.access = asker->access;
         command->session.readonly = asker->readonly;
         command->session.no_touch = asker->no_touch;
@@ -129,20 +105,15 @@ bool long_command_begin(struct operation *operation)
         memcpy(command->session.address, asker->address, sizeof(asker->address));
         memcpy(command->session.name, asker->name, sizeof(asker->name));
     }
-    command->operation = operation;
-    command->task = (struct task){.slot = operation->slot,
-                                  .endless = (operation->command->flags & COMMAND_BATCH) != 0,
-                                  .refusable = true,
-                                  .run = run,
-                                  .done = done};
-    if (operation->slot == FRAME_NO_SLOT) {
-        command->task.slot = SLOT_COUNT;
-        command->task.waits = (operation->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) == 0;
-        command->task.endless = true;
-    } else {
-        struct node *node = operation->worker->node;
-        node_count_task(node, &node->slots[operation->slot], 1);
-    }
-    helpers_post(operation->worker, &command->task);
+    command->done = done;
+    command->executed = EXECUTE_ELSEWHERE;
+    command->work = (struct offload){
+        .task = {.waits = !has_slot && (flags & (COMMAND_LONG | COMMAND_ECHOES)) == 0,
+                 .endless = !has_slot || (flags & COMMAND_BATCH) != 0,
+                 .refusable = true},
+        .operation = operation,
+        .run = run,
+        .done = end};
+    offload(&command->work, WAIT_HELPER);
     return true;
 }

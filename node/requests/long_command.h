@@ -21,8 +21,15 @@ static inline bool request_is_large(size_t size)
     return size >= REQUEST_LARGE;
 }
 
-/* Has a helper execute the operation; operation_returned follows. False: there is no memory, and
- * nothing was done. */
-bool long_command_begin(struct operation *operation);
+enum long_result {
+    LONG_EXECUTED,
+    LONG_UNEXECUTED,
+    LONG_REFUSED, /* a script has occupied the helpers for so long that others no longer wait */
+};
+
+/* Has a helper execute the operation; `done` follows. False: there is no memory, and nothing was
+ * done. */
+bool long_command_begin(struct operation *operation,
+                        void (*done)(struct operation *operation, enum long_result result));
 
 #endif

@@ -5,7 +5,7 @@
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
-#include "node/requests/operation.h"
+#include "node/requests/forward.h"
 #include "node/resp/number.h"
 
 #include <assert.h>

@@ -16,7 +16,7 @@
 #ifndef TORC_NODE_REQUESTS_NAMED_WRITE_H
 #define TORC_NODE_REQUESTS_NAMED_WRITE_H
 
-#include "node/requests/dispatch.h"
+#include "node/requests/prepared.h"
 #include "replication/outcomes.h"
 
 #define NAMED_WRITE_ARGUMENTS 5

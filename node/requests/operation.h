@@ -1,29 +1,28 @@
 /*
- * A reply that could not be given at once, because another node must execute the command, a replica
- * must acknowledge it, a slot is being taken over, or an earlier reply on the same connection is
- * still missing. One thread: the worker that created it.
+ * A request that could not be answered at once, from when it was parsed until its reply leaves: its
+ * data, its state, and what it waits for. advance.h moves it from state to state. One thread: the
+ * worker that created it. A helper may use its text and its answer while it waits for that helper.
  *
  *      asked by a client      in its connection's queue, answered in order
  *      asked by a join        one child of a command or a transaction
  *      asked by a peer        a request on the bus, answered in any order
- *
- * Life: it is created; it is attempted any number of times (held, sent or executed); it is finished
- * when the reply is complete; once the replicas have acknowledged, it is delivered and destroyed.
  */
 #ifndef TORC_NODE_REQUESTS_OPERATION_H
 #define TORC_NODE_REQUESTS_OPERATION_H
 
 #include "base/attributes.h"
 #include "base/buf.h"
+#include "base/list.h"
 #include "node/bus/link.h"
 #include "node/commands/command.h"
 #include "node/core/answer.h"
 #include "node/core/intake_share.h"
 #include "node/core/worker.h"
-#include "node/requests/pause.h"
+#include "node/requests/execution.h"
 #include "node/requests/read_keys.h"
 #include "replication/outcomes.h"
 
+#include <assert.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -31,67 +30,142 @@
 struct asker;
 struct blocked;
 struct bus_connection;
-struct command;
 struct connection;
 struct join;
-struct worker;
+
+/*
+ *      NEW ──► READY ◄──► UNDER_WAY ──► EXECUTED ──► COMMITTED
+ *
+ * A request may skip states. It goes back to READY if whoever had it has not executed it.
+ */
+enum operation_state {
+    STATE_NEW,       /* its creator fills it in */
+    STATE_READY,     /* it is to be admitted, and then executed here or handed on */
+    STATE_UNDER_WAY, /* somebody else has it, and gives it back with or without its reply */
+    STATE_EXECUTED,  /* it has its reply, which a failover might still make untrue */
+    STATE_COMMITTED, /* its reply is final, and its asker has it */
+};
+
+/*
+ * What a request waits for. To add a reason: put it among those of its state, and name it in
+ * operation.c. Call operation_wait where the request cannot go on, and an event of advance.h when
+ * it can. Those from WAIT_PAUSE to WAIT_LEADER need no event: the worker tries them again.
+ */
+enum wait_reason {
+    WAIT_NOTHING,
+    /* STATE_READY */
+    WAIT_ARGUMENTS, /* a helper routes or copies its large arguments */
+    WAIT_ORDER,     /* an earlier request of its connection: see order.h */
+    WAIT_PAUSE,     /* CLIENT PAUSE WRITE */
+    WAIT_EARLIER,   /* an earlier request for its slot, which is held or may come back */
+    WAIT_SLOT,      /* a long command has the slot */
+    WAIT_LEADER,    /* nobody serves the slot now, or this node cannot ask who does */
+    /* STATE_UNDER_WAY */
+    WAIT_PEER,        /* the node to which it was sent */
+    WAIT_HELPER,      /* it takes long: see long_command.h */
+    WAIT_TRANSACTION, /* it needs several slots: see transactions/coordinator.h */
+    WAIT_VALUE,       /* it blocks in its slot: see blocking.h */
+    WAIT_CHILDREN,    /* its parts: see join.h */
+    WAIT_MERGE,       /* a helper merges the large replies of its parts */
+    WAIT_NODE,        /* another part of this node gives the reply: see late_reply.h */
+    /* STATE_EXECUTED */
+    WAIT_REPLICAS, /* their acknowledgements, and this node's lease */
+    /* STATE_COMMITTED */
+    WAIT_PUBLISH,     /* its messages are due: see pubsub/publish.h */
+    WAIT_SUBSCRIBERS, /* its messages are on their way to the subscribers' nodes */
+    WAIT_REASONS
+};
 
 struct operation {
     struct worker *worker;
+    enum operation_state state;
+    enum wait_reason wait;
+    struct operation *wait_next, *wait_previous; /* in the worker's list for that reason */
+    uint64_t sequence;    /* its place in the order in which the worker created operations */
+    uint64_t began_ms;    /* monotonic clock */
+    uint64_t deadline_ms; /* the same */
+
+    /* who asks */
     const struct asker *asker;
-    struct connection *connection;  /* asked by a client; NULL once the client is gone */
-    struct join *join;              /* asked by a join; NULL once that has cancelled it */
+    struct connection *connection;  /* a client; NULL once it is gone */
+    struct join *join;              /* a join; NULL once that has cancelled it */
     const struct operation *parent; /* a part of a client's command: that command */
-    void *context;                  /* for other askers */
-    struct bus_connection *bus;     /* asked by a peer; NULL once the connection is gone */
-    uint64_t peer_request_id;       /* asked by a peer: the id of its request */
-    struct request_origin origin;   /* what a crash is blamed on while it is executed */
-    size_t part;                    /* asked by a join: which child it is */
-    uint64_t sequence;          /* its place in the order in which the worker created operations */
-    struct operation *next;     /* in the asker's queue */
-    struct operation *previous; /* likewise, if asked by a peer or a join */
+    size_t part;                    /* which child of the join it is */
+    void *context;                  /* for whoever has it while it is under way */
+    struct bus_connection *bus;     /* a peer; NULL once the connection is gone */
+    uint64_t peer_request_id;
+    struct operation *next;       /* in the asker's queue */
+    struct operation *previous;   /* likewise, if asked by a peer or a join */
+    struct request_origin origin; /* what a crash is blamed on while it is executed */
 
-    struct answer answer;
-    struct buf following; /* asked by a client: output that waits only for its turn behind this */
-    bool done;            /* the reply is complete and may be delivered */
-    bool publishing;      /* but waits until its messages have arrived: see replies.h */
-    bool paused;          /* CLIENT PAUSE WRITE holds it, and so its client */
-    bool late;            /* WAIT: at the deadline it is answered with 0 instead of an error */
-    bool blocks;          /* the client's next requests wait for it: see late_reply.h */
-    bool silent;          /* the client wants no reply (CLIENT REPLY) */
-    bool crosses;         /* a script or a blocking command whose keys are in several slots */
-    bool tracked;         /* the client caches what it reads: see tracking.h */
-    uint32_t told_before; /* remote_reads_stamp when it was sent */
-    uint64_t writer;      /* id of the client, if it is not to be told of its own changes; or 0 */
-
-    uint32_t missed_user_changes; /* of the node, when the client was permitted to ask */
-    uint32_t gaps; /* in `request`, which a helper has yet to fill: see late_copy.h */
-
-    struct operation *wait_next, *wait_previous;
-    uint64_t deadline_ms; /* monotonic */
-    uint64_t heard;       /* ack_set_heard when the deadline was set */
-
-    const struct command *command; /* the command to execute; NULL for a chunk of replies */
+    /* what is asked */
+    const struct command *command; /* NULL for a chunk of replies */
     struct buf request;            /* the command and its arguments, as RESP */
     struct intake_share intake;    /* if that is large: its share of the total */
-    uint16_t slot;                 /* FRAME_NO_SLOT: see `target` */
-    uint16_t database;             /* that the client had selected when it sent the command */
-    uint16_t target; /* without a slot: index of the peer that executes it; PEER_NONE = this node */
+    uint32_t gaps;                 /* in `request`, which a helper has yet to fill: late_copy.h */
+    uint32_t missed_user_changes;  /* of the node, when the client was permitted to ask */
+    uint64_t writer;               /* id of a client that is not told of its own changes; or 0 */
     int protocol;
-    struct link_request link_request;
-    struct operation *held_next;
+    uint16_t slot;          /* FRAME_NO_SLOT: see `target` */
+    uint16_t target;        /* without a slot: the peer that executes it; PEER_NONE = this node */
+    uint16_t database;      /* that the client had selected when it sent the command */
+    uint16_t data_slots;    /* where it writes data that later requests may refer to: see order.h */
+    uint8_t rank;           /* enum command_rank, as its keys and its script make it */
+    bool deferred;          /* its turn on the connection has not come: see order.h */
+    bool paused;            /* its client counts as held by CLIENT PAUSE WRITE */
+    bool crosses;           /* a script or a blocking command whose keys are in several slots */
+    bool silent;            /* the client wants no reply (CLIENT REPLY) */
+    bool times_out_as_zero; /* WAIT: at the deadline its reply is 0, and no error */
+    bool tracked;           /* the client caches what it reads: see tracking.h */
+    struct blocked *blocked; /* for a blocking command; owned; NULL otherwise */
 
-    /* A write that is sent to another node has a name, so that it can be sent again: */
+    /* its way to another node: see forward.h */
+    struct link_request link_request;
     struct write_name write_name;                  /* id 0 = no name */
-    bool listed;                                   /* the name was given by this worker */
-    bool uncertain;                                /* it may have been executed */
-    uint16_t target_sent;                          /* the peer to which it was last sent */
     uint64_t named_ms;                             /* when it got the name; monotonic clock */
     struct operation *named_next, *named_previous; /* in the worker's list, by id */
+    uint32_t told_before;                          /* remote_reads_stamp when it was sent */
+    uint16_t target_sent;                          /* the peer to which it was last sent */
+    bool listed;                                   /* the name was given by this worker */
+    bool uncertain;                                /* it may have been executed */
 
-    struct read_keys reads;  /* if it is tracked */
-    struct blocked *blocked; /* for a blocking command; owned; NULL otherwise */
+    /* the result */
+    struct answer answer;
+    uint64_t heard;         /* ack_set_heard when the deadline was set */
+    struct read_keys reads; /* if it is tracked */
+    struct buf following;   /* a client's output that waits only for its turn behind this */
 };
+
+#define OPERATION_STOPPING "CLUSTERDOWN the node is stopping"
+#define OPERATION_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
+#define OPERATION_BUFFER_KEPT 2048 /* by an operation that has ended, for the next one */
+
+/* NULL if there is no memory. */
+struct operation *operation_create(struct worker *worker, const struct asker *asker);
+void operation_destroy(struct operation *operation);
+/* Operations that have ended are kept with their small buffers, so that forwarding a request, or
+ * waiting for a replica, allocates nothing. This frees them. */
+void operations_free_spare(struct worker *worker);
+
+/* The arguments of its request, in the list `replayed` of a worker or helper. A helper may get
+ * NULL: it is the first to read all of a peer's large request, which may be invalid. */
+const struct bytes *operation_parse(struct operation *operation, struct worker *worker,
+                                    size_t *argc);
+/* How to execute it, except for the arguments. */
+struct execution operation_execution(struct operation *operation, struct session *session);
+/* The session under which it is executed, for which tracked reads are noted. */
+struct session *operation_session(const struct operation *operation);
+/* Where its execution is to list what it reads; NULL: nobody asks, or its arguments say so. */
+struct read_keys *operation_reads(struct operation *operation);
+/* Removes the name that this worker gave to a write: it will not be sent again under it. */
+void operation_forget_name(struct operation *operation);
+
+static inline uint64_t operation_timeout_ms(const struct worker *worker)
+{
+    return atomic_load_explicit(&worker->node->config.proxy_timeout_ms, memory_order_relaxed);
+}
+/* Its time begins anew: what it has waited for so far does not count. */
+void operation_renew_deadline(struct operation *operation);
 
 /* Deep pipelines have more operations under way than the CPU's cache holds. NULL is allowed. */
 static inline void operation_prefetch(const struct operation *operation)
@@ -101,65 +175,92 @@ static inline void operation_prefetch(const struct operation *operation)
     }
 }
 
-/* NULL if there is no memory. */
-struct operation *operation_create(struct worker *worker, const struct asker *asker);
-void operation_destroy(struct operation *operation);
+/* ---- states and waits. Inline: with a constant argument, little is left of them. ---- */
 
-/*
- * Executes the operation here if this node serves the slot, sends it to the node that does, or
- * holds it until that is settled. The caller must not touch the operation afterwards.
- */
-void operation_start(struct operation *operation);
-/* The reply is complete. Delivers it as soon as the replicas have acknowledged. */
-void operation_finish(struct operation *operation);
-/* The same if it was executed where its reads are not noted for the client, which then must not
- * cache them. */
-void operation_finish_untracked(struct operation *operation);
-/* Where its execution is to list what it reads; NULL: nobody asks, or its arguments say so. */
-struct read_keys *operation_reads(struct operation *operation);
-/* Finishes the operation with this error instead of each of its replies. */
-void operation_fail(struct operation *operation, const char *error);
+const char *operation_state_name(enum operation_state state);
+const char *wait_reason_name(enum wait_reason reason);
 
-/* A helper returns an operation that it has executed, or could not execute: see long_command.h. */
-void operation_returned(struct operation *operation, bool executed);
-/* A script has occupied the helpers for so long that others are no longer to wait. */
-void operation_refused(struct operation *operation);
-/* The arguments of its request, in the list `replayed` of a worker or helper. A helper may get
- * NULL: it is the first to read all of a peer's large request, which may be invalid. */
-const struct bytes *operation_parse(struct operation *operation, struct worker *worker,
-                                    size_t *argc);
-
-#define OPERATION_STOPPING "CLUSTERDOWN the node is stopping"
-#define OPERATION_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
-
-/* For how long a write is sent again under its name. After that, the node that executed it may have
- * forgotten the outcome. */
-#define OPERATION_REPEAT_LIMIT_MS 60000
-
-/* Call after a newer view came. Recalls requests sent to nodes that no longer lead the slot, and
- * sends them to the new leaders. */
-void operations_follow_view(struct worker *worker);
-/* Delivers the worker's operations that the replicas have acknowledged. */
-void operations_check_acks(struct worker *worker);
-/* Tries the worker's held operations again, and fails those whose deadline has passed. */
-void operations_tick(struct worker *worker, uint64_t now_ms);
-/* The same soon, not at the next tick, if any are held for this slot. */
-static inline void operations_retry_slot(struct worker *worker, uint16_t slot)
+static inline void operation_enter(struct operation *operation, enum operation_state state)
 {
-    if (worker->held_count[slot] > 0) {
-        atomic_store(&worker->view_came, true);
+    assert(operation->wait == WAIT_NOTHING);
+    assert(state >= operation->state ||
+           (state == STATE_READY && operation->state == STATE_UNDER_WAY));
+    operation->state = state;
+}
+
+static inline enum operation_state state_of_wait(enum wait_reason reason)
+{
+    return reason >= WAIT_PUBLISH    ? STATE_COMMITTED
+           : reason == WAIT_REPLICAS ? STATE_EXECUTED
+           : reason >= WAIT_PEER     ? STATE_UNDER_WAY
+                                     : STATE_READY;
+}
+
+/* True if the worker tries the request again, and holds later ones for its slot behind it. */
+static inline bool wait_is_held(enum wait_reason reason)
+{
+    return reason >= WAIT_PAUSE && reason <= WAIT_LEADER;
+}
+
+static inline struct operation **list_of_wait(struct wait_lists *waits, enum wait_reason reason)
+{
+    return wait_is_held(reason)      ? &waits->held
+           : reason == WAIT_REPLICAS ? &waits->unacknowledged
+           : reason == WAIT_PUBLISH  ? &waits->publishers
+                                     : &waits->others;
+}
+
+/* Keeps the worker's counts of what waits. `change` is 1 or -1. */
+static inline void operation_count_wait(const struct operation *operation, enum wait_reason reason,
+                                        int change)
+{
+    struct worker *worker = operation->worker;
+    const uint16_t slot = operation->slot;
+    if (reason == WAIT_REPLICAS) {
+        atomic_fetch_add_explicit(&worker->waiting_count, (size_t)change, memory_order_relaxed);
+        worker->patient_count += (size_t)(change * operation->answer.patient);
+    } else if (wait_is_held(reason) && slot != FRAME_NO_SLOT) {
+        worker->held_count[slot] += (uint32_t)change;
+    } else if (reason >= WAIT_PEER && reason <= WAIT_TRANSACTION && slot != FRAME_NO_SLOT &&
+               operation->blocked == NULL) {
+        /* Later requests for the slot stay behind it. A blocking command may be away for long, and
+         * its connection executes nothing meanwhile. */
+        struct slot_route *route = &worker->routes[slot];
+        worker->sent_total += (uint32_t)change;
+        route->sent += (uint32_t)change;
+        if (change < 0 && route->sent == 0) {
+            route->recalled = false;
+        }
     }
 }
-/* When the worker ends: fails the operations that are still held or waiting. */
-void operations_abandon(struct worker *worker);
-/* True if the command must be held and not executed now: this worker already holds an earlier one
- * for the slot, or writes are paused. */
-static inline bool operations_must_hold(const struct worker *worker, const struct command *command,
-                                        uint16_t slot)
+
+/* The request, which waits for nothing, begins to wait, in the state that the reason belongs to. */
+static inline __attribute__((always_inline)) void operation_wait(struct operation *operation,
+                                                                 enum wait_reason reason)
 {
-    /* `held_first` tells for most requests, without a look into the table. */
-    return (TORC_UNLIKELY(worker->held_first != NULL) && worker->held_count[slot] > 0) ||
-           ((command->flags & COMMAND_WRITE) != 0 && pause_left_ms(worker->node, true) > 0);
+    struct wait_lists *waits = &operation->worker->waits;
+    operation_enter(operation, state_of_wait(reason));
+    operation->wait = reason;
+    if (wait_is_held(reason) && waits->held != NULL &&
+        waits->held->wait_previous->sequence > operation->sequence) {
+        waits->held_unsorted = true;
+    }
+    LIST_APPEND(*list_of_wait(waits, reason), operation, wait_next, wait_previous);
+    operation_count_wait(operation, reason, 1);
 }
+
+/* Its wait for that reason is over. */
+static inline __attribute__((always_inline)) void operation_wake(struct operation *operation,
+                                                                 enum wait_reason reason)
+{
+    assert(operation->wait == reason);
+    operation->wait = WAIT_NOTHING;
+    LIST_REMOVE(*list_of_wait(&operation->worker->waits, reason), operation, wait_next,
+                wait_previous);
+    operation_count_wait(operation, reason, -1);
+}
+
+/* The same for whatever it waits for, if anything. */
+void operation_wake_any(struct operation *operation);
 
 #endif

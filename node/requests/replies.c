@@ -4,11 +4,10 @@
 #include "node/commands/messages.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/asker.h"
+#include "node/requests/advance.h"
 #include "node/requests/connection.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_finish.h"
-#include "node/requests/operation_pool.h"
+#include "node/requests/order.h"
 
 #include <stdlib.h>
 
@@ -20,14 +19,13 @@
 /* The reply is complete, and so are all before it. True: it waits for its messages. */
 static bool await_messages(struct operation *operation)
 {
-    struct worker *worker = operation->worker;
-    if (TORC_UNLIKELY(buf_size(&operation->answer.messages) > 0) && !operation->publishing) {
-        operation->publishing = true;
+    if (TORC_UNLIKELY(buf_size(&operation->answer.messages) > 0) &&
+        operation->wait == WAIT_NOTHING) {
         operation->asker = &client_asker;
-        operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(worker);
-        LIST_APPEND(worker->publishers, operation, wait_next, wait_previous);
+        operation_renew_deadline(operation);
+        operation_wait(operation, WAIT_PUBLISH);
     }
-    return operation->publishing;
+    return operation->wait != WAIT_NOTHING;
 }
 
 static void deliver(struct operation *operation)
@@ -42,7 +40,7 @@ static void deliver(struct operation *operation)
     }
 }
 
-const struct asker client_asker = {.deliver = deliver, .session = asker_session};
+const struct asker client_asker = {.deliver = deliver};
 
 void replies_publish_unasked(struct worker *worker, struct buf *messages)
 {
@@ -94,12 +92,12 @@ static void take_chunk(struct connection *connection)
     answer_reset(chunk, CHUNK_KEPT);
 }
 
-void replies_seal(struct connection *connection)
+static void seal_chunk(struct connection *connection)
 {
     struct worker *worker = connection->worker;
     struct answer *chunk = &worker->chunk;
     const bool is_plain = buf_size(&chunk->messages) == 0 && !answer_is_incomplete(chunk);
-    if (buf_size(&chunk->bytes) == 0 && is_plain) {
+    if (buf_size(&chunk->bytes) == 0 && is_plain && chunk->acks.count == 0) {
         answer_reset(chunk, SIZE_MAX); /* for instance if the client wants no replies */
         return;
     }
@@ -123,8 +121,20 @@ void replies_seal(struct connection *connection)
         return;
     }
     answer_move(&operation->answer, chunk);
+    operation->data_slots = connection->order.chunk_data;
     append_operation(connection, operation);
     operation_finish(operation);
+}
+
+void replies_seal(struct connection *connection)
+{
+    seal_chunk(connection);
+    if (connection->order.unfinished != SLOTS_NONE) {
+        connection->order.chunk_data = SLOTS_NONE;
+        if (connection->first == NULL) {
+            order_note_progress(connection);
+        }
+    }
 }
 
 void replies_push(struct connection *connection, struct operation *operation)
@@ -133,13 +143,14 @@ void replies_push(struct connection *connection, struct operation *operation)
     connection->worker->chunk.count--;
     replies_seal(connection);
     append_operation(connection, operation);
+    order_note_queued(connection, operation);
 }
 
 bool replies_may_publish(const struct connection *connection)
 {
     const struct worker *worker = connection->worker;
     return connection->unfinished == NULL && buf_size(&worker->chunk.messages) == 0 &&
-           worker->publishers == NULL;
+           worker->chunk.acks.count == 0 && worker->waits.publishers == NULL;
 }
 
 /* The last awaited reply, not counting that of a blocked command. NULL if there is none. */
@@ -201,11 +212,11 @@ void replies_flush_told(struct worker *worker)
 void replies_advance(struct connection *connection)
 {
     struct buf *out = &connection->out;
-    while (connection->unfinished != NULL && connection->unfinished->done) {
+    while (connection->unfinished != NULL && connection->unfinished->state == STATE_COMMITTED) {
         (void)await_messages(connection->unfinished);
         connection->unfinished = connection->unfinished->next;
     }
-    while (connection->first != connection->unfinished && !connection->first->publishing) {
+    while (connection->first != connection->unfinished && connection->first->wait == WAIT_NOTHING) {
         struct operation *operation = connection->first;
         struct buf *reply = &operation->answer.bytes;
         connection->first = operation->next;
@@ -214,9 +225,6 @@ void replies_advance(struct connection *connection)
             connection->last = NULL;
         }
         connection->pending_count--;
-        if (TORC_UNLIKELY(connection->awaited == operation)) {
-            connection->awaited = NULL;
-        }
         connection->reply_size = (3 * connection->reply_size + buf_size(reply)) / 4;
         if (buf_size(out) == 0 && out->capacity < buf_size(reply) && !out->failed) {
             struct buf swapped = *out;
@@ -228,8 +236,8 @@ void replies_advance(struct connection *connection)
         append_output(out, &operation->following);
         operation_destroy(operation);
     }
-    if (TORC_UNLIKELY(connection->awaited != NULL) && connection->awaited == connection->first) {
-        atomic_store(&connection->worker->view_came, true); /* it may have waited to be the first */
+    if (connection->first == NULL || TORC_UNLIKELY(connection->order.deferred_count > 0)) {
+        order_note_progress(connection);
     }
     connection_want_flush(connection);
 }

@@ -4,13 +4,14 @@
  * connection's queue, and everything after it waits there too.
  *
  * A client's messages leave in the same order. When a reply and all before it are complete, its
- * operation joins worker->publishers (pubsub/publish.h). The reply leaves once the subscribers'
- * nodes have the messages. One thread: the connection's worker.
+ * operation joins worker->waits.publishers (pubsub/publish.h). The reply leaves once the
+ * subscribers' nodes have the messages. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_REPLIES_H
 #define TORC_NODE_REQUESTS_REPLIES_H
 
 #include "base/buf.h"
+#include "node/requests/asker.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,6 +20,8 @@
 struct connection;
 struct operation;
 struct worker;
+
+extern const struct asker client_asker;
 
 #define REPLIES_SENT_MIN (16u * 1024) /* such chunks are sent without copying */
 

@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/requests/client_socket.h"
 #include "node/requests/connection.h"
 
 #define LOOK_MS 100

@@ -88,7 +88,7 @@ void wait_command(struct call *call)
     reply_integer(&writer, count_replicas(worker->node));
     collect_streams(worker, &operation->answer.acks);
     operation->command = call->command;
-    operation->late = true;
+    operation->times_out_as_zero = true;
     operation->deadline_ms =
         timeout_ms == 0 ? UINT64_MAX : clock_monotonic_ms() + (uint64_t)timeout_ms;
 }

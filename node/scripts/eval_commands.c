@@ -20,11 +20,13 @@
 #include "node/core/session.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
 #include "node/requests/instead.h"
 #include "node/requests/late_route.h"
 #include "node/requests/operation.h"
+#include "node/requests/replies.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/known_scripts.h"
@@ -75,7 +77,6 @@ static struct eval *create(struct call *call, const char *name, size_t count)
         (struct instead){.command = command_find(call->worker->node->commands, eval->argv[0]),
                          .argv = eval->argv,
                          .argc = argc,
-                         .has_scripts = true,
                          .release = release};
     return eval;
 }
@@ -151,7 +152,7 @@ static void become(struct operation *operation, size_t argc, const struct bytes 
     operation->request = request;
     buf_reset(&operation->answer.bytes, 0);
     operation->asker = operation->slot == FRAME_NO_SLOT ? &local_asker : &client_asker;
-    operation->done = false;
+    operation->state = STATE_NEW;
     failed ? operation_fail(operation, "ERR out of memory") : operation_start(operation);
 }
 
@@ -181,7 +182,7 @@ static void deliver_local(struct operation *operation)
     free(next);
 }
 
-static const struct asker local_asker = {.deliver = deliver_local, .session = asker_session};
+static const struct asker local_asker = {.deliver = deliver_local};
 
 /* The whole script without keys, by a helper. */
 static void begin_long(struct call *call, const struct script_request *request,
@@ -387,7 +388,7 @@ static void deliver_text(struct operation *operation)
     free(next);
 }
 
-static const struct asker text_asker = {.deliver = deliver_text, .session = asker_session};
+static const struct asker text_asker = {.deliver = deliver_text};
 
 /* Asks the other nodes for the text. */
 static void ask_others(struct call *call, bool readonly)

@@ -12,6 +12,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/instead.h"
 #include "node/requests/operation.h"
+#include "node/requests/replies.h"
 #include "node/resp/glob.h"
 #include "node/scripts/function_change.h"
 #include "node/scripts/known_scripts.h"
@@ -267,7 +268,7 @@ static void deliver_stats(struct operation *operation)
     operation->asker->deliver(operation);
 }
 
-static const struct asker stats_asker = {.deliver = deliver_stats, .session = asker_session};
+static const struct asker stats_asker = {.deliver = deliver_stats};
 
 void function_stats_command(struct call *call)
 {

@@ -13,6 +13,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
+#include "node/requests/advance.h"
 #include "node/requests/execute.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/long_command.h"

@@ -11,7 +11,6 @@
 #include "node/requests/execute.h"
 #include "node/requests/join.h"
 #include "node/requests/operation.h"
-#include "node/requests/operation_finish.h"
 #include "node/transactions/messages.h"
 #include "node/transactions/plan.h"
 #include "replication/ballot.h"

@@ -2,6 +2,7 @@
 
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/requests/advance.h"
 #include "node/requests/execute.h"
 #include "node/requests/join.h"
 #include "node/requests/operation.h"

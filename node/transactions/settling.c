@@ -6,6 +6,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
+#include "node/requests/advance.h"
 #include "node/requests/join.h"
 #include "node/requests/operation.h"
 #include "node/resp/element.h"

@@ -2,6 +2,7 @@
 
 #include "node/commands/stream_read_options.h"
 #include "node/core/worker.h"
+#include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/operation.h"

@@ -3,7 +3,9 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "base/spend.h"
+#include "node/bus/bus_frame.h"
 #include "node/resp/number.h"
+#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -244,15 +246,47 @@ void transaction_unwatch(struct transaction *transaction)
     transaction->missing_watches = 0;
 }
 
+static struct bytes bytes_of_span(const struct transaction *transaction, const struct span *span)
+{
+    const char *data =
+        span->kept != NULL ? span->kept : buf_head(&transaction->bytes) + span->offset;
+    return (struct bytes){data, span->size};
+}
+
 static size_t take(const struct transaction *transaction, const struct buf *list, struct bytes *out)
 {
     const struct span *spans = (const struct span *)(const void *)buf_head(list);
     const size_t count = buf_size(list) / sizeof(*spans);
     for (size_t i = 0; i < count; i++) {
-        const char *copied = buf_head(&transaction->bytes) + spans[i].offset;
-        out[i] = (struct bytes){spans[i].kept != NULL ? spans[i].kept : copied, spans[i].size};
+        out[i] = bytes_of_span(transaction, &spans[i]);
     }
     return count;
+}
+
+/* Looks at every `step`th span of the list. False: a key is in another slot than *slot. */
+static bool share_slot(const struct transaction *transaction, const struct buf *list, size_t step,
+                       uint16_t *slot)
+{
+    const struct span *spans = (const struct span *)(const void *)buf_head(list);
+    for (size_t i = 0; i < buf_size(list) / sizeof(*spans); i += step) {
+        const uint16_t own = slot_of_key(bytes_of_span(transaction, &spans[i]));
+        if (*slot != FRAME_NO_SLOT && *slot != own) {
+            return false;
+        }
+        *slot = own;
+    }
+    return true;
+}
+
+uint16_t transaction_slot(const struct transaction *transaction)
+{
+    uint16_t slot = FRAME_NO_SLOT;
+    const bool is_small =
+        transaction->kept_size == 0 && buf_size(&transaction->bytes) < REQUEST_LARGE;
+    return is_small && share_slot(transaction, &transaction->keys, 1, &slot) &&
+                   share_slot(transaction, &transaction->watched, 2, &slot)
+               ? slot
+               : FRAME_NO_SLOT;
 }
 
 int transaction_place_scripts(struct transaction *transaction)

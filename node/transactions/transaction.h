@@ -23,10 +23,11 @@ struct transaction {
     size_t watched_count, command_count; /* of keys, and of commands */
     unsigned flags;                      /* of all commands together */
     bool postpones_keys;                 /* a postponed command has some */
-    bool aborted;                        /* a command was refused: EXEC executes nothing */
-    unsigned missing_watches;            /* WATCHes that have not succeeded: EXEC replies nil */
-    bool selects;                        /* it has a SELECT that will succeed, */
-    uint16_t database;                   /* the last one of this database */
+    bool is_fence;            /* a command may publish, or use keys that it does not name */
+    bool aborted;             /* a command was refused: EXEC executes nothing */
+    unsigned missing_watches; /* WATCHes that have not succeeded: EXEC replies nil */
+    bool selects;             /* it has a SELECT that will succeed, */
+    uint16_t database;        /* the last one of this database */
 };
 
 struct transaction *transaction_create(void); /* NULL without memory */
@@ -56,6 +57,9 @@ void transaction_unwatch(struct transaction *transaction);
 /* Gives a transaction whose scripts declare no key a slot to begin in: they may use keys, or take
  * long. 0 or TORC_ENOMEM. */
 int transaction_place_scripts(struct transaction *transaction) TORC_MUST_USE;
+/* The slot of all keys that it names or watches. FRAME_NO_SLOT: there are none, or several, or too
+ * many to look at. */
+uint16_t transaction_slot(const struct transaction *transaction);
 /* The name of the batch, by what its commands do. */
 const char *transaction_batch_name(const struct transaction *transaction);
 /* The arguments of the batch, whose name is `name`; free the array, not the arguments. NULL if

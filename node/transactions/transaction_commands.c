@@ -14,6 +14,8 @@
 #include "node/requests/inner_command.h"
 #include "node/requests/instead.h"
 #include "node/requests/late_route.h"
+#include "node/requests/operation.h"
+#include "node/requests/replies.h"
 #include "node/resp/number.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/transaction.h"
@@ -144,6 +146,7 @@ static void deliver_script(struct operation *operation)
             sha1_text(text, sha);
             (void)script_cache_add(node->scripts, text, sha, true);
         }
+        operation->connection->session.transaction->is_fence = true;
         size_t argc = 0;
         const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
         const char *fault = queue(node, &operation->connection->session,
@@ -153,13 +156,13 @@ static void deliver_script(struct operation *operation)
                                       .protocol = operation->protocol};
         reply_queued(&writer, fault);
         if (fault != NULL) {
-            dispatch_refused(operation->connection, NULL, bytes_of(fault));
+            connection_refused(operation->connection, NULL, bytes_of(fault));
         }
     }
     client_asker.deliver(operation);
 }
 
-static const struct asker script_asker = {.deliver = deliver_script, .session = asker_session};
+static const struct asker script_asker = {.deliver = deliver_script};
 
 static struct instead *find_script(struct connection *connection, const struct prepared *prepared,
                                    struct reply_writer *writer)
@@ -215,6 +218,10 @@ static const char *queue_request(struct connection *connection, const struct pre
         connection_take_request(connection, place);
     }
     const size_t argc = prepared->request.count;
+    session->transaction->is_fence =
+        session->transaction->is_fence || command->rank == RANK_MESSAGE ||
+        (command->group == GROUP_SCRIPTING &&
+         (large > 0 || !worker->node->script_is_confined(worker, command, prepared->argv, argc)));
     const bool postpones =
         place != NULL && command->first_key > 0 && late_route_is_due(worker, argc);
     return queue(worker->node, session, command, prepared->argv, argc,
@@ -259,6 +266,20 @@ static enum filtered before(struct connection *connection, const struct prepared
     return FILTER_ANSWERED;
 }
 
+static bool place_exec(const struct session *session, const struct command *command,
+                       struct place *place)
+{
+    if (!in_multi(session) || !is_exec(command)) {
+        return false;
+    }
+    const struct transaction *transaction = session->transaction;
+    const bool anywhere = transaction->selects || (transaction->flags & COMMAND_ANY_SLOT) != 0;
+    place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction);
+    place->rank =
+        transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;
+    return true;
+}
+
 static void refused(struct session *session, const struct command *command)
 {
     if (in_multi(session) && is_exec(command)) {
@@ -268,8 +289,11 @@ static void refused(struct session *session, const struct command *command)
     }
 }
 
-const struct session_filter transaction_filter = {
-    .before = before, .instead = find_script, .refused = refused, .ended = ended};
+const struct session_filter transaction_filter = {.before = before,
+                                                  .place = place_exec,
+                                                  .instead = find_script,
+                                                  .refused = refused,
+                                                  .ended = ended};
 
 void multi_command(struct call *call)
 {
@@ -329,8 +353,7 @@ static void deliver_selecting(struct operation *operation)
     client_asker.deliver(operation);
 }
 
-static const struct asker selecting_asker = {.deliver = deliver_selecting,
-                                             .session = asker_session};
+static const struct asker selecting_asker = {.deliver = deliver_selecting};
 
 /* Checks the queued commands against the user's new rules. False: an error was replied. */
 static bool is_still_permitted(struct call *call, const struct exec *exec)
@@ -385,7 +408,6 @@ void exec_command(struct call *call)
     const struct bytes name = bytes_of(transaction_batch_name(transaction));
     *exec = (struct exec){
         .instead = {.command = command_find(call->worker->node->commands, name),
-                    .has_scripts = (transaction->flags & COMMAND_SCRIPT) != 0,
                     .any_slot = (transaction->flags & COMMAND_ANY_SLOT) != 0,
                     .owns_arguments = true,
                     .complete = transaction_has_postponed(transaction) ? complete : NULL,
@@ -449,7 +471,7 @@ static void deliver_states(struct operation *operation)
     client_asker.deliver(operation);
 }
 
-static const struct asker watch_asker = {.deliver = deliver_states, .session = asker_session};
+static const struct asker watch_asker = {.deliver = deliver_states};
 
 void watch_command(struct call *call)
 {

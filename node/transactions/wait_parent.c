@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/core/worker.h"
+#include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/operation.h"
 #include "node/resp/request_text.h"

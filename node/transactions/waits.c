@@ -5,6 +5,7 @@
 #include "node/commands/stream_read_options.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/keys_by_slot.h"

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/core/streams.h"
 #include "node/os/clock.h"
+#include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/bus_server.h"
 #include "node/requests/operation.h"
@@ -194,8 +195,8 @@ START_TEST(test_a_served_command_needs_the_lease)
     expect_nothing();
     atomic_fetch_add(&fake->node.term, 1); /* a view may have deposed the node */
     operations_check_acks(worker);
-    expect(1, RESPONSE_UNCERTAIN, "\r\n");
     expect(99, RESPONSE_UNCERTAIN, "\r\n");
+    expect(1, RESPONSE_UNCERTAIN, "\r\n");
 }
 END_TEST
 

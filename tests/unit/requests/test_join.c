@@ -1,4 +1,5 @@
 /* A parent and its children, which the test answers itself. */
+#include "node/requests/advance.h"
 #include "node/requests/join.h"
 #include "node/requests/operation.h"
 #include "tests/unit/node/support/fake_node.h"

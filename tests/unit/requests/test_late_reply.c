@@ -5,6 +5,8 @@
 #include "node/commands/call.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
+#include "node/requests/execute.h"
+#include "node/requests/operation.h"
 #include "node/requests/replies.h"
 #include "tests/unit/node/support/fake_node.h"
 
@@ -127,10 +129,18 @@ END_TEST
 
 START_TEST(another_node_is_answered_at_once)
 {
-    client->session.access = ACCESS_BUS;
-    run(&late_command);
+    const struct bytes name = bytes_of(late_command.name);
+    struct answer answer = {0};
+    const struct execution execution = {.command = &late_command,
+                                        .argv = &name,
+                                        .argc = 1,
+                                        .session = &worker->peer_session,
+                                        .answer = &answer,
+                                        .protocol = 2};
+    ck_assert_int_eq(execute_local(worker, &execution), EXECUTED);
     ck_assert_ptr_null(late);
-    expect("-ERR refused\r\n");
+    ck_assert(bytes_equal(buf_bytes(&answer.bytes), bytes_of("-ERR refused\r\n")));
+    answer_deinit(&answer);
 }
 END_TEST
 

@@ -3,6 +3,7 @@
  */
 #include "base/error.h"
 #include "node/os/clock.h"
+#include "node/requests/advance.h"
 #include "node/requests/bus_server.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"

@@ -2,8 +2,10 @@
  * never answers. */
 #include "base/error.h"
 #include "node/os/clock.h"
+#include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/operation.h"
+#include "node/requests/replies.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/transaction.h"

@@ -1,0 +1,60 @@
+/*
+ * May a request go on now? Clients' requests, their parts, those of other nodes and those that were
+ * held all ask here. Only the order on a connection comes before: see order.h. One thread: the
+ * worker.
+ */
+#ifndef TORC_NODE_REQUESTS_ADMIT_H
+#define TORC_NODE_REQUESTS_ADMIT_H
+
+#include "node/core/worker.h"
+#include "node/requests/execute.h"
+#include "node/requests/operation.h"
+#include "node/requests/pause.h"
+
+/* What a request has to wait for before it is executed or forwarded. `is_first`: its client waits
+ * for nothing before it. */
+static inline enum wait_reason admit(const struct worker *worker, const struct command *command,
+                                     uint16_t slot, bool is_first)
+{
+    if (slot == FRAME_NO_SLOT) {
+        return WAIT_NOTHING;
+    }
+    if ((command->flags & COMMAND_WRITE) != 0 && pause_left_ms(worker->node, true) > 0) {
+        return WAIT_PAUSE;
+    }
+    /* The list tells for most requests, without a look into the table. */
+    if (TORC_UNLIKELY(worker->waits.held != NULL) && worker->held_count[slot] > 0 &&
+        !(is_first && pause_spares(worker->node, command))) {
+        return WAIT_EARLIER;
+    }
+    return WAIT_NOTHING;
+}
+
+/* True if this node's part of a command for all nodes would lack slots that it is taking over. */
+static inline bool lacks_slots(const struct worker *worker, const struct command *command)
+{
+    return command_is_node_wide(command) && atomic_load(&worker->node->unserved_slots) > 0;
+}
+
+/* Executes a request that has just come, if nothing stands before it. Unless that returns EXECUTED,
+ * the caller makes an operation of it. */
+static inline enum executed execute_at_once(struct worker *worker,
+                                            const struct execution *execution, bool is_first)
+{
+    const struct command *command = execution->command;
+    if (execution->slot == FRAME_NO_SLOT) {
+        return (command->flags & COMMAND_LONG) != 0 || lacks_slots(worker, command)
+                   ? EXECUTE_ELSEWHERE
+                   : execute_local(worker, execution);
+    }
+    /* On the direct port replicas answer reads all the time, so only the client's own requests
+     * count among those in flight. */
+    if (admit(worker, command, execution->slot, is_first) != WAIT_NOTHING ||
+        (worker_is_behind(worker, execution->slot) &&
+         !(is_first && execution->session->access == ACCESS_DIRECT))) {
+        return EXECUTE_ELSEWHERE;
+    }
+    return execute_in_slot(worker, execution);
+}
+
+#endif

@@ -1,0 +1,314 @@
+#include "node/requests/client_socket.h"
+
+#include "base/error.h"
+#include "base/list.h"
+#include "node/core/filter.h"
+#include "node/core/worker.h"
+#include "node/memory/deferred_free.h"
+#include "node/memory/intake.h"
+#include "node/os/clock.h"
+#include "node/os/net.h"
+#include "node/requests/admission.h"
+#include "node/requests/advance.h"
+#include "node/requests/client_batch.h"
+#include "node/requests/client_index.h"
+#include "node/requests/order.h"
+#include "node/requests/pause.h"
+#include "node/requests/refused_client.h"
+#include "node/requests/replies.h"
+#include "node/requests/unread.h"
+#include "node/resp/reply.h"
+#include "node/security/tunnel.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES /* until some are known */
+
+static const struct transport_owner client_owner;
+
+/* ---- life ---- */
+
+void connection_open(struct worker *worker, int fd, enum session_access access,
+                     struct tunnel *tunnel)
+{
+    struct connection *connection = calloc(1, sizeof(*connection));
+    if (connection == NULL) {
+        transport_discard(fd, tunnel_codec(tunnel));
+        return;
+    }
+    net_tune(fd);
+    net_keep_alive(
+        fd, atomic_load_explicit(&worker->node->config.tcp_keepalive_s, memory_order_relaxed));
+    connection->worker = worker;
+    connection->reply_size = REPLY_SIZE_EXPECTED;
+    struct session *session = &connection->session;
+    session->access = access;
+    session->fd = fd;
+    session->tls = tunnel != NULL && tunnel->kind == TUNNEL_CERTIFICATE;
+    session->has_secret = tunnel != NULL && tunnel->kind == TUNNEL_SECRET;
+    session->worker_index = worker->index;
+    session->created_ms = clock_wall_ms();
+    session->protocol = 2;
+    session->protocol_shown = 2;
+    session->last_active_ms = session->created_ms;
+    net_peer_name(fd, session->address, sizeof(session->address));
+    net_local_name(fd, session->local_address, sizeof(session->local_address));
+    session_register(&worker->node->sessions, session);
+    filters_began(worker, session);
+    client_index_add(worker->client_index, connection);
+    request_parser_init(&connection->parser);
+    LIST_APPEND(worker->connections, connection, next, previous);
+    transport_open(&connection->transport, &worker->transports, fd, &client_owner, connection);
+    transport_set_codec(&connection->transport, tunnel_codec(tunnel));
+}
+
+static void forget_operations(struct connection *connection)
+{
+    struct operation *operation = connection->first;
+    while (operation != NULL) {
+        struct operation *next = operation->next;
+        operation->connection = NULL; /* it is freed when it finishes */
+        operation->deferred = false;
+        if (operation->state == STATE_COMMITTED) {
+            client_asker.deliver(operation); /* its messages still leave */
+        } else if (operation->wait == WAIT_ORDER) {
+            operation_destroy(operation);
+        } else if (operation->blocked != NULL) {
+            blocking_abandon(operation);
+        }
+        operation = next;
+    }
+}
+
+static void leave_turns(struct connection *connection)
+{
+    if (connection->turn_wanted) {
+        LIST_REMOVE(connection->worker->turns, connection, turn_next, turn_previous);
+    }
+}
+
+void connection_close(struct connection *connection)
+{
+    struct worker *worker = connection->worker;
+    filters_ended(worker->node, &connection->session);
+    client_index_remove(worker->client_index, connection);
+    session_unregister(&worker->node->sessions, &connection->session);
+    pause_forgets(worker->node, &connection->session);
+    unread_forget(connection);
+    large_request_end(connection);
+    if (TORC_UNLIKELY(connection->refused)) {
+        refused_client_begin(worker, transport_release(&connection->transport));
+    } else {
+        transport_close(&connection->transport);
+    }
+    if (connection->blocked != NULL) {
+        connection_unblock(connection);
+    }
+    leave_turns(connection);
+    order_forget(connection);
+    replies_forget_told(connection);
+    forget_operations(connection);
+    LIST_REMOVE(worker->connections, connection, next, previous);
+    request_parser_deinit(&connection->parser);
+    deferred_free_buffer(worker, &connection->in);
+    deferred_free_buffer(worker, &connection->out);
+    free(connection);
+}
+
+bool connection_end_waiting(struct connection *connection)
+{
+    int wanted = atomic_load(&connection->session.blocking);
+    if (connection->blocked == NULL || wanted <= SESSION_BLOCKED) {
+        return false;
+    }
+    blocking_end_early(connection->blocked,
+                       wanted == SESSION_UNBLOCK_ERROR ? UNBLOCK_ERROR : UNBLOCK_TIMEOUT);
+    return true;
+}
+
+/* ---- writing ---- */
+
+static struct bytes next_output(void *context)
+{
+    struct connection *connection = context;
+    if (connection->gone || connection->out.failed || buf_size(&connection->out) == 0) {
+        return (struct bytes){NULL, 0};
+    }
+    return buf_bytes(&connection->out);
+}
+
+/* True if nothing more is to be said. A client that is blocked and has stopped sending looks the
+ * same as one that is gone. */
+static bool is_finished(const struct connection *connection)
+{
+    if (TORC_LIKELY(!connection->session.close_after_reply && !connection->half_closed)) {
+        return false;
+    }
+    return (connection->blocked != NULL && connection->half_closed) ||
+           (buf_size(&connection->out) == 0 &&
+            (connection->gone || !transport_holds_output(&connection->transport)) &&
+            connection->first == NULL && !connection->stalled);
+}
+
+static bool wants_input(const struct connection *connection)
+{
+    if (connection->half_closed || connection->large.waits) {
+        return false;
+    }
+    return TORC_UNLIKELY(connection->blocked != NULL)
+               ? buf_size(&connection->in) < (connection->session.anonymous
+                                                  ? ANONYMOUS_INPUT_MAX
+                                                  : CONNECTION_BLOCKED_INPUT)
+               : !connection->stalled && client_batch_accepts(connection);
+}
+
+/* The socket has failed. A client that sends a pipeline and closes its socket expects all of it to
+ * be executed, also what waits for its turn. False: nothing does, and the connection is closed. */
+static bool outlive_socket(struct connection *connection)
+{
+    if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0) {
+        connection_close(connection);
+        return false;
+    }
+    connection->gone = connection->half_closed = true;
+    return true;
+}
+
+static bool on_sent(void *context, ssize_t size)
+{
+    struct connection *connection = context;
+    struct buf *out = &connection->out;
+    const bool no_memory = out->failed || connection->in.failed;
+    if (no_memory) {
+        log_warning(&connection->worker->node->log, "out of memory for the client %s: closing it",
+                    connection->session.address);
+    }
+    if (size > 0) {
+        connection_count_sent(connection, (size_t)size);
+        buf_consume_spent(out, (size_t)size);
+    }
+    if (TORC_UNLIKELY(size < 0 || connection->gone)) {
+        if (!outlive_socket(connection)) {
+            return false;
+        }
+        buf_consume(out, buf_size(out));
+    }
+    if (no_memory || is_finished(connection) ||
+        (TORC_UNLIKELY(buf_size(out) != stat_read(&connection->session.output_bytes)) &&
+         !unread_note(connection))) {
+        connection_close(connection);
+        return false;
+    }
+    if (buf_size(out) == 0) {
+        buf_reset(out, CONNECTION_KEPT_BYTES);
+    }
+    if (connection->stalled) {
+        client_batch_resume(connection);
+    }
+    transport_set_reading(&connection->transport, wants_input(connection));
+    return buf_size(out) > 0;
+}
+
+/* ---- reading ---- */
+
+/* The room for the next read: enough for the rest of a large request, so that it is read directly
+ * into place, and never copied as it grows. But the size is the client's claim, so only a little is
+ * reserved until a part of it has come. */
+static size_t room_wanted(const struct connection *connection)
+{
+    const size_t room = buf_room(&connection->in);
+    size_t size = buf_size(&connection->in);
+    const struct request_parser *parser = &connection->parser;
+    size_t end = parser->bulk_size > 0 ? parser->offset + (size_t)parser->bulk_size + 2 : 0;
+    size_t claimed = end > size ? end - size : 0;
+    size_t least = claimed > 0 && claimed < CONNECTION_READ_SIZE ? claimed : CONNECTION_READ_SIZE;
+    if (room >= least) {
+        return least;
+    }
+    const size_t little = CONNECTION_READ_TRUST / 4;
+    const uint64_t guess = request_parser_guess_rest(parser);
+    const size_t rest =
+        claimed + (guess < REQUEST_BULK_SIZE_MAX ? (size_t)guess : REQUEST_BULK_SIZE_MAX);
+    const size_t wanted = size >= little ? rest : claimed < little ? claimed : little;
+    return wanted > least ? wanted : least;
+}
+
+/* A client without an incomplete request receives into shared memory: most need no buffer. */
+static bool find_room(void *context, struct io_call *call)
+{
+    struct connection *connection = context;
+    const struct large_request *large = &connection->large;
+    connection_want_flush(connection);
+    if (TORC_UNLIKELY(buf_size(&connection->in) >= CONNECTION_READ_TRUST || large->skip > 0)) {
+        enum large_step step = large_request_step(connection);
+        if (step != LARGE_READ) {
+            call->size = large->skip < call->size ? (size_t)large->skip : call->size;
+            return step == LARGE_SKIP;
+        }
+    }
+    if (TORC_UNLIKELY(buf_size(&connection->in) > CONNECTION_INPUT_MAX)) {
+        log_warning(&connection->worker->node->log, "%s: a request of over %zu bytes: closing it",
+                    connection->session.address, (size_t)CONNECTION_INPUT_MAX);
+        connection_close(connection);
+        return false;
+    }
+    return buf_size(&connection->in) == 0 ||
+           transport_room_in(&connection->in, room_wanted(connection), call);
+}
+
+/* Notes the result of a receive. True if it has brought requests. May close the connection. */
+static bool note_received(struct connection *connection, const struct transfer *transfer)
+{
+    struct worker *worker = connection->worker;
+    const ssize_t got = transfer->call.result;
+    if (TORC_UNLIKELY(got <= 0)) {
+        if (got == 0) {
+            connection->half_closed = true;
+        } else if (got != -EAGAIN) {
+            (void)outlive_socket(connection);
+        }
+        return false;
+    }
+    if (TORC_UNLIKELY(connection->large.skip > 0)) { /* bytes of an argument that was refused */
+        connection->large.skip -= (uint64_t)got;
+        return false;
+    }
+    if (TORC_UNLIKELY(stat_read(&connection->session.bytes_in) == 0) &&
+        admission_divert(connection, (struct bytes){transfer->call.data, (size_t)got})) {
+        return false;
+    }
+    stat_add(&worker->stats.bytes_in, (uint64_t)got);
+    stat_add(&connection->session.bytes_in, (uint64_t)got);
+    if (!transfer->shared) {
+        buf_commit(&connection->in, (size_t)got);
+        intake_note(worker->node, &connection->large.intake, (size_t)got);
+    }
+    return true;
+}
+
+static void on_received(struct transfer *transfers, size_t count)
+{
+    struct client_input inputs[TRANSPORT_BATCH_MAX];
+    size_t input_count = 0;
+    for (const struct transfer *at = transfers; at < transfers + count; at++) {
+        struct connection *connection = at->transport == NULL ? NULL : at->transport->context;
+        if (connection != NULL && note_received(connection, at)) {
+            inputs[input_count++] = at->shared
+                                        ? (struct client_input){.connection = connection,
+                                                                .data = at->call.data,
+                                                                .size = (size_t)at->call.result,
+                                                                .borrowed = true}
+                                        : client_input_kept(connection);
+        }
+    }
+    if (input_count > 0) {
+        client_batch_run(inputs, input_count);
+    }
+}
+
+static const struct transport_owner client_owner = {
+    .room = find_room, .received_many = on_received, .output = next_output, .sent = on_sent};

@@ -1,0 +1,261 @@
+#include "node/requests/order.h"
+
+#include "base/list.h"
+#include "node/requests/advance.h"
+#include "node/requests/keys_by_slot.h"
+#include "node/resp/number.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ARGUMENTS_LOOKED_AT 1024 /* a command with more is a fence over all slots */
+#define SCRIPT_KEYS_AT 3         /* EVAL script count key ... */
+
+#define NOWHERE SLOT_COUNT /* the slot of a request that uses no key */
+
+static const struct place everywhere = {RANK_FENCE, FRAME_NO_SLOT};
+static const struct place nowhere = {RANK_READ, NOWHERE};
+
+static bool has_deferred(const struct order *order, uint16_t slot)
+{
+    return order->deferred_count > 0 && (order->deferred_slots[slot / 8] >> slot % 8 & 1) != 0;
+}
+
+/* True if a request has to wait for `data`, the slots of unfinished data before it. */
+static bool waits_for_data(struct place place, uint16_t data)
+{
+    return place.rank == RANK_REFERENCE && data != SLOTS_NONE && data != slots_of(place.slot);
+}
+
+/* ---- where a request stands ---- */
+
+static struct place place_of_script(struct worker *worker, const struct prepared *prepared)
+{
+    const struct bytes *keys = prepared->argv + SCRIPT_KEYS_AT;
+    uint64_t count = 0;
+    if (!parse_uint64(keys[-1], &count) || count == 0 ||
+        count > prepared->request.count - SCRIPT_KEYS_AT) {
+        return everywhere;
+    }
+    const uint16_t slot = slot_of_key(keys[0]);
+    for (size_t i = 1; i < count; i++) {
+        if (slot_of_key(keys[i]) != slot) {
+            return everywhere;
+        }
+    }
+    const bool confined = worker->node->script_is_confined(worker, prepared->command,
+                                                           prepared->argv, prepared->request.count);
+    return (struct place){confined ? RANK_REFERENCE : RANK_FENCE, slot};
+}
+
+/* Unless it is a fence, FRAME_NO_SLOT says that it is split by slot. */
+static struct place place_of(struct connection *connection, const struct prepared *prepared)
+{
+    const struct session *session = &connection->session;
+    const struct command *command = prepared->command;
+    const size_t argc = prepared->request.count;
+    struct place place = everywhere;
+    if (!prepared_is_lawful(prepared) || (command->flags & COMMAND_INTERNAL) != 0) {
+        return nowhere;
+    }
+    if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0) {
+        if ((command->flags & COMMAND_IN_MULTI) == 0) {
+            return nowhere; /* it is only queued */
+        }
+        if (filters_place(connection->worker->node, session, command, &place)) {
+            return place;
+        }
+    }
+    if (argc > ARGUMENTS_LOOKED_AT && command->rank == RANK_FENCE) {
+        return everywhere;
+    }
+    if ((command->flags & COMMAND_SCRIPT) != 0) {
+        return connection->large_request.size > 0 ? everywhere
+                                                  : place_of_script(connection->worker, prepared);
+    }
+    if (command->first_key == 0 || command->rank == RANK_MESSAGE) {
+        return command->rank == RANK_FENCE ? everywhere : nowhere;
+    }
+    if (route_is_split(command->route) && !prepared->named && session->access == ACCESS_ANY &&
+        command->rank != RANK_FENCE && argc > (size_t)(command->first_key + command->key_step)) {
+        return (struct place){command->rank, FRAME_NO_SLOT};
+    }
+    const bool in_one_slot = (command->flags & COMMAND_ANY_SLOT) == 0 &&
+                             command->route != ROUTE_LOCAL &&
+                             (command->first_key == command->last_key ||
+                              keys_in_one_slot(command, prepared->argv, argc, prepared->slot));
+    return in_one_slot ? (struct place){command->rank, prepared->slot} : everywhere;
+}
+
+/* ---- whose turn it is ---- */
+
+/* True if a part of a command that is split by slot would pass a deferred request. */
+static bool passes_deferred(const struct order *order, const struct prepared *prepared)
+{
+    const struct command *command = prepared->command;
+    const size_t end = command_keys_end(command, prepared->argv, prepared->request.count);
+    for (size_t i = (size_t)command->first_key; order->deferred_count > 0 && i < end;
+         i = command_key_next(command, i)) {
+        if (has_deferred(order, slot_of_key(prepared->argv[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum turn turn_of(struct connection *connection, const struct prepared *prepared,
+                         struct place place)
+{
+    struct order *order = &connection->order;
+    if (place.rank == RANK_FENCE) {
+        const bool joins = place.slot != FRAME_NO_SLOT &&
+                           order->unfinished == slots_of(place.slot) && order->deferred_count == 0;
+        return joins ? TURN_NOW : TURN_STALLED;
+    }
+    if (place.slot == NOWHERE) {
+        return TURN_NOW;
+    }
+    const bool is_split = place.slot == FRAME_NO_SLOT;
+    if (order->fenced || (is_split && passes_deferred(order, prepared))) {
+        return TURN_STALLED;
+    }
+    if (is_split || !(waits_for_data(place, order->data) || has_deferred(order, place.slot))) {
+        return TURN_NOW;
+    }
+    if (order->deferred_slots == NULL) {
+        order->deferred_slots = calloc(SLOT_COUNT / 8, 1);
+    }
+    return order->deferred_slots != NULL ? TURN_DEFERRED : TURN_STALLED;
+}
+
+enum turn order_decide(struct connection *connection, const struct prepared *prepared,
+                       struct place *place)
+{
+    const struct order *order = &connection->order;
+    /* Behind such a fence the session may be another, so not even a place can be told. */
+    if (order->unfinished != SLOTS_NONE &&
+        ((order->fenced && order->unfinished == SLOTS_SEVERAL) ||
+         session_order_is_strict(connection->worker->node, &connection->session))) {
+        return TURN_STALLED;
+    }
+    *place = place_of(connection, prepared);
+    return order->unfinished == SLOTS_NONE ? TURN_NOW : turn_of(connection, prepared, *place);
+}
+
+static bool chunk_is_unfinished(const struct answer *chunk)
+{
+    return chunk->acks.count != 0 || buf_size(&chunk->messages) > 0;
+}
+
+void order_fence(struct connection *connection, uint16_t slot)
+{
+    struct order *order = &connection->order;
+    if (connection->first != NULL || chunk_is_unfinished(&connection->worker->chunk)) {
+        order->unfinished = slots_union(order->unfinished, slots_of(slot));
+        order->fenced = true;
+    }
+}
+
+/* ---- deferred requests ---- */
+
+static void want_release(struct connection *connection)
+{
+    if (!connection->order.listed) {
+        connection->order.listed = true;
+        LIST_APPEND(connection->worker->waits.deferring, connection, order.next, order.previous);
+    }
+}
+
+static void leave_list(struct connection *connection)
+{
+    if (connection->order.listed) {
+        connection->order.listed = false;
+        LIST_REMOVE(connection->worker->waits.deferring, connection, order.next, order.previous);
+    }
+}
+
+static void mark_deferred(struct order *order, uint16_t slot)
+{
+    order->deferred_count++;
+    if (slot != FRAME_NO_SLOT) {
+        order->deferred_slots[slot / 8] |= (uint8_t)(1u << slot % 8);
+    }
+}
+
+void order_defer(struct connection *connection, const struct operation *operation)
+{
+    if (connection->order.deferred_count == 0) {
+        want_release(connection); /* `data` may name writes that are done */
+    }
+    mark_deferred(&connection->order, operation->slot);
+}
+
+void order_note_progress(struct connection *connection)
+{
+    struct order *order = &connection->order;
+    if (order->deferred_count > 0) {
+        want_release(connection);
+    } else if (connection->first == NULL && !chunk_is_unfinished(&connection->worker->chunk)) {
+        order->unfinished = order->data = SLOTS_NONE;
+        order->fenced = false;
+    }
+}
+
+/* Goes through the queue, and notes anew what is unfinished. Returns the deferred requests whose
+ * turn has come, in order, linked by `previous`. */
+static struct operation *find_due(struct connection *connection)
+{
+    struct order *order = &connection->order;
+    struct operation *due = NULL;
+    struct operation **end = &due;
+    memset(order->deferred_slots, 0, SLOT_COUNT / 8);
+    order->deferred_count = 0;
+    order->data = SLOTS_NONE;
+    for (struct operation *at = connection->unfinished; at != NULL; at = at->next) {
+        if (at->deferred) {
+            /* One that is not in WAIT_ORDER yet is still being written, and nothing follows it. */
+            const bool is_written = at->wait == WAIT_ORDER;
+            at->deferred = !is_written
+                               ? at != connection->unfinished
+                               : waits_for_data((struct place){at->rank, at->slot}, order->data) ||
+                                     has_deferred(order, at->slot);
+            if (at->deferred) {
+                mark_deferred(order, is_written ? at->slot : FRAME_NO_SLOT);
+            } else if (is_written) {
+                *end = at;
+                end = &at->previous;
+            }
+        }
+        if (at->state != STATE_COMMITTED) {
+            order->data = slots_union(order->data, at->data_slots);
+        }
+    }
+    *end = NULL;
+    if (order->deferred_count == 0) {
+        free(order->deferred_slots);
+        order->deferred_slots = NULL;
+    }
+    return due;
+}
+
+void order_release(struct worker *worker)
+{
+    while (worker->waits.deferring != NULL) {
+        struct connection *connection = worker->waits.deferring;
+        leave_list(connection);
+        assert(connection->order.deferred_count > 0 && connection->order.chunk_data == SLOTS_NONE);
+        struct operation *next;
+        for (struct operation *at = find_due(connection); at != NULL; at = next) {
+            next = at->previous;
+            operation_renew_deadline(at);
+            operation_start(at);
+        }
+    }
+}
+
+void order_forget(struct connection *connection)
+{
+    leave_list(connection);
+    free(connection->order.deferred_slots);
+}

@@ -1,0 +1,110 @@
+/*
+ * The order in which a connection's commands take effect: data first, then what refers to it, then
+ * messages. See "Order on a connection" in docs/safety.md, and the ranks in commands/command.h.
+ *
+ * Requests for one slot keep their order on their way (admit.h), and messages leave after all that
+ * came before them (replies.h). That leaves two things to do here. A write that refers to data is
+ * *deferred* until earlier data in other slots is written; so is what follows it in its slot. It
+ * waits as an operation, and others pass it. A fence *stalls* the connection: it stays in the input
+ * until all before it is done, and what follows stays there until the fence is done.
+ *
+ * Fences whose keys are in one slot need not wait for what is in that slot alone, since the slot
+ * keeps them in order. One thread: the connection's worker.
+ */
+#ifndef TORC_NODE_REQUESTS_ORDER_H
+#define TORC_NODE_REQUESTS_ORDER_H
+
+#include "node/core/filter.h"
+#include "node/requests/connection.h"
+#include "node/requests/operation.h"
+#include "node/requests/prepared.h"
+#include "ring/slot.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* A set of slots, as far as the order needs to know it: none, one as its number + 1, or several. */
+#define SLOTS_NONE 0
+#define SLOTS_SEVERAL UINT16_MAX
+
+static inline uint16_t slots_of(uint16_t slot)
+{
+    return slot < SLOT_COUNT ? (uint16_t)(slot + 1) : SLOTS_SEVERAL;
+}
+
+static inline uint16_t slots_union(uint16_t some, uint16_t others)
+{
+    return some == SLOTS_NONE || some == others ? others
+           : others == SLOTS_NONE               ? some
+                                                : SLOTS_SEVERAL;
+}
+
+enum turn { TURN_NOW, TURN_DEFERRED, TURN_STALLED };
+
+/* Call order_turn. */
+enum turn order_decide(struct connection *connection, const struct prepared *prepared,
+                       struct place *place);
+
+/* When the client's next request may begin. Sets where it stands. */
+static inline enum turn order_turn(struct connection *connection, const struct prepared *prepared,
+                                   struct place *place)
+{
+    const struct command *command = prepared->command;
+    const struct order *order = &connection->order;
+    *place = (struct place){command != NULL ? command->rank : RANK_FENCE, prepared->slot};
+    if (TORC_LIKELY(order->unfinished == SLOTS_NONE && place->rank != RANK_FENCE)) {
+        return TURN_NOW;
+    }
+    /* The common case while requests are under way. */
+    if (place->rank < RANK_REFERENCE && command->first_key == command->last_key && !order->fenced &&
+        order->deferred_count == 0 &&
+        !session_order_is_strict(connection->worker->node, &connection->session)) {
+        return TURN_NOW;
+    }
+    return order_decide(connection, prepared, place);
+}
+
+/* A write was executed at once. Its reply is in the worker's chunk, which waits for replicas. */
+static inline void order_note_executed(struct order *order, struct place place)
+{
+    const uint16_t slots = slots_of(place.slot);
+    order->unfinished = slots_union(order->unfinished, slots);
+    if (place.rank == RANK_DATA) {
+        order->data = slots_union(order->data, slots);
+        order->chunk_data = slots_union(order->chunk_data, slots);
+    }
+}
+
+/* Call order_note_queued. */
+void order_defer(struct connection *connection, const struct operation *operation);
+
+/* A request has become an operation in the connection's queue. */
+static inline void order_note_queued(struct connection *connection, struct operation *operation)
+{
+    struct order *order = &connection->order;
+    const uint16_t slots = slots_of(operation->slot);
+    order->unfinished = slots_union(order->unfinished, slots);
+    if (operation->rank == RANK_DATA) {
+        operation->data_slots = slots;
+        order->data = slots_union(order->data, slots);
+    }
+    if (TORC_UNLIKELY(operation->deferred)) {
+        order_defer(connection, operation);
+    }
+}
+
+/* The request that has just begun is a fence. `slot`: of all its keys; or FRAME_NO_SLOT. */
+void order_fence(struct connection *connection, uint16_t slot);
+/* Call it when a reply was completed, or the chunk was sealed. */
+void order_note_progress(struct connection *connection);
+/* True if the next request was stalled, and not all before it is done. */
+static inline bool order_stalls(const struct connection *connection)
+{
+    return connection->order.stalled && connection->first != NULL;
+}
+/* Before the worker sleeps: starts the deferred requests whose turn has come. */
+void order_release(struct worker *worker);
+/* Before the connection is freed. */
+void order_forget(struct connection *connection);
+
+#endif
