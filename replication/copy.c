@@ -564,8 +564,7 @@ static enum copy_verdict receive_effect(struct copy *copy, const struct copy_hos
         copy_note_outcome(&copy->outcomes, &outcome.write_name, outcome.reply);
     }
     copy_take_step(&copy->transactions, &step);
-    copy->sequence = op->sequence;
-    copy->effect_epoch = op->epoch;
+    copy_sink(copy, host, op, NULL);
     return COPY_APPLIED;
 }
 

@@ -288,23 +288,8 @@ void copy_note_equal(struct copy *copy, uint16_t peer);
  * not now (this copy is not complete, or the stream has no room). */
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer);
 
-/* ---- primary ---- */
+/* ---- primary; its effects go through copy_sink.h ---- */
 
-/* Numbers an effect that was executed here, and sends nothing: for a slot without members. */
-static inline void copy_count_effect(struct copy *copy)
-{
-    copy->sequence++;
-    copy->effect_epoch = copy->epoch;
-}
-/* Numbers an effect that was executed here, and sends it to the members. `keys` are the keys that
- * it may have changed; NULL = any key of the slot. */
-void copy_publish(struct copy *copy, const struct copy_host *host, struct bytes effects,
-                  const struct bytes *keys, size_t key_count);
-/* The same for a write with a name: every copy also keeps its name and its reply. `once` NULL = it
- * has no name. */
-void copy_publish_named(struct copy *copy, const struct copy_host *host,
-                        const struct effects *effects, const struct bytes *keys, size_t key_count,
-                        const struct write_name *write_name, struct bytes reply);
 /* Forgets outcomes that nobody asks for any more: see outcomes_age. */
 void copy_age(struct copy *copy);
 /* True if the slot's members should be attached soon: because clients wait until it is served, or

@@ -31,13 +31,25 @@ uint8_t copy_serving_stage(const struct copy *copy);
 void copy_note_outcome(struct outcomes **outcomes, const struct write_name *write_name,
                        struct bytes reply);
 
-/* Sends a numbered operation to the members. `effects`: what it has changed here, and the keys that
- * may have changed; for members that are being refilled. */
-void copy_tell(struct copy *copy, const struct copy_host *host, struct op *op,
-               const struct effects *effects, const struct bytes *keys, size_t key_count);
-/* Notes the outcome here, and appends it to what the members are sent. */
-void copy_tell_outcome(struct copy *copy, struct op *op, struct buf *payload,
-                       const struct write_name *write_name, struct bytes reply);
+/* Makes *op the next effect of this primary. */
+static inline void copy_number(const struct copy *copy, struct op *op)
+{
+    op->kind = OP_EFFECT;
+    op->epoch = copy->epoch;
+    op->sequence = copy->sequence + 1;
+}
+/* Takes the next effect, which the data has already: see copy_sink.h. `made_here` says what it has
+ * changed; NULL: it was received. */
+void copy_sink(struct copy *copy, const struct copy_host *host, const struct op *op,
+               const struct effects *made_here);
+/* The members' reader. One that is being refilled gets the changed keys, the others get `op`. */
+void copy_feed_members(struct copy *copy, const struct copy_host *host, const struct op *op,
+                       const struct effects *effects);
+/* Notes the outcome of a named write here, and appends it to the payload for the readers. */
+void copy_add_outcome(struct copy *copy, struct op *op, struct buf *payload,
+                      const struct write_name *write_name, struct bytes reply);
+/* Without memory it stops the process. */
+void copy_encode_outcome(struct buf *out, const struct write_name *write_name, struct bytes reply);
 /* Sends what the copy keeps about transactions, at the end of a refill. */
 void copy_refill_steps(const struct copy *copy, const struct copy_host *host,
                        struct copy_member *member);

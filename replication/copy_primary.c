@@ -155,9 +155,10 @@ static void send_changed_key(void *context, const struct copy_key *key)
 /* Whatever side of the cursor they are on: a key is sent as it is now, so twice does no harm. Of
  * one that is not small that would be too much again and again. */
 static void send_changed(const struct copy_host *host, const struct copy *copy,
-                         struct copy_member *member, const struct effects *effects,
-                         const struct bytes *keys, size_t key_count)
+                         struct copy_member *member, const struct effects *effects)
 {
+    const struct bytes *keys = effects->keys;
+    const size_t key_count = effects->key_count;
     if (host->break_wrong_cursor_side) {
         return;
     }
@@ -183,7 +184,7 @@ static void send_changed(const struct copy_host *host, const struct copy *copy,
     buf_deinit(&feed.payload);
 }
 
-static void encode_outcome(struct buf *out, const struct write_name *write_name, struct bytes reply)
+void copy_encode_outcome(struct buf *out, const struct write_name *write_name, struct bytes reply)
 {
     write_name_encode(out, write_name);
     write_bytes32(out, reply.size > OUTCOME_REPLY_SIZE_MAX ? (struct bytes){NULL, 0} : reply);
@@ -196,16 +197,9 @@ static void send_outcome(void *context, const struct write_name *write_name, str
 {
     struct feed *feed = context;
     buf_reset(&feed->payload, SIZE_MAX);
-    encode_outcome(&feed->payload, write_name, reply);
+    copy_encode_outcome(&feed->payload, write_name, reply);
     copy_append(feed->host, feed->copy, feed->member,
                 (struct op){.kind = OP_REFILL_OUTCOME, .payload = buf_bytes(&feed->payload)});
-}
-
-void copy_publish(struct copy *copy, const struct copy_host *host, struct bytes effects,
-                  const struct bytes *keys, size_t key_count)
-{
-    const struct effects whole = {.text = effects};
-    copy_publish_named(copy, host, &whole, keys, key_count, NULL, (struct bytes){NULL, 0});
 }
 
 void copy_age(struct copy *copy)
@@ -217,14 +211,13 @@ void copy_age(struct copy *copy)
 
 /* For a member that is being refilled, the whole text is looked at. */
 static void send_changed_joined(const struct copy_host *host, const struct copy *copy,
-                                struct copy_member *member, const struct effects *effects,
-                                const struct bytes *keys, size_t key_count)
+                                struct copy_member *member, const struct effects *effects)
 {
     const struct bytes text = effects->text;
     const size_t at = effects->value_at;
     struct buf joined = {0};
     if (effects->value.size == 0) {
-        send_changed(host, copy, member, effects, keys, key_count);
+        send_changed(host, copy, member, effects);
         return;
     }
     buf_append(&joined, text.data, at);
@@ -233,17 +226,16 @@ static void send_changed_joined(const struct copy_host *host, const struct copy 
     if (joined.failed) {
         abort(); /* the copies would differ */
     }
-    const struct effects whole = {.text = buf_bytes(&joined), .database = effects->database};
-    send_changed(host, copy, member, &whole, keys, key_count);
+    struct effects whole = *effects;
+    whole.text = buf_bytes(&joined);
+    whole.value = (struct bytes){NULL, 0};
+    send_changed(host, copy, member, &whole);
     buf_deinit(&joined);
 }
 
-void copy_tell(struct copy *copy, const struct copy_host *host, struct op *op,
-               const struct effects *effects, const struct bytes *keys, size_t key_count)
+void copy_feed_members(struct copy *copy, const struct copy_host *host, const struct op *op,
+                       const struct effects *effects)
 {
-    op->kind = OP_EFFECT;
-    op->epoch = copy->effect_epoch;
-    op->sequence = copy->sequence;
     for (size_t i = 0; i < copy->member_count; i++) {
         struct copy_member *member = &copy->members[i];
         if (member->stage == MEMBER_FOLLOWING &&
@@ -253,44 +245,11 @@ void copy_tell(struct copy *copy, const struct copy_host *host, struct op *op,
         } else if (member->stage >= MEMBER_FOLLOWING) {
             copy_append(host, copy, member, *op);
         } else if (member->stage == MEMBER_REFILLING) {
-            send_changed_joined(host, copy, member, effects, keys, key_count);
+            send_changed_joined(host, copy, member, effects);
         } else {
             member->equal = false;
         }
     }
-}
-
-void copy_tell_outcome(struct copy *copy, struct op *op, struct buf *payload,
-                       const struct write_name *write_name, struct bytes reply)
-{
-    if (write_name == NULL) {
-        return;
-    }
-    copy_note_outcome(&copy->outcomes, write_name, reply);
-    if (copy->member_count > 0) {
-        encode_outcome(payload, write_name, reply);
-        op->flags |= OP_FLAG_ONCE;
-    }
-}
-
-void copy_publish_named(struct copy *copy, const struct copy_host *host,
-                        const struct effects *effects, const struct bytes *keys, size_t key_count,
-                        const struct write_name *write_name, struct bytes reply)
-{
-    const struct bytes text = effects->text;
-    const size_t at = effects->value_at;
-    struct op op = {.more = {text}};
-    if (TORC_UNLIKELY(effects->value.size > 0)) {
-        op.more[0].size = at;
-        op.more[1] = effects->value;
-        op.more[2] = (struct bytes){text.data + at, text.size - at};
-    }
-    struct buf payload = {0};
-    copy_count_effect(copy);
-    copy_tell_outcome(copy, &op, &payload, write_name, reply);
-    op.payload = buf_bytes(&payload);
-    copy_tell(copy, host, &op, effects, keys, key_count);
-    buf_deinit(&payload);
 }
 
 /* ---- attaching ---- */

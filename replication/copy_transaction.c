@@ -116,18 +116,17 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
     }
 }
 
-void copy_note_effects(struct copy *copy, const struct effects *effects, const struct bytes *keys,
-                       size_t key_count)
+void copy_note_effects(struct copy *copy, const struct effects *effects)
 {
     struct hold *hold = copy->hold;
     buf_append(&hold->effects, effects->text.data, effects->value_at);
     buf_append(&hold->effects, effects->value.data, effects->value.size);
     buf_append_spent(&hold->effects, effects->text.data + effects->value_at,
                      effects->text.size - effects->value_at);
-    for (size_t i = 0; i < key_count; i++) {
-        write_bytes32(&hold->keys, keys[i]);
+    for (size_t i = 0; i < effects->key_count; i++) {
+        write_bytes32(&hold->keys, effects->keys[i]);
     }
-    hold->key_count += key_count;
+    hold->key_count += effects->key_count;
     if (hold->effects.failed || hold->keys.failed) {
         abort(); /* the copies would differ */
     }
@@ -158,15 +157,15 @@ void copy_release(struct copy *copy, const struct copy_host *host,
 static void tell_step(struct copy *copy, const struct copy_host *host, const struct buf *payload,
                       struct op op, const struct prepared_effects *applied)
 {
-    static const struct effects nothing;
     op.flags |= OP_FLAG_TRANSACTION;
     op.payload = buf_bytes(payload);
     if (payload->failed) {
         abort(); /* the copies would differ */
     }
-    copy_count_effect(copy);
+    copy_number(copy, &op);
     if (applied == NULL) {
-        copy_tell(copy, host, &op, &nothing, (const struct bytes[]){{NULL, 0}}, 0);
+        const struct bytes none = {NULL, 0};
+        copy_sink(copy, host, &op, &(struct effects){.keys = &none, .key_count = 0});
         return;
     }
     struct bytes *keys = calloc(applied->key_count + 1, sizeof(*keys));
@@ -178,8 +177,11 @@ static void tell_step(struct copy *copy, const struct copy_host *host, const str
     for (size_t i = 0; i < applied->key_count; i++) {
         keys[i] = read_bytes32(&reader, SIZE_MAX);
     }
-    const struct effects effects = {.text = applied->effects, .database = DATABASE_ANY};
-    copy_tell(copy, host, &op, &effects, keys, applied->key_count);
+    const struct effects effects = {.text = applied->effects,
+                                    .keys = keys,
+                                    .key_count = applied->key_count,
+                                    .database = DATABASE_ANY};
+    copy_sink(copy, host, &op, &effects);
     free(keys);
 }
 
@@ -282,7 +284,7 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
         struct buf payload = {0};
         write_u8(&payload, OP_STEP_DECIDE);
         decided_encode(&payload, &decided);
-        copy_tell_outcome(copy, &op, &payload, write_name, reply);
+        copy_add_outcome(copy, &op, &payload, write_name, reply);
         tell_step(copy, host, &payload, op, &effects);
         buf_deinit(&payload);
         if (prepared.size > 0) {

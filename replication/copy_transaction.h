@@ -43,8 +43,7 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
                          const struct transaction_name *name, uint64_t clock);
 /* Notes what a command of the transaction has changed, after it was executed. The text is spent
  * (base/spend.h). */
-void copy_note_effects(struct copy *copy, const struct effects *effects, const struct bytes *keys,
-                       size_t key_count);
+void copy_note_effects(struct copy *copy, const struct effects *effects);
 
 /* From now on no older transaction may take the slot: the votes of the others are asked for. False:
  * the hold is lost. For the home slot. */

@@ -61,14 +61,20 @@ enum op_step {
 /* An operation that is larger is sent in parts, between which the operations of other slots go. */
 #define OP_PART_SIZE (128u * 1024)
 
-/* The effects of a command, as RESP. One large value in them may lie elsewhere, so that it need not
- * be copied. It is borrowed, as the text is. */
+struct write_name;
+
 #define DATABASE_ANY UINT16_MAX
+
+/* What one command has changed in a slot. Everything in it is borrowed. */
 struct effects {
-    struct bytes text;
-    struct bytes value; /* size 0 = none */
-    size_t value_at;    /* it stands before this place of the text */
-    uint16_t database;  /* whose keys may have changed; DATABASE_ANY = several */
+    struct bytes text;        /* commands, as RESP */
+    struct bytes value;       /* a large value of them that was not copied; size 0 = none */
+    size_t value_at;          /* it stands before this place of the text */
+    const struct bytes *keys; /* that may have changed; NULL = any key of the slot */
+    size_t key_count;
+    uint16_t database;                   /* of the keys; DATABASE_ANY = several */
+    const struct write_name *write_name; /* NULL = none; else every copy keeps it, with `reply` */
+    struct bytes reply;
 };
 
 struct op {

@@ -32,9 +32,10 @@ void maintenance_delete(struct worker *worker, struct slot *slot, struct keyspac
         key_event_add(worker->events, keyspace_number(keys), why,
                       why == EVENT_EXPIRED ? "expired" : "evicted", key);
     }
-    if (slot->copy.member_count > 0) {
+    struct buf *buffer = slot_effects_buffer(worker, slot);
+    if (buffer != NULL) {
         struct bytes argv[] = {BYTES_LITERAL("DEL"), key};
-        struct call call = {.keys = keys, .effects = &worker->effects};
+        struct call call = {.keys = keys, .effects = buffer};
         call_effect(&call, 2, argv);
     }
     if (TORC_UNLIKELY(slot_is_listened(worker->node, slot))) {
@@ -42,15 +43,13 @@ void maintenance_delete(struct worker *worker, struct slot *slot, struct keyspac
     }
     keyspace_delete(keys, key, hash);
     /* The deletion has freed the key, but the effect still contains it, at its end. */
-    struct bytes told = buf_bytes(&worker->effects);
-    struct bytes gone = {NULL, 0};
-    if (told.size > key.size + 2) {
-        gone = (struct bytes){told.data + told.size - 2 - key.size, key.size};
+    struct effects effects = {.database = (uint16_t)keyspace_number(keys)};
+    if (buffer != NULL && !buffer->failed) {
+        key.data = buf_tail(buffer) - 2 - key.size;
+        effects.keys = &key;
+        effects.key_count = 1;
     }
-    const struct effects effects = {.text = told, .database = (uint16_t)keyspace_number(keys)};
-    slot_publish_named(worker, slot, &effects, &gone, gone.size > 0, NULL, (struct bytes){NULL, 0});
-    slot_guard_events(worker, slot);
-    buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
+    slot_publish(worker, slot, &effects);
 }
 
 struct sweep {
@@ -66,24 +65,18 @@ static void sweep_fields(const struct sweep *sweep, struct keyspace *keys, struc
     const uint64_t hash = key_hash(key);
     struct call call = {.now_ms = worker->now_wall_ms,
                         .keys = keys,
-                        .effects = slot->copy.member_count > 0 ? &worker->effects : NULL,
+                        .effects = slot_effects_buffer(worker, slot),
                         .events = worker->events};
     expired_fields_remove(&call, key, hash);
     if (call.changes == 0) {
         return; /* the hash's hint was too early */
     }
-    if (worker->effects.failed) {
-        log_error(&worker->node->log, "out of memory for replication: stopping");
-        abort();
-    }
     if (TORC_UNLIKELY(slot_is_listened(worker->node, slot))) {
         listeners_gone(worker, slot, keys, key, hash);
     }
-    const struct effects effects = {.text = buf_bytes(&worker->effects),
-                                    .database = (uint16_t)keyspace_number(keys)};
-    slot_publish_named(worker, slot, &effects, &key, 1, NULL, (struct bytes){NULL, 0});
-    slot_guard_events(worker, slot);
-    buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
+    struct effects effects = {
+        .keys = &key, .key_count = 1, .database = (uint16_t)keyspace_number(keys)};
+    slot_publish(worker, slot, &effects);
     stat_add(&worker->stats.expired_fields, call.expired_fields);
 }
 

@@ -7,20 +7,17 @@
 
 #include <stdlib.h>
 
-void slot_publish(struct worker *worker, struct slot *slot, struct bytes effects,
-                  const struct bytes *keys, size_t key_count)
+void slot_publish(struct worker *worker, struct slot *slot, struct effects *effects)
 {
-    copy_publish(&slot->copy, &worker->adapter->copies, effects, keys, key_count);
+    if (worker->effects.failed) {
+        log_error(&worker->node->log, "out of memory for replication: stopping");
+        abort();
+    }
+    effects->text = buf_bytes(&worker->effects);
+    copy_publish(&slot->copy, &worker->adapter->copies, effects);
     stat_add(&worker->stats.effects_sent, slot->copy.member_count);
-}
-
-void slot_publish_named(struct worker *worker, struct slot *slot, const struct effects *effects,
-                        const struct bytes *keys, size_t key_count,
-                        const struct write_name *write_name, struct bytes reply)
-{
-    copy_publish_named(&slot->copy, &worker->adapter->copies, effects, keys, key_count, write_name,
-                       reply);
-    stat_add(&worker->stats.effects_sent, slot->copy.member_count);
+    buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
+    slot_guard_events(worker, slot);
 }
 
 void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks)
@@ -59,16 +56,8 @@ void slot_guard_events(struct worker *worker, const struct slot *slot)
 void slot_replicate(struct call *call, struct slot *slot, size_t argc, const struct bytes *argv)
 {
     struct worker *worker = call->worker;
-    struct buf effect = {0};
-    if (slot->copy.member_count > 0) {
-        struct call telling = {.keys = call->keys, .effects = &effect};
-        call_effect(&telling, argc, argv);
-        if (effect.failed) {
-            log_error(&worker->node->log, "out of memory for replication: stopping");
-            abort();
-        }
-    }
-    slot_publish(worker, slot, buf_bytes(&effect), NULL, 0);
-    buf_deinit(&effect);
+    struct call writer = {.keys = call->keys, .effects = slot_effects_buffer(worker, slot)};
+    call_effect(&writer, argc, argv);
+    slot_publish(worker, slot, &(struct effects){.keys = NULL});
     slot_collect_acks(worker, slot, &call->answer->acks);
 }

@@ -1,6 +1,6 @@
 /*
- * Sends the effects of commands to a slot's members, and collects the acknowledgements that a reply
- * must wait for. The caller holds the slot's lock, and this node serves the slot.
+ * The node's side of the sink for effects (replication/copy_sink.h), and the acknowledgements that
+ * a reply must wait for. The caller holds the slot's lock, and this node serves the slot.
  */
 #ifndef TORC_NODE_REPLICAS_PUBLISH_H
 #define TORC_NODE_REPLICAS_PUBLISH_H
@@ -8,23 +8,24 @@
 #include "base/bytes.h"
 #include "node/core/slot.h"
 #include "node/core/streams.h"
+#include "node/core/worker.h"
+#include "replication/copy_sink.h"
 
 #include <stddef.h>
 
 struct call;
-struct effects;
-struct write_name;
-struct worker;
 
-/* Numbers `effects` (RESP commands) and sends them to the members. `keys`: the keys that may have
- * changed; NULL: any key may have. */
-void slot_publish(struct worker *worker, struct slot *slot, struct bytes effects,
-                  const struct bytes *keys, size_t key_count);
-/* The same for a write that may have a name (NULL = none). Members keep the name together with the
- * reply. */
-void slot_publish_named(struct worker *worker, struct slot *slot, const struct effects *effects,
-                        const struct bytes *keys, size_t key_count,
-                        const struct write_name *write_name, struct bytes reply);
+/* Where a call in this slot writes its effects; NULL if nobody reads them. */
+static inline struct buf *slot_effects_buffer(struct worker *worker, const struct slot *slot)
+{
+    return copy_has_readers(&slot->copy) ? &worker->effects : NULL;
+}
+
+/* Publishes what was written to that buffer, empties it, and guards the keyspace events. The caller
+ * fills *effects, except for its text. If the buffer lacked memory, the process stops: the copies
+ * would differ. */
+void slot_publish(struct worker *worker, struct slot *slot, struct effects *effects);
+
 /* Adds to `acks` everything that a reply about this slot must wait for. */
 void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks);
 

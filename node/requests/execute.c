@@ -241,8 +241,8 @@ static void tell_members(struct worker *worker, struct slot *slot,
                          const struct write_name *write_name, size_t before)
 {
     const struct large_value value = call->large != NULL ? *call->large : (struct large_value){0};
-    const struct effects effects = {
-        .text = buf_bytes(&worker->effects),
+    struct effects effects = {
+        .write_name = write_name,
         .value = value.effect,
         .value_at = value.effect_at,
         .database = call->changes_databases ? DATABASE_ANY : (uint16_t)keyspace_number(call->keys)};
@@ -252,27 +252,25 @@ static void tell_members(struct worker *worker, struct slot *slot,
         reply = (struct bytes){NULL, 0}; /* who asks again learns only that the write was made */
     }
     /* Any argument may be a key. It does no harm to name one that is not. */
-    const struct bytes *keys = execution->argv + 1;
-    size_t count = execution->argc - 1;
     struct bytes *changed = NULL;
-    if (TORC_UNLIKELY((execution->command->flags & COMMAND_ANY_KEY) != 0)) {
-        keys = NULL;
-        count = 0;
-    } else if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0)) {
-        keys = changed = changed_keys(worker, call, &count);
+    if (TORC_LIKELY((execution->command->flags & (COMMAND_ANY_KEY | COMMAND_BATCH)) == 0)) {
+        effects.keys = execution->argv + 1;
+        effects.key_count = execution->argc - 1;
+    } else if ((execution->command->flags & COMMAND_ANY_KEY) == 0) {
+        effects.keys = changed = changed_keys(worker, call, &effects.key_count);
     }
     /* Only a node names a script or a transaction, whose answer then has no other replies. */
     if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0) && write_name != NULL) {
         struct buf storage = {0};
-        reply =
+        effects.reply =
             execute_outcome(worker->node, reply, buf_bytes(&execution->answer->messages), &storage);
-        slot_publish_named(worker, slot, &effects, keys, count, write_name, reply);
+        slot_publish(worker, slot, &effects);
         buf_deinit(&storage);
     } else {
-        slot_publish_named(worker, slot, &effects, keys, count, write_name, reply);
+        effects.reply = reply;
+        slot_publish(worker, slot, &effects);
     }
     free(changed);
-    buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
 
 /* The buffer for the log of a call's keys; NULL if nobody will ask for it. Replicas and hot keys do
@@ -312,15 +310,9 @@ static inline void publish(struct worker *worker, struct slot *slot,
                            const struct execution *execution, const struct call *call,
                            const struct write_name *write_name, size_t before)
 {
-    if (worker->effects.failed) {
-        stop_without_memory(worker);
-    }
-    if (TORC_LIKELY(slot->copy.member_count == 0 && write_name == NULL)) {
-        copy_count_effect(&slot->copy);
-    } else {
+    if (!TORC_LIKELY(copy_publish_unread(&slot->copy, write_name))) {
         tell_members(worker, slot, execution, call, write_name, before);
-    }
-    if (TORC_UNLIKELY(worker->events != NULL)) {
+    } else if (TORC_UNLIKELY(worker->events != NULL)) {
         slot_guard_events(worker, slot);
     }
 }
@@ -369,7 +361,7 @@ call_in_slot(struct worker *worker, struct slot *slot, const struct execution *e
                          .session = execution->session,
                          .worker = worker,
                          .prng = &worker->prng,
-                         .effects = slot->copy.member_count > 0 ? &worker->effects : NULL,
+                         .effects = slot_effects_buffer(worker, slot),
                          .events = worker->events,
                          .log.buffer = log_buffer(worker, slot, execution),
                          .no_touch = execution->session->no_touch,
@@ -436,13 +428,13 @@ static void lend_request(struct call *call, struct large_value *large)
 /* Notes in the slot what the call has changed. */
 static void note_effects(struct worker *worker, struct slot *slot, const struct call *call)
 {
-    const struct effects effects = {.text = buf_bytes(&worker->effects)};
+    struct effects effects = {.text = buf_bytes(&worker->effects)};
     if (worker->effects.failed) {
         stop_without_memory(worker);
     }
-    size_t count = 0;
-    struct bytes *keys = changed_keys(worker, call, &count);
-    copy_note_effects(&slot->copy, &effects, keys, count);
+    struct bytes *keys = changed_keys(worker, call, &effects.key_count);
+    effects.keys = keys;
+    copy_note_effects(&slot->copy, &effects);
     free(keys);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }

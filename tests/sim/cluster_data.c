@@ -2,6 +2,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/store/piece.h"
+#include "replication/copy_sink.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 #include "tests/sim/cluster_streams.h"
@@ -571,9 +572,12 @@ static void execute(struct sim_node *node, const struct sim_request *asked)
         bool any = network_chance(&node->cluster->network, 0.02);
         struct write_name write_name = sim_name_of(asked);
         struct bytes reply = {(char *)&result, sizeof(result)};
-        const struct effects whole = {.text = buf_bytes(&effects)};
-        copy_publish_named(copy, &node->host, &whole, any ? NULL : keys, asked->key_count,
-                           &write_name, reply);
+        const struct effects whole = {.text = buf_bytes(&effects),
+                                      .keys = any ? NULL : keys,
+                                      .key_count = asked->key_count,
+                                      .write_name = &write_name,
+                                      .reply = reply};
+        copy_publish(copy, &node->host, &whole);
     }
     buf_deinit(&effects);
     answer_later(node, asked, result);
@@ -648,7 +652,8 @@ static void expire(void *context, struct keyspace *keys, struct object *object)
     struct bytes name = {text, key.size};
     delete_key(keys, key);
     if (leads) {
-        copy_publish(&node->copies[expiring->slot], &node->host, buf_bytes(&effects), &name, 1);
+        copy_publish(&node->copies[expiring->slot], &node->host,
+                     &(struct effects){.text = buf_bytes(&effects), .keys = &name, .key_count = 1});
     }
     buf_deinit(&effects);
 }

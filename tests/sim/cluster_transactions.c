@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "replication/ballot.h"
+#include "replication/copy_sink.h"
 #include "replication/copy_transaction.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_streams.h"
@@ -229,8 +230,9 @@ static void run_step(struct sim_node *node, const struct message *asked, struct 
         struct bytes key = list_name(asked->what.tag, text);
         answer->result = do_step(node, &asked->what, asked->number, &effects);
         if (buf_size(&effects) > 0) {
-            const struct effects whole = {.text = buf_bytes(&effects)};
-            copy_note_effects(copy, &whole, &key, 1);
+            const struct effects whole = {
+                .text = buf_bytes(&effects), .keys = &key, .key_count = 1};
+            copy_note_effects(copy, &whole);
         }
         buf_deinit(&effects);
     }
@@ -564,9 +566,12 @@ static void execute_alone(struct sim_node *node, const struct sim_request *asked
     struct bytes key = list_name(asked->steps[0].tag, text);
     seen[0] = do_step(node, &asked->steps[0], asked->transaction, &effects);
     if (buf_size(&effects) > 0) {
-        const struct effects whole = {.text = buf_bytes(&effects)};
-        copy_publish_named(&node->copies[cluster_slot(asked->key)], &node->host, &whole, &key, 1,
-                           &write_name, (struct bytes){(const char *)seen, sizeof(seen)});
+        const struct effects whole = {.text = buf_bytes(&effects),
+                                      .keys = &key,
+                                      .key_count = 1,
+                                      .write_name = &write_name,
+                                      .reply = (struct bytes){(const char *)seen, sizeof(seen)}};
+        copy_publish(&node->copies[cluster_slot(asked->key)], &node->host, &whole);
     }
     buf_deinit(&effects);
     sim_answer_transaction(node, asked, seen);

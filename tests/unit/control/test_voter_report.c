@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "node/control/takeover_driver.h"
+#include "replication/copy_sink.h"
 #include "ring/quorum.h"
 #include "ring/quorum_message.h"
 #include "tests/unit/node/support/fake_node.h"
@@ -188,8 +189,8 @@ static unsigned first_movable(void)
 
 static void publish(unsigned slot)
 {
-    copy_publish(&fake->node.slots[slot].copy, &fake->worker.adapter->copies, bytes_of("?"), NULL,
-                 0);
+    copy_publish(&fake->node.slots[slot].copy, &fake->worker.adapter->copies,
+                 &(struct effects){.text = bytes_of("?")});
 }
 
 START_TEST(test_slots_may_move)
@@ -261,7 +262,8 @@ static void write_something(void)
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct copy *copy = &fake->node.slots[i].copy;
         if (copy->role == COPY_PRIMARY) {
-            copy_publish(copy, &fake->worker.adapter->copies, bytes_of("?"), NULL, 0);
+            copy_publish(copy, &fake->worker.adapter->copies,
+                         &(struct effects){.text = bytes_of("?")});
             return;
         }
     }
@@ -352,7 +354,7 @@ START_TEST(test_slow_while_syncing)
     }
     fake_acknowledge(fake_stream(fake, 2));
     update_after(100);
-    copy_publish(copy, &fake->worker.adapter->copies, bytes_of("?"), NULL, 0);
+    copy_publish(copy, &fake->worker.adapter->copies, &(struct effects){.text = bytes_of("?")});
     fake_acknowledge(fake_stream(fake, 1));
     update_after(100);
     update_after(SLOW_MS);

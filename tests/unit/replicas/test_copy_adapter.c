@@ -1,6 +1,7 @@
 /* How copies reach the data and the streams of a node that is put together in memory. */
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/piece_effect.h"
+#include "replication/copy_sink.h"
 
 #include "base/error.h"
 #include "node/store/databases.h"
@@ -474,7 +475,8 @@ START_TEST(test_refill_of_a_member)
     struct bytes gone = bytes_of("key1");
     ck_assert(keyspace_delete(slot_keys(slot), gone, key_hash(gone)));
     struct bytes changed[] = {bytes_of("key0"), gone};
-    copy_publish(&slot->copy, adapter, bytes_of("?"), changed, 2);
+    copy_publish(&slot->copy, adapter,
+                 &(struct effects){.text = bytes_of("?"), .keys = changed, .key_count = 2});
     while (slot->copy.stage != COPY_SERVING) {
         copy_step(&slot->copy, adapter, 1000);
     }
@@ -514,9 +516,10 @@ static void write_in(unsigned database, const char *name, const char *value)
 {
     struct bytes key = bytes_of(name);
     struct keyspace *keys = keyspace_in(slot_keys(slot), database);
-    const struct effects effects = {.text = bytes_of("?"), .database = (uint16_t)database};
+    const struct effects effects = {
+        .text = bytes_of("?"), .database = (uint16_t)database, .keys = &key, .key_count = 1};
     ck_assert_int_eq(keyspace_set_string(keys, key, key_hash(key), bytes_of(value), 0, NULL), 0);
-    copy_publish_named(&slot->copy, adapter, &effects, &key, 1, NULL, (struct bytes){NULL, 0});
+    copy_publish(&slot->copy, adapter, &effects);
 }
 
 START_TEST(test_refill_of_databases)
@@ -538,8 +541,9 @@ START_TEST(test_refill_of_databases)
     struct bytes key3 = bytes_of("key3");
     ck_assert_int_eq(
         keyspace_move(slot_keys(slot), key3, key_hash(key3), keyspace_in(slot_keys(slot), 5)), 0);
-    const struct effects moved = {.text = bytes_of("?"), .database = DATABASE_ANY};
-    copy_publish_named(&slot->copy, adapter, &moved, &key3, 1, NULL, (struct bytes){NULL, 0});
+    const struct effects moved = {
+        .text = bytes_of("?"), .database = DATABASE_ANY, .keys = &key3, .key_count = 1};
+    copy_publish(&slot->copy, adapter, &moved);
     while (slot->copy.stage != COPY_SERVING) {
         copy_step(&slot->copy, adapter, 1000);
     }

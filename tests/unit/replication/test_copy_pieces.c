@@ -1,4 +1,5 @@
 /* Refills with keys that are sent in pieces: see the fake cluster for what is big in it. */
+#include "replication/copy_sink.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -155,7 +156,8 @@ START_TEST(other_effects_begin_it_anew)
     step();
     struct bytes keys[] = {{"b", 1}, {"a", 1}};
     cluster.nodes[0]->data[slot][0] = 'B';
-    copy_publish(primary(), &cluster.nodes[0]->host, (struct bytes){"aBb", 3}, keys, 2);
+    copy_publish(primary(), &cluster.nodes[0]->host,
+                 &(struct effects){.text = (struct bytes){"aBb", 3}, .keys = keys, .key_count = 2});
     step();
     char kinds[64];
     fake_kinds(&cluster, 0, 2, kinds);
@@ -202,8 +204,8 @@ START_TEST(a_refill_that_begins_anew_forgets_them)
     write('a', 'A');
     begin_refill();
     step();
-    copy_publish(primary(), &cluster.nodes[0]->host, (struct bytes){"a-", 2}, NULL,
-                 0); /* any key */
+    copy_publish(primary(), &cluster.nodes[0]->host,
+                 &(struct effects){.text = (struct bytes){"a-", 2}}); /* any key */
     cluster.nodes[0]->data[slot][0] = 0;
     ck_assert_ptr_null(fake_member(&cluster, 0, slot, 2)->pieces);
     char kinds[64];

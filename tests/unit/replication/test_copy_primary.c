@@ -1,5 +1,6 @@
 #include "base/error.h"
 #include "base/prng.h"
+#include "replication/copy_sink.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -211,7 +212,7 @@ START_TEST(a_change_of_any_key_begins_a_refill_anew)
     fake_write(&cluster, 0, slot, 'a', '1');
     copy_step(primary(), host(), FAKE_SCAN_KEY_BYTES);
     memset(cluster.nodes[0]->data[slot], 0, FAKE_KEYS);
-    copy_publish(primary(), host(), BYTES_LITERAL("flush"), NULL, 0);
+    copy_publish(primary(), host(), &(struct effects){.text = BYTES_LITERAL("flush")});
     fake_join(&cluster, 0, slot);
     fake_expect_equal(&cluster, 0, 1, slot);
     char kinds[64];

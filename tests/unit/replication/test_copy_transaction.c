@@ -59,10 +59,10 @@ static uint64_t hold(const struct transaction_name *name, const struct transacti
 /* The transaction that has the slot sets a key. */
 static void execute(const char *effect)
 {
-    const struct effects effects = {.text = bytes_of(effect)};
     const struct bytes key = {effect, 1};
+    const struct effects effects = {.text = bytes_of(effect), .keys = &key, .key_count = 1};
     ck_assert(host_at(0)->data_apply(host_at(0)->context, slot, effects.text) == APPLY_DONE);
-    copy_note_effects(copy_at(0), &effects, &key, 1);
+    copy_note_effects(copy_at(0), &effects);
 }
 
 static void expect_open(char expected)

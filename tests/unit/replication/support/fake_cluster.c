@@ -1,6 +1,7 @@
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include "base/error.h"
+#include "replication/copy_sink.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -428,7 +429,9 @@ void fake_write(struct fake_cluster *cluster, uint16_t node, uint16_t slot, char
     char effect[2] = {key, (char)(value == 0 ? '-' : value)};
     struct bytes name = {&key, 1};
     ck_assert(data_apply(at, slot, (struct bytes){effect, 2}) == APPLY_DONE);
-    copy_publish(&at->copies[slot], &at->host, (struct bytes){effect, 2}, &name, 1);
+    copy_publish(
+        &at->copies[slot], &at->host,
+        &(struct effects){.text = (struct bytes){effect, 2}, .keys = &name, .key_count = 1});
 }
 
 void fake_write_once(struct fake_cluster *cluster, uint16_t node, uint16_t slot, const char *effect,
@@ -438,9 +441,14 @@ void fake_write_once(struct fake_cluster *cluster, uint16_t node, uint16_t slot,
     struct bytes name = {effect, 1};
     ck_assert(data_apply(at, slot, bytes_of(effect)) == APPLY_DONE);
     const char text[] = {effect[0]}; /* the value lies elsewhere, as a large one does */
-    const struct effects apart = {
-        .text = {text, 1}, .value = {effect + 1, strlen(effect) - 1}, .value_at = 1};
-    copy_publish_named(&at->copies[slot], &at->host, &apart, &name, 1, write_name, reply);
+    const struct effects apart = {.text = {text, 1},
+                                  .value = {effect + 1, strlen(effect) - 1},
+                                  .value_at = 1,
+                                  .keys = &name,
+                                  .key_count = 1,
+                                  .write_name = write_name,
+                                  .reply = reply};
+    copy_publish(&at->copies[slot], &at->host, &apart);
 }
 
 bool fake_deliver(struct fake_cluster *cluster, uint16_t from, uint16_t to)

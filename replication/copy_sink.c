@@ -1,0 +1,47 @@
+#include "replication/copy_sink.h"
+
+#include "replication/copy_internal.h"
+
+#include <assert.h>
+
+void copy_sink(struct copy *copy, const struct copy_host *host, const struct op *op,
+               const struct effects *made_here)
+{
+    assert(op->sequence == copy->sequence + 1);
+    copy->sequence = op->sequence;
+    copy->effect_epoch = op->epoch;
+    if (made_here != NULL) {
+        copy_feed_members(copy, host, op, made_here);
+    }
+}
+
+void copy_add_outcome(struct copy *copy, struct op *op, struct buf *payload,
+                      const struct write_name *write_name, struct bytes reply)
+{
+    if (write_name == NULL) {
+        return;
+    }
+    copy_note_outcome(&copy->outcomes, write_name, reply);
+    if (copy_has_readers(copy)) {
+        copy_encode_outcome(payload, write_name, reply);
+        op->flags |= OP_FLAG_ONCE;
+    }
+}
+
+void copy_publish(struct copy *copy, const struct copy_host *host, const struct effects *effects)
+{
+    const struct bytes text = effects->text;
+    const size_t at = effects->value_at;
+    struct op op = {.more = {text}};
+    if (TORC_UNLIKELY(effects->value.size > 0)) {
+        op.more[0].size = at;
+        op.more[1] = effects->value;
+        op.more[2] = (struct bytes){text.data + at, text.size - at};
+    }
+    struct buf payload = {0};
+    copy_add_outcome(copy, &op, &payload, effects->write_name, effects->reply);
+    op.payload = buf_bytes(&payload);
+    copy_number(copy, &op);
+    copy_sink(copy, host, &op, effects);
+    buf_deinit(&payload);
+}

@@ -1,0 +1,91 @@
+/* What the members hear of keys that expire or are evicted. */
+#include "node/memory/maintenance.h"
+
+#include "node/replicas/copy_adapter.h"
+#include "tests/unit/node/support/fake_node.h"
+
+#include <check.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SLOT 7
+#define KEYS 500
+
+static const char *const names[] = {"name", ""};
+
+static struct fake_node *fake;
+static struct slot *slot;
+
+/* The slot is led here, and its members are in the middle of their refills. */
+static void setup(void)
+{
+    fake = fake_node_create();
+    slot = &fake->node.slots[SLOT];
+    const struct copy_host *host = &fake->worker.adapter->copies;
+    struct fake_view view = {.epoch = 1, .copies = 3, .status = {NODE_UP, NODE_UP, NODE_UP}};
+    ck_assert(fake_node_install(fake, &view));
+    slot->copy.role = COPY_PRIMARY;
+    slot->copy.stage = COPY_ASKING;
+    ck_assert(copy_resolve(&slot->copy, host, &(struct copy_answers){.best_peer = PEER_NONE}));
+    for (unsigned i = 0; i < KEYS; i++) {
+        char key[16];
+        snprintf(key, sizeof(key), "key%u", i);
+        fake_set(fake, SLOT, key, "value", 0);
+    }
+    ck_assert(copy_step(&slot->copy, host, 1000));
+    ck_assert_uint_eq(slot->copy.members[0].stage, MEMBER_REFILLING);
+}
+
+static void teardown(void)
+{
+    fake_node_destroy(fake);
+}
+
+static void evict(const char *name)
+{
+    const struct bytes key = bytes_of(name);
+    struct keyspace *keys = slot_keys(slot);
+    fake_set(fake, SLOT, name, "value", 0);
+    maintenance_delete(&fake->worker, slot, keys, keyspace_find(keys, key, key_hash(key)),
+                       EVENT_EVICTED);
+}
+
+START_TEST(a_member_that_is_being_refilled_drops_an_evicted_key)
+{
+    const uint64_t sequence = slot->copy.sequence;
+    evict(names[_i]);
+    ck_assert_uint_eq(slot->copy.sequence, sequence + 1);
+    ck_assert_uint_eq(buf_size(&fake->worker.effects), 0);
+    unsigned drops = 0;
+    struct op op;
+    while (fake_next_op(fake_stream(fake, 1), &op)) {
+        drops += op.kind == OP_REFILL_DROP && bytes_equal(op.payload, bytes_of(names[_i]));
+    }
+    ck_assert_uint_eq(drops, 1);
+}
+END_TEST
+
+/* The members would keep the key. */
+START_TEST(the_node_stops_if_the_effect_cannot_be_written)
+{
+    fake->worker.effects.failed = true;
+    evict("name");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("maintenance");
+    TCase *tests = tcase_create("all");
+    tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_set_timeout(tests, 60);
+    tcase_add_loop_test(tests, a_member_that_is_being_refilled_drops_an_evicted_key, 0, 2);
+    tcase_add_test_raise_signal(tests, the_node_stops_if_the_effect_cannot_be_written, SIGABRT);
+    suite_add_tcase(suite, tests);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
