@@ -297,6 +297,9 @@ class Round:
         assert self.admin.replies(1) == [[b"+OK"]] * 2
         self.clients = [self.connect(node, protocol) for node, protocol in
                         zip(self.comparison.cluster.nodes, self.rng.sample([2, 2, 3, 3], 3))]
+        strict = self.clients[self.comparison.rounds % len(self.clients)]
+        assert strict.torc.command(b"CLIENT", b"PIPELINE-ORDER", b"STRICT") == b"+OK"
+        self.comparison.rounds += 1
         self.waiters = [Waiter(self) for _ in range(WAITERS)]
         self.observers = [kind(self) for kind in (Watcher, Watcher, Tracker, Subscriber)]
         return self
@@ -511,6 +514,7 @@ class Comparison:
 
     def __init__(self, redis_port, cluster):
         self.redis_port, self.cluster = redis_port, cluster
+        self.rounds = 0  # in each, another client has the strict order
         self.chains = 0  # steps that served several who had been waiting
         # The same seed gives the same nodes, although each cluster places its slots in another way.
         primaries = cluster.primaries()
