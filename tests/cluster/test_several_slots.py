@@ -44,7 +44,7 @@ def test_random_transactions_beside_redis(cluster, redis_server):
 
 
 # One command for each way in which a transaction is planned.
-KINDS = ["PING", "ECHO x", "UNWATCH", "SELECT 1", "PUBLISH channel x", "INCR n", "MGET n m", "RENAME n m",
+KINDS = ["PING", "ECHO x", "UNWATCH", "SELECT 1", "SPUBLISH unheard x", "INCR n", "MGET n m", "RENAME n m",
          "LMOVE list other LEFT LEFT", "SMOVE set more a", "BLPOP other list 0", "COPY list other REPLACE",
          "SORT list GET * ALPHA", "SUNIONSTORE more set more", "EVAL return(redis.call('INCR','m')) 0"]
 
