@@ -299,6 +299,7 @@
     X(debug_object)                                                                                \
     X(debug_protocol)                                                                              \
     X(debug_segfault)                                                                              \
+    X(debug_requests)                                                                              \
     X(debug_sleep)                                                                                 \
     X(discard)                                                                                     \
     X(echo)                                                                                        \

@@ -54,7 +54,8 @@ void helpers_stop(struct helpers *helpers);
 bool helpers_are_free(struct helpers *helpers);
 /* The task belongs to the helpers until it is done. */
 void helpers_post(struct worker *worker, struct task *task);
-/* The worker calls `done` in the next round of its loop, after it has served others. */
+/* The worker calls `done` in the next round of its loop, after it has served others. Another thread
+ * has to wake it. */
 void helpers_yield(struct worker *worker, struct task *task);
 /* A helper gives its keyspace events to the worker whose task it runs. It does so under the slot's
  * lock, so that no event of a later change overtakes them. */
