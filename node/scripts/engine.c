@@ -32,6 +32,7 @@ static void keep_late_errors(lua_State *lua)
 
 static int build(lua_State *lua)
 {
+    assert(tables_fit(lua));
     lua_createtable(lua, 0, 48);
     add_base(lua);
     add_coroutines(lua);

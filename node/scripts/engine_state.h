@@ -152,8 +152,9 @@ static inline void engine_step(lua_State *lua)
     engine_work(lua, engine_of(lua)->step_work);
 }
 
-/* False if Lua's state does not look as intern.c expects. */
+/* False if Lua's structs do not look as lua_layout.h says. The second may raise an error. */
 bool intern_fits(lua_State *lua);
+bool tables_fit(lua_State *lua);
 
 /* ---- values and functions ---- */
 

@@ -1,12 +1,9 @@
 /*
  * Lua keeps one copy of each string, in a hash table, and its hash looks at 32 bytes at most. Texts
  * that differ in a few bytes, as JSON records do, share one chain and take quadratic time.
- *
- * Lua has no interface to change that. So the linker sends the library's calls of luaS_newlstr here
- * (--wrap), and this file alone knows how Lua 5.1.5 lays out its strings. That release, of 2012, is
- * the last of Lua 5.1; the build accepts no other.
+ * So the linker sends the library's calls of luaS_newlstr here.
  */
-#include "node/scripts/engine_state.h"
+#include "node/scripts/lua_layout.h"
 
 #include <limits.h>
 #include <string.h>
@@ -15,43 +12,10 @@
 #define BYTEWISE_SIZE_MAX 1024
 #define WHITES 3 /* the collector's two marks for "not reached": of this cycle, and of the last */
 
-/* Lua's TString. */
-struct interned {
-    struct interned *next;
-    unsigned char type, marks, keyword;
-    unsigned hash;
-    size_t size;
-    char text[]; /* with a zero byte behind it */
-};
-
-/* The beginning of Lua's global_State. */
-struct shared_state {
-    struct interned **chains;
-    uint32_t string_count;
-    int chain_count; /* a power of two */
-    lua_Alloc allocate;
-    struct engine *engine;
-    unsigned char white; /* the mark of new objects */
-};
-
-/* The beginning of lua_State. */
-struct thread_state {
-    void *next;
-    unsigned char type, marks, status;
-    void *top, *base;
-    struct shared_state *shared;
-};
-
 /* NOLINTBEGIN(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming): not ours */
-void *luaM_realloc_(lua_State *lua, void *block, size_t old_size, size_t size);
 void luaS_resize(lua_State *lua, int chain_count);
 struct interned *__wrap_luaS_newlstr(lua_State *lua, const char *text, size_t size);
 /* NOLINTEND(bugprone-reserved-identifier, cert-dcl*, readability-identifier-naming) */
-
-static struct shared_state *shared_state_of(lua_State *lua)
-{
-    return ((struct thread_state *)lua)->shared;
-}
 
 bool intern_fits(lua_State *lua)
 {
@@ -88,10 +52,11 @@ static struct interned *add(lua_State *lua, struct bytes text, unsigned hash)
                                 .marks = shared->white & WHITES,
                                 .hash = hash,
                                 .size = text.size};
+    char *copy = (char *)(string + 1);
     if (text.size > 0) {
-        memcpy(string->text, text.data, text.size);
+        memcpy(copy, text.data, text.size);
     }
-    string->text[text.size] = '\0';
+    copy[text.size] = '\0';
     *chain = string;
     if (++shared->string_count > (uint32_t)shared->chain_count &&
         shared->chain_count <= INT_MAX / 2) {
@@ -107,8 +72,9 @@ struct interned *__wrap_luaS_newlstr(lua_State *lua, const char *text, size_t si
     const unsigned hash = hash_of(text, size);
     size_t work = size;
     struct interned *string = *chain_of(shared, hash);
-    while (string != NULL && (string->hash != hash ||
-                              !bytes_equal((struct bytes){string->text, string->size}, wanted))) {
+    while (string != NULL &&
+           (string->hash != hash ||
+            !bytes_equal((struct bytes){text_of(string), string->size}, wanted))) {
         work += WORK_OF_ELEMENT;
         string = string->next;
     }

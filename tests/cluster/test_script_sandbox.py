@@ -50,6 +50,18 @@ def test_work_without_instructions_can_be_killed(impatient, script):  # noqa: F8
     assert client.get(key) is None
 
 
+def test_a_script_can_be_killed_while_a_table_grows(cluster):
+    """The keys are spread well until the table is full. In the next size they collide, for minutes."""
+    script = ("local t = {} for i = 0, 8191 do for j = 0, 31 do "
+              "t[2 ^ 52 + i * (2 ^ 19 - 1) + j * (2 ^ 32 - 1)] = 1 end end "
+              "redis.log(redis.LOG_WARNING, 'the table is full') t.more = 1")
+    node = cluster[0]
+    running = Running(node, script, 1, key_of(cluster, node))
+    wait_until(lambda: "the table is full" in node.log())
+    assert node.client().script_kill()
+    assert "Script killed by user" in str(running.wait())
+
+
 @pytest.mark.parametrize("text", [slow_to_compile(1), "--" + "x" * 600000 + "\nreturn 1"],
                          ids=["slow", "large"])
 def test_a_script_that_a_helper_compiles_works_as_any_other(cluster, text):
@@ -124,3 +136,40 @@ def test_replaced_functions_reply_as_in_redis(redis_server, cluster):
     with Wire(redis_server, 10) as redis, Wire(cluster[0].port, 10) as torc:
         for script in REPLACED.strip().split("\n"):
             assert torc.command("EVAL", script, 0) == redis.command("EVAL", script, 0), script
+
+
+# Sets and removes keys at random, and returns a digest of every order and length that the table goes through.
+# Strings stay: whether a removed one gets its place back depends on when the collector has run.
+CHURN = """
+math.randomseed(ARGV[1])
+local kinds = {
+    function(i) return i end, function(i) return 3 * i end, function(i) return 1 - i end,
+    function(i) return i / 4 end, function(i) return 'key' .. i % 99 end,
+    function(i) return 2 ^ 52 + i * 511 end, function(i) return i % 2 == 0 end}
+local fields = ('[?] = 1,'):rep(300):gsub('?', function() return math.random(900) end)
+local t = loadstring('return {' .. fields .. '...}')(unpack({1, 2, 3}, 1, math.random(600)))
+local digest = ''
+for round = 1, 30 do
+    local kind, range, keeps = kinds[math.random(#kinds)], 2 ^ math.random(6, 11), math.random()
+    for i = 1, range do
+        local key = kind(math.random(range))
+        t[key] = (type(key) == 'string' or math.random() < keeps) and round or nil
+    end
+    table.insert(t, round)
+    local seen, drops = {digest, #t}, math.random() ^ 4
+    for key, value in pairs(t) do
+        seen[#seen + 1] = tostring(key) .. '=' .. value
+        t[key] = (type(key) == 'string' or math.random() > drops) and value or nil
+    end
+    digest = redis.sha1hex(table.concat(seen, ' '))
+end
+return digest
+"""
+
+
+def test_large_tables_have_the_order_and_the_length_that_they_have_in_redis(redis_server, cluster):
+    with Wire(redis_server, 10) as redis, Wire(cluster[0].port, 10) as torc:
+        for seed in range(10):
+            expected = redis.command("EVAL", CHURN, 0, seed)
+            assert expected[0] == b"$40", expected
+            assert torc.command("EVAL", CHURN, 0, seed) == expected, seed

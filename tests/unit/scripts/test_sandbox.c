@@ -24,6 +24,12 @@ static void expect_healthy(void)
     "local text = 'return {1, 2, 3, 4' "                                                           \
     "for i = 0, 27 do text = text .. ', [' .. 5 * 2 ^ i .. '] = 1' end "                           \
     "local sparse = loadstring(text .. '}')() assert(#sparse > 2 ^ 29) "
+/* Its hash part is full, and all of its keys will collide in the next one. */
+#define FULL "local t = {} for i = 1, 1024 do t[2 ^ 52 + i * 2047] = i end "
+/* All of its keys collide. */
+#define CHAIN "local t = {} for i = 1, 2000 do t[2 ^ 52 + i * 2047] = i end "
+#define BALLAST                                                                                    \
+    "local ballast = ('0'):rep(1e6) " /* a large block, which makes each step count more */
 
 /* What is prepared, and what then does much work in few instructions. */
 static const char *const laborious[][2] = {
@@ -38,6 +44,14 @@ static const char *const laborious[][2] = {
     {LIST, "table.foreach(list, redis.debug)"},
     {LIST, "table.sort(list)"},
     {LIST, "for i = 1, 300 do table.maxn(list) end"},
+    {BALLAST FULL, "t[0.5] = 1"},
+    {BALLAST FULL, "rawset(t, 'key', 1)"},
+    {BALLAST FULL, "table.insert(t, 1)"},
+    {BALLAST
+     "local fields = ('[?] = 1,'):rep(600):gsub('?', function() return math.random() end) "
+     "local make = coroutine.wrap(loadstring('return {' .. fields .. 'coroutine.yield()}')) make()",
+     "make(1, 2)"},
+    {BALLAST CHAIN, "table.maxn(t)"},
     {EMPTIED, "for i = 1, 300 do next(t) end"},
     {"local set = '[' .. ('b'):rep(1e5) .. ']'", "('a'):rep(100):find(set)"},
     {"local set = '%f[' .. ('b'):rep(1e5) .. ']'", "('a'):rep(100):find(set)"},
@@ -122,6 +136,52 @@ START_TEST(texts_that_differ_little_cost_no_more)
 }
 END_TEST
 
+/* ---- tables ---- */
+
+/* What makes metatables, and what survives. To read a long mode for each table would take minutes.
+ */
+static const char *const weak[][2] = {
+    {"local long = ('x'):rep(2e7) .. 'v' local function meta() return {__mode = long} end",
+     ":1\r\n"},
+    {"local long = ('x'):rep(2e7) .. 'k' local function meta() return {__mode = long} end",
+     ":2\r\n"},
+    {"local long = ('x'):rep(2e7) .. '\\0kv' local function meta() return {__mode = long} end",
+     ":3\r\n"},
+    {"local function meta() return {__mode = 'vk'} end", ":0\r\n"},
+    {"local function meta() return {__mode = 1} end", ":3\r\n"},
+};
+
+/* Collects, and returns which entries of `t` are left: 1 for the key that is a table, 2 for the
+ * value. */
+#define SURVIVORS                                                                                  \
+    "local function survivors(t) "                                                                 \
+    "(function() t[{}] = 1 t[2] = {} end)() "                                                      \
+    "for i = 1, 2 do while not collectgarbage('step') do end end "                                 \
+    "local sum = 0 for key in pairs(t) do sum = sum + (key == 2 and 2 or 1) t[key] = nil end "     \
+    "return sum end "
+
+START_TEST(the_text_of_a_mode_is_read_once)
+{
+    char text[1024];
+    snprintf(text, sizeof(text),
+             SURVIVORS "%s local all = {} for i = 1, 1e5 do all[i] = setmetatable({}, meta()) end "
+                       "return survivors(all[1])",
+             weak[_i][0]);
+    ck_assert_str_eq(run(text), weak[_i][1]);
+}
+END_TEST
+
+START_TEST(a_mode_may_change)
+{
+    ck_assert_str_eq(run(SURVIVORS
+                         "local meta, sums = {}, {} local t = setmetatable({}, meta) "
+                         "for i, mode in ipairs({'k', 'v', '', 'kv'}) do "
+                         "meta.__mode = mode sums[i] = survivors(t) end "
+                         "rawset(meta, '__mode', nil) return table.concat(sums) .. survivors(t)"),
+                     "$5\r\n21303\r\n");
+}
+END_TEST
+
 /* ---- memory ---- */
 
 /* Each allocation in turn is the one that is refused. Some of them are made where Lua catches no
@@ -131,6 +191,7 @@ static const char *const fragile[] = {
     "local f = coroutine.wrap(function() coroutine.yield(unpack({}, 1, 200)) end) f()",
     "error(setmetatable({}, {__index = function(t, name) return name:rep(500) end}))",
     "local function f() error(setmetatable({}, {__tostring = f})) end xpcall(f, f)",
+    "local t = {} for i = 300, 1, -1 do t[i], t[-i] = i, i end",
     "return loadstring('return {1, 2, x = \"y\"}')(), cjson.decode('[{\"a\":\"\\\\n\"}]')",
 };
 
@@ -310,6 +371,8 @@ int main(void)
     tcase_add_loop_test(tests, all_work_is_counted, 0, COUNT(laborious));
     tcase_add_test(tests, compiling_can_be_stopped);
     tcase_add_loop_test(tests, texts_that_differ_little_cost_no_more, 0, 2);
+    tcase_add_loop_test(tests, the_text_of_a_mode_is_read_once, 0, COUNT(weak));
+    tcase_add_test(tests, a_mode_may_change);
     tcase_add_loop_test(tests, memory_may_end_at_any_point, 0, COUNT(fragile));
     tcase_add_test(tests, the_arguments_of_a_command_are_bounded);
     tcase_add_test(tests, a_weak_map_gets_as_many_entries_as_its_head_says);

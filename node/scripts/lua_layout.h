@@ -1,0 +1,83 @@
+/*
+ * How Lua 5.1.5 lays out its private structs. That release, of 2012, is the last of Lua 5.1; the
+ * build accepts no other. Only for intern.c and table_steps.c, to which the linker sends some of
+ * the calls within Lua's library (--wrap), because Lua has no interface for what they do.
+ */
+#ifndef TORC_NODE_SCRIPTS_LUA_LAYOUT_H
+#define TORC_NODE_SCRIPTS_LUA_LAYOUT_H
+
+#include "node/scripts/engine_state.h"
+
+/* Lua's TString. The text follows, with a zero byte behind it. */
+struct interned {
+    struct interned *next;
+    unsigned char type, marks, keyword;
+    unsigned char weakness; /* ours, where Lua has padding: see table_steps.c; 0 = not known */
+    unsigned hash;
+    size_t size;
+};
+
+static inline const char *text_of(const struct interned *string)
+{
+    return (const char *)(string + 1);
+}
+
+/* Lua's TValue. Zeroed = nil. */
+struct tagged {
+    union {
+        const void *pointer;
+        const struct interned *string;
+        lua_Number number;
+        int boolean;
+    };
+    int type;
+};
+
+/* Lua's Node: one place of a hash part. Zeroed = it was never used. */
+struct table_entry {
+    struct tagged value, key;
+    struct table_entry *next; /* in the chain of keys that collide */
+};
+
+/* Lua's Table. */
+struct lua_table {
+    void *next;
+    unsigned char type, marks;
+    unsigned char flags; /* what is cached of a metatable; Lua clears it when a field is set */
+    unsigned char hash_bits;
+    struct lua_table *metatable;
+    struct tagged *array;        /* the values of the keys 1 to array_count */
+    struct table_entry *entries; /* the hash part: 2^hash_bits of them */
+    struct table_entry *unused;  /* the entries from here on have all been used */
+    void *next_gray;
+    int array_count;
+};
+
+/* The beginning of Lua's global_State. */
+struct shared_state {
+    struct interned **chains;
+    uint32_t string_count;
+    int chain_count; /* a power of two */
+    lua_Alloc allocate;
+    struct engine *engine;
+    unsigned char white; /* the mark of new objects */
+};
+
+/* The beginning of lua_State. */
+struct thread_state {
+    void *next;
+    unsigned char type, marks, status;
+    void *top, *base;
+    struct shared_state *shared;
+};
+
+static inline struct shared_state *shared_state_of(lua_State *lua)
+{
+    return ((struct thread_state *)lua)->shared;
+}
+
+/* Raises an error if there is no memory. */
+/* NOLINTNEXTLINE(readability-identifier-naming): Lua's name */
+void *luaM_realloc_(lua_State *lua, void *block, size_t old_size, size_t size);
+
+#endif
