@@ -1,27 +1,39 @@
 #include "node/scripts/function_change.h"
 
+#include "base/chains.h"
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
+#include "node/os/clock.h"
 #include "node/rdb/rdb_crc.h"
 #include "node/rdb/rdb_functions.h"
 #include "node/requests/late_reply.h"
 #include "node/requests/shared_change.h"
 #include "node/scripts/script_worker.h"
+#include "node/store/store.h"
 #include "ring/slot.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define LOAD_TIME_US 500000 /* as in Redis */
+#define LOAD_TIME_US 500000   /* for one library, as in Redis */
+#define PLAN_TIME_US 30000000 /* for all libraries of a dump; nobody can kill it */
 
 /* A library that is to be there afterwards. */
 struct new_library {
     struct buf text;
     struct buf setting; /* "library:NAME" */
     struct buf value;   /* of the setting */
-    struct library *loaded;
+};
+
+/* One in a set of names. */
+struct name {
+    struct chained by_text;
+    struct name *next; /* of all in the plan */
+    size_t size;
+    char text[];
 };
 
 /* What a change comes to. */
@@ -31,7 +43,11 @@ struct plan {
     const struct library_set *set; /* the libraries that there are */
     struct reply_writer *reply;
     struct new_library *libraries;
-    size_t count;
+    size_t count, capacity;
+    struct chains library_names;  /* of the new libraries */
+    struct chains function_names; /* of those that were loaded so far, in lower case */
+    struct name *names;
+    uint64_t ends_us; /* monotonic clock */
 };
 
 static struct bytes name_of(const struct new_library *library)
@@ -56,64 +72,120 @@ static bool flushes(const struct plan *plan)
     return plan->change == FUNCTION_RESTORE_FLUSH || plan->change == FUNCTION_FLUSH;
 }
 
+/* ---- names ---- */
+
+static bool has_name(const struct chains *set, struct bytes text)
+{
+    for (struct chained *at = chains_first(set, key_hash(text)); at != NULL; at = chains_next(at)) {
+        const struct name *name = CHAINED_IN(at, struct name, by_text);
+        if (bytes_equal((struct bytes){name->text, name->size}, text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds a name to a set of the plan. 0, TORC_EEXIST or TORC_ENOMEM. */
+static int add_name(struct plan *plan, struct chains *set, struct bytes text, bool ignore_case)
+{
+    struct name *name = malloc(sizeof(*name) + text.size);
+    if (name == NULL) {
+        return TORC_ENOMEM;
+    }
+    *name = (struct name){.next = plan->names, .size = text.size};
+    plan->names = name;
+    for (size_t i = 0; i < text.size; i++) {
+        name->text[i] = (char)(ignore_case ? tolower((unsigned char)text.data[i]) : text.data[i]);
+    }
+    const struct bytes copy = {name->text, name->size};
+    return has_name(set, copy) ? TORC_EEXIST : chains_add(set, &name->by_text, key_hash(copy));
+}
+
 /* ---- checks; false: an error was replied ---- */
+
+static bool reply_no_memory(const struct plan *plan)
+{
+    reply_error(plan->reply, "ERR out of memory");
+    return false;
+}
+
+/* Refuses early what the cluster would refuse: a small dump may expand to any size. */
+static bool check_size(const struct plan *plan, size_t bytes)
+{
+    const bool fits = plan->count <= SETTINGS_COUNT_MAX && bytes <= SETTINGS_BYTES_MAX;
+    if (!fits) {
+        reply_error(plan->reply,
+                    "ERR the settings and functions of the cluster would exceed their limits");
+    }
+    return fits;
+}
 
 /* Adds a library of this text, whose name must be free. */
 static bool add_library(struct plan *plan, struct bytes text)
 {
-    struct new_library *all = realloc(plan->libraries, (plan->count + 1) * sizeof(*all));
-    if (all == NULL) {
-        reply_error(plan->reply, "ERR out of memory");
-        return false;
+    if (plan->count == plan->capacity) {
+        const size_t capacity = 2 * plan->capacity + 1;
+        struct new_library *all = realloc(plan->libraries, capacity * sizeof(*all));
+        if (all == NULL) {
+            return reply_no_memory(plan);
+        }
+        plan->libraries = all;
+        plan->capacity = capacity;
     }
-    plan->libraries = all;
-    struct new_library *library = &all[plan->count++];
+    struct new_library *library = &plan->libraries[plan->count++];
     *library = (struct new_library){0};
     buf_append(&library->text, text.data, text.size);
     buf_append_text(&library->setting, SETTING_LIBRARY);
     if (!library_read_name(text, &library->setting, plan->reply)) {
         return false;
     }
-    const struct bytes name = name_of(library);
-    bool taken = !replaces(plan) && !flushes(plan) && library_set_find(plan->set, name) != NULL;
-    for (size_t i = 0; i + 1 < plan->count; i++) {
-        taken = taken || bytes_equal(name_of(&all[i]), name);
+    if (library->text.failed || library->setting.failed) {
+        return reply_no_memory(plan);
     }
-    if (taken) {
+    const struct bytes name = name_of(library);
+    const bool stays =
+        !replaces(plan) && !flushes(plan) && library_set_find(plan->set, name) != NULL;
+    const int result = stays ? TORC_EEXIST : add_name(plan, &plan->library_names, name, false);
+    if (result == TORC_ENOMEM) {
+        return reply_no_memory(plan);
+    }
+    if (result == TORC_EEXIST) {
         reply_error(plan->reply,
                     plan->change == FUNCTION_LOAD ? "ERR Library '%.*s' already exists"
                                                   : "ERR Library %.*s already exists",
                     shown(name), name.data);
     }
-    return !taken;
+    return result == TORC_OK;
 }
 
-/* True if another library has a function of that name, and keeps it. */
-static bool is_taken(const struct plan *plan, size_t index, struct bytes function)
+/* Adds a function, whose name no other library may have afterwards. */
+static bool add_function(struct plan *plan, const char *name)
 {
-    for (size_t i = 0; i < index; i++) {
-        if (library_find(plan->libraries[i].loaded, function) != NULL) {
-            return true;
-        }
+    const struct known_function *known = library_set_function(plan->set, bytes_of(name));
+    const bool stays = known != NULL && !flushes(plan) &&
+                       !has_name(&plan->library_names, plan->set->libraries[known->library].name);
+    const int result =
+        stays ? TORC_EEXIST : add_name(plan, &plan->function_names, bytes_of(name), true);
+    if (result == TORC_ENOMEM) {
+        return reply_no_memory(plan);
     }
-    const struct known_function *known = library_set_function(plan->set, function);
-    bool stays = known != NULL && !flushes(plan);
-    for (size_t i = 0; i < plan->count && stays; i++) {
-        stays =
-            !bytes_equal(plan->set->libraries[known->library].name, name_of(&plan->libraries[i]));
+    if (result == TORC_EEXIST) {
+        reply_error(plan->reply, "ERR Function %s already exists", name);
     }
-    return stays;
+    return result == TORC_OK;
 }
 
-/* Runs the library's code, and notes the value of its setting. */
-static bool load(struct plan *plan, size_t index)
+/* Runs the library's code, and notes the value of its setting. The library is unloaded at once,
+ * since each may keep as much memory as a script. */
+static bool load(struct plan *plan, struct new_library *library)
 {
     static const struct engine_limits limits = {SCRIPT_MEMORY_MAX, SIZE_MAX};
-    struct new_library *library = &plan->libraries[index];
-    enum engine_result result;
-    library->loaded = script_worker_load(plan->helper, buf_bytes(&library->text), &limits,
-                                         LOAD_TIME_US, plan->reply, &result);
-    if (library->loaded == NULL) {
+    enum engine_result result = ENGINE_STOPPED;
+    struct library *loaded = clock_monotonic_us() >= plan->ends_us
+                                 ? NULL
+                                 : script_worker_load(plan->helper, buf_bytes(&library->text),
+                                                      &limits, LOAD_TIME_US, plan->reply, &result);
+    if (loaded == NULL) {
         if (result != ENGINE_REPLIED) {
             reply_error(plan->reply, "ERR Error registering functions: ERR %s",
                         result == ENGINE_STOPPED ? "FUNCTION LOAD timeout"
@@ -121,15 +193,15 @@ static bool load(struct plan *plan, size_t index)
         }
         return false;
     }
-    for (size_t i = 0; i < library->loaded->count; i++) {
-        const char *name = library->loaded->functions[i]->name;
-        if (is_taken(plan, index, bytes_of(name))) {
-            reply_error(plan->reply, "ERR Function %s already exists", name);
-            return false;
-        }
+    bool good = true;
+    for (size_t i = 0; i < loaded->count && good; i++) {
+        good = add_function(plan, loaded->functions[i]->name);
     }
-    library_encode(library->loaded, buf_bytes(&library->text), &library->value);
-    return true;
+    if (good) {
+        library_encode(loaded, buf_bytes(&library->text), &library->value);
+    }
+    library_unload(script_worker_of(plan->helper)->engine, loaded);
+    return good;
 }
 
 static bool read_dump(struct plan *plan, struct bytes dump)
@@ -143,6 +215,7 @@ static bool read_dump(struct plan *plan, struct bytes dump)
         return false;
     }
     bool good = true;
+    size_t bytes = 0;
     while (good && reader_left(&in) > 0) {
         result = rdb_read_library(&in, &scratch, &text);
         if (result != TORC_OK) {
@@ -150,7 +223,8 @@ static bool read_dump(struct plan *plan, struct bytes dump)
                                          ? "ERR given type is not a function"
                                          : "ERR failed loading the given functions payload");
         }
-        good = result == TORC_OK && add_library(plan, text);
+        bytes += text.size;
+        good = result == TORC_OK && add_library(plan, text) && check_size(plan, bytes);
     }
     buf_deinit(&scratch);
     return good;
@@ -173,8 +247,11 @@ static bool make(struct plan *plan, struct bytes text)
     case FUNCTION_RESTORE_REPLACE:
     case FUNCTION_RESTORE_FLUSH: good = read_dump(plan, text); break;
     }
+    size_t bytes = 0;
     for (size_t i = 0; i < plan->count && good; i++) {
-        good = load(plan, i);
+        good = load(plan, &plan->libraries[i]);
+        bytes += buf_size(&plan->libraries[i].value);
+        good = good && check_size(plan, bytes);
     }
     return good;
 }
@@ -183,11 +260,8 @@ static bool make(struct plan *plan, struct bytes text)
 
 static bool is_removed(const struct plan *plan, struct bytes library, struct bytes text)
 {
-    bool removed = flushes(plan) || (plan->change == FUNCTION_DELETE && bytes_equal(library, text));
-    for (size_t i = 0; i < plan->count && removed; i++) {
-        removed = !bytes_equal(library, name_of(&plan->libraries[i]));
-    }
-    return removed;
+    return (flushes(plan) || (plan->change == FUNCTION_DELETE && bytes_equal(library, text))) &&
+           !has_name(&plan->library_names, library);
 }
 
 /* Appends the edits to *out. Returns how many there are. */
@@ -202,7 +276,7 @@ static size_t encode(const struct plan *plan, struct bytes text, struct buf *out
     }
     for (size_t i = 0; i < plan->count; i++) {
         const struct new_library *library = &plan->libraries[i];
-        out->failed = out->failed || library->setting.failed || library->value.failed;
+        out->failed = out->failed || library->value.failed;
         edits[count++] = (struct setting_edit){.name = buf_bytes(&library->setting),
                                                .value = buf_bytes(&library->value)};
     }
@@ -235,12 +309,18 @@ static void end_plan(struct plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++) {
         struct new_library *library = &plan->libraries[i];
-        library_unload(script_worker_of(plan->helper)->engine, library->loaded);
         buf_deinit(&library->text);
         buf_deinit(&library->setting);
         buf_deinit(&library->value);
     }
     free(plan->libraries);
+    while (plan->names != NULL) {
+        struct name *name = plan->names;
+        plan->names = name->next;
+        free(name);
+    }
+    chains_deinit(&plan->library_names);
+    chains_deinit(&plan->function_names);
 }
 
 /* ---- the task of a helper ---- */
@@ -266,7 +346,8 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     struct plan plan = {.helper = helper,
                         .change = (enum function_change)context.data[0],
                         .set = script_worker_libraries(helper),
-                        .reply = &reply};
+                        .reply = &reply,
+                        .ends_us = clock_monotonic_us() + PLAN_TIME_US};
     buf_reset(reply.out, 0);
     buf_reset(&change->edits, 0);
     if (stopping) {

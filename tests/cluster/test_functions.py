@@ -150,6 +150,29 @@ def test_a_large_library_reaches_every_node_as_it_is(functions):
         clients[0].function_load(library("more", more="return 1") + "--" + "x" * 17000000)
 
 
+def dump_of(texts):
+    """As FUNCTION DUMP writes it."""
+    body = b"".join(b"\xf5\x80" + len(text).to_bytes(4, "big") + text.encode() for text in texts)
+    body += b"\x0a\x00"  # the version
+    table = list(range(256))
+    for _ in range(8):
+        table = [entry >> 1 ^ (entry & 1) * 0x95ac9329ac4bc9b5 for entry in table]
+    crc = 0
+    for byte in body:
+        crc = table[(crc ^ byte) & 255] ^ crc >> 8
+    return body + crc.to_bytes(8, "little")
+
+
+def test_a_dump_of_very_many_libraries_is_checked_in_time(functions):
+    """To compare each name with all others would take more than a minute."""
+    client = functions[0].client(socket_timeout=60)
+    texts = [f"#!lua name=l{i}\nredis.register_function('f{i}', function() end)" for i in range(50000)]
+    dump = dump_of([*texts, library("last", F7="")])
+    assert "Function F7 already exists" in error_of(client.function_restore, dump)
+    assert "Library l7 already exists" in error_of(client.function_restore, dump_of([*texts[:9], texts[7]]))
+    assert client.function_list() == []
+
+
 def test_what_functions_keep_is_bounded(functions):
     client = functions[0].client()
     client.function_load(HEAD % "hoard" + """
