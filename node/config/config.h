@@ -102,8 +102,9 @@ struct config {
     _Atomic uint32_t tcp_keepalive_s;         /* of clients; default 300; 0 = none */
     _Atomic int info_scope;                   /* enum info_scope */
     _Atomic int pipeline_order;               /* enum pipeline_order; default ORDER_RANKED */
-    _Atomic int latency_tracking;    /* keep the times of commands for INFO latencystats; 0 = no */
-    _Atomic uint32_t event_classes;  /* notify-keyspace-events: see event_classes.h; default 0 */
+    _Atomic int latency_tracking;   /* keep the times of commands for INFO latencystats; 0 = no */
+    _Atomic uint32_t event_classes; /* notify-keyspace-events: see event_classes.h; default 0 */
+    _Atomic uint64_t helper_stuck_after_ms; /* default 60000; CONFIG_OFF = never */
     _Atomic uint64_t stuck_after_ms; /* see control/watchdog.h; default 2000; CONFIG_OFF = never */
     _Atomic uint64_t slowlog_threshold_us; /* default 10000; CONFIG_OFF = no slow log */
     _Atomic uint64_t slowlog_count_max;    /* default 128 */

@@ -63,7 +63,7 @@ static void on_traced(void *context)
     const struct node *node = context;
     struct crash_notice *notice = &node->control->crash_notice;
     const struct worker *worker = own_worker(node);
-    if (worker != NULL && !worker->is_helper && !atomic_load(&notice->has_stuck_origin)) {
+    if (worker != NULL && !atomic_load(&notice->has_stuck_origin)) {
         notice->stuck_origin = origin_of(&worker->activity);
         atomic_store(&notice->has_stuck_origin, true);
     }

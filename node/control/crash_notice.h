@@ -6,7 +6,7 @@
  *      a peer's request      to that peer, which does not send it again
  *      a client's request    to all peers, which refuse it once: see requests/fingerprint.h
  *
- * The same goes for a request in which a worker is stuck.
+ * The same goes for a request in which a worker or helper is stuck.
  */
 #ifndef TORC_NODE_CONTROL_CRASH_NOTICE_H
 #define TORC_NODE_CONTROL_CRASH_NOTICE_H
@@ -41,7 +41,7 @@ struct signal_hooks crash_notice_hooks(struct node *node);
 /* Control thread, when it is woken. True: the process has crashed, and this thread must do nothing
  * else any more. */
 bool crash_notice_send(struct control *control);
-/* Control thread, after signals_log_backtrace of a stuck worker. Names its request, if it has one.
+/* Control thread, after signals_log_backtrace of a stuck thread. Names its request, if it has one.
  */
 void crash_notice_send_stuck(struct control *control);
 

@@ -10,7 +10,6 @@
 #define WORKER_PERIOD_MS 300 /* a control thread that rests ticks every 260 ms */
 #define STUCK_PERIOD_MS 20   /* between two looks while a worker is stuck */
 #define NOTICE_LIMIT_MS 200
-#define HELPER_LIMIT_MS 60000
 
 static uint64_t limit_ms(const struct node *node)
 {
@@ -22,48 +21,44 @@ static void advance(struct watchdog *watchdog)
     atomic_fetch_add_explicit(&watchdog->progress, 1, memory_order_relaxed);
 }
 
-static void look_at_helper(const struct worker *helper, struct stall *stall, uint64_t now_ms)
+static uint64_t helper_limit_ms(const struct node *node)
 {
-    const struct node *node = helper->node;
-    const struct command *command = atomic_load(&helper->activity.command);
-    const struct stall_look look = {
-        .progress = command == NULL ? 0 : atomic_load(&helper->activity.progress),
-        .now_ms = now_ms,
-        .period_ms = WORKER_PERIOD_MS,
-        .limit_ms = limit_ms(node) > HELPER_LIMIT_MS ? limit_ms(node) : HELPER_LIMIT_MS};
-    if (stall_judge(stall, &look) == STALL_BEGAN && command != NULL) {
-        log_warning(&node->log, "a helper has been executing %s for %llu s", command->name,
-                    (unsigned long long)stall->still_ms / 1000);
-        signals_log_backtrace(helper->thread);
-    }
+    const uint64_t own_ms =
+        atomic_load_explicit(&node->config.helper_stuck_after_ms, memory_order_relaxed);
+    return own_ms > limit_ms(node) ? own_ms : limit_ms(node);
 }
 
-static void look_at_worker(const struct worker *worker, struct stall *stall, uint64_t now_ms)
+static void look_at_thread(const struct worker *thread, struct stall *stall, uint64_t now_ms)
 {
-    struct node *node = worker->node;
-    const struct stall_look look = {.progress = atomic_load(&worker->activity.progress),
+    struct node *node = thread->node;
+    struct watchdog *watchdog = &node->control->watchdog;
+    const char *kind = thread->is_helper ? "helper" : "worker";
+    const unsigned number = thread->index - (thread->is_helper ? node->worker_count : 0);
+    const struct stall_look look = {.progress = atomic_load(&thread->activity.progress),
                                     .now_ms = now_ms,
                                     .period_ms = WORKER_PERIOD_MS,
-                                    .limit_ms = limit_ms(node)};
+                                    .limit_ms =
+                                        thread->is_helper ? helper_limit_ms(node) : limit_ms(node)};
     const enum stall_change change = stall_judge(stall, &look);
     if (change == STALL_BEGAN) {
-        atomic_store(&node->control->watchdog.worker_stuck, true); /* the log may block */
-        atomic_fetch_add(&node->control->watchdog.times_stuck, 1);
-        const struct command *command = atomic_load(&worker->activity.command);
+        /* First, because the log may block. */
+        atomic_store(thread->is_helper ? &watchdog->helper_stuck : &watchdog->worker_stuck, true);
+        atomic_fetch_add(&watchdog->times_stuck, 1);
+        const struct command *command = atomic_load(&thread->activity.command);
         log_error(&node->log,
-                  "worker %u is stuck%s%s: no progress for %llu ms. The node gives up its lease, "
+                  "%s %u is stuck%s%s: no progress for %llu ms. The node gives up its lease, "
                   "so that others take over",
-                  worker->index, command == NULL ? "" : " in ",
-                  command == NULL ? "" : command->name, (unsigned long long)stall->still_ms);
-        signals_log_backtrace(worker->thread);
+                  kind, number, command == NULL ? "" : " in ", command == NULL ? "" : command->name,
+                  (unsigned long long)stall->still_ms);
+        signals_log_backtrace(thread->thread);
         crash_notice_send_stuck(node->control);
-        node->control->watchdog.stand_still_ms = clock_monotonic_ms() + NOTICE_LIMIT_MS;
+        watchdog->stand_still_ms = clock_monotonic_ms() + NOTICE_LIMIT_MS;
     } else if (change == STALL_ENDED) {
-        log_warning(&node->log, "worker %u makes progress again", worker->index);
+        log_warning(&node->log, "%s %u makes progress again", kind, number);
     }
 }
 
-/* True if a worker is stuck. */
+/* True if a worker or helper is stuck. */
 static bool look_at_threads(struct control *control)
 {
     const struct node *node = control->node;
@@ -72,12 +67,8 @@ static bool look_at_threads(struct control *control)
     advance(&control->watchdog);
     for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
         struct stall *stall = &control->watchdog.threads[i];
-        if (node->workers[i]->is_helper) {
-            look_at_helper(node->workers[i], stall, now_ms);
-        } else {
-            look_at_worker(node->workers[i], stall, now_ms);
-            stuck = stuck || stall->stuck;
-        }
+        look_at_thread(node->workers[i], stall, now_ms);
+        stuck = stuck || stall->stuck;
     }
     return stuck;
 }
@@ -98,6 +89,7 @@ void watchdog_watch_workers(struct control *control)
         stuck = look_at_threads(control);
     }
     atomic_store(&watchdog->worker_stuck, false);
+    atomic_store(&watchdog->helper_stuck, false);
 }
 
 void watchdog_watch_control(struct control *control)
@@ -126,6 +118,7 @@ const char *watchdog_complaint(const struct node *node)
 {
     const struct watchdog *watchdog = &node->control->watchdog;
     return atomic_load(&watchdog->worker_stuck)    ? "a worker is stuck\n"
+           : atomic_load(&watchdog->helper_stuck)  ? "a helper is stuck\n"
            : atomic_load(&watchdog->control_stuck) ? "the control thread is stuck\n"
                                                    : NULL;
 }

@@ -3,9 +3,9 @@
  *
  *      signal thread ── watches ──► control thread ── watches ──► workers and helpers
  *
- * While a worker is stuck, the control thread stands still too. To the other nodes that is a
- * stopped process: its lease ends, they take over, and it returns as after any pause. A helper may
- * rightly take long, so it is only reported.
+ * While a worker or helper is stuck, the control thread stands still too. To the other nodes that
+ * is a stopped process: its lease ends, they take over, and it returns as after any pause. One
+ * command may rightly keep a helper for seconds, so helpers have a limit of their own.
  */
 #ifndef TORC_NODE_CONTROL_WATCHDOG_H
 #define TORC_NODE_CONTROL_WATCHDOG_H
@@ -26,7 +26,7 @@ struct node;
 struct watchdog {
     /* any thread */
     _Atomic uint64_t progress; /* of the control thread */
-    _Atomic bool worker_stuck, control_stuck;
+    _Atomic bool worker_stuck, helper_stuck, control_stuck;
     _Atomic uint64_t times_stuck;
 
     struct stall threads[WORKERS_MAX + HELPERS]; /* control thread */
@@ -34,8 +34,8 @@ struct watchdog {
     struct stall control;    /* signal thread */
 };
 
-/* Control thread, in each tick. While a worker is stuck, it returns only until the peers know
- * of the request in which that is. */
+/* Control thread, in each tick. While a worker or helper is stuck, it returns only until the peers
+ * know of the request in which that is. */
 void watchdog_watch_workers(struct control *control);
 /* Signal thread, every WATCHDOG_CONTROL_PERIOD_MS. It takes no lock. */
 void watchdog_watch_control(struct control *control);

@@ -8,6 +8,7 @@
 #include "node/os/thread.h"
 
 #include <stdlib.h>
+#include <time.h>
 
 struct helpers {
     struct worker **workers; /* constant */
@@ -47,6 +48,12 @@ static void hand_over_events(struct worker *thread, struct worker *worker)
 void helpers_hand_over_events(struct worker *helper)
 {
     hand_over_events(helper, helper->node->helpers->served[index_of(helper)]);
+}
+
+void helpers_sleep(struct worker *helper, long duration_ns)
+{
+    activity_advance(&helper->activity);
+    nanosleep(&(struct timespec){.tv_nsec = duration_ns}, NULL);
 }
 
 struct helpers *helpers_create(struct worker **workers)
@@ -118,6 +125,7 @@ static void *help(void *context)
     thread_set_name("torc-helper");
     thread_set_background();
     void *signal_stack = signals_stack_create();
+    uint64_t progress = 0; /* between tasks the watchdog sees 0, and does not watch */
     pthread_mutex_lock(&helpers->lock);
     for (;;) {
         struct task *task = take(helpers);
@@ -138,6 +146,7 @@ static void *help(void *context)
         helpers->endless += endless;
         pthread_mutex_unlock(&helpers->lock);
         helpers->served[index] = task->worker;
+        atomic_store(&self->activity.progress, progress + 1);
         worker_begin(self);
         task->run(task, self, stopping);
         headroom_end(self->node, &self->headroom);
@@ -146,6 +155,7 @@ static void *help(void *context)
         hand_over_events(self, worker);
         mailbox_post(&worker->tasks_done, &task->mail);
         worker_wake(worker);
+        progress = atomic_exchange(&self->activity.progress, 0);
         pthread_mutex_lock(&helpers->lock);
         helpers->busy[index] = SLOT_COUNT;
         helpers->waiting = helpers->waiting && !waits;

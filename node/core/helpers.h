@@ -60,6 +60,8 @@ void helpers_yield(struct worker *worker, struct task *task);
 /* A helper gives its keyspace events to the worker whose task it runs. It does so under the slot's
  * lock, so that no event of a later change overtakes them. */
 void helpers_hand_over_events(struct worker *helper);
+/* A helper waits a moment for something else. The watchdog takes that for progress. */
+void helpers_sleep(struct worker *helper, long duration_ns);
 /* Of the worker: ends the tasks that have run. */
 void helpers_collect(struct worker *worker);
 /* The same for refusable tasks that were posted before that time and still cannot begin, because

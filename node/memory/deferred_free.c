@@ -43,7 +43,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
         /* Gives up the core between steps. The scheduler would take it within one, perhaps under
          * a lock of the allocator that a worker needs. */
         if (clock_monotonic_us() - rested_us >= TICK_US) {
-            nanosleep(&(struct timespec){.tv_nsec = TICK_US * 1000L}, NULL);
+            helpers_sleep(helper, TICK_US * 1000L);
             rested_us = clock_monotonic_us();
         }
     }

@@ -91,7 +91,7 @@ static void await_room(const struct copy_adapter *adapter, const struct replica_
 {
     while (atomic_load_explicit(&stream->backlog_size, memory_order_relaxed) > PARTS_BACKLOG_MAX &&
            !atomic_load(&stream->closing) && !atomic_load(&adapter->node->stopping)) {
-        nanosleep(&(struct timespec){.tv_nsec = ROOM_LOOK_NS}, NULL);
+        helpers_sleep(adapter->worker, ROOM_LOOK_NS);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "node/requests/inner_command.h"
 
 #include "node/core/headroom.h"
+#include "node/core/worker.h"
 #include "node/store/databases.h"
 
 #include <string.h>
@@ -38,6 +39,9 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.inner = true;
     one.sequel = NULL;
     headroom_call(&one);
+    if (call->worker != NULL && call->worker->is_helper) {
+        activity_advance(&call->worker->activity); /* it may have any number of commands */
+    }
     log_keys(&one);
     if (one.outcome == CALL_BLOCKS) {
         one.outcome = CALL_REPLIED;

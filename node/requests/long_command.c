@@ -20,8 +20,9 @@ struct long_command {
 
 /* Before a command that locks one slot after the other: waits for the scripts that hold some now.
  * False: one does not end. */
-static bool outlast_scripts(struct node *node)
+static bool outlast_scripts(struct worker *helper)
 {
+    struct node *node = helper->node;
     for (unsigned i = 0; i < HELPERS; i++) {
         const struct script_run *run = &node->script_runs[i];
         const uint64_t started_ms = atomic_load(&run->started_ms);
@@ -32,7 +33,7 @@ static bool outlast_scripts(struct node *node)
             if (limit_ms > 0 && clock_monotonic_ms() >= started_ms + limit_ms) {
                 return false;
             }
-            nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+            helpers_sleep(helper, 1000000);
         }
     }
     return true;
@@ -54,7 +55,7 @@ static void execute(struct long_command *command, struct worker *helper)
     execution.argc = argc;
     execution.intake = &operation->intake;
     execution.reads = operation_reads(operation);
-    if (task->waits && !outlast_scripts(helper->node)) {
+    if (task->waits && !outlast_scripts(helper)) {
         task->refused = true;
         return;
     }

@@ -1,18 +1,23 @@
 #include "node/requests/slot_visit.h"
 
+#include "node/core/helpers.h"
 #include "node/core/long_hold.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 
 #include <assert.h>
-#include <time.h>
+
+#define LOCK_SLEEP_NS 20000
 
 /* The only function that blocks on a slot. */
-static void wait_for_slot(const struct worker *helper, struct slot *slot)
+static void wait_for_slot(struct worker *helper, struct slot *slot)
 {
     assert(helper->is_helper);
-    spin_lock(&slot->lock);
+    activity_advance(&helper->activity);
+    while (!slot_try_lock(slot)) {
+        helpers_sleep(helper, LOCK_SLEEP_NS); /* a script may have it for any time */
+    }
 }
 
 bool slot_lock_or_defer(struct call *call, struct slot *slot)
@@ -46,7 +51,7 @@ static bool wait_for_transaction(struct slot_visit *visit, const struct slot *sl
                     (unsigned)(slot - node->slots));
         return false;
     }
-    nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    helpers_sleep(call->worker, 1000000);
     return true;
 }
 

@@ -349,6 +349,7 @@ static bool must_stop(void *context)
         execution->too_long = clock_monotonic_us() >= execution->ends_us;
         return execution->too_long;
     }
+    activity_advance(&execution->call->worker->activity); /* it can be killed, so it is not stuck */
     headroom_pass_turn(execution->call->worker);
     execution->killed = execution->run != NULL && !execution->has_written &&
                         atomic_load_explicit(&execution->run->kill, memory_order_relaxed);

@@ -72,6 +72,7 @@ static bool is_killed(void *context)
 {
     struct compiler *compiler = context;
     struct node *node = compiler->worker->node;
+    activity_advance(&compiler->worker->activity);
     if (compiler->run == NULL) {
         compiler->run = &node->script_runs[compiler->worker->index - node->worker_count];
         script_run_begin(compiler->run, &(struct script_command){.slot = compiler->slot});
@@ -159,6 +160,7 @@ struct library *script_worker_load(struct worker *worker, struct bytes text,
         *result = ENGINE_REPLIED;
         return NULL;
     }
+    activity_advance(&worker->activity);
     struct loader loader = {worker, clock_monotonic_us() + time_us};
     const struct engine_host host = {.context = &loader, .must_stop = must_stop, .log = write_log};
     return library_load(own->engine, text, limits, &host, reply, result);

@@ -5,13 +5,15 @@ import secrets
 import signal
 import time
 
+import pytest
+
 from http_port import scrape
 from recovery import epoch, fast_arguments, wait_recovered
 from secure_cluster import Keys, http_get, security, write_secrets
 from torc_cluster import PATIENCE, encode, key_for, parse_info, wait_until
 
 LIMIT_S = PATIENCE
-WATCHFUL = ["--stuck-after-ms", int(LIMIT_S * 1000)]
+WATCHFUL = ["--stuck-after-ms", int(LIMIT_S * 1000), "--helper-stuck-after-ms", int(LIMIT_S * 1000)]
 
 
 def probes(node):
@@ -49,26 +51,34 @@ def test_others_take_over_from_a_stuck_worker_and_the_node_comes_back(new_cluste
     assert ") debug_sleep_command\n" in log
 
 
-def test_the_request_in_which_a_worker_is_stuck_is_not_sent_to_the_next_node(new_cluster):
+@pytest.mark.parametrize("thread", ["worker", "helper"])
+def test_the_request_in_which_a_thread_is_stuck_is_not_sent_to_the_next_node(new_cluster, thread):
     cluster = new_cluster(3, [*fast_arguments(), *WATCHFUL])
     sender, victim, third = cluster.nodes
     table = cluster.primaries()
     key = key_for(lambda slot: table[slot] is victim)
     with sender.raw() as raw:
-        raw.send(encode("DEBUG", "CRASH", key, "HANG") + encode("INCR", key))
+        where = ["HELPER"] if thread == "helper" else []
+        raw.send(encode("DEBUG", "CRASH", key, "HANG", *where) + encode("INCR", key))
         replies = raw.reply(), raw.reply()
+    health = http_get(victim, "/healthz", None)
     victim.kill()
+    assert health[:2] == (503, f"a {thread} is stuck\n".encode())
+    assert f"no progress in a {thread}, command debug|crash" in victim.log()
     assert str(replies[0]).startswith("CRASHED ") and replies[1] == 1
     assert times_stuck(sender) == times_stuck(third) == 0
 
 
 def test_a_node_that_rests_is_busy_or_was_stopped_is_not_stuck(new_cluster):
     node = new_cluster(1, ["--threads", 1, *WATCHFUL, "--busy-reply-threshold", 0])[0]
-    with node.raw() as script, node.raw() as busy:
+    with node.raw() as script, node.raw() as waiting, node.raw() as busy:
         script.send(encode("EVAL_RO", "while true do end", 1, "k"))  # a helper takes as long as it likes
         busy.send(encode("DEBUG", "SLEEP", LIMIT_S / 10) * 15)  # one round of the worker's loop
         assert [busy.reply() for _ in range(15)] == [b"OK"] * 15
+        waiting.send(encode("KEYS", "*"))  # another one waits for the script
+        time.sleep(2 * LIMIT_S)
         wait_until(lambda: node.ask("SCRIPT", "KILL") == b"OK")
+        assert waiting.reply() == []
     time.sleep(2 + LIMIT_S)  # it begins to rest after two seconds
     node.pause()
     time.sleep(2 * LIMIT_S)
