@@ -474,14 +474,18 @@ static void look(const struct combine *combine, struct bytes key, struct buf *du
     struct bytes body;
     const struct bytes argv[] = {BYTES_LITERAL("dump"), key};
     run_here(combine, find(combine, "dump"), argv, 2, &reply);
-    const struct bytes text = text_of(buf_bytes(&reply));
     buf_reset(dump, SIZE_MAX);
-    buf_append_spent(dump, text.data, text.size);
-    /* An error must not look like a key that was deleted. */
-    dump->failed = dump->failed || reply.failed || is_error(buf_bytes(&reply));
+    /* An error must not look like a key that was deleted, or that does not expire. */
+    if (reply.failed || is_error(buf_bytes(&reply))) {
+        dump->failed = true;
+    } else {
+        const struct bytes text = text_of(buf_bytes(&reply));
+        buf_append_spent(dump, text.data, text.size);
+    }
     buf_reset(&reply, SIZE_MAX);
     run_here(combine, find(combine, "pexpiretime"), argv, 2, &reply);
-    *expire_at_ms = element_number(buf_bytes(&reply), &body);
+    dump->failed = dump->failed || reply.failed;
+    *expire_at_ms = reply.failed ? 0 : element_number(buf_bytes(&reply), &body);
     buf_deinit(&reply);
 }
 
