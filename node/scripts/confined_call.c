@@ -27,6 +27,18 @@ static bool named_script_is_confined(struct node *node, struct bytes sha, bool *
 
 static bool text_is_confined(struct worker *worker, struct bytes text)
 {
+    if (text.size > CONFINED_TEXT_SIZE_MAX) {
+        return false;
+    }
+    /* The engine finds a text that it has compiled much faster than SHA-1 would name it. */
+    const struct script *compiled =
+        worker->scripts == NULL ? NULL : engine_find(worker->scripts->engine, text);
+    bool is_confined;
+    if (compiled != NULL &&
+        named_script_is_confined(worker->node, (struct bytes){compiled->name, SHA1_TEXT_SIZE},
+                                 &is_confined)) {
+        return is_confined;
+    }
     return confinement_of_script(worker->node->commands, text);
 }
 

@@ -274,18 +274,27 @@ static int reply_no_memory(lua_State *lua)
     return 0;
 }
 
+const struct script *engine_find(const struct engine *engine, struct bytes text)
+{
+    const uint64_t hash = XXH3_64bits(text.data, text.size);
+    const struct script *script = engine->scripts[hash % SCRIPT_BUCKETS];
+    while (script != NULL && (script->hash != hash || !bytes_equal(script->text, text))) {
+        script = script->next;
+    }
+    return script;
+}
+
 const struct script *engine_load(struct engine *engine, struct bytes text,
                                  const struct engine_limits *limits, const struct engine_host *host,
                                  struct reply_writer *reply, enum engine_result *result)
 {
     *result = ENGINE_REPLIED;
+    const struct script *found = engine_find(engine, text);
+    if (found != NULL) {
+        return found;
+    }
     const uint64_t hash = XXH3_64bits(text.data, text.size);
     struct script **bucket = &engine->scripts[hash % SCRIPT_BUCKETS];
-    for (struct script *script = *bucket; script != NULL; script = script->next) {
-        if (script->hash == hash && bytes_equal(script->text, text)) {
-            return script;
-        }
-    }
     unsigned flags;
     struct compilation compilation = {.function = LUA_NOREF, .reply = reply};
     if (!read_shebang(text, &compilation.body, &flags, reply)) {

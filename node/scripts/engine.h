@@ -89,6 +89,9 @@ enum engine_result {
     ENGINE_NO_MEMORY, /* the script wanted more than it may use; there is no reply */
 };
 
+/* The script if it has been compiled, or NULL. Borrowed until the next engine_load. */
+const struct script *engine_find(const struct engine *engine, struct bytes text);
+
 /* Compiles the script, or finds it among those that were. Borrowed until the next call. NULL: it
  * failed, and *result says how. With ENGINE_REPLIED an error was replied. */
 const struct script *engine_load(struct engine *engine, struct bytes text,
