@@ -134,6 +134,12 @@ def test_streams_are_compared(tmp_path):
     assert all(row["value"] > 0 and row["target_at_most"] == 0.7 for row in rows)
 
 
+def test_pipelines_are_timed_in_both_orders(tmp_path):
+    rows = quick_rows("pipelines.py", tmp_path)
+    assert len(rows) == 4
+    assert all(row["figures"][order]["ms"] > 0 for row in rows for order in ("ranked", "strict"))
+
+
 def test_transactions_are_compared_or_the_refusal_is_shown(tmp_path):
     done = subprocess.run(
         [sys.executable, ROOT / "bench" / "transactions.py", "--quick", "--json", tmp_path / "all.json"],
