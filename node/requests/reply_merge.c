@@ -1,11 +1,11 @@
 #include "node/requests/reply_merge.h"
 
 #include "base/prng.h"
-#include "node/requests/name_merge.h"
 #include "node/requests/scan_merge.h"
 #include "node/resp/element.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Consumes the first line of a reply, and returns its number. An error counts as 0. */
@@ -109,6 +109,65 @@ static void merge_largest(const struct part_replies *parts, struct reply_writer 
     }
 }
 
+/* Consumes a bulk string, which stays valid. False: there is none, and the reply is at its end. */
+static bool take_string(struct buf *reply, struct bytes *string)
+{
+    const size_t size = element_size(buf_bytes(reply));
+    const bool found = reply_read_bulk((struct bytes){buf_head(reply), size}, string);
+    buf_consume(reply, found ? size : buf_size(reply));
+    return found;
+}
+
+static int compare(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+/* Arrays of strings: each string once, in order. */
+static void merge_union(const struct part_replies *parts, struct reply_writer *writer)
+{
+    const int64_t sum = take_sum(parts);
+    const size_t announced = sum > 0 ? (size_t)sum : 0;
+    struct bytes *names = calloc(announced + 1, sizeof(*names));
+    size_t count = 0;
+    size_t kept = 0;
+    if (names == NULL) {
+        reply_error(writer, "ERR out of memory");
+        return;
+    }
+    for (size_t i = 0; i < parts->count; i++) {
+        while (count < announced && take_string(&parts->items[i], &names[count])) {
+            count++;
+        }
+    }
+    qsort(names, count, sizeof(*names), compare);
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || !bytes_equal(names[kept - 1], names[i])) {
+            names[kept++] = names[i];
+        }
+    }
+    reply_array(writer, kept);
+    for (size_t i = 0; i < kept; i++) {
+        reply_bulk(writer, names[i]);
+    }
+    free(names);
+}
+
+/* Arrays of the same names, each with an integer behind it: adds up the integers. */
+static void merge_counts(const struct part_replies *parts, struct reply_writer *writer)
+{
+    const size_t count = (size_t)take_largest(parts) / 2;
+    reply_array(writer, 2 * count);
+    for (size_t i = 0; i < count; i++) {
+        struct bytes name = {"", 0};
+        for (size_t part = 0; part < parts->count; part++) {
+            (void)take_string(&parts->items[part], &name);
+        }
+        reply_bulk(writer, name);
+        reply_integer(writer, take_sum(parts));
+    }
+}
+
 /* One of the replies that are strings: the first, or one at random. Nodes with more keys are picked
  * more often. */
 static void pick_string(const struct part_replies *parts, struct reply_writer *writer)
@@ -169,8 +228,8 @@ void reply_merge(const struct part_replies *parts, struct reply_writer *writer)
     case ROUTE_ALL_TEXT: merge_texts(parts, writer); break;
     case ROUTE_ALL_ANY: merge_any(parts, writer); break;
     case ROUTE_ALL_MAX: merge_largest(parts, writer); break;
-    case ROUTE_ALL_UNION: name_merge_union(parts->items, parts->count, writer); break;
-    case ROUTE_ALL_COUNTS: name_merge_counts(parts->items, parts->count, writer); break;
+    case ROUTE_ALL_UNION: merge_union(parts, writer); break;
+    case ROUTE_ALL_COUNTS: merge_counts(parts, writer); break;
     case ROUTE_ALL_SCAN: scan_merge(parts->items, parts->count, writer); break;
     case ROUTE_LOCAL:
     case ROUTE_SLOT: assert(false); /* such a command has no parts */

@@ -4,6 +4,7 @@
 
 #include <check.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define PARTS 3
 
@@ -37,6 +38,14 @@ static const struct example examples[] = {
      "*2\r\n:1\r\n:1\r\n"},
     {ROUTE_ALL_FIRST, {"$-1\r\n", "$1\r\na\r\n", "$1\r\nb\r\n"}, "$1\r\na\r\n"},
     {ROUTE_ALL_FIRST, {"$-1\r\n", "-ERR no\r\n", "_\r\n"}, "$-1\r\n"},
+    {ROUTE_ALL_UNION,
+     {"*2\r\n$1\r\nb\r\n$0\r\n\r\n", "-ERR no\r\n", "*2\r\n$2\r\nab\r\n$1\r\nb\r\n"},
+     "*3\r\n$0\r\n\r\n$2\r\nab\r\n$1\r\nb\r\n"},
+    {ROUTE_ALL_UNION, {"*0\r\n", "*0\r\n", ""}, "*0\r\n"},
+    {ROUTE_ALL_COUNTS,
+     {"*4\r\n$1\r\na\r\n:1\r\n$1\r\nb\r\n:0\r\n", "-ERR no\r\n",
+      "*4\r\n$1\r\na\r\n:20\r\n$1\r\nb\r\n:5\r\n"},
+     "*4\r\n$1\r\na\r\n:21\r\n$1\r\nb\r\n:5\r\n"},
 };
 
 /* The caller frees the text. */
@@ -72,6 +81,20 @@ START_TEST(each_route_has_its_rule)
 }
 END_TEST
 
+START_TEST(what_is_whole_counts_however_a_reply_is_cut)
+{
+    char text[] = "*2\r\n$3\r\nabc\r\n$1\r\nd\r\n";
+    for (size_t size = sizeof(text) - 2; size > 0; size--) {
+        text[size] = '\0';
+        const struct example cut = {ROUTE_ALL_UNION, {text, "*0\r\n", "*0\r\n"}, NULL};
+        char *merged = merge(&cut, NULL, NULL);
+        ck_assert_str_eq(merged,
+                         strstr(text, "abc\r\n") != NULL ? "*1\r\n$3\r\nabc\r\n" : "*0\r\n");
+        free(merged);
+    }
+}
+END_TEST
+
 START_TEST(a_random_key_comes_more_often_from_a_fuller_node)
 {
     const struct example keys = {ROUTE_ALL_PICK, {"$1\r\na\r\n", "$-1\r\n", "$1\r\nb\r\n"}, NULL};
@@ -95,6 +118,7 @@ int main(void)
     Suite *suite = suite_create("requests/reply_merge");
     TCase *cases = tcase_create("all");
     tcase_add_loop_test(cases, each_route_has_its_rule, 0, sizeof(examples) / sizeof(examples[0]));
+    tcase_add_test(cases, what_is_whole_counts_however_a_reply_is_cut);
     tcase_add_test(cases, a_random_key_comes_more_often_from_a_fuller_node);
     suite_add_tcase(suite, cases);
     SRunner *runner = srunner_create(suite);
