@@ -311,7 +311,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         worker->acks_arrived = false;
         operations_check_acks(worker);
     }
-    if (worker->coordinators != NULL) {
+    if (worker->transactions.coordinators != NULL) {
         retry_held(worker); /* the next transaction then shares packets with the end of the last */
         coordinators_go_on(worker);
     }
@@ -319,7 +319,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         worker_begin(worker);
         order_release(worker);
     }
-    if (TORC_UNLIKELY(worker->tracks_too_much)) {
+    if (TORC_UNLIKELY(worker->tracking.is_over_limit)) {
         tracking_trim(worker);
     }
     if (!mailbox_is_empty(&worker->invalidations)) {
@@ -431,7 +431,8 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     remote_changes_tick(worker, now_ms);
     pubsub_tick(worker, now_ms);
     refused_clients_tick(worker, now_ms);
-    worker->tracks_too_much = worker->tracks_too_much || tracking_is_over(worker->node);
+    worker->tracking.is_over_limit =
+        worker->tracking.is_over_limit || tracking_is_over(worker->node);
     unread_tick(worker, now_ms);
     worker_trim_arguments(worker);
     drop_failed_ring(worker);
@@ -491,7 +492,7 @@ void worker_attach(struct worker *worker, struct worker_parts *parts)
     worker->audit_walk = &parts->audit_walk;
     worker->client_index = &parts->client_index;
     worker->links = &parts->links;
-    worker->remote_reads = &parts->remote_reads;
+    worker->tracking.remote_reads = &parts->remote_reads;
 }
 
 /* A worker with its parts, in one allocation. */
@@ -566,8 +567,8 @@ static void close_everything(struct worker *worker)
         bus_connection_close(worker->bus_connections);
     }
     links_close(worker->links);
-    remote_changes_destroy(worker->remote_changes);
-    worker->remote_changes = NULL;
+    remote_changes_destroy(worker->tracking.remote_changes);
+    worker->tracking.remote_changes = NULL;
     for (size_t i = 0; i < NODES_MAX; i++) {
         stream_sender_destroy(worker->senders[i]);
     }
@@ -577,7 +578,7 @@ static void close_everything(struct worker *worker)
     operations_abandon(worker); /* among them are those of the coordinators */
     coordinators_destroy(worker);
     pubsub_end_worker(worker); /* all of these may have left messages */
-    remote_reads_deinit(worker->remote_reads);
+    remote_reads_deinit(worker->tracking.remote_reads);
     invalidation_discard(worker);
 }
 

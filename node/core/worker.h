@@ -91,6 +91,24 @@ struct wait_lists {
     struct connection *deferring;     /* clients whose deferred requests may be due: see order.h */
 };
 
+/* Belongs to transactions/. Each pointer is NULL until it is needed. */
+struct worker_transactions {
+    struct coordinators *coordinators; /* of transactions over several slots */
+    struct store *scratch;             /* where values of several slots are brought together */
+    struct guesses *guesses;           /* what scripts over several slots get */
+    uint64_t last_attempt;             /* the number of the last one that this worker began */
+    bool pops_first; /* the last pop from several slots found a value at its first key */
+};
+
+/* Belongs to tracking/. */
+struct worker_tracking {
+    struct remote_reads *remote_reads;     /* keys that its clients cache from other nodes */
+    struct remote_changes *remote_changes; /* changes at other nodes; NULL until a client asks */
+    unsigned bcast_clients;                /* the clients that have asked for those */
+    unsigned trim_slot;                    /* where tracking_trim goes on */
+    bool is_over_limit;                    /* more keys are tracked than allowed */
+};
+
 struct worker {
     /* constant */
     struct node *node;
@@ -140,14 +158,11 @@ struct worker {
     bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
     struct answer chunk;      /* replies of the batch under way */
     struct buf filtered;      /* answers of session filters, before they join the others */
-    struct coordinators *coordinators; /* of transactions over several slots */
-    struct store *scratch;             /* where it brings values together; NULL until needed */
-    struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
-    struct guesses *guesses;           /* what scripts over several slots get; NULL until needed */
-    struct replay *replay;    /* a script is executed that has keys in several slots; or NULL */
-    struct headroom headroom; /* of a helper */
-    bool pops_first;          /* the last pop from several slots found a value at its first key */
-    bool has_large_request;   /* it is under way, and has a batch of its own */
+    struct worker_transactions transactions;
+    struct script_worker *scripts; /* see script_worker.h; NULL until needed */
+    struct replay *replay;        /* a script is executed that has keys in several slots; or NULL */
+    struct headroom headroom;     /* of a helper */
+    bool has_large_request;       /* it is under way, and has a batch of its own */
     struct late_copy *late_copy;  /* of the request under way; usually NULL */
     bool has_lease;               /* when the present batch began */
     bool may_execute;             /* it has the lease, and the request is not a large one */
@@ -186,11 +201,8 @@ struct worker {
     struct slot_route routes[SLOT_COUNT];
     bool knows_leaders; /* otherwise no route has one */
     uint32_t held_count[SLOT_COUNT];
-    uint64_t last_sequence;                /* of the last operation that began */
-    uint64_t last_transaction;             /* the number of the last attempt that it began */
-    struct remote_reads *remote_reads;     /* keys that its clients cache from other nodes */
-    struct remote_changes *remote_changes; /* changes at other nodes; NULL until a client asks */
-    unsigned told_everywhere;              /* number of those clients */
+    uint64_t last_sequence; /* of the last operation that began */
+    struct worker_tracking tracking;
     uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;    /* where the expiry sweep goes on */
     unsigned sweep_idle;    /* slots looked at since one had expired keys; at most SLOT_COUNT */
@@ -202,8 +214,6 @@ struct worker {
     unsigned compact_slot; /* where compaction goes on */
     uint64_t compact_cursor;
     uint64_t accept_paused_until_ms;
-    bool tracks_too_much; /* more keys are tracked than allowed: see tracking_trim */
-    unsigned trim_slot;   /* where tracking_trim goes on */
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
     uint64_t room_request, room_request_ms; /* worker 0: the last one sent, and when */
     uint64_t memory_look_at_ms; /* worker 0: when to measure memory next; monotonic clock */

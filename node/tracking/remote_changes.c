@@ -217,10 +217,10 @@ static struct remote_changes *changes_create(struct worker *worker)
 
 bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_t count)
 {
-    if (call->worker->remote_changes == NULL) {
-        call->worker->remote_changes = changes_create(call->worker);
+    if (call->worker->tracking.remote_changes == NULL) {
+        call->worker->tracking.remote_changes = changes_create(call->worker);
     }
-    struct remote_changes *changes = call->worker->remote_changes;
+    struct remote_changes *changes = call->worker->tracking.remote_changes;
     const struct bytes any = {"", 0};
     uint64_t now_ms = clock_monotonic_ms();
     bool added = changes != NULL;
@@ -251,13 +251,13 @@ bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_
 
 void remote_changes_tick(struct worker *worker, uint64_t now_ms)
 {
-    struct remote_changes *changes = worker->remote_changes;
+    struct remote_changes *changes = worker->tracking.remote_changes;
     if (TORC_LIKELY(changes == NULL)) {
         return;
     }
     links_expire(&changes->links, now_ms);
-    if (worker->told_everywhere == 0 && changes->beginners == NULL) {
-        worker->remote_changes = NULL;
+    if (worker->tracking.bcast_clients == 0 && changes->beginners == NULL) {
+        worker->tracking.remote_changes = NULL;
         remote_changes_destroy(changes);
         return;
     }

@@ -26,7 +26,7 @@ static struct remote_reads_peer *peer_at(const struct remote_reads *remote_reads
 /* All peers are below this index. */
 static size_t peer_count(const struct worker *worker)
 {
-    return worker->remote_reads->peers == NULL
+    return worker->tracking.remote_reads->peers == NULL
                ? 0
                : atomic_load_explicit(&worker->node->peers->count, memory_order_acquire);
 }
@@ -70,7 +70,7 @@ static const struct broadcast_type ping_broadcast = {.recipient_size =
 /* NULL without memory. */
 static struct remote_reads_peer *peer_reads_of(struct worker *worker, uint16_t peer)
 {
-    struct broadcast **peers = &worker->remote_reads->peers;
+    struct broadcast **peers = &worker->tracking.remote_reads->peers;
     if (*peers == NULL) {
         *peers = broadcast_create(&ping_broadcast, worker->links, worker);
     }
@@ -79,7 +79,8 @@ static struct remote_reads_peer *peer_reads_of(struct worker *worker, uint16_t p
 
 void remote_reads_sent(struct operation *operation)
 {
-    operation->told_before = remote_reads_stamp(operation->worker->remote_reads, operation->slot);
+    operation->told_before =
+        remote_reads_stamp(operation->worker->tracking.remote_reads, operation->slot);
 }
 
 void remote_reads_answered(const struct operation *operation, const struct session *session,
@@ -88,10 +89,10 @@ void remote_reads_answered(const struct operation *operation, const struct sessi
     struct worker *worker = operation->worker;
     uint64_t term = atomic_load(&worker->node->term);
     /* Without a lease, this node may not learn of a view that gives the slot to another node. */
-    bool kept =
-        noted &&
-        remote_reads_stamp(worker->remote_reads, operation->slot) == operation->told_before &&
-        worker_may_answer(worker, term);
+    bool kept = noted &&
+                remote_reads_stamp(worker->tracking.remote_reads, operation->slot) ==
+                    operation->told_before &&
+                worker_may_answer(worker, term);
     if (kept && tracking_hears_everything(session)) {
         return;
     }
@@ -115,8 +116,8 @@ void remote_reads_told(struct worker *worker, uint16_t index, const struct frame
         remote_reads_lost(worker, index);
         return;
     }
-    struct remote_reads_peer *peer = peer_at(worker->remote_reads, index);
-    worker->remote_reads->told[frame->slot]++;
+    struct remote_reads_peer *peer = peer_at(worker->tracking.remote_reads, index);
+    worker->tracking.remote_reads->told[frame->slot]++;
     if (peer != NULL) {
         tracking_tell_taken(
             worker, tracked_take(&peer->keys, frame->payload, key_hash(frame->payload)), frame->id);
@@ -126,18 +127,18 @@ void remote_reads_told(struct worker *worker, uint16_t index, const struct frame
 void remote_reads_overtaken(struct worker *worker, uint16_t slot)
 {
     if (slot == FRAME_NO_SLOT) {
-        worker->remote_reads->told_all++;
+        worker->tracking.remote_reads->told_all++;
     } else {
-        worker->remote_reads->told[slot]++;
+        worker->tracking.remote_reads->told[slot]++;
     }
 }
 
 void remote_reads_lost(struct worker *worker, uint16_t index)
 {
-    struct remote_reads_peer *peer = peer_at(worker->remote_reads, index);
+    struct remote_reads_peer *peer = peer_at(worker->tracking.remote_reads, index);
     struct tracked_key *taken = NULL;
     struct tracked_key *key;
-    worker->remote_reads->told_all++;
+    worker->tracking.remote_reads->told_all++;
     while (peer != NULL && (key = tracked_take_any(&peer->keys, 0)) != NULL) {
         key->next = taken;
         taken = key;
@@ -166,7 +167,7 @@ void remote_reads_follow_view(struct worker *worker)
 {
     const size_t count = worker->view == NULL ? 0 : peer_count(worker);
     for (size_t i = 0; i < count; i++) {
-        struct remote_reads_peer *peer = peer_at(worker->remote_reads, i);
+        struct remote_reads_peer *peer = peer_at(worker->tracking.remote_reads, i);
         if (peer != NULL) {
             struct misplacing misplacing = {worker, (uint16_t)i};
             tracking_tell_taken(worker, tracked_take_where(&peer->keys, is_misplaced, &misplacing),
@@ -177,8 +178,8 @@ void remote_reads_follow_view(struct worker *worker)
 
 void remote_reads_tick(struct worker *worker, uint64_t now_ms)
 {
-    if (worker->remote_reads->peers != NULL) {
-        broadcast_send(worker->remote_reads->peers, now_ms);
+    if (worker->tracking.remote_reads->peers != NULL) {
+        broadcast_send(worker->tracking.remote_reads->peers, now_ms);
     }
 }
 
@@ -187,7 +188,7 @@ bool remote_reads_forget_any(struct worker *worker)
     const size_t count = peer_count(worker);
     uint64_t seed = prng_next(&worker->prng);
     for (size_t i = 0; i < count; i++) {
-        struct remote_reads_peer *peer = peer_at(worker->remote_reads, (i + seed) % count);
+        struct remote_reads_peer *peer = peer_at(worker->tracking.remote_reads, (i + seed) % count);
         if (peer != NULL && peer->keys != NULL) {
             tracking_tell_taken(worker, tracked_take_any(&peer->keys, seed >> 16), 0);
             return true;

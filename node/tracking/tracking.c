@@ -198,7 +198,7 @@ int tracking_begin(struct node *node, struct session *session,
     if (!listed) {
         if (broadcast && session->access == ACCESS_ANY) {
             tracker->everywhere = true;
-            node->workers[session->worker_index]->told_everywhere++;
+            node->workers[session->worker_index]->tracking.bcast_clients++;
         }
         list_tracker(tracking, tracker);
         atomic_fetch_add(count_for(tracking, session), 1);
@@ -243,7 +243,7 @@ void tracking_end(struct node *node, struct session *session)
     tracker->broadcast = false;
     if (tracker->everywhere) {
         tracker->everywhere = false;
-        node->workers[session->worker_index]->told_everywhere--;
+        node->workers[session->worker_index]->tracking.bcast_clients--;
     }
     tracker->next = tracking->unused;
     tracking->unused = tracker;
@@ -427,7 +427,8 @@ void tracking_note_key(struct worker *worker, struct tracked **tracked,
         uint64_t keys =
             atomic_fetch_add_explicit(&node->tracking->keys, 1, memory_order_relaxed) + 1;
         uint64_t limit = stat_read(&node->config.tracking_keys_max);
-        worker->tracks_too_much = worker->tracks_too_much || (limit != 0 && keys > limit);
+        worker->tracking.is_over_limit =
+            worker->tracking.is_over_limit || (limit != 0 && keys > limit);
     }
 }
 
@@ -605,8 +606,8 @@ void tracking_trim(struct worker *worker)
 {
     struct node *node = worker->node;
     for (uint32_t i = 0; i < SLOT_COUNT && tracking_is_over(node); i++) {
-        struct slot *slot = &node->slots[worker->trim_slot];
-        worker->trim_slot = (worker->trim_slot + 1) % SLOT_COUNT;
+        struct slot *slot = &node->slots[worker->tracking.trim_slot];
+        worker->tracking.trim_slot = (worker->tracking.trim_slot + 1) % SLOT_COUNT;
         if (!slot_try_lock(slot)) {
             continue;
         }
@@ -618,5 +619,5 @@ void tracking_trim(struct worker *worker)
             (void)remote_reads_forget_any(worker);
         }
     }
-    worker->tracks_too_much = false; /* or only others have keys to drop */
+    worker->tracking.is_over_limit = false; /* or only others have keys to drop */
 }

@@ -102,7 +102,8 @@ bool tracking_is_broadcast(const struct session *session);
 bool tracking_hears_everything(const struct session *session);
 /* True if more keys are tracked than allowed, also because the limit was lowered. Any thread. */
 bool tracking_is_over(const struct node *node);
-/* This worker, while worker->tracks_too_much: drops keys until their number is within the limit. */
+/* This worker, while worker->tracking.is_over_limit: drops keys until their number is within the
+ * limit. */
 void tracking_trim(struct worker *worker);
 
 /* ---- any thread, slot lock held ---- */

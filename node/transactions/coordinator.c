@@ -67,7 +67,7 @@ static void on_timer(struct ev_loop *loop, ev_timer *timer, int events)
 
 static struct coordinators *coordinators_of(struct worker *worker)
 {
-    if (worker->coordinators == NULL) {
+    if (worker->transactions.coordinators == NULL) {
         struct coordinators *made = calloc(1, sizeof(*made));
         if (made != NULL) {
             made->worker = worker;
@@ -78,16 +78,16 @@ static struct coordinators *coordinators_of(struct worker *worker)
             free(made);
             made = NULL;
         }
-        worker->coordinators = made;
+        worker->transactions.coordinators = made;
     }
-    return worker->coordinators;
+    return worker->transactions.coordinators;
 }
 
 static void destroy(struct coordinator *self)
 {
     join_cancel(&self->rpcs);
     join_cancel(&self->unawaited);
-    LIST_REMOVE(self->worker->coordinators->first, self, next, previous);
+    LIST_REMOVE(self->worker->transactions.coordinators->first, self, next, previous);
     transaction_plan_destroy(self->plan);
     ballot_deinit(&self->ballot);
     buf_deinit(&self->prepared);
@@ -242,7 +242,8 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
         }
         stat_add(&self->worker->stats.transactions_restarted, 1);
     }
-    self->head.name.number = ++self->worker->last_transaction * WORKERS_MAX + self->worker->index;
+    self->head.name.number =
+        ++self->worker->transactions.last_attempt * WORKERS_MAX + self->worker->index;
     self->long_attempts += self->is_long || self->plans_on_helper;
     self->votes_last = self->votes_last || self->votes_early;
     self->votes_early = false;
@@ -735,7 +736,7 @@ static uint64_t due_ms(const struct coordinator *self, uint64_t now_ms)
 
 void coordinators_go_on(struct worker *worker)
 {
-    struct coordinators *all = worker->coordinators;
+    struct coordinators *all = worker->transactions.coordinators;
     assert(!worker->is_helper);
     if (all->first == NULL) {
         return;
@@ -767,13 +768,13 @@ void coordinators_go_on(struct worker *worker)
 void coordinators_tick(struct worker *worker, uint64_t now_ms)
 {
     if (node_feature_level(worker->node) >= 1 && coordinators_of(worker) != NULL) {
-        settling_tick(worker->coordinators->settling, now_ms);
+        settling_tick(worker->transactions.coordinators->settling, now_ms);
     }
 }
 
 void coordinators_destroy(struct worker *worker)
 {
-    struct coordinators *all = worker->coordinators;
+    struct coordinators *all = worker->transactions.coordinators;
     scratch_destroy(worker); /* a helper has one too, and no coordinators */
     if (all == NULL) {
         return;
@@ -790,7 +791,7 @@ void coordinators_destroy(struct worker *worker)
     ev_timer_stop(worker->loop, &all->timer);
     settling_destroy(all->settling);
     free(all);
-    worker->coordinators = NULL;
-    guesses_destroy(worker->guesses);
-    worker->guesses = NULL;
+    worker->transactions.coordinators = NULL;
+    guesses_destroy(worker->transactions.guesses);
+    worker->transactions.guesses = NULL;
 }

@@ -8,27 +8,27 @@
 
 struct keyspace *scratch_keys(struct worker *worker, unsigned database)
 {
-    if (worker->scratch == NULL) {
-        worker->scratch = store_create();
+    if (worker->transactions.scratch == NULL) {
+        worker->transactions.scratch = store_create();
     }
-    if (worker->scratch == NULL) {
+    if (worker->transactions.scratch == NULL) {
         return NULL;
     }
-    store_set_allocation_max(worker->scratch, memory_allocation_max(worker->node));
-    return keyspace_in(store_keyspace(worker->scratch, 0), database);
+    store_set_allocation_max(worker->transactions.scratch, memory_allocation_max(worker->node));
+    return keyspace_in(store_keyspace(worker->transactions.scratch, 0), database);
 }
 
 void scratch_clear(struct worker *worker, struct keyspace *keys)
 {
     keyspace_clear(keys);
-    while (store_free_some(worker->scratch, SIZE_MAX) > 0) {
+    while (store_free_some(worker->transactions.scratch, SIZE_MAX) > 0) {
     }
 }
 
 void scratch_destroy(struct worker *worker)
 {
-    store_destroy(worker->scratch);
-    worker->scratch = NULL;
+    store_destroy(worker->transactions.scratch);
+    worker->transactions.scratch = NULL;
 }
 
 enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,

@@ -33,10 +33,10 @@ struct script_steps {
 /* NULL: there is no memory, and nothing is guessed. */
 static struct guesses *guesses_of(struct worker *worker)
 {
-    if (worker->guesses == NULL) {
-        worker->guesses = guesses_create();
+    if (worker->transactions.guesses == NULL) {
+        worker->transactions.guesses = guesses_create();
     }
-    return worker->guesses;
+    return worker->transactions.guesses;
 }
 
 /* What a job queue pops differs from run to run. But if this node leads the list's slot, it can

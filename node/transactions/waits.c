@@ -301,7 +301,7 @@ static void end_phase(void *owner)
     const bool popped = buf_size(&parent->reply) > 0;
     const bool is_first_key = waits->first == (size_t)command->first_key;
     if (waits->phase == PHASE_POP) {
-        parent->join.worker->pops_first = popped && is_first_key;
+        parent->join.worker->transactions.pops_first = popped && is_first_key;
     }
     if (popped) {
         operation_finish(wait_parent_end(parent));
@@ -374,7 +374,8 @@ bool waits_begin(struct operation *operation)
     size_t argc = 0;
     const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
     const bool whole = needs_all_keys(operation->command);
-    if (!whole && operation->worker->pops_first && is_first_alone(operation, argv, argc)) {
+    if (!whole && operation->worker->transactions.pops_first &&
+        is_first_alone(operation, argv, argc)) {
         waits->first = (size_t)operation->command->first_key; /* a queue that others fill */
         waits->chosen = slot_of_key(argv[waits->first]);
     }

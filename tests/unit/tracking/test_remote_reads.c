@@ -69,7 +69,7 @@ static void teardown(void)
     bus_connection_close(bus);
     invalidation_discard(worker);
     links_close(worker->links);
-    remote_reads_deinit(worker->remote_reads);
+    remote_reads_deinit(worker->tracking.remote_reads);
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         tracking_drop(&fake->node, &fake->node.slots[i]);
     }
@@ -94,12 +94,12 @@ static bool was_told(void)
 
 static struct operation sent(void)
 {
-    return (struct operation){
-        .worker = worker,
-        .command = command_find(fake->node.commands, bytes_of("get")),
-        .slot = slot_of_key(bytes_of(key)),
-        .target_sent = fake_peer(fake, OTHER),
-        .told_before = remote_reads_stamp(worker->remote_reads, slot_of_key(bytes_of(key)))};
+    return (struct operation){.worker = worker,
+                              .command = command_find(fake->node.commands, bytes_of("get")),
+                              .slot = slot_of_key(bytes_of(key)),
+                              .target_sent = fake_peer(fake, OTHER),
+                              .told_before = remote_reads_stamp(worker->tracking.remote_reads,
+                                                                slot_of_key(bytes_of(key)))};
 }
 
 static void answer(struct operation *operation, bool is_noted)
