@@ -12,11 +12,12 @@ def requests_at(node):
 def test_each_wait_is_shown_with_its_client(new_cluster):
     cluster = new_cluster(3, ["--threads", "3", "--lease-ms", "20000", "--proxy-timeout-ms", "60000"])
     here, paused, other = cluster.nodes
-    job, queue, empty = led_by(cluster, paused, "job"), led_by(cluster, other, "q"), led_by(cluster, here, "e")
+    job, queue, empty = (led_by(cluster, node) for node in (paused, other, here))
     paused_id = paused.ask("CLUSTER", "MYID").decode()
     with here.raw() as writer, here.raw() as waiter:
         writer_id, waiter_id = writer.command("CLIENT", "ID"), waiter.command("CLIENT", "ID")
-        assert writer.command("EXISTS", job) == 0  # a node awaits one reply at a time until it knows their size
+        # A node awaits one reply at a time until it knows their size.
+        assert writer.command("EXISTS", job) == 0
         waiter.send(encode("BLPOP", empty, 0))
         paused.pause()
         writer.send(encode("HSET", job, "a", 1) + encode("LPUSH", queue, 1))
