@@ -38,8 +38,8 @@ static inline bool lacks_slots(const struct worker *worker, const struct command
 
 /* Executes a request that has just come, if nothing stands before it. Unless that returns EXECUTED,
  * the caller makes an operation of it. */
-static inline enum executed execute_at_once(struct worker *worker,
-                                            const struct execution *execution, bool is_first)
+static inline __attribute__((always_inline)) enum executed
+execute_at_once(struct worker *worker, const struct execution *execution, bool is_first)
 {
     const struct command *command = execution->command;
     if (execution->slot == FRAME_NO_SLOT) {

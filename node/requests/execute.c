@@ -162,8 +162,10 @@ static bool replicas_overloaded(const struct slot *slot)
 }
 
 /* True if it has replied to a request that has crashed another node, or was executed before. */
-static inline bool answer_known(struct node *node, const struct slot *slot,
-                                const struct execution *execution, struct reply_writer *writer)
+static inline __attribute__((always_inline)) bool answer_known(struct node *node,
+                                                               const struct slot *slot,
+                                                               const struct execution *execution,
+                                                               struct reply_writer *writer)
 {
     return (TORC_UNLIKELY(fingerprint_any_banned(node)) &&
             fingerprint_refuse(node, execution, writer)) ||
@@ -483,8 +485,8 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
 }
 
 /* False: it has replied without the handler. */
-static inline bool may_call(struct slot *slot, const struct execution *execution, struct call *call,
-                            struct run run)
+static inline __attribute__((always_inline)) bool
+may_call(struct slot *slot, const struct execution *execution, struct call *call, struct run run)
 {
     if (TORC_UNLIKELY(execution->database != 0) && !enter_database(call, execution->database)) {
         return false;
@@ -513,8 +515,10 @@ static void suspend(struct slot *slot, const struct execution *execution, struct
 
 /* Passes on what the call has done: to the replicas, to those who observe its keys, and to the
  * answer, which rests on all that the members were sent. */
-static inline void end_call(struct slot *slot, const struct execution *execution, struct call *call,
-                            enum run_mode mode, size_t before)
+static inline __attribute__((always_inline)) void end_call(struct slot *slot,
+                                                           const struct execution *execution,
+                                                           struct call *call, enum run_mode mode,
+                                                           size_t before)
 {
     struct worker *worker = call->worker;
     const bool replied = call->outcome == CALL_REPLIED;

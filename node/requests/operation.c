@@ -9,6 +9,7 @@
 #include "node/requests/connection.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define SPARE_BYTES_MAX (1024u * 1024)
 
@@ -49,12 +50,10 @@ static struct operation *take_spare(struct worker *worker)
         __builtin_prefetch(next->request.data, 1);
         operation_prefetch(next->next);
     }
-    const struct buf request = operation->request;
-    const struct buf reply = operation->answer.bytes;
-    const struct buf following = operation->following;
-    const struct buf reads = operation->reads.list;
-    *operation = (struct operation){
-        .request = request, .answer.bytes = reply, .following = following, .reads.list = reads};
+    /* keep_spare has emptied what follows. */
+    memset(operation, 0, offsetof(struct operation, request));
+    operation->answer.messages.failed = false;
+    operation->reads.complete = false;
     return operation;
 }
 

@@ -100,8 +100,7 @@ struct operation {
 
     /* what is asked */
     const struct command *command; /* NULL for a chunk of replies */
-    struct buf request;            /* the command and its arguments, as RESP */
-    struct intake_share intake;    /* if that is large: its share of the total */
+    struct intake_share intake;    /* if its text is large: its share of the total */
     uint32_t gaps;                 /* in `request`, which a helper has yet to fill: late_copy.h */
     uint32_t missed_user_changes;  /* of the node, when the client was permitted to ask */
     uint64_t writer;               /* id of a client that is not told of its own changes; or 0 */
@@ -128,10 +127,11 @@ struct operation {
     uint16_t target_sent;                          /* the peer to which it was last sent */
     bool listed;                                   /* the name was given by this worker */
     bool uncertain;                                /* it may have been executed */
+    uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
 
-    /* the result */
+    /* These stand last: the next operation takes their memory over. */
+    struct buf request; /* the command and its arguments, as RESP */
     struct answer answer;
-    uint64_t heard;         /* ack_set_heard when the deadline was set */
     struct read_keys reads; /* if it is tracked */
     struct buf following;   /* a client's output that waits only for its turn behind this */
 };
