@@ -2,33 +2,14 @@
 
 #include "base/error.h"
 #include "node/bus/links.h"
+#include "node/requests/arrival.h"
 #include "node/requests/bus_server.h"
 #include "node/requests/client_socket.h"
-#include "node/requests/connection.h"
 #include "node/security/credentials.h"
 #include "node/security/handshaker.h"
 
 #include <stdlib.h>
 #include <unistd.h>
-
-#define CLIENT_HANDSHAKES_MIN 32 /* so that a client beyond --clients-max gets its error */
-#define BUS_HANDSHAKES_PER_WORKER 128
-
-struct arrival {
-    struct mail mail; /* first, so that one is the other */
-    enum listener_kind kind;
-    int fd;
-    struct tunnel *tunnel; /* NULL = none */
-    struct peer *peer;     /* that has greeted with `hello`, for a trunk; otherwise NULL */
-    struct hello hello;
-};
-
-static size_t room_for_clients(struct node *node)
-{
-    const size_t count = session_count(&node->sessions);
-    const size_t limit = atomic_load_explicit(&node->config.clients_max, memory_order_relaxed);
-    return limit > count ? limit - count : 0;
-}
 
 static void reject(struct worker *worker, int fd, struct transport_codec *codec)
 {
@@ -57,74 +38,16 @@ static void admit(struct worker *worker, const struct arrival *arrival)
     }
 }
 
-/* Any thread. */
-static void post(struct worker *worker, const struct arrival *arrival)
-{
-    struct arrival *posted = malloc(sizeof(*posted));
-    if (posted == NULL) {
-        transport_discard(arrival->fd, tunnel_codec(arrival->tunnel));
-        return;
-    }
-    *posted = *arrival;
-    mailbox_post(&worker->arrivals, &posted->mail);
-    worker_wake(worker);
-}
-
-/* In a handshaker's thread. */
-static void on_handshake_done(void *context, int fd, struct tunnel *tunnel)
-{
-    const struct listener *listener = context;
-    post(listener->worker, &(struct arrival){.kind = listener->kind, .fd = fd, .tunnel = tunnel});
-}
-
-void admission_pass_trunk(struct worker *to, struct peer *peer, const struct hello *hello, int fd,
-                          struct transport_codec *codec)
-{
-    /* The codec of a socket on the bus is a tunnel. */
-    post(to, &(struct arrival){.kind = LISTEN_BUS,
-                               .fd = fd,
-                               .tunnel = (struct tunnel *)codec,
-                               .peer = peer,
-                               .hello = *hello});
-}
-
-static void request_handshake(struct listener *listener, int fd, enum port_kind port,
-                              struct bytes received)
-{
-    struct node *node = listener->worker->node;
-    /* Pending handshakes use file descriptors, so they share --clients-max with the clients. */
-    const size_t room = port == PORT_BUS ? (size_t)node->worker_count * BUS_HANDSHAKES_PER_WORKER
-                                         : room_for_clients(node) + CLIENT_HANDSHAKES_MIN;
-    const struct handshake_request request = {
-        .fd = fd, .port = port, .room = room, .done = on_handshake_done, .context = listener};
-    handshaker_add(port == PORT_BUS ? node->bus_handshaker : node->client_handshaker, &request,
-                   received);
-}
-
 void admission_begin(struct listener *listener, int fd)
 {
     if (listener->kind == LISTEN_TLS_CLIENT || listener->kind == LISTEN_TLS_DIRECT) {
-        request_handshake(listener, fd, PORT_TLS_CLIENT, BYTES_LITERAL(""));
+        arrival_request_handshake(listener, fd, PORT_TLS_CLIENT, BYTES_LITERAL(""));
     } else if (listener->kind == LISTEN_BUS &&
                credentials_have_secret(listener->worker->node->credentials)) {
-        request_handshake(listener, fd, PORT_BUS, BYTES_LITERAL(""));
+        arrival_request_handshake(listener, fd, PORT_BUS, BYTES_LITERAL(""));
     } else {
         admit(listener->worker, &(struct arrival){.kind = listener->kind, .fd = fd});
     }
-}
-
-bool admission_divert(struct connection *connection, struct bytes first)
-{
-    struct worker *worker = connection->worker;
-    if (first.data[0] != TLS_HANDSHAKE_RECORD || connection->transport.codec != NULL ||
-        !credentials_have_secret(worker->node->credentials)) {
-        return false;
-    }
-    const bool direct = connection->session.access == ACCESS_DIRECT;
-    request_handshake(&worker->listeners[direct ? LISTEN_DIRECT : LISTEN_CLIENT],
-                      transport_release(&connection->transport), PORT_PLAIN_CLIENT, first);
-    connection_close(connection);
-    return true;
 }
 
 void admission_collect(struct worker *worker)

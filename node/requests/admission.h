@@ -5,10 +5,7 @@
 #ifndef TORC_NODE_REQUESTS_ADMISSION_H
 #define TORC_NODE_REQUESTS_ADMISSION_H
 
-#include "node/bus/bus_frame.h"
 #include "node/core/worker.h"
-
-struct peer;
 
 /* Main thread, before the workers run. Starts the handshakers that the options call for. 0, or
  * TORC_EIO after logging. */
@@ -18,13 +15,7 @@ void admission_stop(struct node *node);
 
 /* Takes over a socket that the listener has accepted. */
 void admission_begin(struct listener *listener, int fd);
-/* Hands the socket of a peer that wants a trunk to a worker, with its codec; that may be NULL. */
-void admission_pass_trunk(struct worker *to, struct peer *peer, const struct hello *hello, int fd,
-                          struct transport_codec *codec);
 /* Admits the sockets that other threads have handed over. */
 void admission_collect(struct worker *worker);
-/* Call it with a client's first bytes. A node with --join uses the cluster secret on plain ports
- * too. True if this may be one: the connection is then freed, and a handshaker has the socket. */
-bool admission_divert(struct connection *connection, struct bytes first) TORC_MUST_USE;
 
 #endif

@@ -4,7 +4,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/net.h"
-#include "node/requests/admission.h"
+#include "node/requests/arrival.h"
 
 void bus_greeting_refuse(struct bus_connection *bus, const char *why)
 {
@@ -30,8 +30,8 @@ static void pass_trunk(struct bus_connection *bus, const struct hello *hello)
         return;
     }
     struct transport_codec *codec = transport_take_codec(&bus->transport);
-    admission_pass_trunk(node->workers[hello->shard % node->worker_count], bus->peer, hello,
-                         transport_release(&bus->transport), codec);
+    arrival_pass_trunk(node->workers[hello->shard % node->worker_count], bus->peer, hello,
+                       transport_release(&bus->transport), codec);
 }
 
 bool bus_greeting_take(struct bus_connection *bus, const struct frame *frame)

@@ -2,7 +2,9 @@
 #ifndef TORC_NODE_REQUESTS_BUS_GREETING_H
 #define TORC_NODE_REQUESTS_BUS_GREETING_H
 
-#include "node/requests/bus_server.h"
+#include "base/attributes.h"
+#include "node/bus/bus_connection.h"
+#include "node/bus/bus_frame.h"
 
 #define BUS_NOT_TORC "this is not the bus protocol of Torc"
 

@@ -8,8 +8,8 @@
 #include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
-#include "node/requests/admission.h"
 #include "node/requests/advance.h"
+#include "node/requests/arrival.h"
 #include "node/requests/client_batch.h"
 #include "node/requests/client_index.h"
 #include "node/requests/order.h"
@@ -278,7 +278,8 @@ static bool note_received(struct connection *connection, const struct transfer *
         return false;
     }
     if (TORC_UNLIKELY(stat_read(&connection->session.bytes_in) == 0) &&
-        admission_divert(connection, (struct bytes){transfer->call.data, (size_t)got})) {
+        arrival_divert(connection, (struct bytes){transfer->call.data, (size_t)got})) {
+        connection_close(connection);
         return false;
     }
     stat_add(&worker->stats.bytes_in, (uint64_t)got);
