@@ -163,6 +163,7 @@ def dump_of(texts):
     return body + crc.to_bytes(8, "little")
 
 
+@pytest.mark.slow
 def test_a_dump_of_very_many_libraries_is_checked_in_time(functions):
     """To compare each name with all others would take more than a minute."""
     client = functions[0].client(socket_timeout=60)

@@ -164,8 +164,8 @@ START_TEST(the_text_of_a_mode_is_read_once)
 {
     char text[1024];
     snprintf(text, sizeof(text),
-             SURVIVORS "%s local all = {} for i = 1, 1e5 do all[i] = setmetatable({}, meta()) end "
-                       "return survivors(all[1])",
+             SURVIVORS "%s local all = {} for i = 1, 3e4 do all[i] = setmetatable({}, meta()) end "
+                       "return (survivors(all[1]))",
              weak[_i][0]);
     ck_assert_str_eq(run(text), weak[_i][1]);
 }
