@@ -108,10 +108,17 @@ when_idle() {
     ) >"build-results/$name.log" 2>&1 </dev/null &
 }
 
-build_sanitized_rest() {
+# The unit tests in which TSan can find a race, as ROOM/test_NAME|... The sandbox's thread only gives it a stack.
+threaded_units() {
+    local others
+    others=$(grep -lE 'pthread_create|helpers_start|resolver_create' tests/unit/*/test_*.c |
+        sed -nE "s@^tests/unit/(($NODE_ROOMS)/test_.*)\.c\$@\1@p" | grep -vx scripts/test_sandbox | paste -sd '|')
+    echo "client/test_($CLIENT_THREADS)|$others"
+}
+
+build_tsan() {
     build tsan torc-node torc-ring torc-bench
-    build_units tsan "client|$NODE_ROOMS"
-    build_units tiny "resp|commands|store_test_zset|$NODE_ROOMS"
+    build_units tsan "$(threaded_units | tr / _)"
 }
 
 run_sanitized_units() {
@@ -119,8 +126,7 @@ run_sanitized_units() {
     stage unit-asan run_ctest debug
     # What meets a limit that is smaller; where each allocation fails in turn that makes no difference.
     stage unit-tiny-limits run_ctest tiny -R "^((resp|commands|$NODE_ROOMS)/|store/test_zset)" -E no_memory
-    # The random Lua programs run in one thread, and take minutes under TSan.
-    stage unit-tsan run_ctest tsan -R "^(($NODE_ROOMS)/|client/test_($CLIENT_THREADS))" -E random_programs
+    stage unit-tsan run_ctest tsan -R "^($(threaded_units))"
 }
 
 # shellcheck disable=SC2046 # lists of files
@@ -168,11 +174,14 @@ run_both_tiers() {
     stage nodes run_pytest release "${PYTEST_FOLDERS[@]}" -m 'not quick'
     stage sim run_ctest release -R '^sim/' -LE quick
     wait $sanitized || die "$(cat build-results/debug.log)"
-    when_idle sanitized build_sanitized_rest
+    when_idle tsan build_tsan
     sanitized=$!
     run_nodes_under_asan
-    wait $sanitized || die "$(cat build-results/sanitized.log)"
+    wait $sanitized || die "$(cat build-results/tsan.log)"
+    when_idle tiny build_units tiny "resp|commands|store_test_zset|$NODE_ROOMS"
+    sanitized=$!
     run_nodes_under_tsan
+    wait $sanitized || die "$(cat build-results/tiny.log)"
     run_sanitized_units
     run_with_newer_hiredis
 }
