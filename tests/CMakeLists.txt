@@ -10,10 +10,21 @@ add_subdirectory(unit)
 add_subdirectory(fuzz)
 add_subdirectory(programs)
 
-# Under AddressSanitizer the tests spend most of their time in these, several times as much without
-# optimization. For all other code, optimizing takes longer than it saves.
-if(TORC_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL Debug AND NOT TORC_TINY_LIMITS)
-  foreach(library base ring replication resp store sim_core)
-    target_compile_options(torc_${library} PRIVATE -O1)
+# Under AddressSanitizer, code without optimization is several times as slow. The tests spend most of
+# their time in a few libraries, which get -O1. For the others -Og compiles as fast as -O0.
+if(TORC_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL Debug)
+  get_property(targets DIRECTORY ${PROJECT_SOURCE_DIR}/node PROPERTY BUILDSYSTEM_TARGETS)
+  list(APPEND targets torc_base torc_ring torc_replication unit_commands_support unit_node_support
+       unit_replication_support)
+  if(NOT TORC_TINY_LIMITS)
+    foreach(library base ring replication resp store sim_core)
+      target_compile_options(torc_${library} PRIVATE -O1)
+      list(REMOVE_ITEM targets torc_${library})
+    endforeach()
+  endif()
+  # An optimizer with sanitizers warns of faults that are none; the other builds refuse warnings.
+  # The check of object sizes does not exist at -O0, and ASan sees the same accesses.
+  foreach(target ${targets})
+    target_compile_options(${target} PRIVATE -Og -Wno-error -fno-sanitize=object-size)
   endforeach()
 endif()

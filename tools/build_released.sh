@@ -8,9 +8,9 @@ cd "$(dirname "$(readlink -f "$0")")/.."
 
 TARGETS=(torc-node torc-ring torc-bench client-load)
 PROGRAMS=(node/torc-node client/torc-ring bench/torc-bench tests/programs/client-load)
-# The release's flags without -g, which changes no code and takes time. A newer compiler may have new warnings
-# about old source: they must not be errors.
-OPTIONS=(-DCMAKE_BUILD_TYPE=None "-DCMAKE_C_FLAGS=-O2 -w")
+# The tests need what these programs do, not their speed, so they get flags that compile quickly. A newer compiler
+# may have new warnings about old source: they must not be errors.
+OPTIONS=(-DCMAKE_BUILD_TYPE=None "-DCMAKE_C_FLAGS=-O1 -w")
 
 die() { printf 'build_released: %s\n' "$*" >&2; exit 1; }
 
