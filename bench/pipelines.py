@@ -2,9 +2,11 @@
 """What the order on a connection costs: ./dev bench pipelines.
 
 One client of a cluster of three nodes with two copies sends a whole pipeline, and reads its replies. The
-figure is the time from the first byte to the last. Each key has a slot of its own, except for the one queue.
-The connections take turns in each round, and medians are shown: one with the default order, one with
-CLIENT PIPELINE-ORDER STRICT, and with --baseline one to a cluster of another build.
+figure is the time from the first byte to the last; beside it stands the CPU time of all nodes. Each key has
+a slot of its own, except for the one queue.
+
+Medians are shown. With --baseline, a cluster of another build takes turns with this one. The strict order
+takes much longer, and is measured once.
 """
 
 import argparse
@@ -29,6 +31,7 @@ END = b"the end of the pipeline"
 SILENCE_SECONDS = 60
 
 Commands = list[tuple[object, ...]]
+Connection = tuple[torc_cluster.Cluster, torc_cluster.Raw]
 
 # What is sent for each number, and for how many numbers.
 PIPELINES: dict[str, tuple[Callable[[int], Commands], int]] = {
@@ -39,10 +42,14 @@ PIPELINES: dict[str, tuple[Callable[[int], Commands], int]] = {
 }
 
 
-def run(raw: torc_cluster.Raw, requests: bytes) -> dict[str, float]:
+def cpu_ns(cluster: torc_cluster.Cluster) -> int:
+    return sum(servers.cpu_ns(node.process) for node in cluster.nodes)
+
+
+def run(cluster: torc_cluster.Cluster, raw: torc_cluster.Raw, requests: bytes) -> dict[str, float]:
     """Reads while it sends, and parses nothing, so that the client's time counts for little."""
     unsent, replies = memoryview(requests), bytearray()
-    began = time.monotonic()
+    before, began = cpu_ns(cluster), time.monotonic()
     while not replies.endswith(END + b"\r\n"):
         readable, writable, _ = select.select([raw.socket], [raw.socket] if unsent else [], [],
                                               SILENCE_SECONDS)
@@ -52,24 +59,26 @@ def run(raw: torc_cluster.Raw, requests: bytes) -> dict[str, float]:
         if not data and not writable:
             raise servers.Failed("the node does not answer")
         replies += data
-    took = time.monotonic() - began
+    took, used = time.monotonic() - began, cpu_ns(cluster) - before
     for line in replies.splitlines():
         if line.startswith(b"-"):
             raise servers.Failed(f"a command was answered with {line.decode()}")
-    return {"ms": 1e3 * took}
+    return {"ms": 1e3 * took, "cpu_ms": used / 1e6}
 
 
-def measure(connections: dict[str, torc_cluster.Raw], name: str, options: argparse.Namespace) -> Row:
+def measure(connections: dict[str, Connection], name: str, options: argparse.Namespace) -> Row:
     make, count = PIPELINES[name]
     count //= 20 if options.quick else 1
     commands = [words for number in range(count) for words in make(number)] + [("ECHO", END)]
     requests = b"".join(torc_cluster.encode(*words) for words in commands)
-    runs = {kind: functools.partial(run, raw, requests) for kind, raw in connections.items()}
+    runs = {kind: functools.partial(run, *connection, requests) for kind, connection in connections.items()}
+    strict = runs.pop("strict")
     rows.medians(1, runs)  # creates the keys, and compiles the script
-    seen = rows.medians(options.rounds, runs)
+    seen = rows.medians(options.rounds, runs) | {"strict": strict()}
     ranked = seen["ranked"]["ms"]
-    table = [["", "ms", "of ranked"]] + [[kind, f"{figures['ms']:.1f}", f"{figures['ms'] / ranked:.2f}"]
-                                         for kind, figures in seen.items()]
+    table = [["", "ms", "of ranked", "CPU ms"]] + [
+        [kind, f"{figures['ms']:.1f}", f"{figures['ms'] / ranked:.2f}", f"{figures['cpu_ms']:.1f}"]
+        for kind, figures in seen.items()]
     row = Row(name, f"{count} times {name}", ranked, unit=" ms", form=".1f", table=table, figures=seen)
     rows.print_group(row.what, [row])
     return row
@@ -90,12 +99,13 @@ def main() -> int:
     print(textwrap.fill(f"{servers.machine()}; medians of {options.rounds} rounds", rows.WIDTH))
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(torc_cluster.Cluster(3, ARGUMENTS))
-        connections = {kind: stack.enter_context(cluster[0].raw()) for kind in ("ranked", "strict")}
-        connections["strict"].command("CLIENT", "PIPELINE-ORDER", "STRICT")
+        connections = {kind: (cluster, stack.enter_context(cluster[0].raw()))
+                       for kind in ("ranked", "strict")}
+        connections["strict"][1].command("CLIENT", "PIPELINE-ORDER", "STRICT")
         if options.baseline:
             program = pathlib.Path(options.baseline).resolve()
             baseline = stack.enter_context(torc_cluster.Cluster(3, ARGUMENTS, program=program))
-            connections["baseline"] = stack.enter_context(baseline[0].raw())
+            connections["baseline"] = baseline, stack.enter_context(baseline[0].raw())
         shown = [measure(connections, name, options) for name in PIPELINES]
     rows.finish(options, servers.machine(), shown)
     return 0
