@@ -23,8 +23,12 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 #define NO_MEMORY "ERR out of memory"
+#define UNANSWERED                                                                                 \
+    "UNCERTAIN the owner of the slot went away or did not answer in time; the write may or may "   \
+    "not have been made"
 #define TRY_AGAIN_SECONDS 0.01
 
 static const char unacknowledged[] = "UNCERTAIN the replicas did not acknowledge in time, or this "
@@ -69,9 +73,27 @@ static bool wait_for(struct operation *operation, enum wait_reason reason)
     return false;
 }
 
+/* True for an error which tells the client that nothing was executed. Whoever gave it has perhaps
+ * not been able to look for the outcome of an earlier attempt. */
+static bool says_unexecuted(struct bytes reply)
+{
+    static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY "};
+    for (size_t i = 0; i < sizeof(codes) / sizeof(*codes); i++) {
+        if (reply.size >= strlen(codes[i]) && memcmp(reply.data, codes[i], strlen(codes[i])) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* It has its reply: `state` is STATE_EXECUTED or STATE_COMMITTED. */
 static inline bool replied(struct operation *operation, enum operation_state state)
 {
+    struct buf *reply = &operation->answer.bytes;
+    if (TORC_UNLIKELY(operation->uncertain) && says_unexecuted(buf_bytes(reply))) {
+        buf_reset(reply, 0);
+        buf_append_text(reply, "-" UNANSWERED "\r\n");
+    }
     if (TORC_UNLIKELY(operation->blocked != NULL) && operation->state < STATE_EXECUTED) {
         operation_renew_deadline(operation); /* for the replicas, as for any other request */
         if (operation->connection != NULL) {
@@ -125,8 +147,7 @@ static bool give_up(struct operation *operation)
 {
     char error[160];
     if (operation->uncertain) {
-        return fail(operation, "UNCERTAIN the owner of the slot went away or did not answer in "
-                               "time; the write may or may not have been made");
+        return fail(operation, UNANSWERED);
     }
     if (operation->slot == FRAME_NO_SLOT) {
         return fail(operation, "CLUSTERDOWN a node that must answer this is not reachable");

@@ -118,8 +118,10 @@ static const struct form *draw_form(bool may_block, bool likes_fences)
         if (draw(1, likes_fences ? 1 : 8) > form->weight || (form->text[0] == 'B' && !may_block)) {
             continue;
         }
+        /* A large value that was evicted would look like one that was never written. */
         if (strchr(form->text, '#') == NULL ||
-            (scenario.has_large_values && ++large_values <= LARGE_VALUES_MAX)) {
+            (scenario.has_large_values && !scenario.memory_is_limited &&
+             ++large_values <= LARGE_VALUES_MAX)) {
             return form;
         }
     }

@@ -408,6 +408,62 @@ START_TEST(test_sent_again_in_order)
 }
 END_TEST
 
+static struct buf delivered;
+
+static void keep_reply(struct operation *operation)
+{
+    buf_append(&delivered, buf_head(&operation->answer.bytes), buf_size(&operation->answer.bytes));
+    operation_destroy(operation);
+}
+
+static void take_nothing(struct link_request *request, int result, const struct frame *frame)
+{
+    (void)request;
+    (void)result;
+    (void)frame;
+}
+
+/* Does what the link does when the response comes. */
+static void respond(struct link *link, struct link_request *request, const struct frame *frame)
+{
+    const struct link_request sent = *request;
+    request->done = take_nothing;
+    link_give_up(link, is_this, request);
+    sent.done(request, TORC_OK, frame);
+}
+
+/* The first leader may have made the write. The second cannot tell, and must not say that nobody
+ * has. */
+START_TEST(test_a_refusal_after_a_lost_reply_is_uncertain)
+{
+    static const struct asker asker = {.deliver = keep_reply};
+    static const char *const refusals[] = {"CLUSTERDOWN no owner", "TRYAGAIN later", "BUSY script"};
+    struct fake_view down = {.epoch = 6, .copies = 3, .status = {NODE_SYNCING, NODE_UP, NODE_DOWN}};
+    lead(NODE_UP);
+    ck_assert(fake_node_install(fake, &down));
+    worker_follow_view(worker);
+    struct link *link = open_link(1);
+    for (size_t i = 0; i < 2 * sizeof(refusals) / sizeof(*refusals); i++) {
+        const bool is_lost = i % 2 == 1;
+        struct operation *operation = begin_write();
+        operation->asker = &asker;
+        if (is_lost) {
+            link_give_up(link, is_this, &operation->link_request);
+            operations_tick(worker, clock_monotonic_ms());
+        }
+        struct buf reply = {0};
+        buf_append_format(&reply, "-%s\r\n", refusals[i / 2]);
+        const struct frame frame = {.flags = RESPONSE_DONE, .payload = buf_bytes(&reply)};
+        respond(link, &operation->link_request, &frame);
+        const struct bytes expected = is_lost ? BYTES_LITERAL("-UNCERTAIN ") : buf_bytes(&reply);
+        ck_assert_uint_ge(buf_size(&delivered), expected.size);
+        ck_assert_mem_eq(buf_head(&delivered), expected.data, expected.size);
+        buf_deinit(&delivered);
+        buf_deinit(&reply);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("once");
@@ -424,6 +480,7 @@ int main(void)
     tcase_add_test(tests, test_nothing_overtakes_what_was_refused);
     tcase_add_test(tests, test_names_that_are_refused);
     tcase_add_test(tests, test_sent_again_in_order);
+    tcase_add_test(tests, test_a_refusal_after_a_lost_reply_is_uncertain);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
