@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "client/engine/clock.h"
 #include "client/engine/handle.h"
+#include "client/rules/reply_action.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -115,6 +116,32 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
     }
     (void)snprintf(call->text, TEXT_SIZE_MAX, "%.270s: %.*s: %s", where,
                    name.size < NAME_SHOWN_MAX ? (int)name.size : NAME_SHOWN_MAX, name.data, reason);
+}
+
+/* True if the result tells the program that the command was not executed. */
+static bool says_unexecuted(const struct call *call)
+{
+    if (call->reply != NULL && call->reply->type == REDIS_REPLY_ERROR) {
+        struct reply_action action;
+        reply_action_read(&action, call->reply, "");
+        return action.kind != REPLY_RETURN && action.kind != REPLY_MAYBE_EXECUTED;
+    }
+    return call->error == TORC_ECONNECT || call->error == TORC_ERESOLVE ||
+           call->error == TORC_EUNAVAILABLE || call->error == TORC_EAGAIN;
+}
+
+void call_keep_doubt(struct call *call)
+{
+    if (call->route.readonly || call->repeatable || call->subscription != NULL ||
+        !says_unexecuted(call)) {
+        return;
+    }
+    char reason[TEXT_SIZE_MAX];
+    (void)snprintf(reason, sizeof(reason), "it may or may not have been executed; last: %.200s",
+                   call->reply != NULL  ? call->reply->str
+                   : call->text != NULL ? call->text
+                                        : "");
+    call_set_error(call, TORC_ETIMEOUT, NULL, reason);
 }
 
 void call_list_append(struct call_list *list, struct call *call)

@@ -154,6 +154,10 @@ void call_set_error(struct call *call, int error, const struct endpoint *endpoin
 /* Clears error, text and reply of the last attempt. */
 void call_clear_result(struct call *call);
 
+/* For a call that ends after an attempt without an answer. If it is a write, no later attempt can
+ * show that it was not executed: such a result becomes TORC_ETIMEOUT. */
+void call_keep_doubt(struct call *call);
+
 void call_list_append(struct call_list *list, struct call *call);
 void call_list_remove(struct call_list *list, struct call *call);
 /* Keeps the list sorted by sequence. */

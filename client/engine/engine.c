@@ -86,6 +86,9 @@ void engine_complete(struct torc *handle, struct call *call)
     if (TORC_UNLIKELY(call->optional) && !handle->closing) {
         outage_note(handle, call);
     }
+    if (TORC_UNLIKELY(call->maybe_executed)) {
+        call_keep_doubt(call);
+    }
     if (TORC_UNLIKELY(handle->absent_keys.items != NULL) && !call->route.readonly &&
         call->target == NULL && call->size > 0) {
         absent_keys_forget_written(&handle->absent_keys, (struct bytes){call->request, call->size});

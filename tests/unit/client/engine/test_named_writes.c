@@ -28,6 +28,7 @@ static struct {
     unsigned close_after; /* so many commands from now on the connection breaks; 0 = never */
     bool executes_first;  /* ... after it was executed */
     const char *refusal;  /* the reply to the next command with a name */
+    bool goes_down;       /* after the connection has broken, it replies CLUSTERDOWN */
     struct seen seen[SEEN_MAX];
     unsigned seen_count;
     unsigned plain; /* commands without a name */
@@ -87,6 +88,10 @@ static bool answer_locked(const struct arguments *arguments, struct buf *out)
         return true;
     }
     if (fake_introduce(arguments, NULL, out)) {
+        return true;
+    }
+    if (server.goes_down && server.close_after == 0) {
+        buf_append_text(out, "-CLUSTERDOWN no owner\r\n");
         return true;
     }
     const struct seen *seen = NULL;
@@ -199,6 +204,26 @@ START_TEST(a_write_without_an_answer_is_sent_again_under_its_name)
 }
 END_TEST
 
+START_TEST(a_write_without_an_answer_is_never_called_unexecuted)
+{
+    struct fake fake;
+    struct torc *torc;
+    begin_server(true);
+    fake_start(&fake, answer, NULL);
+    const struct torc_options options = {.seeds = fake.address, .timeout_ms = 1000};
+    ck_assert_int_eq(torc_connect(&options, &torc), 0);
+    ck_assert_int_eq(incr(torc), 1);
+    pthread_mutex_lock(&server.lock);
+    server.close_after = 1;
+    server.executes_first = server.goes_down = true;
+    pthread_mutex_unlock(&server.lock);
+    ck_assert_ptr_null(torc_command(torc, "INCR k"));
+    ck_assert_ptr_nonnull(strstr(torc_error(torc), "may or may not have been executed"));
+    end(torc, &fake);
+    ck_assert_int_eq(server.counter, 2);
+}
+END_TEST
+
 START_TEST(a_pipeline_that_breaks_is_made_once_and_in_order)
 {
     struct fake fake;
@@ -279,6 +304,7 @@ int main(void)
     tcase_add_loop_test(tests, a_write_without_an_answer_is_sent_again_under_its_name, 0, 2);
     tcase_add_test(tests, a_pipeline_that_breaks_is_made_once_and_in_order);
     tcase_add_test(tests, an_uncertain_write_is_asked_for_again_but_not_one_that_was_made);
+    tcase_add_test(tests, a_write_without_an_answer_is_never_called_unexecuted);
     tcase_add_loop_test(tests, a_name_that_is_refused_is_left_out, 0, 2);
     tcase_add_loop_test(tests, without_names_a_write_in_doubt_is_an_error, 0, 2);
     suite_add_tcase(suite, tests);
