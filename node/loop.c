@@ -6,7 +6,6 @@
 #include "node/core/peers.h"
 #include "node/core/rest.h"
 #include "node/memory/deferred_free.h"
-#include "node/memory/intake.h"
 #include "node/memory/maintenance.h"
 #include "node/memory/memory.h"
 #include "node/memory/replica_room.h"
@@ -57,7 +56,6 @@
     0.04 /* while keys expire, but none has lately; or transactions have ended */
 #define IDLE_TICK_SECONDS 0.1 /* otherwise */
 #define REST_TICK_SECONDS 0.5 /* see rest.h */
-#define MEMORY_LOOK_MS 100
 #define ACCEPTS_PER_EVENT 64
 #define ACCEPT_PAUSE_MS 100 /* when file descriptors have run out */
 
@@ -158,6 +156,7 @@ static void retry_held(struct worker *worker)
         worker_follow_view(worker);
         operations_tick(worker, clock_monotonic_ms());
         bus_connections_tick(worker, clock_monotonic_ms());
+        large_requests_tick(worker);
     }
 }
 
@@ -245,12 +244,8 @@ static void set_tick(struct worker *worker)
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
     bool waits = worker->waits.unacknowledged != NULL;
     bool frees = deferred_free_needs_ticks(worker->node);
-    bool hurry = worker->sweep_behind || intake_waits(worker->node) ||
-                 (worker->index == 0 &&
-                  atomic_load_explicit(&worker->node->evicts_for_replica, memory_order_relaxed)) ||
-                 (frees && deferred_free_is_behind(worker->node)) ||
-                 (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&
-                  atomic_load_explicit(&worker->node->compact_pressed, memory_order_relaxed));
+    bool hurry = worker->sweep_behind || memory_needs_haste(worker) ||
+                 (frees && deferred_free_is_behind(worker->node));
     double wanted = hurry              ? SWEEP_TICK_SECONDS
                     : frees            ? FREEING_TICK_SECONDS
                     : busy             ? TICK_SECONDS
@@ -399,26 +394,16 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     copy_audit_step(worker, now_ms);
     worker->sweep_behind = maintenance_sweep(worker);
     deferred_free_tick(worker);
+    memory_tick(worker, now_ms);
     if (worker->index == 0) {
-        memory_follow_config(worker->node);
         room_request_tick(worker, now_ms);
         replica_room_tick(worker, now_ms);
     }
-    intake_tick(worker, now_ms);
     large_requests_tick(worker);
-    memory_keep_within(worker);
     /* Skip compaction while expiry is behind: keys that expire soon need not be moved, and one tick
      * should not do both. */
     if (!worker->sweep_behind) {
         memory_compact(worker);
-    }
-    if (worker->index == 0 && now_ms >= worker->memory_look_at_ms) {
-        worker->memory_look_at_ms = now_ms + MEMORY_LOOK_MS;
-        memory_watch(worker->node);
-        if (atomic_load_explicit(&worker->node->config.memory_bytes_max, memory_order_relaxed) !=
-            0) {
-            memory_take_stock(worker->node);
-        }
     }
     if (worker->index == 0) {
         blocking_tick(worker, now_ms);

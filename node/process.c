@@ -421,7 +421,7 @@ int process_run(struct node *node, int argc, char **argv)
     pthread_mutex_init(&node->totals_base.lock, NULL);
     session_registry_init(&node->sessions);
     node->started_ms = clock_wall_ms();
-    node->led_share_permille = 1000;
+    node->ledger.led_permille = 1000;
     fit_machine(node);
     raise_file_limit(node);
     int result = create_parts(node);

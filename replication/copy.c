@@ -419,6 +419,8 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     copy->owner = owner;
     copy->holds = holds;
     copy->needed = placed;
+    copy->leaves = placed && view->changing &&
+                   !contains(others, view_owners_target(view, copy->index, others), self);
     copy->may_serve = self >= 0 && view->nodes[self].status == NODE_UP;
     copy->confirmed = copy->confirmed && copy->may_serve; /* see confirms */
     copy_attach_again(copy, host, missed);

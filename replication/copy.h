@@ -103,6 +103,7 @@ struct copy {
     bool acting;    /* primary: the view gives the slot to another node; served here until that one
                        asks */
     bool stays;     /* acting: the node follows the slot afterwards, and keeps the copy */
+    bool leaves;    /* the ring change under way will take the slot from this node */
     bool untouched; /* the last view changed nothing about this slot */
     uint8_t member_count;
     uint16_t leader; /* peer that leads by the view; COPY_PEER_NONE = this node, or none */

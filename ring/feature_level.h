@@ -7,7 +7,8 @@
  *      1   the view says the level itself; settings of the whole cluster; DUMP as Redis has it;
  *          requests and effects of more than 1 048 576 arguments; torc.changes
  *      2   release 0.2.0: torc.crashed; keys that were read and messages travel with replies;
- *          a clock in the heads of transactions; an epoch in torc.messages
+ *          a clock in the heads of transactions; an epoch in torc.messages;
+ *          memory in requests for a lease; credits in torc.room
  *
  * To change a format: raise FEATURE_LEVEL with each release that changes any, add a line here and
  * to docs/protocol.md ("Feature levels"), and write the new form from that level of the view on.

@@ -369,14 +369,44 @@ static bool all_moved(const struct view *view)
     return all;
 }
 
+static bool fits(const struct membership_input *input, const struct view *next)
+{
+    return input->shortage == NULL ||
+           capacity_allows(input->view, input->states, next, input->shortage);
+}
+
+/* Nodes that are down lose their share at once, if the others can take it. */
+static void finish_change(const struct membership_input *input, struct view *next)
+{
+    view_finish_change(next);
+    absent_leave_ring(next);
+    if (next->changing && !fits(input, next)) {
+        next->changing = false;
+        for (size_t i = 0; i < next->node_count; i++) {
+            next->nodes[i].weight_target = next->nodes[i].weight_current;
+            next->nodes[i].weight_asked = input->view->nodes[i].weight_asked;
+        }
+    }
+}
+
+/* True if a node waits for a view in which this one is settled, to drop slots that have moved. */
+static bool anybody_holds_moved_slots(const struct membership_input *input)
+{
+    bool any = false;
+    for (size_t i = 0; i < input->view->node_count; i++) {
+        any = any || (input->view->nodes[i].status == NODE_UP &&
+                      input->states[i].capacity.holds_moved_slots);
+    }
+    return any;
+}
+
 static bool move_slots(const struct membership_input *input, struct view *next)
 {
     const struct view *view = input->view;
     if (all_moved(view)) {
         bool settled = is_settled(input);
         if (settled) {
-            view_finish_change(next);
-            absent_leave_ring(next);
+            finish_change(input, next);
         }
         return settled;
     }
@@ -391,7 +421,7 @@ static bool move_slots(const struct membership_input *input, struct view *next)
     if (!changed && input->looked != NULL) {
         *input->looked = true;
     }
-    return changed;
+    return changed || (anybody_holds_moved_slots(input) && is_settled(input));
 }
 
 /* ---- the beginning of a ring change ---- */
@@ -508,6 +538,20 @@ static void put_back(const struct view *view, struct view *next)
     }
 }
 
+/* Not now: the slots would not fit. New members join without a share, and ask for it again. True if
+ * there are any. */
+static bool hold_back(const struct membership_input *input, struct view *next)
+{
+    put_back(input->view, next);
+    for (size_t i = 0; i < next->node_count; i++) {
+        struct view_node *node = &next->nodes[i];
+        if (view_find(input->view, &node->id) < 0) {
+            node->weight_asked = node->weight_target = 0;
+        }
+    }
+    return next->node_count > input->view->node_count;
+}
+
 static bool begin_change(const struct membership_input *input, struct view *next)
 {
     bool changed = false;
@@ -523,6 +567,8 @@ static bool begin_change(const struct membership_input *input, struct view *next
     if (view_weights_differ(next) && !anybody_left(next)) {
         put_back(input->view, next);
         changed = false;
+    } else if (view_weights_differ(next) && !fits(input, next)) {
+        changed = hold_back(input, next);
     }
     next->changing = view_weights_differ(next);
     for (size_t i = 0; next->changing && i < next->node_count; i++) {

@@ -10,6 +10,7 @@
 #define TORC_RING_MEMBERSHIP_H
 
 #include "base/attributes.h"
+#include "ring/capacity.h"
 #include "ring/ring_wish.h"
 #include "ring/view.h"
 
@@ -41,6 +42,7 @@ struct member_state {
                                 newest view that it knew; 0 = it has not */
     const uint8_t *ready;    /* bitmap of slots that it leads and that may move, as reported under
                                 the present epoch; NULL = none */
+    struct capacity capacity;
 };
 
 struct membership_input {
@@ -54,7 +56,8 @@ struct membership_input {
     const struct ring_wish *ring; /* NULL = none */
     bool *looked; /* set once no slot of the view moves by itself; then only those that primaries
                      tell of are looked at. For each view anew; NULL = look always */
-    bool break_rise_early; /* deliberate mistake: the level rises without those that are down */
+    struct shortage *shortage; /* see capacity_allows; NULL = changes begin whatever they need */
+    bool break_rise_early;     /* deliberate mistake: the level rises without those that are down */
 };
 
 /* Returns the next view, unsealed and with its epoch set. NULL = nothing has to change, or there is

@@ -402,6 +402,7 @@ int quorum_set_report(struct quorum *quorum, const struct quorum_report *report)
         report->complete_epoch != quorum->complete_epoch || report->leaving != quorum->leaving;
     quorum->complete_epoch = report->complete_epoch;
     quorum->leaving = report->leaving;
+    quorum->capacity = report->capacity;
     bool had = quorum->has_ready || quorum->slow_count > 0;
     quorum->has_ready = report->ready != NULL;
     if (report->ready != NULL) {

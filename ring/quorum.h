@@ -15,6 +15,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "ring/capacity.h"
 #include "ring/membership.h"
 #include "ring/node_id.h"
 #include "ring/view.h"
@@ -59,6 +60,7 @@ struct quorum_report {
     const struct node_id *slow; /* replicas that hold up writes */
     size_t slow_count;
     bool leaving; /* the node wants to leave */
+    struct capacity capacity;
 };
 
 /* NULL without memory. `view`: the first, or the remembered one; retained. `durable`: what
@@ -121,6 +123,8 @@ const struct view *quorum_pending_view(const struct quorum *quorum);
 bool quorum_take(struct quorum *quorum, struct quorum_message *out);
 /* True if another node, *who, knows a newer view than this one. */
 bool quorum_behind(const struct quorum *quorum, struct node_id *who);
+/* Why this voter holds a ring change back, or has in the last seconds. Zeroed = it does not. */
+struct shortage quorum_shortage(const struct quorum *quorum);
 /* The node may serve as primary before this time; 0 = it has no lease. */
 uint64_t quorum_lease_until_ms(const struct quorum *quorum);
 

@@ -41,6 +41,7 @@ struct quorum {
     /* What this node reports: see struct quorum_report. */
     uint64_t complete_epoch;
     bool leaving;
+    struct capacity capacity;
     bool left; /* quorum_leave was called */
     bool has_ready;
     uint8_t ready[SLOT_COUNT / 8];
@@ -69,6 +70,8 @@ struct quorum {
     uint64_t ready_since_ms;          /* since when they are */
     uint64_t looked_epoch;            /* the epoch for which membership_input.looked is set */
     uint64_t pending_since_ms;        /* since when another view is called for; 0 = none is */
+    struct shortage shortage;         /* that has last held a ring change back */
+    uint64_t shortage_ms;             /* when it was computed */
 
     struct quorum_queue plain;  /* messages that may leave at any time */
     struct quorum_queue sealed; /* messages that leave only when the votes are on disk */

@@ -6,8 +6,10 @@
 
 #define RANK_DELAY_MS 200 /* for each voter of a lower id, which should have proposed by then */
 #define WISH_FRESH_MS 1500
-#define READY_WAIT_MS 1000   /* for which slots that may move wait for those of other nodes */
-#define REPORT_FRESH_MS 1500 /* an accusation that is not repeated is withdrawn */
+#define READY_WAIT_MS 1000      /* for which slots that may move wait for those of other nodes */
+#define REPORT_FRESH_MS 1500    /* an accusation that is not repeated is withdrawn */
+#define SHORTAGE_FRESH_MS 1000  /* then it is computed again, which takes a placement */
+#define SHORTAGE_SHOWN_MS 10000 /* so that a tool whose wish was held back can ask why */
 
 bool quorum_hears(const struct quorum *quorum, const struct node_id *id)
 {
@@ -137,6 +139,7 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     state.down_ms = peer->down_since_ms == 0 ? 0 : quorum->now_ms - peer->down_since_ms;
     if (peer->incarnation == node->incarnation) {
         state.leaving = peer->leaving;
+        state.capacity = peer->capacity;
         state.complete_epoch = peer->complete_epoch;
         state.ready = peer->report_epoch == quorum->view->epoch ? peer->ready : NULL;
     }
@@ -202,6 +205,9 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
         }
     }
     bool looked = quorum->looked_epoch == view->epoch;
+    const bool is_fresh = quorum->now_ms < quorum->shortage_ms + SHORTAGE_FRESH_MS;
+    const struct shortage known = is_fresh ? quorum->shortage : (struct shortage){0};
+    struct shortage shortage = known;
     struct membership_input input = {.view = view,
                                      .states = states,
                                      .facts = facts,
@@ -211,11 +217,23 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
                                      .forget = wish(&quorum->asked_forget),
                                      .ring = asked_ring(quorum),
                                      .looked = &looked,
+                                     .shortage = &shortage,
                                      .break_rise_early = quorum->options.break_rise_early};
     struct view *next = membership_next(&input);
     quorum->looked_epoch = looked ? view->epoch : 0;
+    if (shortage.ring_tag != known.ring_tag || view->changing) {
+        quorum->shortage = view->changing ? (struct shortage){0} : shortage;
+        quorum->shortage_ms = quorum->now_ms;
+    }
     free(states);
     return next;
+}
+
+struct shortage quorum_shortage(const struct quorum *quorum)
+{
+    const bool stands =
+        !quorum->view->changing && quorum->now_ms < quorum->shortage_ms + SHORTAGE_SHOWN_MS;
+    return stands ? quorum->shortage : (struct shortage){0};
 }
 
 /* A majority that comes back must not decide what was right before it went away. */

@@ -40,6 +40,8 @@ void quorum_ask_lease(struct quorum *quorum, bool farewell)
     wire.leaving = quorum->leaving;
     wire.farewell = farewell;
     wire.complete_epoch = quorum->complete_epoch;
+    wire.has_capacity = quorum->view->level >= CAPACITY_LEVEL;
+    wire.capacity = wire.has_capacity ? quorum->capacity : (struct capacity){0};
     wire.silent_count = quorum_is_voter(quorum) ? list_silent(quorum, wire.silent) : 0;
     for (size_t i = 0; i < quorum->view->voter_count; i++) {
         const struct node_id *voter = &quorum->view->voters[i];
@@ -81,6 +83,7 @@ static void note_peer(struct quorum *quorum, const struct quorum_wire *wire)
     }
     peer->complete_epoch = wire->complete_epoch;
     peer->leaving = wire->leaving;
+    peer->capacity = wire->capacity;
     peer->silent_ms = quorum->now_ms;
     peer->silent_epoch = wire->epoch;
     peer->silent_count = wire->silent_count;

@@ -12,7 +12,9 @@
 #define FLAG_FAREWELL 2
 #define FLAG_GRANTED 4
 #define FLAG_ANSWERED 8
-#define FLAGS 15
+#define FLAG_CAPACITY 16
+#define FLAG_HOLDS_MOVED_SLOTS 32
+#define FLAGS 63
 
 #define MAGIC_SIZE 4
 
@@ -109,6 +111,46 @@ static int read_agreement(struct reader *reader, const struct view *known,
     return result == TORC_OK && !lawful ? TORC_ECORRUPT : result;
 }
 
+static void write_lease(struct buf *out, const struct quorum_wire *wire)
+{
+    const bool holds_moved_slots = wire->has_capacity && wire->capacity.holds_moved_slots;
+    write_u64(out, wire->asked_ms);
+    write_u64(out, wire->asker);
+    write_u8(out,
+             (uint8_t)((wire->leaving ? FLAG_LEAVING : 0) | (wire->farewell ? FLAG_FAREWELL : 0) |
+                       (wire->granted ? FLAG_GRANTED : 0) | (wire->answered ? FLAG_ANSWERED : 0) |
+                       (wire->has_capacity ? FLAG_CAPACITY : 0) |
+                       (holds_moved_slots ? FLAG_HOLDS_MOVED_SLOTS : 0)));
+    write_u64(out, wire->complete_epoch);
+    write_ids(out, wire->silent, wire->silent_count);
+    if (wire->has_capacity) {
+        write_u64(out, wire->capacity.unevictable_bytes);
+        write_u64(out, wire->capacity.bytes_max);
+    }
+}
+
+static int read_lease(struct reader *reader, struct quorum_wire *wire)
+{
+    wire->asked_ms = read_u64(reader);
+    wire->asker = read_u64(reader);
+    const uint8_t flags = read_u8(reader);
+    wire->leaving = (flags & FLAG_LEAVING) != 0;
+    wire->farewell = (flags & FLAG_FAREWELL) != 0;
+    wire->granted = (flags & FLAG_GRANTED) != 0;
+    wire->answered = (flags & FLAG_ANSWERED) != 0;
+    wire->has_capacity = (flags & FLAG_CAPACITY) != 0;
+    wire->capacity.holds_moved_slots = (flags & FLAG_HOLDS_MOVED_SLOTS) != 0;
+    wire->complete_epoch = read_u64(reader);
+    wire->silent_count = read_ids(reader, wire->silent, QUORUM_SILENT_MAX);
+    if (wire->has_capacity) {
+        wire->capacity.unevictable_bytes = read_u64(reader);
+        wire->capacity.bytes_max = read_u64(reader);
+    }
+    const bool lawful =
+        (flags & ~FLAGS) == 0 && (wire->has_capacity || !wire->capacity.holds_moved_slots);
+    return lawful ? TORC_OK : TORC_ECORRUPT;
+}
+
 void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out)
 {
     buf_append(out, QUORUM_MAGIC, MAGIC_SIZE);
@@ -120,16 +162,7 @@ void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out)
     write_u64(out, wire->epoch);
     switch ((enum quorum_kind)wire->kind) {
     case QUORUM_LEASE_REQUEST:
-    case QUORUM_LEASE_ANSWER:
-        write_u64(out, wire->asked_ms);
-        write_u64(out, wire->asker);
-        write_u8(
-            out,
-            (uint8_t)((wire->leaving ? FLAG_LEAVING : 0) | (wire->farewell ? FLAG_FAREWELL : 0) |
-                      (wire->granted ? FLAG_GRANTED : 0) | (wire->answered ? FLAG_ANSWERED : 0)));
-        write_u64(out, wire->complete_epoch);
-        write_ids(out, wire->silent, wire->silent_count);
-        return;
+    case QUORUM_LEASE_ANSWER: write_lease(out, wire); return;
     case QUORUM_AGREEMENT: write_agreement(out, &wire->agreement); return;
     case QUORUM_VIEW: write_view(out, wire->view); return;
     case QUORUM_REPORT:
@@ -149,20 +182,9 @@ void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out)
 
 static int read_body(struct reader *reader, const struct view *known, struct quorum_wire *wire)
 {
-    uint8_t flags = 0;
     switch ((enum quorum_kind)wire->kind) {
     case QUORUM_LEASE_REQUEST:
-    case QUORUM_LEASE_ANSWER:
-        wire->asked_ms = read_u64(reader);
-        wire->asker = read_u64(reader);
-        flags = read_u8(reader);
-        wire->leaving = (flags & FLAG_LEAVING) != 0;
-        wire->farewell = (flags & FLAG_FAREWELL) != 0;
-        wire->granted = (flags & FLAG_GRANTED) != 0;
-        wire->answered = (flags & FLAG_ANSWERED) != 0;
-        wire->complete_epoch = read_u64(reader);
-        wire->silent_count = read_ids(reader, wire->silent, QUORUM_SILENT_MAX);
-        return (flags & ~FLAGS) != 0 ? TORC_ECORRUPT : TORC_OK;
+    case QUORUM_LEASE_ANSWER: return read_lease(reader, wire);
     case QUORUM_AGREEMENT: return read_agreement(reader, known, &wire->agreement);
     case QUORUM_VIEW: {
         int result = read_view(reader, known, &wire->view);

@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "ring/agreement.h"
+#include "ring/capacity.h"
 #include "ring/ring_wish.h"
 #include "ring/view.h"
 
@@ -48,6 +49,8 @@ struct quorum_wire {
      * that are down and that it hears. */
     size_t silent_count;
     struct node_id silent[QUORUM_SILENT_MAX];
+    bool has_capacity; /* request, from CAPACITY_LEVEL on */
+    struct capacity capacity;
 
     struct agreement_message agreement; /* its view is retained by the decoder */
     const struct view *view;            /* retained by the decoder */

@@ -17,7 +17,8 @@ struct quorum_peer {
     uint64_t latest_run;     /* the highest incarnation that a message of it had: see is_outlived */
     uint64_t complete_epoch; /* the newest view that it has carried out */
     bool leaving;            /* it wants to leave */
-    uint64_t down_since_ms;  /* when this node first saw it down; 0 = it is not down */
+    struct capacity capacity;
+    uint64_t down_since_ms; /* when this node first saw it down; 0 = it is not down */
 
     /* from its last lease request, if it is a voter: the list `silent` of quorum_wire */
     uint64_t silent_ms; /* when it came; 0 = never */

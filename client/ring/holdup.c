@@ -32,6 +32,21 @@ static const char *obstacle(const struct summary *summary, size_t index)
     return NULL;
 }
 
+bool holdup_describe_shortage(const struct summary *summary, char out[HOLDUP_SIZE])
+{
+    for (size_t i = 0; i < summary->view->node_count; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        if (info->answers && info->lacking_bytes != 0 && info->lacking_bytes != INFO_UNKNOWN) {
+            char bytes[CELL_SIZE];
+            cells_number(bytes, (double)info->lacking_bytes, 1024);
+            (void)snprintf(out, HOLDUP_SIZE, "node %s lacks %.16s bytes of memory for new copies",
+                           info->lacking_node, bytes);
+            return true;
+        }
+    }
+    return false;
+}
+
 void holdup_describe(const struct summary *summary, char out[HOLDUP_SIZE])
 {
     out[0] = '\0';
@@ -51,4 +66,5 @@ void holdup_describe(const struct summary *summary, char out[HOLDUP_SIZE])
             return;
         }
     }
+    (void)holdup_describe_shortage(summary, out);
 }

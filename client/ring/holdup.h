@@ -8,6 +8,8 @@
 
 #define HOLDUP_SIZE 128
 
+/* True if a voter holds a ring change back for lack of memory; then `out` says where it lacks. */
+bool holdup_describe_shortage(const struct summary *summary, char out[HOLDUP_SIZE]);
 /* Names the first obstacle that shows in a summary whose nodes were asked; "" if none does. */
 void holdup_describe(const struct summary *summary, char out[HOLDUP_SIZE]);
 

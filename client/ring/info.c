@@ -69,6 +69,7 @@ void info_read(struct node_info *out, struct bytes text)
         {"lease_ms_left:", &out->lease_ms_left},
         {"server_time_usec:", &out->clock_us},
         {"used_memory:", &out->memory_bytes},
+        {"memory_lacking_bytes:", &out->lacking_bytes},
         {"instantaneous_ops_per_sec:", &out->ops_per_second},
         {"migration_bytes_sent:", &out->sent_bytes},
         {"migration_keys_sent:", &out->sent_keys},
@@ -96,6 +97,8 @@ void info_read(struct node_info *out, struct bytes text)
             out->keys = out->keys == INFO_UNKNOWN ? count : out->keys + count;
         } else if (take_prefix(&line, "torc_version:")) {
             read_text(out->version, sizeof(out->version), line);
+        } else if (take_prefix(&line, "memory_lacking_node:")) {
+            read_text(out->lacking_node, sizeof(out->lacking_node), line);
         } else if (take_prefix(&line, "runs_twice:")) {
             read_text(out->runs_twice, sizeof(out->runs_twice), line);
         } else if (take_prefix(&line, "node_id:") && node_id_parse(&out->id, line) != TORC_OK) {

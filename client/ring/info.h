@@ -12,6 +12,7 @@
 
 #define INFO_UNKNOWN UINT64_MAX /* the node does not say it */
 #define INFO_VERSION_SIZE 32
+#define INFO_NAME_SIZE 9
 #define INFO_TWICE_SIZE 600 /* an id and two addresses */
 
 struct node_info {
@@ -27,6 +28,8 @@ struct node_info {
     uint64_t clock_us;                /* Unix time */
     uint64_t keys;                    /* in the slots that it leads; never unknown */
     uint64_t memory_bytes;            /* never unknown */
+    uint64_t lacking_bytes; /* of memory, for a ring change that it holds back as a voter */
+    char lacking_node[INFO_NAME_SIZE]; /* the node that lacks them */
     uint64_t ops_per_second;
     uint64_t sent_bytes;    /* by migrations, since the node began */
     uint64_t sent_keys;     /* likewise */

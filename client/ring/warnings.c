@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "client/ring/cells.h"
+#include "client/ring/holdup.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -154,6 +155,11 @@ int warnings_collect(struct summary *summary)
     if (summary->slots_short > 0) {
         buf_append_format(&summary->warnings, "%u %s fewer than %u copies\n", summary->slots_short,
                           plural(summary->slots_short), summary->view->copies);
+        summary->warning_count++;
+    }
+    char shortage[HOLDUP_SIZE];
+    if (holdup_describe_shortage(summary, shortage)) {
+        buf_append_format(&summary->warnings, "%s\n", shortage);
         summary->warning_count++;
     }
     warn_of_nodes(summary, is_down, "are down");

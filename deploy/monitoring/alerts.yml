@@ -42,6 +42,13 @@ groups:
         annotations:
           summary: "{{ $value }} slots of {{ $labels.job }} have too few copies."
 
+      - alert: TorcNoMemoryForCopies
+        expr: max by (job) (torc_cluster_memory_lacking_bytes) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Slots of {{ $labels.job }} cannot move or get new copies: a node lacks {{ $value | humanize1024 }}B."
+
       - alert: TorcSlotsHeld
         expr: torc_slots_held > 0 and rate(torc_transactions_committed_total[5m]) == 0
         for: 5m

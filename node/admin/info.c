@@ -82,7 +82,7 @@ static void write_clients(struct buf *out, struct node *node, const struct call 
                       atomic_load_explicit(&node->waiting_commands, memory_order_relaxed),
                       atomic_load_explicit(&node->tracking->clients, memory_order_relaxed),
                       (unsigned long long)node_unread_peak(node),
-                      (unsigned long long)atomic_load(&node->unread_bytes));
+                      (unsigned long long)ledger_balance(&node->ledger, ACCOUNT_REPLIES));
 }
 
 /* Formats a size as Redis shows it to people: "1.50M". */
@@ -186,6 +186,12 @@ static void write_memory(struct buf *out, struct node *node, const struct call *
                       (unsigned long long)report.freeing,
                       (unsigned long long)node_objects_freeing(node),
                       (unsigned long long)node_objects_freed(node));
+    uint64_t reserved = 0;
+    for (enum account account = 0; account < ACCOUNTS; account++) {
+        reserved += ledger_balance(&node->ledger, account);
+    }
+    buf_append_format(out, "memory_reserved:%llu\r\nmemory_waiters:%u\r\n",
+                      (unsigned long long)reserved, atomic_load(&node->ledger.waiters));
     /* Programs that keep more than a cache ask here whether keys may be evicted. */
     buf_append_format(out, "maxmemory_policy:%s\r\n",
                       report.limit == 0 ? "noeviction" : config_redis_policy(&node->config));
@@ -387,6 +393,12 @@ static void write_torc_view(struct buf *out, struct node *node)
         view == NULL ? node->config.copies : (unsigned)view->copies,
         view != NULL && view->changing ? 1 : 0, summary.slots_assigned, summary.slots_primary,
         summary.slots_replica, summary.slots_below_copies, count_held_slots(node));
+    const struct wait_log *waits = &node->control->wait_log;
+    const uint64_t lacking = atomic_load(&waits->lacking_bytes);
+    buf_append_format(out, "memory_lacking_bytes:%llu\r\n", (unsigned long long)lacking);
+    if (lacking > 0) {
+        buf_append_format(out, "memory_lacking_node:%08x\r\n", atomic_load(&waits->lacking_node));
+    }
     view_release(view);
 }
 

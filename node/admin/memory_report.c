@@ -30,7 +30,7 @@ static uint64_t stream_bytes(const struct node *node)
 void memory_report_take(struct memory_report *out, const struct node *node)
 {
     uint64_t used = node_memory(node);
-    int64_t overhead = atomic_load_explicit(&node->memory_overhead, memory_order_relaxed);
+    int64_t overhead = atomic_load_explicit(&node->ledger.overhead, memory_order_relaxed);
     uint64_t peak = atomic_load_explicit(&node->memory_peak, memory_order_relaxed);
     *out = (struct memory_report){
         .used = used,
@@ -40,7 +40,7 @@ void memory_report_take(struct memory_report *out, const struct node *node)
         .limit = stat_read(&node->config.memory_bytes_max),
         .machine = machine_bytes(),
         .freeing = node_freeing(node),
-        .clients = atomic_load_explicit(&node->unread_bytes, memory_order_relaxed),
+        .clients = ledger_balance(&node->ledger, ACCOUNT_REPLIES),
         .streams = stream_bytes(node),
         .keys = node_key_count(node),
         .allocated = stat_read(&node->allocator_allocated),

@@ -115,6 +115,8 @@ const struct plain_metric plain_metrics[] = {
      "Slots that the ring change has yet to move."},
     {"slots_below_copies", "torc_cluster_slots_below_copies", GAUGE,
      "Slots that have a primary, but too few replicas."},
+    {"memory_lacking_bytes", "torc_cluster_memory_lacking_bytes", GAUGE,
+     "Memory that a node lacks for a ring change, which this voter therefore holds back."},
     {"copies", "torc_cluster_copies", GAUGE, "Copies that each slot should have."},
     {"torc_feature_level", "torc_cluster_feature_level", GAUGE,
      "Feature level that all nodes support."},

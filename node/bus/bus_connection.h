@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "node/bus/outgoing.h"
-#include "node/core/intake_share.h"
+#include "node/core/ledger.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
 
@@ -31,9 +31,10 @@ struct bus_connection {
     bool held; /* stream: its next operation needs a view that this node does not have yet */
     struct buf in;
     struct buf out;
-    struct buf taken;           /* for `out` when there is room for more: see peer_intake.h */
-    struct outgoing outgoing;   /* large responses, which leave in parts */
-    struct intake_share intake; /* of the large message that `in` begins with */
+    struct buf taken;          /* for `out` when there is room for more: see peer_intake.h */
+    struct outgoing outgoing;  /* large responses, which leave in parts */
+    struct reservation intake; /* of the large message that `in` begins with */
+    struct ledger_waiter read_waiter, parts_waiter; /* for room: see peer_intake.h */
     struct peer *peer;
     unsigned shard;          /* stream */
     uint64_t generation;     /* stream */

@@ -5,7 +5,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
-#include "node/memory/memory.h"
+#include "node/memory/stock.h"
 #include "node/os/clock.h"
 #include "node/replicas/refills.h"
 
@@ -128,7 +128,7 @@ static void assign_slots(struct node *node, const struct copy_adapter *adapter,
     node->late_slots.demoted =
         node->late_slots.count > 0 && (node->late_slots.demoted || installed->demoted);
     atomic_store(&node->unserved_slots, assigned.unserved);
-    memory_slots_assigned(node, assigned.led, assigned.copied, installed->view->changing);
+    memory_slots_assigned(node, assigned.led, assigned.copied, installed->view->copies);
 }
 
 /* True if replies must no longer wait for the peer: it is down or gone, it was restarted, or the

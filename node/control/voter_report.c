@@ -10,6 +10,7 @@
 #include "node/core/peers.h"
 #include "node/core/rest.h"
 #include "node/core/worker.h"
+#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/replicas/refills.h"
 #include "ring/quorum.h"
@@ -103,6 +104,16 @@ static bool is_refilling(const struct node *node)
     return left > 0;
 }
 
+/* True if further slots may have to wait until those that are ready have moved, and left room. */
+static bool lacks_credit(struct node *node, uint64_t now_ms)
+{
+    bool lacks = false;
+    for (size_t i = atomic_load(&node->peers->count); i > 0 && !lacks; i--) {
+        lacks = !replica_room_has_credit(&peers_at(node->peers, (uint16_t)(i - 1))->room, now_ms);
+    }
+    return lacks;
+}
+
 /* Decides whether to report the slots that may move. Each view costs every node some milliseconds,
  * so slots that are ready wait a while, to move together with others. */
 static void update_moves(struct control *control, uint64_t now_ms)
@@ -124,8 +135,9 @@ static void update_moves(struct control *control, uint64_t now_ms)
     if (count.ready == 0 || report->ready_since_ms == 0) {
         report->ready_since_ms = count.ready == 0 ? 0 : now_ms;
     }
-    report->any_ready = count.ready > 0 && (count.ready == count.waiting ||
-                                            now_ms >= report->ready_since_ms + BATCH_WAIT_MS);
+    report->any_ready =
+        count.ready > 0 && (count.ready == count.waiting || lacks_credit(control->node, now_ms) ||
+                            now_ms >= report->ready_since_ms + BATCH_WAIT_MS);
 }
 
 /* ---- who holds up writes? ---- */
@@ -207,7 +219,8 @@ void voter_report_update(struct control *control, uint64_t now_ms)
                                  .ready = report->any_ready ? report->ready : NULL,
                                  .slow = report->slow,
                                  .slow_count = report->slow_count,
-                                 .leaving = atomic_load(&control->node->leaving)};
+                                 .leaving = atomic_load(&control->node->leaving),
+                                 .capacity = memory_capacity(control->node)};
     if (quorum_set_report(control->quorum, &told) != TORC_OK) {
         log_warning(&control->node->log, "out of memory for the report to the voters");
     }

@@ -63,18 +63,40 @@ static struct waited find_waited(const struct control *control, const struct vie
     return found.index < 0 ? find_silent(control, view) : found;
 }
 
+static void note_shortage(struct control *control, uint64_t now_ms)
+{
+    struct wait_log *log = &control->wait_log;
+    const struct shortage shortage = quorum_shortage(control->quorum);
+    const uint8_t *id = shortage.node.bytes;
+    const uint32_t name =
+        (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
+    atomic_store(&log->lacking_node, name);
+    atomic_store(&log->lacking_bytes, shortage.bytes);
+    if (shortage.bytes == 0) {
+        log->shortage_say_at_ms = 0;
+    } else if (now_ms >= log->shortage_say_at_ms) {
+        log->shortage_say_at_ms = now_ms + REPEAT_MS;
+        log_warning(&control->node->log,
+                    "slots cannot move or get new copies: node %08x lacks %llu bytes of memory, "
+                    "and may not evict them; add a node, raise --memory or delete keys",
+                    name, (unsigned long long)shortage.bytes);
+    }
+}
+
 void wait_log_tick(struct control *control, uint64_t now_ms)
 {
     struct wait_log *log = &control->wait_log;
     if (control->quorum == NULL) {
         return;
     }
+    note_shortage(control, now_ms);
     const struct view *view = quorum_view(control->quorum);
     struct waited found = find_waited(control, view);
     const struct node_id none = {{0}};
     const struct node_id *id = found.index < 0 ? &none : &view->nodes[found.index].id;
     if (!node_id_equal(id, &log->node)) {
-        *log = (struct wait_log){.node = *id, .say_at_ms = now_ms + FIRST_MS};
+        log->node = *id;
+        log->say_at_ms = now_ms + FIRST_MS;
     } else if (found.index >= 0 && now_ms >= log->say_at_ms) {
         const struct view_node *node = &view->nodes[found.index];
         log->say_at_ms = now_ms + REPEAT_MS;

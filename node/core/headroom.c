@@ -8,13 +8,11 @@
 #include "node/os/clock.h"
 #include "node/store/databases.h"
 
-#define RESIDENT_PERCENT 105 /* of --memory, with the copy */
-#define EVICT_TO_PERCENT 101 /* lower, because compaction leaves some pages partly used */
-#define SMALL_PERCENT 2      /* of --memory: smaller copies fit into the margin */
-#define PATIENCE_MS 3000
+#define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the margin */
+#define WAIT_MS 3000
 #define JUDGE_FIRST_MS 25 /* by then the workers have returned freed pages to the system */
 #define JUDGE_MS 250
-#define AFTERMATH_MS 1000 /* for so long the copies may stay */
+#define LINGER_MS 1000
 #define LOOK_NS 2000000
 #define LEVEL_ROOM 1 /* feature level of torc.room */
 
@@ -46,11 +44,11 @@ static int64_t evictable(const struct node *node, const struct need *need)
     return bytes > 0 && node_may_evict(node) ? bytes : 0;
 }
 
-/* By how much the node would exceed that share of --memory, without evicting. */
-static int64_t excess(const struct node *node, const struct need *need, uint64_t percent)
+/* By how much the node would exceed the mark, without evicting. */
+static int64_t excess(const struct node *node, const struct need *need, enum memory_mark mark)
 {
     return compacted_size() - (int64_t)node_freeing(node) + (int64_t)need->size -
-           (int64_t)(one_percent(node) * percent);
+           (int64_t)ledger_mark(node, mark);
 }
 
 bool headroom_shrink_copies(struct node *node, int64_t copied, int64_t lacking)
@@ -64,70 +62,72 @@ bool headroom_shrink_copies(struct node *node, int64_t copied, int64_t lacking)
     return true;
 }
 
-/* Tells the workers how much to evict. False if waiting is useless: then they evict nothing. */
+/* Tells the workers how much to evict: more than MARK_FULL asks for, because compaction leaves some
+ * pages partly used. False if waiting is useless: then they evict nothing. */
 static bool set_ceiling(struct node *node, struct headroom *claim, const struct need *need)
 {
     const int64_t percent = (int64_t)one_percent(node);
     const int64_t led = node_led_memory(node);
-    const int64_t ceiling = atomic_load(&node->headroom_ceiling);
+    const int64_t ceiling = atomic_load(&node->ledger.led_ceiling);
     const bool stuck = claim->judged_ms != 0 && ceiling != 0 && led > ceiling && led >= claim->led;
     const int64_t most = stuck ? 0 : evictable(node, need);
-    bool useful = excess(node, need, RESIDENT_PERCENT) <= most;
+    bool useful = excess(node, need, MARK_FULL) <= most;
     if (!useful && need->certain) {
         useful = headroom_shrink_copies(node, node_kept_memory(node) - led,
-                                        excess(node, need, EVICT_TO_PERCENT) - most) ||
+                                        excess(node, need, MARK_OVER) - most) ||
                  most > percent;
     }
     /* If compaction has not made the room after the first evictions, more of them must. */
-    const int64_t wanted =
-        claim->judged_ms == 0
-            ? excess(node, need, EVICT_TO_PERCENT)
-            : (int64_t)(allocator_resident_bytes() + need->size) - percent * EVICT_TO_PERCENT;
+    const int64_t wanted = claim->judged_ms == 0
+                               ? excess(node, need, MARK_OVER)
+                               : (int64_t)(allocator_resident_bytes() + need->size) -
+                                     (int64_t)ledger_mark(node, MARK_OVER);
     const int64_t evicted = wanted < 0 ? 0 : wanted < most ? wanted : most;
     claim->led = led;
-    atomic_store(&node->headroom_ceiling, useful && most > 0 ? led - evicted + 1 : 0);
+    atomic_store(&node->ledger.led_ceiling, useful && most > 0 ? led - evicted + 1 : 0);
     return useful;
 }
 
-static bool take_turn(struct node *node, struct headroom *claim, uint64_t size)
+static void count_copier(struct node *node, struct headroom *claim, bool copies)
 {
-    uint64_t nobody = 0;
-    if (claim->has_turn) {
-        atomic_store(&node->headroom_bytes, size);
-    } else {
-        claim->has_turn = atomic_compare_exchange_strong(&node->headroom_bytes, &nobody, size);
+    if (claim->copies != copies) {
+        claim->copies = copies;
+        atomic_store(&node->ledger.copies_linger_ms, LINGER_MS);
+        atomic_fetch_add(&node->ledger.copiers, copies ? 1 : (uint32_t)-1);
     }
-    return claim->has_turn;
+}
+
+static enum room judge(struct node *node, struct headroom *claim, const struct need *need)
+{
+    /* Without a reservation, all other helpers may do the same at this moment. */
+    if (ledger_has_room(node, HELPERS * need->size)) {
+        return ROOM_YES;
+    }
+    const bool has_turn =
+        ledger_reserve(node, &claim->reservation, ACCOUNT_COPIES, need->size, &claim->waiter);
+    if (has_turn && ledger_has_room(node, need->size)) {
+        return ROOM_YES;
+    }
+    const uint64_t waited_ms = ledger_wait(node, &claim->waiter);
+    if (has_turn &&
+        waited_ms >= (claim->judged_ms == 0 ? JUDGE_FIRST_MS : claim->judged_ms + JUDGE_MS)) {
+        if (!set_ceiling(node, claim, need)) {
+            return ROOM_NEVER;
+        }
+        claim->judged_ms = waited_ms;
+    }
+    return waited_ms >= WAIT_MS || atomic_load(&node->stopping) ? ROOM_NEVER : ROOM_SOON;
 }
 
 static enum room look(struct node *node, struct headroom *claim, const struct need *need)
 {
-    const uint64_t size = need->size;
-    const uint64_t most = one_percent(node) * RESIDENT_PERCENT;
-    const uint64_t resident = allocator_resident_bytes();
-    const uint64_t now_ms = clock_monotonic_ms();
-    atomic_store(&node->headroom_until_ms, now_ms + AFTERMATH_MS);
-    /* Without the turn, others may do the same at this moment. */
-    if (resident + HELPERS * size <= most ||
-        (take_turn(node, claim, size) && resident + size <= most)) {
-        return ROOM_YES;
-    }
-    atomic_store(&node->intake_waits_until_ms, now_ms + INTAKE_WAITING_MS);
-    if (claim->since_ms == 0) {
-        claim->since_ms = now_ms;
+    count_copier(node, claim, true);
+    const enum room room = judge(node, claim, need);
+    if (room != ROOM_SOON) {
+        ledger_stop_waiting(node, &claim->waiter);
         claim->judged_ms = 0;
-        workers_look_again(node); /* they make the room */
     }
-    const uint64_t judge_ms =
-        claim->judged_ms == 0 ? claim->since_ms + JUDGE_FIRST_MS : claim->judged_ms + JUDGE_MS;
-    if (claim->has_turn && now_ms >= judge_ms) {
-        if (!set_ceiling(node, claim, need)) {
-            return ROOM_NEVER;
-        }
-        claim->judged_ms = now_ms;
-    }
-    return now_ms >= claim->since_ms + PATIENCE_MS || atomic_load(&node->stopping) ? ROOM_NEVER
-                                                                                   : ROOM_SOON;
+    return room;
 }
 
 static bool is_limited(const struct node *node)
@@ -140,16 +140,20 @@ bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size)
     claim->granted = claim->granted || !is_limited(node) ||
                      size <= one_percent(node) * SMALL_PERCENT ||
                      look(node, claim, &(struct need){.size = size, .certain = true}) != ROOM_SOON;
+    if (claim->granted) {
+        ledger_stop_waiting(node, &claim->waiter); /* the rest may have become small meanwhile */
+    }
     return claim->granted;
 }
 
 static void end_turn(struct node *node, struct headroom *claim)
 {
-    if (claim->has_turn) {
-        claim->has_turn = false;
-        atomic_store(&node->headroom_ceiling, 0);
-        atomic_store(&node->headroom_bytes, 0);
+    if (claim->reservation.bytes > 0) {
+        atomic_store(&node->ledger.led_ceiling, 0);
+        ledger_release(node, &claim->reservation);
     }
+    ledger_stop_waiting(node, &claim->waiter);
+    count_copier(node, claim, false);
 }
 
 void headroom_end(struct node *node, struct headroom *claim)
@@ -177,10 +181,9 @@ static bool await_room(struct worker *helper, struct need need)
     }
     claim->unasked = 0;
     claim->asked_ms = clock_monotonic_ms();
-    claim->since_ms = 0;
-    if (claim->has_turn && atomic_load(&node->headroom_ceiling) != 0) {
+    if (claim->reservation.bytes > 0 && atomic_load(&node->ledger.led_ceiling) != 0) {
         /* The copy may be a stored value, which needs no room twice. */
-        atomic_fetch_add(&node->headroom_ceiling, (int64_t)need.size);
+        atomic_fetch_add(&node->ledger.led_ceiling, (int64_t)need.size);
     }
     return room == ROOM_YES;
 }
@@ -198,14 +201,14 @@ bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept)
     const struct node *node = helper->node;
     const struct need need = {.size = size, .kept = kept};
     helper->headroom.refused = is_limited(node) && size > one_percent(node) * SMALL_PERCENT &&
-                               excess(node, &need, RESIDENT_PERCENT) > evictable(node, &need);
+                               excess(node, &need, MARK_FULL) > evictable(node, &need);
     return !helper->headroom.refused;
 }
 
 void headroom_pass_turn(struct worker *helper)
 {
     struct headroom *claim = &helper->headroom;
-    if (claim->has_turn && clock_monotonic_ms() >= claim->asked_ms + JUDGE_MS) {
+    if (claim->copies && clock_monotonic_ms() >= claim->asked_ms + JUDGE_MS) {
         end_turn(helper->node, claim);
     }
 }

@@ -1,7 +1,8 @@
 /*
  * Room under --memory for copies of large values: replies, arguments while they are stored,
- * effects, Lua's strings. Whoever is about to make one waits until eviction and compaction have
- * made that room, one at a time. The measure is the resident size, so earlier copies count too.
+ * effects, Lua's strings. Whoever is about to make one reserves it in the ledger, and waits until
+ * eviction and compaction have made that room. The measure is the resident size, so earlier copies
+ * count too.
  *
  * If there will be no room, a request that can fail as a whole is refused. Other copies are made
  * anyway: plain reads, and effects at a replica. For those, other nodes evict too if they must:
@@ -11,6 +12,7 @@
 #define TORC_NODE_CORE_HEADROOM_H
 
 #include "base/attributes.h"
+#include "node/core/ledger.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,10 +27,11 @@ struct worker;
 
 /* The claim of one link or helper. Zeroed = none. */
 struct headroom {
-    uint64_t since_ms;  /* when it began to wait; monotonic clock; 0 = it does not wait */
-    uint64_t judged_ms; /* when it last set the ceiling for eviction */
+    struct reservation reservation; /* while it is its turn */
+    struct ledger_waiter waiter;
+    uint64_t judged_ms; /* how long it had waited when it last set the ceiling for eviction */
     int64_t led;        /* node_led_memory at that time */
-    bool has_turn;      /* node->headroom_bytes is this one's */
+    bool copies;        /* it counts in ledger.copiers */
     bool granted;       /* of a link */
     /* of a helper, until its task ends */
     uint64_t unasked;  /* bytes of small copies since it last asked */

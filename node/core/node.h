@@ -9,7 +9,7 @@
 #include "node/config/config.h"
 #include "node/core/handover_stats.h"
 #include "node/core/helpers.h"
-#include "node/core/intake_share.h"
+#include "node/core/ledger.h"
 #include "node/core/script_run.h"
 #include "node/core/session.h"
 #include "node/core/slot.h"
@@ -47,13 +47,14 @@ struct tracking;
 struct watched_keys;
 struct worker;
 
-/* State of the function memory_watch. */
+/* State of memory_tick. */
 struct memory_watch {
     uint64_t bytes_before; /* of data, at the last read of the statistics */
     uint64_t bytes_tidied; /* of data, at the last compaction of tables */
     uint64_t moved_before; /* keys moved before the present round of compaction began */
     unsigned looks, pause, rounds;
-    uint64_t looked_ms; /* monotonic clock */
+    uint64_t looked_ms, stock_at_ms, purge_at_ms, credit_at_ms; /* monotonic clock */
+    uint64_t limit;                                             /* --memory, as last seen */
 };
 
 /* When a node passes its clients' requests on to others: only while it has the settings of the
@@ -127,7 +128,6 @@ struct node {
 
     /* worker 0 */
     struct memory_watch memory_watch;
-    uint64_t purge_at_ms;          /* see intake.h; monotonic clock */
     uint64_t unread_peaks_turn_ms; /* when the next period of unread_peaks begins; monotonic */
 
     /* control thread */
@@ -161,42 +161,22 @@ struct node {
     _Atomic unsigned quiet_seconds; /* see rest.h */
     _Atomic uint32_t blocked_clients;
     _Atomic uint32_t slot_tasks;      /* sum of slot->tasks */
-    _Atomic uint64_t unread_bytes;    /* replies that clients have not read yet: see unread.h */
     _Atomic uint64_t unread_peaks[2]; /* most of one client in this period and the last one */
-    /* Large requests that are on their way in: see intake.h */
-    _Atomic uint64_t intake_bytes[INTAKE_SOURCES]; /* their size */
-    _Atomic uint64_t intake_got;                   /* what has come of them */
-    _Atomic uint64_t intake_read;                  /* read since the resident size was measured */
-    _Atomic uint64_t intake_waits_until_ms;        /* one waits for room; monotonic clock */
-    _Atomic uint64_t headroom_bytes;    /* of the copy whose turn it is: see headroom.h */
-    _Atomic int64_t headroom_ceiling;   /* of node_led_memory, for that copy; 0 = none */
-    _Atomic uint64_t headroom_until_ms; /* copies may exist until then; monotonic clock */
+    struct ledger ledger;
     /* Of this node: when it asked (monotonic ms) * 1000 + the thousandths of its copies that may
      * stay; 0 = none */
     _Atomic uint64_t room_request;
-    _Atomic uint64_t replica_room_until_ms; /* see memory/replica_room.h; monotonic clock */
-    _Atomic uint64_t slots_move_until_ms;   /* copies may exist twice until then; monotonic clock */
-    _Atomic bool evicts_for_replica;        /* worker 0 has more of that to do */
-    _Atomic uint64_t large_write_bytes;     /* of the last large value, while it is new; else 0 */
-    _Atomic uint64_t large_write_ms;        /* when it was stored; monotonic clock */
-    _Atomic bool intake_first[INTAKE_SOURCES];    /* one of them may exceed the total */
-    _Atomic uint64_t resident_bytes;              /* of the process, when it was measured */
-    _Atomic uint64_t resident_at_us;              /* monotonic clock */
+    _Atomic uint64_t replica_room_until_ms;       /* see memory/replica_room.h; monotonic clock */
+    _Atomic bool evicts_for_replica;              /* worker 0 has more of that to do */
     _Atomic uint32_t waiting_commands;            /* queued in this node's slots: see blocking.h */
     _Atomic bool values_kept;                     /* in any of kept_slots */
     _Atomic uint64_t kept_slots[SLOT_COUNT / 64]; /* values are kept for clients: see blocking.c */
-    _Atomic uint64_t led_bytes;          /* size of the slots it leads, when last measured */
-    _Atomic uint64_t led_seen_at_bytes;  /* size of all keys and values at that moment */
-    _Atomic int64_t copied_since_bytes;  /* growth since then of the slots it only copies */
-    _Atomic uint64_t led_share_permille; /* part of --memory for the slots it leads */
-    _Atomic bool compact_tables;         /* the present round of compaction moves only tables */
-    _Atomic size_t helper_freeing;       /* bytes that a helper is to free: see deferred_free.h */
-    _Atomic bool compact_pressed;        /* memory is short: compact with the shortest ticks */
-    _Atomic uint64_t compact_budget_us;  /* time for compaction in each tick of a worker */
-    _Atomic uint64_t memory_peak;        /* most bytes of keys and values, looked at each second */
-    _Atomic uint64_t allocator_allocated, allocator_active; /* see allocator.h; each second */
-    _Atomic int64_t memory_overhead;  /* resident bytes beyond keys and values, averaged */
-    _Atomic int64_t lasting_overhead; /* the same without what large values add for some seconds */
+    _Atomic bool compact_tables;        /* the present round of compaction moves only tables */
+    _Atomic size_t helper_freeing;      /* bytes that a helper is to free: see deferred_free.h */
+    _Atomic bool compact_pressed;       /* memory is short: compact with the shortest ticks */
+    _Atomic uint64_t compact_budget_us; /* time for compaction in each tick of a worker */
+    _Atomic uint64_t memory_peak;       /* most bytes of keys and values, looked at each second */
+    _Atomic uint64_t allocator_allocated, allocator_active;     /* see allocator.h; each second */
     _Atomic uint32_t operations_per_second;                     /* commands in the last second */
     _Atomic uint64_t bytes_in_per_second, bytes_out_per_second; /* of clients */
     _Atomic size_t copied_keys;    /* held as a replica, when last counted */
@@ -269,11 +249,9 @@ static inline int64_t node_kept_memory(const struct node *node)
  * grown since, except for the copies. */
 static inline int64_t node_led_memory(const struct node *node)
 {
-    int64_t memory = node_kept_memory(node);
-    int64_t then = (int64_t)atomic_load_explicit(&node->led_seen_at_bytes, memory_order_relaxed);
-    int64_t copied = atomic_load_explicit(&node->copied_since_bytes, memory_order_relaxed);
-    int64_t led = (int64_t)atomic_load_explicit(&node->led_bytes, memory_order_relaxed);
-    return led + memory - then - copied;
+    return node_kept_memory(node) -
+           atomic_load_explicit(&node->ledger.copied, memory_order_relaxed) +
+           atomic_load_explicit(&node->ledger.led_base, memory_order_relaxed);
 }
 
 /* The most that one client has left unread in the last seconds. Any thread. */

@@ -67,7 +67,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor, 
     }
     slot_unlock(slot);
     if (evictor_due(evictor, node->store)) {
-        uint64_t led = atomic_load_explicit(&node->led_share_permille, memory_order_relaxed);
+        uint64_t led = atomic_load_explicit(&node->ledger.led_permille, memory_order_relaxed);
         store_fit_eviction(node->store, node_key_count(node) * led / 1000);
     }
     return victim != NULL ? EVICT_DONE : EVICT_MORE;

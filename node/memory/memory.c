@@ -4,6 +4,7 @@
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/evict.h"
+#include "node/memory/stock.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/store/databases.h"
@@ -12,31 +13,28 @@
  * nanoseconds each. */
 #define EVICTIONS_PER_WRITE 64
 #define STEPS_PER_WRITE 1024
+#define EVICT_US 400 /* of each tick of 0.75 ms */
+#define WATCH_MS 100
+#define PURGE_MS 10 /* while somebody waits for room */
 
 /* Keys and values get at least this part of --memory, whatever the rest of the process uses. */
 #define DATA_SHARE_MIN 8 /* an eighth */
 /* The overhead is an average over about so long. Within that time freed memory returns to the
  * system. It must not count as overhead, which would cause more evictions. */
 #define OVERHEAD_MS 1600
-#define OVERHEAD_OVER_MS 400 /* while the process uses more than OVER_PERCENT of --memory */
-#define OVER_PERCENT 104
-#define LASTING_MS 60000 /* the lasting overhead falls at once, and rises within about so long */
-#define LARGE_IS_NEW_MS (4 * OVERHEAD_MS)
-#define UNDER_SHARE_MAX 16  /* of --memory: the overhead may be below 0 by so much */
-#define NEAR_PERCENT 90     /* of --memory: measure more closely from there on */
-#define PRESSED_PERCENT 101 /* of --memory: compact as fast as possible from there on */
+#define OVERHEAD_FULL_MS 400 /* while the process is above MARK_FULL */
+#define LASTING_MS 60000   /* the lasting overhead falls at once, and rises within about so long */
+#define UNDER_SHARE_MAX 16 /* of --memory: the overhead may be below 0 by so much */
+#define NEAR_PERCENT 90    /* of --memory: measure more closely from there on */
+#define SINGLE_PERCENT 80  /* of the part for led slots: the most for one request or allocation */
 
-/* Of --memory: the primaries are asked to shrink the node's copies when it lacks so much, */
-#define LACKING_PERCENT 1
-#define LACKING_AGAIN_MS 150 /* again when their deletions have arrived, */
-#define TIGHT_PERCENT 4      /* and to keep them so while less than this is free */
-/* While slots move, and for a moment afterwards, nodes hold copies that are about to go. */
-#define MOVING_PERCENT 7
-#define MOVED_MS 3000
+#define LACKING_AGAIN_MS 150 /* primaries are asked again when their deletions have arrived */
+#define TIGHT_PERCENT 4      /* of --memory: they keep the copies small while less is free */
 
 /* Compaction starts when so many percent of the used bytes are unused in the allocator's pages, and
  * not for fewer bytes than COMPACT_BYTES_MIN. */
 #define COMPACT_PERCENT 8
+#define COMPACT_LENIENT_PERCENT 3 /* after slots have moved: see ledger.is_lenient */
 #define COMPACT_BYTES_MIN (8u * 1024 * 1024)
 #define COMPACT_LOOKS 10          /* measurements between two reads of the allocator's statistics */
 #define COMPACT_PAUSE 300         /* measurements to pause after a round that did not help */
@@ -45,100 +43,140 @@
 #define COMPACT_URGENT_US 900
 #define COMPACT_PRESSED_US 350 /* of each tick of 0.75 ms, while --memory is exceeded */
 
-static uint64_t unread(const struct node *node)
+/* ---- the budget ---- */
+
+static uint64_t limit_of(const struct node *node)
 {
-    return atomic_load_explicit(&node->unread_bytes, memory_order_relaxed);
+    return atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
 }
 
-/* `now`, or the most that one client has left unread in the last seconds. */
-static int64_t largest_unread(const struct node *node, int64_t now)
+static bool is_lenient(const struct node *node)
 {
-    const int64_t recent = (int64_t)node_unread_peak(node);
-    return recent > now ? recent : now;
+    return atomic_load_explicit(&node->ledger.is_lenient, memory_order_relaxed);
 }
 
-static uint64_t headroom(const struct node *node)
+/* Requests on their way in and replies on their way out. They come and go too quickly for an
+ * average. */
+static int64_t passing(const struct node *node)
 {
-    return atomic_load_explicit(&node->headroom_bytes, memory_order_relaxed);
+    return (int64_t)(ledger_requests(&node->ledger) +
+                     ledger_balance(&node->ledger, ACCOUNT_REPLIES));
 }
 
-/* Bytes of requests that are on their way in, and above of replies on their way out. They come and
- * go too quickly for an average. */
-static uint64_t passing(const struct node *node)
+/* The part of `limit` that is left for keys and values. */
+static uint64_t data_part(uint64_t limit, const _Atomic int64_t *overhead)
 {
-    return atomic_load_explicit(&node->intake_bytes[INTAKE_FROM_CLIENT], memory_order_relaxed) +
-           atomic_load_explicit(&node->intake_bytes[INTAKE_FROM_PEER], memory_order_relaxed);
-}
-
-/* The part of --memory that is left for keys and values. */
-static uint64_t data_part(uint64_t limit, int64_t overhead)
-{
-    int64_t left = (int64_t)limit - overhead;
+    int64_t left = (int64_t)limit - atomic_load_explicit(overhead, memory_order_relaxed);
     int64_t least = (int64_t)(limit / DATA_SHARE_MIN);
     return (uint64_t)(left > least ? left : least);
 }
 
 static uint64_t data_limit(const struct node *node, uint64_t limit)
 {
-    return data_part(limit, atomic_load_explicit(&node->memory_overhead, memory_order_relaxed));
+    return data_part(limit, &node->ledger.overhead);
 }
 
-uint64_t memory_led_part(const struct node *node, uint64_t bytes)
+static uint64_t led_permille(const struct node *node)
 {
-    return bytes / 1000 * atomic_load_explicit(&node->led_share_permille, memory_order_relaxed);
+    return atomic_load_explicit(&node->ledger.led_permille, memory_order_relaxed);
 }
 
-static uint64_t lasting_led_part(const struct node *node, uint64_t limit)
+/* For values that may only pass through: what this node leads does not matter to them. */
+static uint64_t passing_permille(const struct node *node)
 {
-    const int64_t overhead = atomic_load_explicit(&node->lasting_overhead, memory_order_relaxed);
-    return memory_led_part(node, data_part(limit, overhead));
+    const uint64_t even = atomic_load_explicit(&node->ledger.even_permille, memory_order_relaxed);
+    return even > led_permille(node) ? even : led_permille(node);
 }
 
-/* The part of --memory for the slots that the node leads. Evicting for a large value raises the
+/* A resident size to keep to, and the share of the led slots in it. */
+struct budget {
+    uint64_t limit, led_permille;
+};
+
+/* For writes and reservations. */
+static struct budget strict_budget(const struct node *node)
+{
+    return (struct budget){limit_of(node), led_permille(node)};
+}
+
+/* For the keys that the node has already. */
+static struct budget standing_budget(const struct node *node)
+{
+    const struct ledger *ledger = &node->ledger;
+    if (!is_lenient(node)) {
+        return strict_budget(node);
+    }
+    const enum memory_mark mark = atomic_load(&ledger->awaited) > 0 ? MARK_PLANNED : MARK_FULL;
+    const uint64_t final = atomic_load(&ledger->final_permille);
+    return (struct budget){ledger_mark(node, mark),
+                           final > led_permille(node) ? final : led_permille(node)};
+}
+
+/* The part for the slots that the node leads. Evicting for a large value raises the
  * overhead for some seconds, and that must not cost the value itself. */
-static int64_t led_part(const struct node *node, uint64_t limit)
+static int64_t led_part(const struct node *node, struct budget budget)
 {
-    const uint64_t part = memory_led_part(node, data_limit(node, limit));
-    const uint64_t large = atomic_load_explicit(&node->large_write_bytes, memory_order_relaxed);
-    if (TORC_LIKELY(large == 0) || large > lasting_led_part(node, limit)) {
+    const uint64_t part = data_limit(node, budget.limit) / 1000 * budget.led_permille;
+    const uint64_t large = atomic_load_explicit(&node->ledger.newest_large, memory_order_relaxed);
+    if (TORC_LIKELY(large == 0) || large > data_part(budget.limit, &node->ledger.lasting_overhead) /
+                                               1000 * budget.led_permille) {
         return (int64_t)part;
     }
     const uint64_t least = large + large / 16 + store_eviction_memory(node->store);
     return (int64_t)(part > least ? part : least);
 }
 
-/* What passes comes off that part first. */
-static int64_t led_limit(const struct node *node, uint64_t limit)
+/* Reservations come off that part first. */
+static int64_t led_limit(const struct node *node, struct budget budget)
 {
-    const int64_t part = led_part(node, limit);
-    const int64_t replies = (int64_t)unread(node);
-    /* What was read must stay: as much as the replies had before they began to leave, and the
-     * quarter that the allocator may count on top. */
-    const int64_t read = replies > 0 ? largest_unread(node, replies) : 0;
+    const struct ledger *ledger = &node->ledger;
+    const int64_t part = led_part(node, budget);
+    const int64_t replies = (int64_t)ledger_balance(ledger, ACCOUNT_REPLIES);
+    /* The values that were read must stay, with the quarter that the allocator may count on top. */
+    const int64_t read =
+        (int64_t)atomic_load_explicit(&ledger->replies_whole, memory_order_relaxed);
     const int64_t spare = part > read + read / 4 ? part - read - read / 4 : 0;
-    int64_t left = part - (int64_t)passing(node) - (replies < spare ? replies : spare);
-    const int64_t ceiling = atomic_load_explicit(&node->headroom_ceiling, memory_order_relaxed);
+    int64_t left = part - (int64_t)ledger_requests(ledger) - (replies < spare ? replies : spare);
+    const int64_t ceiling = atomic_load_explicit(&ledger->led_ceiling, memory_order_relaxed);
     left = ceiling != 0 && ceiling < left ? ceiling : left;
     return left > 0 ? left : 0;
 }
 
-bool memory_is_short(const struct node *node)
+/* By how many bytes the slots that the node leads exceed their part. */
+static int64_t above_share(const struct node *node, struct budget budget)
 {
-    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    return limit != 0 && node_memory(node) + passing(node) + unread(node) > data_limit(node, limit);
+    return node_led_memory(node) - led_limit(node, budget);
 }
 
-/* By how many bytes they exceed their share of --memory. */
-static int64_t above_share(const struct node *node, uint64_t limit)
+/* By how many bytes all keys and values, requests, effects and replies exceed their part. */
+static int64_t above_all(const struct node *node, uint64_t limit)
 {
-    return node_led_memory(node) - led_limit(node, limit);
+    return node_kept_memory(node) + passing(node) +
+           (int64_t)ledger_balance(&node->ledger, ACCOUNT_EFFECTS) -
+           (int64_t)data_limit(node, limit);
+}
+
+bool memory_is_short(const struct node *node)
+{
+    const uint64_t limit = limit_of(node);
+    return limit != 0 && node_memory(node) + (uint64_t)passing(node) > data_limit(node, limit);
+}
+
+bool memory_is_tight(const struct node *node)
+{
+    const uint64_t limit = limit_of(node);
+    return limit != 0 && above_all(node, limit) > -(int64_t)(limit / 100 * TIGHT_PERCENT);
+}
+
+bool memory_is_above(const struct node *node)
+{
+    return limit_of(node) != 0 && above_share(node, strict_budget(node)) >= 0;
 }
 
 bool memory_would_hold(const struct node *node, uint64_t size)
 {
-    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
     return node_led_memory(node) + (int64_t)size <=
-           (int64_t)memory_led_part(node, data_limit(node, limit));
+           (int64_t)(data_limit(node, limit_of(node)) / 1000 * led_permille(node));
 }
 
 bool memory_is_only_crowded(const struct node *node)
@@ -146,11 +184,49 @@ bool memory_is_only_crowded(const struct node *node)
     return node_may_evict(node) && (memory_would_hold(node, 0) || node_has_busy_slots(node));
 }
 
-bool memory_never_holds(const struct node *node, uint64_t size)
+bool memory_never_holds(const struct node *node, uint64_t size, bool may_pass)
 {
-    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    return node_may_evict(node) && allocator_block_size(size) > lasting_led_part(node, limit);
+    const uint64_t limit = limit_of(node);
+    const uint64_t permille = may_pass ? passing_permille(node) : led_permille(node);
+    const uint64_t lasting = data_part(limit, &node->ledger.lasting_overhead) / 1000 * permille;
+    return limit != 0 && (size > limit / 1000 * permille / 100 * SINGLE_PERCENT ||
+                          (node_may_evict(node) && allocator_block_size(size) > lasting));
 }
+
+static size_t allocation_max(const struct node *node, uint64_t permille)
+{
+    const uint64_t part = limit_of(node) / 1000 * permille / 100 * SINGLE_PERCENT;
+    return limit_of(node) == 0 ? SIZE_MAX : part > REQUEST_LARGE ? part : REQUEST_LARGE;
+}
+
+size_t memory_allocation_max(const struct node *node)
+{
+    return allocation_max(node, passing_permille(node));
+}
+
+uint64_t memory_credit(const struct node *node)
+{
+    const int64_t free = -above_all(node, ledger_mark(node, MARK_FULL));
+    if (limit_of(node) == 0 || atomic_load(&node->ledger.awaited) == 0) {
+        return UINT64_MAX;
+    }
+    return free <= 0 ? 0 : (uint64_t)free;
+}
+
+struct capacity memory_capacity(const struct node *node)
+{
+    const struct ledger *ledger = &node->ledger;
+    if (limit_of(node) == 0) {
+        return (struct capacity){.unevictable_bytes = node_memory(node)};
+    }
+    return (struct capacity){.unevictable_bytes = atomic_load(&ledger->unevictable),
+                             .bytes_max = data_limit(node, ledger_mark(node, MARK_PLANNED)),
+                             .holds_moved_slots =
+                                 atomic_load(&ledger->has_moved_slots) &&
+                                 memory_credit(node) < atomic_load(&ledger->awaited)};
+}
+
+/* ---- making room ---- */
 
 /* Moves keys out of sparse pages, among about a thousand keys. False if there is nothing to do. */
 static bool compact_some(struct worker *worker)
@@ -186,21 +262,12 @@ static bool compact_some(struct worker *worker)
     return true;
 }
 
-bool memory_is_above(const struct node *node)
-{
-    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    return limit != 0 && above_share(node, limit) >= 0;
-}
-
-bool memory_make_room(struct worker *worker)
+/* As memory_make_room, within that budget. */
+static bool make_room(struct worker *worker, struct budget budget)
 {
     struct node *node = worker->node;
     const struct config *config = &node->config;
-    uint64_t limit = atomic_load_explicit(&config->memory_bytes_max, memory_order_relaxed);
-    if (TORC_LIKELY(limit == 0)) {
-        return true;
-    }
-    int64_t above = above_share(node, limit);
+    int64_t above = above_share(node, budget);
     size_t freeing = node_freeing(node);
     if (above + (int64_t)freeing < 0) {
         return true;
@@ -234,7 +301,7 @@ bool memory_make_room(struct worker *worker)
         }
         if (progress == EVICT_DONE) {
             evicted++;
-            if (above_share(node, limit) < 0) {
+            if (above_share(node, budget) < 0) {
                 break;
             }
             evictor_begin(evictor, policy);
@@ -245,54 +312,61 @@ bool memory_make_room(struct worker *worker)
     return true;
 }
 
-void memory_keep_within(struct worker *worker)
+bool memory_make_room(struct worker *worker)
 {
-    (void)!memory_make_room(worker); /* if nothing may be evicted, writes are refused */
-}
-
-static uint64_t share_permille(size_t led_slots, size_t copied_slots)
-{
-    size_t all = led_slots + copied_slots;
-    return all == 0 ? 1000 : led_slots * 1000 / all;
-}
-
-void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots, bool moving)
-{
-    atomic_store(&node->slots_move_until_ms, moving ? UINT64_MAX : clock_monotonic_ms() + MOVED_MS);
-    uint64_t share = share_permille(led_slots, copied_slots);
-    if (share > atomic_load_explicit(&node->led_share_permille, memory_order_relaxed)) {
-        atomic_store_explicit(&node->led_share_permille, share, memory_order_relaxed);
+    struct node *node = worker->node;
+    if (TORC_LIKELY(limit_of(node) == 0)) {
+        return true;
     }
+    const struct budget budget = strict_budget(node);
+    if (TORC_UNLIKELY(is_lenient(node)) && above_share(node, budget) >= 0) {
+        atomic_store_explicit(&node->ledger.is_lenient, false, memory_order_relaxed);
+    }
+    return make_room(worker, budget);
 }
 
-void memory_take_stock(struct node *node)
+/* True if the node has to evict although nobody writes. Led slots may exceed their part while all
+ * slots together fit: those that the node has taken over were sized by another node's part. */
+static bool must_shrink(const struct node *node, struct budget budget)
 {
-    uint64_t led = store_eviction_memory(node->store); /* marks exist only for keys that it leads */
-    size_t led_slots = 0;
-    size_t copied_slots = 0;
-    int64_t kept = node_kept_memory(node);
-    for (unsigned i = 0; i < SLOT_COUNT; i++) {
-        struct slot *slot = &node->slots[i];
-        if (!slot_try_lock(slot)) {
-            return; /* the last figures are good until the long command ends */
+    const struct ledger *ledger = &node->ledger;
+    return above_share(node, budget) >= 0 &&
+           (above_all(node, budget.limit) >= 0 || ledger_has_waiters(ledger) ||
+            atomic_load(&ledger->awaited) > 0);
+}
+
+/* True if more is to be evicted. */
+static bool evict_for_a_while(struct worker *worker)
+{
+    struct node *node = worker->node;
+    const struct budget budget = standing_budget(node);
+    const uint64_t evicted = stat_read(&worker->stats.evicted);
+    uint64_t until_us = 0;
+    while (budget.limit != 0 && must_shrink(node, budget) && make_room(worker, budget)) {
+        const uint64_t now_us = clock_monotonic_us();
+        until_us = until_us == 0 ? now_us + EVICT_US : until_us;
+        if (now_us >= until_us) {
+            /* A search that finds nothing must not hold up refills. */
+            return stat_read(&worker->stats.evicted) > evicted;
         }
-        led += slot->copy.role == COPY_PRIMARY ? databases_memory(slot_keys(slot)) : 0;
-        led_slots += slot->copy.role == COPY_PRIMARY;
-        copied_slots += slot->copy.role == COPY_FOLLOWER;
-        slot_unlock(slot);
     }
-    atomic_store_explicit(&node->led_share_permille, share_permille(led_slots, copied_slots),
-                          memory_order_relaxed);
-    atomic_store_explicit(&node->led_bytes, led, memory_order_relaxed);
-    atomic_store_explicit(&node->copied_since_bytes, 0, memory_order_relaxed);
-    atomic_store_explicit(&node->led_seen_at_bytes, (uint64_t)kept, memory_order_relaxed);
+    return false;
+}
+
+/* ---- the process ---- */
+
+/* So many percent of the used bytes may be unused in the allocator's pages. Moving keys costs time,
+ * but evicting for those pages would cost keys. */
+static uint64_t unused_percent_max(const struct node *node)
+{
+    return is_lenient(node) && memory_is_short(node) ? COMPACT_LENIENT_PERCENT : COMPACT_PERCENT;
 }
 
 /* Unused pages that compaction will free. */
-static int64_t compactable(const struct allocator_stats *stats)
+static int64_t compactable(const struct node *node, const struct allocator_stats *stats)
 {
     const int64_t unused = (int64_t)stats->active - (int64_t)stats->allocated;
-    const int64_t stays = (int64_t)stats->allocated / 100 * COMPACT_PERCENT;
+    const int64_t stays = (int64_t)(stats->allocated / 100 * unused_percent_max(node));
     return unused > stays ? unused - stays : 0;
 }
 
@@ -300,73 +374,73 @@ static int64_t compactable(const struct allocator_stats *stats)
 static void watch_overhead(struct node *node, int64_t resident, int64_t limit,
                            const struct allocator_stats *stats)
 {
-    int64_t above = resident - (int64_t)node_memory(node) -
-                    (int64_t)(atomic_load_explicit(&node->intake_got, memory_order_relaxed) +
-                              atomic_load_explicit(&node->unread_bytes, memory_order_relaxed));
-    int64_t overhead = atomic_load_explicit(&node->memory_overhead, memory_order_relaxed);
+    struct ledger *ledger = &node->ledger;
+    int64_t above =
+        resident - (int64_t)node_memory(node) -
+        (int64_t)(atomic_load(&ledger->filled) + ledger_balance(ledger, ACCOUNT_REPLIES));
+    int64_t overhead = atomic_load_explicit(&ledger->overhead, memory_order_relaxed);
     if (stats != NULL) {
         /* Do not count unused pages as overhead, because more evictions would only create more of
          * them. Compaction frees them. */
-        above -= compactable(stats);
+        above -= compactable(node, stats);
     }
     /* The allocator counts large values as up to a quarter larger than what they take. */
     int64_t least = -limit / UNDER_SHARE_MAX;
     above = above < least ? least : above;
     uint64_t now_ms = clock_monotonic_ms();
     int64_t since_ms = (int64_t)(now_ms - node->memory_watch.looked_ms);
-    int64_t window_ms =
-        limit != 0 && resident > limit / 100 * OVER_PERCENT ? OVERHEAD_OVER_MS : OVERHEAD_MS;
+    int64_t window_ms = limit != 0 && resident > (int64_t)ledger_mark(node, MARK_FULL)
+                            ? OVERHEAD_FULL_MS
+                            : OVERHEAD_MS;
     since_ms = since_ms < window_ms ? since_ms : window_ms;
     node->memory_watch.looked_ms = now_ms;
-    if (above > overhead && now_ms < atomic_load(&node->headroom_until_ms)) {
+    const bool copies_linger = atomic_load(&ledger->copies_linger_ms) > 0 &&
+                               atomic_fetch_sub(&ledger->copies_linger_ms, (int32_t)since_ms) > 0;
+    if (above > overhead && (copies_linger || atomic_load(&ledger->copiers) > 0)) {
         return; /* copies of a large value: they have their room, and go before an average would */
     }
+    if (overhead != 0 && is_lenient(node) &&
+        (atomic_load(&ledger->awaited) > 0 || memory_is_tight(node))) {
+        /* Moving slots takes buffers for a while. They may use the room up to MARK_FULL. */
+        const int64_t excess = resident - (stats != NULL ? compactable(node, stats) : 0) -
+                               (int64_t)ledger_mark(node, MARK_FULL);
+        const int64_t most = overhead + (excess > 0 ? excess : 0);
+        above = above < most ? above : most;
+    }
     overhead += overhead == 0 ? above : (above - overhead) * since_ms / window_ms;
-    atomic_store_explicit(&node->memory_overhead, overhead, memory_order_relaxed);
-    int64_t lasting = atomic_load_explicit(&node->lasting_overhead, memory_order_relaxed);
+    atomic_store_explicit(&ledger->overhead, overhead, memory_order_relaxed);
+    int64_t lasting = atomic_load_explicit(&ledger->lasting_overhead, memory_order_relaxed);
     lasting = lasting == 0 || overhead < lasting
                   ? overhead
                   : lasting + (overhead - lasting) * since_ms / LASTING_MS;
-    atomic_store_explicit(&node->lasting_overhead, lasting, memory_order_relaxed);
-}
-
-static int64_t arriving_effects(const struct node *node)
-{
-    return (int64_t)atomic_load_explicit(&node->intake_bytes[INTAKE_FROM_PRIMARY],
-                                         memory_order_relaxed);
-}
-
-/* By how many bytes all keys and values, requests and replies exceed their part of --memory. */
-static int64_t above_all(const struct node *node, uint64_t limit)
-{
-    return node_kept_memory(node) + (int64_t)(passing(node) + unread(node)) +
-           arriving_effects(node) - (int64_t)data_limit(node, limit);
-}
-
-bool memory_is_tight(const struct node *node)
-{
-    const uint64_t limit =
-        atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    return limit != 0 && above_all(node, limit) > -(int64_t)(limit / 100 * TIGHT_PERCENT);
+    atomic_store_explicit(&ledger->lasting_overhead, lasting, memory_order_relaxed);
 }
 
 /* Asks the primaries for room if the node will exceed --memory although its own keys keep to their
  * part. Counted and resident bytes must agree on that: each of them errs at times. */
-static void watch_copies(struct node *node, int64_t resident, int64_t limit)
+static void watch_copies(struct node *node, int64_t resident)
 {
-    const int64_t own = above_share(node, (uint64_t)limit);
+    const struct ledger *ledger = &node->ledger;
+    const struct budget budget = standing_budget(node);
+    const uint64_t limit = budget.limit;
+    const int64_t effects = (int64_t)ledger_balance(ledger, ACCOUNT_EFFECTS);
     const int64_t coming =
-        (int64_t)passing(node) + arriving_effects(node) - (int64_t)atomic_load(&node->intake_got);
-    const bool moving = clock_monotonic_ms() < atomic_load(&node->slots_move_until_ms);
-    const int64_t allowed = limit + (moving ? limit / 100 * MOVING_PERCENT : 0);
-    const int64_t measured = resident - (int64_t)node_freeing(node) + coming - allowed;
-    const int64_t counted = above_all(node, (uint64_t)limit);
+        (int64_t)ledger_requests(ledger) + effects - (int64_t)atomic_load(&ledger->filled);
+    const int64_t measured = resident - (int64_t)node_freeing(node) + coming - (int64_t)limit;
+    const int64_t counted = above_all(node, limit);
+    const int64_t own = above_share(node, budget);
     const int64_t lacking = (measured < counted ? measured : counted) - (own > 0 ? own : 0);
+    const int64_t noise = (int64_t)(ledger_mark(node, MARK_OVER) - ledger_mark(node, MARK_LIMIT));
+    /* Slots that are leaving go by themselves. Beside writes they may use the room up to MARK_FULL;
+     * without writes, credits keep the node there. */
+    const int64_t spare =
+        is_lenient(node) ? INT64_MAX : (int64_t)(ledger_mark(node, MARK_FULL) - limit);
+    const int64_t leaving = (int64_t)atomic_load(&ledger->leaving);
     const uint64_t asked_ms = atomic_load(&node->room_request) / 1000;
-    if (lacking > limit / 100 * LACKING_PERCENT &&
+    if (lacking > noise + (leaving < spare ? leaving : spare) &&
         clock_monotonic_ms() >= asked_ms + LACKING_AGAIN_MS) {
-        (void)headroom_shrink_copies(
-            node, node_kept_memory(node) - node_led_memory(node) + arriving_effects(node), lacking);
+        (void)headroom_shrink_copies(node, node_kept_memory(node) - node_led_memory(node) + effects,
+                                     lacking);
     }
 }
 
@@ -418,8 +492,10 @@ static void watch_fragmentation(struct node *node, bool pressed,
                           : urgent ? COMPACT_URGENT_US
                                    : COMPACT_BUDGET_US,
                           memory_order_relaxed);
-    bool wanted = (unused > COMPACT_BYTES_MIN || headroom(node) > 0) &&
-                  unused * 100 > stats->allocated * COMPACT_PERCENT;
+    const bool is_needed = pressed || ledger_has_waiters(&node->ledger) ||
+                           ledger_balance(&node->ledger, ACCOUNT_COPIES) > 0;
+    const bool wanted = (unused > COMPACT_BYTES_MIN || is_needed) &&
+                        unused * 100 > stats->allocated * unused_percent_max(node);
     if (!wanted || watch->pause > 0 || compaction_goes_on(node)) {
         return;
     }
@@ -437,20 +513,18 @@ static void watch_fragmentation(struct node *node, bool pressed,
     start_compaction(node, false);
 }
 
-void memory_watch(struct node *node)
+/* Measures how much memory the process uses beyond the ledger, so that --memory holds for the whole
+ * process. Starts compaction when too much of the allocator's pages is unused. */
+static void watch_process(struct node *node)
 {
-    if (clock_monotonic_ms() > atomic_load(&node->large_write_ms) + LARGE_IS_NEW_MS) {
-        atomic_store(&node->large_write_bytes, 0);
-    }
     if (!allocator_is_known()) {
         return;
     }
     int64_t resident = (int64_t)allocator_resident_bytes();
-    int64_t limit =
-        (int64_t)atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    int64_t needed = resident + (int64_t)headroom(node);
+    int64_t limit = (int64_t)limit_of(node);
+    int64_t needed = resident + (int64_t)ledger_balance(&node->ledger, ACCOUNT_COPIES);
     bool near = limit != 0 && needed > limit / 100 * NEAR_PERCENT;
-    bool pressed = limit != 0 && needed > limit / 100 * PRESSED_PERCENT;
+    bool pressed = limit != 0 && needed > (int64_t)ledger_mark(node, MARK_OVER);
     bool due = ++node->memory_watch.looks >= COMPACT_LOOKS || pressed;
     struct allocator_stats stats;
     bool known = (near || due) && allocator_stats(&stats);
@@ -460,7 +534,7 @@ void memory_watch(struct node *node)
     }
     watch_overhead(node, resident, limit, near && known ? &stats : NULL);
     if (near && known) {
-        watch_copies(node, resident - compactable(&stats), limit);
+        watch_copies(node, resident - compactable(node, &stats));
     }
     if (due && known) {
         watch_fragmentation(node, pressed, &stats);
@@ -477,20 +551,67 @@ void memory_compact(struct worker *worker)
     }
 }
 
-size_t memory_allocation_max(const struct node *node)
-{
-    const uint64_t limit =
-        atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    const uint64_t part = memory_led_part(node, limit) / 100 * MEMORY_SINGLE_PERCENT;
-    return limit == 0 ? SIZE_MAX : part > REQUEST_LARGE ? part : REQUEST_LARGE;
-}
-
 void memory_follow_config(struct node *node)
 {
-    const struct config *config = &node->config;
-    bool limited = atomic_load_explicit(&config->memory_bytes_max, memory_order_relaxed) != 0;
-    int policy = atomic_load_explicit(&config->eviction, memory_order_relaxed);
-    store_set_eviction(node->store, (enum eviction_policy)policy, limited);
-    store_set_allocation_max(node->store, memory_allocation_max(node));
-    store_set_allocation_max(node->incoming_store, memory_allocation_max(node));
+    const uint64_t limit = limit_of(node);
+    const int policy = atomic_load_explicit(&node->config.eviction, memory_order_relaxed);
+    store_set_eviction(node->store, (enum eviction_policy)policy, limit != 0);
+    store_set_allocation_max(node->store, allocation_max(node, led_permille(node)));
+    store_set_allocation_max(node->incoming_store, allocation_max(node, led_permille(node)));
+    if (limit < node->memory_watch.limit || node->memory_watch.limit == 0) {
+        atomic_store(&node->ledger.is_lenient, false); /* the operator wants memory back */
+    }
+    node->memory_watch.limit = limit;
+}
+
+/* Worker 0. */
+static void watch(struct node *node, uint64_t now_ms)
+{
+    struct memory_watch *watch = &node->memory_watch;
+    struct ledger *ledger = &node->ledger;
+    const bool is_due = now_ms >= watch->stock_at_ms;
+    /* Pages that were freed a moment ago would count as overhead, and cause more evictions. */
+    const bool moves = atomic_load(&ledger->awaited) + atomic_load(&ledger->leaving) > 0;
+    const bool purges = ledger_has_waiters(ledger) ? now_ms >= watch->purge_at_ms
+                                                   : is_due && moves && limit_of(node) != 0;
+    if (purges) {
+        watch->purge_at_ms = now_ms + PURGE_MS;
+        allocator_purge();
+    }
+    if (is_due || atomic_load(&ledger->stock_is_due)) {
+        watch->stock_at_ms = now_ms + WATCH_MS;
+        if (atomic_load(&ledger->stock_is_due)) {
+            atomic_store(&ledger->is_shrinking, true); /* until this tick has shown otherwise */
+            atomic_store(&ledger->stock_is_due, false);
+        }
+        if (limit_of(node) != 0) {
+            memory_take_stock(node);
+        }
+    }
+    if (is_due || purges) {
+        watch_process(node);
+    }
+}
+
+void memory_tick(struct worker *worker, uint64_t now_ms)
+{
+    struct node *node = worker->node;
+    if (worker->index == 0) {
+        memory_follow_config(node);
+        watch(node, now_ms);
+    }
+    const bool is_behind = evict_for_a_while(worker);
+    if (worker->index == 0) {
+        atomic_store_explicit(&node->ledger.is_shrinking, is_behind, memory_order_relaxed);
+    }
+}
+
+bool memory_needs_haste(const struct worker *worker)
+{
+    const struct node *node = worker->node;
+    return ledger_has_waiters(&node->ledger) || ledger_is_behind(&node->ledger) ||
+           (worker->index == 0 &&
+            atomic_load_explicit(&node->evicts_for_replica, memory_order_relaxed)) ||
+           (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&
+            atomic_load_explicit(&node->compact_pressed, memory_order_relaxed));
 }

@@ -1,11 +1,12 @@
 /*
- * Keeps this node within --memory: decides how much of it the slots that the node leads may use,
- * and makes room by eviction and compaction.
+ * Keeps this node within --memory: decides by the ledger (core/ledger.h) how much the slots that
+ * the node leads may use, and makes room by eviction and compaction.
  */
 #ifndef TORC_NODE_MEMORY_MEMORY_H
 #define TORC_NODE_MEMORY_MEMORY_H
 
 #include "base/attributes.h"
+#include "ring/capacity.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,15 +30,12 @@ bool memory_make_room(struct worker *worker) TORC_MUST_USE;
 bool memory_is_short(const struct node *node);
 /* The same if they nearly do, with the effects that are arriving. Any thread. */
 bool memory_is_tight(const struct node *node);
-/* How much of `bytes` is for the slots that the node leads. Any thread. */
-uint64_t memory_led_part(const struct node *node, uint64_t bytes);
-/* The most that one command may allocate at once: this much of that part of --memory. Any thread.
- */
-#define MEMORY_SINGLE_PERCENT 80
+/* The most that a command over several slots may allocate at once. Any thread. */
 size_t memory_allocation_max(const struct node *node);
-/* True if a value of that size would exceed that part even alone, and be evicted at once. Any
- * thread. */
-bool memory_never_holds(const struct node *node, uint64_t size);
+/* True if a value of that size is too large for that part, or would be evicted at once. `may_pass`:
+ * it may be for another node, so it does not matter if this one leads less than others. Any thread.
+ */
+bool memory_never_holds(const struct node *node, uint64_t size, bool may_pass);
 /* True if the slots that the node leads exceed their part of --memory. Any thread. */
 bool memory_is_above(const struct node *node);
 /* True if they would not with a value of `size` bytes more, were it not for what passes through the
@@ -47,25 +45,19 @@ bool memory_would_hold(const struct node *node, uint64_t size);
  * for the moment large requests or replies take the room, or a long command holds the keys. Any
  * thread. */
 bool memory_is_only_crowded(const struct node *node);
-/* Does what memory_make_room does without a write, because the room for keys and values may shrink
- * by itself. Call it often. */
-void memory_keep_within(struct worker *worker);
-/* Call this for a new view. If the part of --memory for led slots has grown, the change holds at
- * once, so that writes to new slots are not refused. If it has shrunk, it changes at the next
- * memory_take_stock. `moving`: a ring change is under way. */
-void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_slots, bool moving);
-/* Measures the size of the slots that the node leads. Call it every tenth of a second while there
- * is a limit. */
-void memory_take_stock(struct node *node);
-/*
- * Measures how much memory the process uses beyond keys and values, so that --memory holds for the
- * whole process. Starts compaction when too much of the allocator's pages is unused. Call it every
- * tenth of a second. Worker 0.
- */
-void memory_watch(struct node *node);
+/* How many bytes of slots that move here the node can take now. UINT64_MAX: it awaits none, or has
+ * no limit. Any thread. */
+uint64_t memory_credit(const struct node *node);
+/* For the voters, who plan ring changes by it. Any thread. */
+struct capacity memory_capacity(const struct node *node);
+/* Keeps the ledger up to date, and evicts for what waits in it or has grown without a write. Call
+ * it at each tick of a worker. */
+void memory_tick(struct worker *worker, uint64_t now_ms);
+/* True while the worker should tick as often as it can. */
+bool memory_needs_haste(const struct worker *worker);
 /* Moves some keys of this worker's share of the slots into fuller pages, while compaction is on. */
 void memory_compact(struct worker *worker);
-/* Applies changes of --memory and --eviction. Cheap (a few loads): call it often. */
+/* Applies changes of --memory and --eviction. Worker 0, or before it starts. */
 void memory_follow_config(struct node *node);
 
 #endif

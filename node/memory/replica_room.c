@@ -17,18 +17,15 @@
 #define SPARED_MS 1000
 #define JUST_WRITTEN_MS 2000 /* the replica may be asking for the sake of this very value */
 
-void torc_room_command(struct call *call)
+/* TORC.ROOM ID NUMBER PERMILLE */
+static bool note_request(struct call *call, struct peer *peer)
 {
     struct node *node = call->worker->node;
-    struct node_id id;
     int64_t number = 0;
     int64_t permille = 0;
-    struct peer *peer =
-        node_id_parse(&id, call->argv[1]) == TORC_OK ? peers_find(node->peers, &id) : NULL;
-    if (peer == NULL || !parse_int64(call->argv[2], &number) || number <= 0 ||
+    if (!parse_int64(call->argv[2], &number) || number <= 0 ||
         !parse_int64(call->argv[3], &permille) || permille < 0 || permille >= 1000) {
-        reply_error(call->reply, "ERR the node is unknown, or a number is out of range");
-        return;
+        return false;
     }
     const uint64_t until_ms = clock_monotonic_ms() + REPLICA_ROOM_MS;
     atomic_store(&peer->room.request, (uint64_t)number * 1000 + (uint64_t)permille);
@@ -36,7 +33,35 @@ void torc_room_command(struct call *call)
     atomic_store(&node->replica_room_until_ms, until_ms);
     atomic_store(&node->evicts_for_replica, true);
     node_wake_worker(node, 0);
-    reply_ok(call->reply);
+    return true;
+}
+
+/* TORC.ROOM ID BYTES */
+static bool note_credit(const struct call *call, struct peer *peer)
+{
+    int64_t bytes = 0;
+    if (!parse_int64(call->argv[2], &bytes) || bytes < 0) {
+        return false;
+    }
+    atomic_store(&peer->room.credit, bytes);
+    atomic_store(&peer->room.credit_until_ms, clock_monotonic_ms() + REPLICA_ROOM_MS);
+    return true;
+}
+
+void torc_room_command(struct call *call)
+{
+    struct node_id id;
+    struct peer *peer = node_id_parse(&id, call->argv[1]) == TORC_OK
+                            ? peers_find(call->worker->node->peers, &id)
+                            : NULL;
+    if (call->argc > 4) {
+        call_reply_syntax_error(call);
+    } else if (peer != NULL &&
+               (call->argc == 4 ? note_request(call, peer) : note_credit(call, peer))) {
+        reply_ok(call->reply);
+    } else {
+        reply_error(call->reply, "ERR the node is unknown, or a number is out of range");
+    }
 }
 
 /* A node without a limit evicts nothing, not even for others. */
@@ -46,14 +71,16 @@ static bool is_wanted(const struct node *node, uint64_t now_ms)
            atomic_load(&node->config.memory_bytes_max) != 0 && node_may_evict(node);
 }
 
-/* The size of the slots that the peer copies. Busy ones are left out: eviction skips them too. */
-static uint64_t copied_bytes(struct node *node, uint16_t peer)
+/* The size of the slots that the peer copies. Busy ones are left out: eviction skips them too.
+ * Raises *epoch to the newest of any slot. */
+static uint64_t copied_bytes(struct node *node, uint16_t peer, uint64_t *epoch)
 {
     uint64_t bytes = 0;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         if (slot_try_lock(slot)) {
             bytes += copy_has_member(&slot->copy, peer) ? databases_memory(slot_keys(slot)) : 0;
+            *epoch = slot->copy.epoch > *epoch ? slot->copy.epoch : *epoch;
             slot_unlock(slot);
         }
     }
@@ -75,19 +102,23 @@ static void measure(struct worker *worker, struct peer *peer, uint64_t now_ms)
     struct replica_room *room = &peer->room;
     const uint64_t request = atomic_load(&room->request);
     if (request == room->measured_for && now_ms < room->measured_ms + MEASURE_MS &&
-        atomic_load(&worker->node->large_write_ms) < room->measured_ms) {
+        atomic_load(&worker->node->ledger.newest_large_ms) < room->measured_ms) {
         return;
     }
-    const uint64_t bytes = copied_bytes(worker->node, peer->index);
+    uint64_t epoch = 0;
+    const uint64_t bytes = copied_bytes(worker->node, peer->index, &epoch);
     if (request != room->measured_for) {
         room->measured_for = request;
+        room->epoch = epoch;
         begin_request(worker, room, bytes, now_ms);
     }
     room->measured_ms = now_ms;
-    /* A large write voids an earlier request: if the replica lacks room for it, it asks again. */
-    const uint64_t written_ms = atomic_load(&worker->node->large_write_ms);
-    const uint64_t written = atomic_load(&worker->node->large_write_bytes);
-    room->excess = bytes > room->limit && written_ms < room->began_ms ? bytes - room->limit : 0;
+    /* A large write voids an earlier request: if the replica lacks room for it, it asks again. So
+     * does a view, after which the replica may copy other slots. */
+    const uint64_t written_ms = atomic_load(&worker->node->ledger.newest_large_ms);
+    const uint64_t written = atomic_load(&worker->node->ledger.newest_large);
+    const bool stands = written_ms < room->began_ms && epoch <= room->epoch;
+    room->excess = bytes > room->limit && stands ? bytes - room->limit : 0;
     room->slot_bytes_max = room->spares ? 2 * room->excess : UINT64_MAX;
     if (room->began_ms < written_ms + JUST_WRITTEN_MS && written > 0 &&
         written <= room->slot_bytes_max) {

@@ -5,6 +5,9 @@
  *
  * The slots stay at the lower size while the replica repeats its request. Writes are neither
  * delayed nor refused for that.
+ *
+ * A node to which slots move also says how many bytes of them it can take: its credit. Refills keep
+ * to that (replicas/refills.c).
  */
 #ifndef TORC_NODE_MEMORY_REPLICA_ROOM_H
 #define TORC_NODE_MEMORY_REPLICA_ROOM_H
@@ -13,7 +16,7 @@
 
 struct worker;
 
-#define REPLICA_ROOM_MS 1000 /* a request holds for so long */
+#define REPLICA_ROOM_MS 1000 /* a request or a credit holds for so long */
 
 /* Evicts for a short time; node->evicts_for_replica says whether more is due. Worker 0, at each
  * tick. */

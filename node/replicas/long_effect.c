@@ -32,13 +32,13 @@ static void apply_one(const struct long_effect *effect, struct worker *helper, c
     /* While a large value is applied, others must not make room for it among the node's own keys.
      */
     int64_t expected = op->payload.size < SPEND_SIZE_MIN ? 0 : (int64_t)op->payload.size;
-    atomic_fetch_add_explicit(&helper->node->copied_since_bytes, expected, memory_order_relaxed);
+    atomic_fetch_add_explicit(&helper->node->ledger.copied, expected, memory_order_relaxed);
     enum copy_verdict verdict =
         copy_receive(&slot->copy, &helper->adapter->copies, op, effect->sender, effect->generation,
                      atomic_load(&helper->node->epoch));
     node_note_transaction(helper->node, slot);
     int64_t after = (int64_t)databases_memory(slot_keys(slot));
-    atomic_fetch_add_explicit(&helper->node->copied_since_bytes, after - before - expected,
+    atomic_fetch_add_explicit(&helper->node->ledger.copied, after - before - expected,
                               memory_order_relaxed);
     if (verdict != COPY_APPLIED) {
         log_error(&helper->node->log,

@@ -1,9 +1,11 @@
 #include "node/replicas/refills.h"
 
 #include "node/core/node.h"
+#include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
+#include "node/store/databases.h"
 
 #include <string.h>
 
@@ -104,6 +106,41 @@ size_t refills_backlog_max(const struct worker *worker)
     return worker != NULL && worker->refills->holds_back ? BACKLOG_MAX_ASKED : BACKLOG_MAX;
 }
 
+/* The nodes to which a slot is to move, and whose refill has not begun. */
+struct receivers {
+    struct replica_room *rooms[COPY_MEMBERS_MAX];
+    size_t count;
+};
+
+/* Slot lock held. False if the slot has to wait for memory: see memory/replica_room.h. It waits for
+ * all of its receivers, or it would take the room of one without being able to move. It does not
+ * wait if its clients or a syncing node depend on the refill. */
+static bool find_receivers(const struct node *node, const struct copy *copy, struct receivers *out)
+{
+    bool all_have_credit = true;
+    bool is_needed = copy_is_urgent(copy);
+    for (size_t i = 0; i < copy->member_count; i++) {
+        const struct copy_member *member = &copy->members[i];
+        if (member->stage == MEMBER_WANTED && (member->owner || member->syncing)) {
+            is_needed = true;
+        } else if (member->stage == MEMBER_WANTED) {
+            struct replica_room *room = &peers_at(node->peers, member->peer)->room;
+            all_have_credit =
+                all_have_credit && replica_room_has_credit(room, clock_monotonic_ms());
+            out->rooms[out->count++] = room;
+        }
+    }
+    return all_have_credit || is_needed;
+}
+
+/* Slot lock held. */
+static void charge(const struct receivers *receivers, const struct slot *slot)
+{
+    for (size_t i = 0; i < receivers->count; i++) {
+        atomic_fetch_sub(&receivers->rooms[i]->credit, (int64_t)databases_memory(slot_keys(slot)));
+    }
+}
+
 /* ---- taking steps ---- */
 
 /* Does the next step for one slot, and sends a slice of bytes if `may_send`. Returns how many bytes
@@ -121,10 +158,15 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     bool served = slot_leads(slot);
     uint64_t bytes = adapter->appended_bytes;
     uint64_t keys = adapter->appended_keys;
-    may_send = may_send && (refills->allowance > 0 || !served);
+    struct receivers receivers = {.count = 0};
+    may_send = may_send && (refills->allowance > 0 || !served) &&
+               find_receivers(worker->node, &slot->copy, &receivers);
     bool taken_over = slot->copy.role != COPY_PRIMARY || slot->copy.stage >= COPY_JOINING;
     bool pending =
         copy_step(&slot->copy, &adapter->copies, may_send ? SLICE_BYTES : 0) || !taken_over;
+    if (adapter->appended_bytes > bytes) {
+        charge(&receivers, slot);
+    }
     bool urgent = pending && copy_is_urgent(&slot->copy);
     bool waiting = pending && (!taken_over || copy_awaits(&slot->copy));
     uint16_t lacking = pending && !waiting ? copy_lacking(&slot->copy) : COPY_PEER_NONE;
@@ -235,7 +277,8 @@ void refills_step(struct worker *worker)
     }
     count_allowance(worker, now_us);
     bool asked = is_asked(worker, now_us);
-    bool may_begin = refills->allowance > 0 && !(asked && now_us < refills->rest_until_us);
+    bool may_begin = refills->allowance > 0 && !ledger_is_behind(&worker->node->ledger) &&
+                     !(asked && now_us < refills->rest_until_us);
     if (now_us >= refills->look_at_us || atomic_load(&worker->view_came)) {
         look_at(worker, &refills->waiting);
         refills->look_at_us = now_us + LOOK_US;

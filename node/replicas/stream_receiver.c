@@ -43,6 +43,13 @@ static void take_input(struct bus_connection *bus, const struct encoded *encoded
     bus->input_taken = true;
 }
 
+/* Of the keys that the operation may change: a refill builds a second copy. Slot lock held. */
+static int64_t copied_size(const struct slot *slot, const struct op *op)
+{
+    return (int64_t)(databases_memory(slot_keys(slot)) +
+                     (op->kind == OP_EFFECT ? 0 : databases_memory(slot->incoming)));
+}
+
 static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
                                const struct encoded *encoded)
 {
@@ -56,12 +63,12 @@ static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
                 : (struct bytes){buf_head(&bus->in) + encoded->offset, encoded->size};
         return long_effect_follow(bus, slot, op, bytes);
     }
-    int64_t before = (int64_t)databases_memory(slot_keys(slot));
+    int64_t before = copied_size(slot, op);
     adapter->may_defer = true;
     enum copy_verdict verdict = copy_receive(&slot->copy, &adapter->copies, op, bus->peer->index,
                                              bus->generation, atomic_load(&worker->node->epoch));
     adapter->may_defer = false;
-    int64_t after = (int64_t)databases_memory(slot_keys(slot));
+    int64_t after = copied_size(slot, op);
     if (TORC_UNLIKELY(adapter->deferred)) {
         struct buf taken = {0};
         adapter->deferred = false;
@@ -74,8 +81,7 @@ static enum copy_verdict apply(struct bus_connection *bus, const struct op *op,
         node_note_transaction(worker->node, slot);
         slot_unlock(slot);
     }
-    atomic_fetch_add_explicit(&worker->node->copied_since_bytes, after - before,
-                              memory_order_relaxed);
+    atomic_fetch_add_explicit(&worker->node->ledger.copied, after - before, memory_order_relaxed);
     return verdict;
 }
 

@@ -66,7 +66,7 @@ void bus_connection_close(struct bus_connection *bus)
 {
     struct worker *worker = bus->worker;
     transport_close(&bus->transport);
-    intake_end(worker->node, &bus->intake);
+    peer_intake_end(bus);
     filters_ended(worker->node, &bus->session);
     worker->bus_held -= bus->held;
     for (struct operation *at = bus->first; at != NULL;) {
@@ -321,7 +321,7 @@ static void hold_request(struct bus_connection *bus, const struct frame *frame,
             buf_append_spent(&operation->request, frame->payload.data, frame->payload.size);
         }
         if (frame->payload.size >= INTAKE_SIZE_MIN) { /* the operation has the request now */
-            operation->intake = intake_part(&bus->intake, frame->payload.size);
+            operation->intake = ledger_split(&bus->intake, frame->payload.size);
         }
         operation_start(operation);
     }
@@ -645,7 +645,7 @@ static void consume_input(struct bus_connection *bus)
     peer_intake_go_on(bus);
     if (TORC_UNLIKELY(bus->intake.bytes > 0) && buf_size(&bus->in) < INTAKE_SIZE_MIN &&
         bus->parts == NULL) {
-        intake_end(bus->worker->node, &bus->intake);
+        peer_intake_end(bus);
     }
     transport_want_send(&bus->transport);
 }
@@ -680,7 +680,7 @@ static void on_received(void *context, ssize_t got)
         return;
     }
     buf_commit(&bus->in, (size_t)got);
-    intake_note(bus->worker->node, &bus->intake, (size_t)got);
+    ledger_fill(bus->worker->node, &bus->intake, (size_t)got);
     consume_input(bus);
 }
 

@@ -5,7 +5,6 @@
 #include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
-#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/requests/advance.h"
@@ -286,7 +285,7 @@ static bool note_received(struct connection *connection, const struct transfer *
     stat_add(&connection->session.bytes_in, (uint64_t)got);
     if (!transfer->shared) {
         buf_commit(&connection->in, (size_t)got);
-        intake_note(worker->node, &connection->large.intake, (size_t)got);
+        ledger_fill(worker->node, &connection->large.intake, (size_t)got);
     }
     return true;
 }

@@ -60,6 +60,7 @@ struct connection {
     struct connection *turn_next, *turn_previous;     /* in the worker's turns */
     struct connection *next, *previous;               /* of the worker */
     struct connection *unread_next, *unread_previous; /* see unread.h */
+    uint64_t unread_most;                             /* since it has last read everything */
     uint64_t over_soft_since_ms; /* above its soft output limit; monotonic clock; 0 = it is not */
     struct connection *id_next;  /* see client_index.h */
     uint64_t told_all_at;        /* where in the output the last "everything has changed" ended; see

@@ -168,7 +168,7 @@ static void begin_operation(struct connection *connection, const struct executio
     }
     if (TORC_UNLIKELY(connection->large.intake.bytes > 0)) { /* it has the request now */
         operation->intake = connection->large.intake;
-        connection->large.intake = (struct intake_share){0};
+        connection->large.intake = (struct reservation){0};
     }
     replies_push(connection, operation);
     if (TORC_UNLIKELY(request_is_large(buf_size(&operation->request)))) {

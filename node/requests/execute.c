@@ -399,8 +399,10 @@ static bool fits_afterwards(const struct worker *worker, const struct execution 
 /* Evicts for a command that adds data. True if it must be refused. */
 static inline bool lacks_memory(struct worker *worker, const struct execution *execution)
 {
-    return (execution->command->flags & COMMAND_DENYOOM) != 0 && !memory_make_room(worker) &&
-           !fits_afterwards(worker, execution);
+    return (execution->command->flags & COMMAND_DENYOOM) != 0 &&
+           ((execution->intake != NULL &&
+             memory_never_holds(worker->node, execution->intake->bytes, false)) ||
+            (!memory_make_room(worker) && !fits_afterwards(worker, execution)));
 }
 
 /* A large value may exceed all the room for keys that are new, and would be evicted at once. So it
@@ -410,8 +412,8 @@ static void protect_large_value(const struct call *call)
     struct object *object =
         keyspace_find(call->keys, call->argv[call->command->first_key], call->hash);
     if (object != NULL && object_memory(object) >= INTAKE_SIZE_MIN) {
-        atomic_store(&call->worker->node->large_write_ms, clock_monotonic_ms());
-        atomic_store(&call->worker->node->large_write_bytes, object_memory(object));
+        atomic_store(&call->worker->node->ledger.newest_large_ms, clock_monotonic_ms());
+        atomic_store(&call->worker->node->ledger.newest_large, object_memory(object));
         keyspace_touch(call->keys, object, call->now_ms);
         keyspace_touch(call->keys, object, call->now_ms);
     }
@@ -675,7 +677,8 @@ lock_and_run(struct worker *worker, const struct execution *execution, struct ru
             executed = run_unserved(worker, slot, execution, run);
         } else {
             if (is_long && execution->intake != NULL) {
-                intake_end(worker->node, execution->intake); /* its values count as the slot's */
+                ledger_release(worker->node,
+                               execution->intake); /* its values count as the slot's */
             }
             executed = executed_after(is_long || run.waiter != NULL
                                           ? run_in_any_mode(worker, slot, execution, run)

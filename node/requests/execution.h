@@ -11,7 +11,7 @@
 struct answer;
 struct asker;
 struct command;
-struct intake_share;
+struct reservation;
 struct read_keys;
 struct session;
 struct write_name;
@@ -31,11 +31,11 @@ struct execution {
 
     /* Usually zero. They stand together, so that few instructions clear them. */
     const struct write_name *write_name; /* of a named write; NULL = no name */
-    uint64_t write_name_age_ms;  /* for a client's name: time since the write was first sent */
-    struct intake_share *intake; /* on a helper: ends when the command begins; may be NULL */
-    uint64_t writer;             /* id of the client that writes; 0 = that of the session */
-    const struct asker *asker;   /* who gets the reply first; NULL = the client */
-    struct read_keys *reads;     /* gets the keys that were read; may be NULL */
+    uint64_t write_name_age_ms; /* for a client's name: time since the write was first sent */
+    struct reservation *intake; /* on a helper: ends when the command begins; may be NULL */
+    uint64_t writer;            /* id of the client that writes; 0 = that of the session */
+    const struct asker *asker;  /* who gets the reply first; NULL = the client */
+    struct read_keys *reads;    /* gets the keys that were read; may be NULL */
     uint16_t database;
     uint8_t rank;  /* of a client's request: see order.h */
     bool deferred; /* likewise */

@@ -67,17 +67,19 @@ enum large_step large_request_step(struct connection *connection)
     if (large->skip > 0) {
         return LARGE_SKIP;
     }
-    enum intake_answer answer =
-        intake_ask(worker, &large->intake, INTAKE_FROM_CLIENT, size_so_far(connection));
-    if (answer == INTAKE_READ) {
-        return LARGE_READ;
-    }
-    if (answer == INTAKE_WAIT) {
-        large->waits = true;
+    const bool waited = large->waiter.since_ms != 0;
+    const enum intake_answer answer = intake_ask(worker, &large->intake, ACCOUNT_CLIENT_REQUESTS,
+                                                 size_so_far(connection), &large->waiter);
+    large->waits = answer == INTAKE_WAIT;
+    if (large->waits && !waited) {
         LIST_APPEND(worker->room_waiters, connection, large.next, large.previous);
-        return LARGE_WAITS;
+    } else if (!large->waits && waited) {
+        LIST_REMOVE(worker->room_waiters, connection, large.next, large.previous);
     }
-    intake_end(worker->node, &large->intake);
+    if (answer != INTAKE_REFUSE) {
+        return large->waits ? LARGE_WAITS : LARGE_READ;
+    }
+    ledger_release(worker->node, &large->intake);
     large->refused = drop_argument(connection);
     if (!large->refused) {
         refuse_and_close(connection);
@@ -119,19 +121,23 @@ bool large_request_must_wait_for_upgrade(struct connection *connection, size_t a
 void large_request_end(struct connection *connection)
 {
     struct worker *worker = connection->worker;
-    if (connection->large.waits) {
-        connection->large.waits = false;
+    struct large_request *large = &connection->large;
+    if (large->waiter.since_ms != 0) {
+        large->waits = false;
         LIST_REMOVE(worker->room_waiters, connection, large.next, large.previous);
+        ledger_stop_waiting(worker->node, &large->waiter);
     }
-    intake_end(worker->node, &connection->large.intake);
+    ledger_release(worker->node, &large->intake);
 }
 
 void large_requests_tick(struct worker *worker)
 {
-    while (worker->room_waiters != NULL) {
-        struct connection *connection = worker->room_waiters;
-        connection->large.waits = false;
-        LIST_REMOVE(worker->room_waiters, connection, large.next, large.previous);
-        transport_want_receive(&connection->transport);
+    for (struct connection *at = worker->room_waiters, *next; at != NULL; at = next) {
+        next = at->large.next;
+        at->large.waits = false;
+        if (buf_size(&at->in) < CONNECTION_READ_TRUST) {
+            large_request_end(at); /* what it had sent was executed meanwhile */
+        }
+        transport_want_receive(&at->transport);
     }
 }

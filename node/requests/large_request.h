@@ -6,7 +6,7 @@
 #define TORC_NODE_REQUESTS_LARGE_REQUEST_H
 
 #include "base/attributes.h"
-#include "node/core/intake_share.h"
+#include "node/core/ledger.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,10 +16,11 @@ struct connection;
 struct worker;
 
 struct large_request {
-    struct intake_share intake;
-    uint64_t skip; /* bytes of a refused argument that are still to come */
-    bool refused;  /* the request in the connection's input gets an error */
-    bool waits;    /* it is in the worker's list of those that wait for room */
+    struct reservation intake;
+    struct ledger_waiter waiter; /* while it waits, it is in the worker's room_waiters */
+    uint64_t skip;               /* bytes of a refused argument that are still to come */
+    bool refused;                /* the request in the connection's input gets an error */
+    bool waits;                  /* nothing is read until the next tick */
     struct connection *next, *previous;
 };
 
@@ -39,7 +40,8 @@ bool large_request_must_wait_for_upgrade(struct connection *connection,
                                          size_t argument_count) TORC_MUST_USE;
 /* The request was executed, or the connection ends. */
 void large_request_end(struct connection *connection);
-/* Continues the worker's requests that wait for room. Call it at each tick. */
+/* Continues the worker's requests that wait for room. Call it at each tick, and when the ledger
+ * wakes the worker. */
 void large_requests_tick(struct worker *worker);
 
 #endif

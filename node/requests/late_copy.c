@@ -4,7 +4,6 @@
 #include "base/spend.h"
 #include "node/core/helpers.h"
 #include "node/memory/deferred_free.h"
-#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/connection.h"
@@ -127,7 +126,8 @@ static void done(struct task *task)
             operation_fail(operation, OPERATION_STOPPING);
         } else {
             operation_renew_deadline(operation);
-            intake_adopt(worker->node, &operation->intake, buf_size(&operation->request));
+            ledger_adopt(worker->node, &operation->intake, ACCOUNT_CLIENT_REQUESTS,
+                         buf_size(&operation->request));
             operation_start(operation);
         }
     }

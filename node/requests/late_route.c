@@ -2,7 +2,6 @@
 
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
-#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/connection.h"
@@ -128,7 +127,8 @@ static void done(struct offload *work)
     } else if (error != NULL) {
         operation_fail(operation, error);
     } else {
-        intake_adopt(worker->node, &operation->intake, buf_size(&operation->request));
+        ledger_adopt(worker->node, &operation->intake, ACCOUNT_CLIENT_REQUESTS,
+                     buf_size(&operation->request));
         operation_start(operation);
     }
 }
@@ -149,7 +149,7 @@ bool late_route_begin(struct connection *connection, struct operation *operation
         late->arguments = worker->arguments; /* a large request has a batch of its own */
         argument_list_init(&worker->arguments);
         operation->intake = connection->large.intake;
-        connection->large.intake = (struct intake_share){0};
+        connection->large.intake = (struct reservation){0};
     }
     replies_push(connection, operation);
     order_fence(connection, FRAME_NO_SLOT);

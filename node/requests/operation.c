@@ -2,7 +2,6 @@
 
 #include "base/spend.h"
 #include "node/memory/deferred_free.h"
-#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
 #include "node/requests/blocked.h"
@@ -124,7 +123,7 @@ void operation_destroy(struct operation *operation)
         free(operation->blocked);
     }
     if (TORC_UNLIKELY(operation->intake.bytes > 0)) {
-        intake_end(operation->worker->node, &operation->intake);
+        ledger_release(operation->worker->node, &operation->intake);
     }
     keep_spare(operation->worker, operation);
 }

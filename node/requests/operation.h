@@ -16,7 +16,7 @@
 #include "node/bus/link.h"
 #include "node/commands/command.h"
 #include "node/core/answer.h"
-#include "node/core/intake_share.h"
+#include "node/core/ledger.h"
 #include "node/core/worker.h"
 #include "node/requests/execution.h"
 #include "node/requests/read_keys.h"
@@ -100,7 +100,7 @@ struct operation {
 
     /* what is asked */
     const struct command *command; /* NULL for a chunk of replies */
-    struct intake_share intake;    /* if its text is large: its share of the total */
+    struct reservation intake;     /* if its text is large: its room in the ledger */
     uint32_t gaps;                 /* in `request`, which a helper has yet to fill: late_copy.h */
     uint32_t missed_user_changes;  /* of the node, when the client was permitted to ask */
     uint64_t writer;               /* id of a client that is not told of its own changes; or 0 */

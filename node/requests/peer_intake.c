@@ -3,25 +3,50 @@
 #include "node/bus/bus_connection.h"
 #include "node/bus/bus_frame.h"
 #include "node/bus/parts.h"
+#include "node/core/worker.h"
 #include "node/memory/intake.h"
 #include "node/requests/bus_server.h"
 
-bool peer_intake_may_read(struct bus_connection *bus)
+#define PEER_WAIT_MS 2000 /* then a request is read on: others on the connection wait behind it */
+
+/* The size of the message that is being read; 0 if that is not large. */
+static size_t large_size(const struct bus_connection *bus)
 {
     size_t got = buf_size(&bus->in);
     if (bus->state == BUS_GREETING) {
-        return true;
+        return 0;
     }
     size_t size = got + frame_room_wanted(buf_bytes(&bus->in), 0);
     if (bus->state == BUS_RECEIVING_STREAM && bus->parts != NULL) {
         size = parts_size(bus->parts, &got);
     }
-    if (got < FRAME_HEADER_SIZE || size < INTAKE_SIZE_MIN) {
+    return got < FRAME_HEADER_SIZE || size < INTAKE_SIZE_MIN ? 0 : size;
+}
+
+bool peer_intake_may_read(struct bus_connection *bus)
+{
+    const size_t size = large_size(bus);
+    if (TORC_LIKELY(size == 0 && bus->read_waiter.since_ms == 0)) {
         return true;
     }
-    return bus->state == BUS_RECEIVING_STREAM
-               ? intake_ask_for_effect(bus->worker, &bus->intake, size)
-               : intake_ask_for_peer(bus->worker, &bus->intake, size);
+    struct node *node = bus->worker->node;
+    const enum account account =
+        bus->state == BUS_RECEIVING_STREAM ? ACCOUNT_EFFECTS : ACCOUNT_PEER_REQUESTS;
+    if (size > 0 &&
+        intake_ask(bus->worker, &bus->intake, account, size, &bus->read_waiter) == INTAKE_WAIT &&
+        ledger_wait(node, &bus->read_waiter) <= PEER_WAIT_MS) {
+        return false;
+    }
+    ledger_stop_waiting(node, &bus->read_waiter);
+    return true;
+}
+
+void peer_intake_end(struct bus_connection *bus)
+{
+    struct node *node = bus->worker->node;
+    ledger_stop_waiting(node, &bus->read_waiter);
+    ledger_stop_waiting(node, &bus->parts_waiter);
+    ledger_release(node, &bus->intake);
 }
 
 static void tell(struct buf *out, enum frame_kind kind, uint64_t id)
@@ -52,7 +77,8 @@ void peer_intake_go_on(struct bus_connection *bus)
         return;
     }
     if (size >= INTAKE_SIZE_MIN) {
-        enum intake_answer answer = intake_ask(bus->worker, &bus->intake, INTAKE_FROM_PEER, size);
+        enum intake_answer answer =
+            intake_ask(bus->worker, &bus->intake, ACCOUNT_PEER_REQUESTS, size, &bus->parts_waiter);
         if (answer == INTAKE_WAIT) {
             return;
         }
@@ -60,6 +86,7 @@ void peer_intake_go_on(struct bus_connection *bus)
             refuse_last(bus);
         }
     }
+    ledger_stop_waiting(bus->worker->node, &bus->parts_waiter);
     buf_append(&bus->out, buf_head(&bus->taken), buf_size(&bus->taken));
     buf_reset(&bus->taken, 0);
     transport_want_send(&bus->transport);

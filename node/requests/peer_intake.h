@@ -17,6 +17,8 @@ struct operation;
 
 /* True if there is room for what is to be read next. Otherwise ask again at the next tick. */
 bool peer_intake_may_read(struct bus_connection *bus) TORC_MUST_USE;
+/* Nothing large is arriving any more, or the connection ends. */
+void peer_intake_end(struct bus_connection *bus);
 /* A part of the request with that id has come. */
 void peer_intake_note_part(struct bus_connection *bus, uint64_t id);
 /* Tells the peer of the parts that were taken, if there is room for more; refuses a request for

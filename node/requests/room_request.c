@@ -8,14 +8,15 @@
 
 #define REPEAT_MS (REPLICA_ROOM_MS / 4)
 #define HELD_MS 10000 /* then the primaries may try whether their slots can grow again */
+#define CREDIT_MS 100
 
 static bool needs_room(const struct node *node, uint64_t asked_ms, uint64_t now_ms)
 {
-    return now_ms < atomic_load(&node->headroom_until_ms) ||
+    return atomic_load(&node->ledger.copiers) > 0 ||
            (now_ms < asked_ms + HELD_MS && memory_is_tight(node));
 }
 
-void room_request_tick(struct worker *worker, uint64_t now_ms)
+static void ask_for_room(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
     uint64_t request = atomic_load_explicit(&node->room_request, memory_order_relaxed);
@@ -38,4 +39,31 @@ void room_request_tick(struct worker *worker, uint64_t now_ms)
     worker->room_request = request;
     worker->room_request_ms = now_ms;
     notify_other_nodes(worker, argv, 4);
+}
+
+/* While the slots that move here may not fit, gives each other node an equal part of the room. */
+static void give_credit(struct worker *worker, uint64_t now_ms)
+{
+    struct node *node = worker->node;
+    const uint64_t credit = memory_credit(node);
+    if (credit / 2 >= atomic_load(&node->ledger.awaited) ||
+        now_ms < node->memory_watch.credit_at_ms || node_feature_level(node) < CAPACITY_LEVEL) {
+        return;
+    }
+    const size_t nodes = worker_view(worker)->node_count;
+    char id[NODE_ID_TEXT_SIZE];
+    char bytes[NUMBER_INT64_SIZE];
+    node_id_format(&node->id, id);
+    const struct bytes argv[] = {
+        BYTES_LITERAL("torc.room"),
+        bytes_of(id),
+        {bytes, format_uint64(bytes, credit / (nodes > 1 ? nodes - 1 : 1))}};
+    node->memory_watch.credit_at_ms = now_ms + CREDIT_MS;
+    notify_other_nodes(worker, argv, 3);
+}
+
+void room_request_tick(struct worker *worker, uint64_t now_ms)
+{
+    ask_for_room(worker, now_ms);
+    give_credit(worker, now_ms);
 }

@@ -1,4 +1,4 @@
-/* Asks the other nodes to shrink the slots that this one copies: see memory/replica_room.h. */
+/* Tells the other nodes how much room this one needs or has: see memory/replica_room.h. */
 #ifndef TORC_NODE_REQUESTS_ROOM_REQUEST_H
 #define TORC_NODE_REQUESTS_ROOM_REQUEST_H
 
@@ -6,7 +6,7 @@
 
 struct worker;
 
-/* Sends node->room_request, and repeats it while memory is tight. Worker 0, at each
+/* Sends node->room_request, and repeats it while memory is tight. Sends credits. Worker 0, at each
  * tick. */
 void room_request_tick(struct worker *worker, uint64_t now_ms);
 

@@ -18,7 +18,7 @@
 bool unread_allows(const struct node *node, size_t unread)
 {
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    uint64_t total = atomic_load_explicit(&node->unread_bytes, memory_order_relaxed);
+    uint64_t total = ledger_balance(&node->ledger, ACCOUNT_REPLIES);
     uint64_t total_max = limit == 0 ? CONNECTION_OUTPUT_TOTAL : limit / TOTAL_SHARE;
     return unread == 0 || (unread < CONNECTION_OUTPUT_PAUSE && total < total_max);
 }
@@ -72,7 +72,7 @@ static void raise_peak(struct node *node, uint64_t unread)
     }
 }
 
-/* Keeps the worker's list of clients with unread output, and the node's total. */
+/* Keeps the worker's list of clients with unread output, and the ledger. */
 static void set_unread(struct connection *connection, uint64_t unread)
 {
     struct worker *worker = connection->worker;
@@ -82,8 +82,12 @@ static void set_unread(struct connection *connection, uint64_t unread)
     } else if (before > 0 && unread == 0) {
         LIST_REMOVE(worker->unread, connection, unread_next, unread_previous);
     }
-    /* Unsigned numbers wrap, so this also subtracts. */
-    atomic_fetch_add_explicit(&worker->node->unread_bytes, unread - before, memory_order_relaxed);
+    ledger_enter(worker->node, ACCOUNT_REPLIES, (int64_t)unread - (int64_t)before);
+    if (unread == 0 || unread > connection->unread_most) {
+        /* Unsigned numbers wrap, so this also subtracts. */
+        atomic_fetch_add(&worker->node->ledger.replies_whole, unread - connection->unread_most);
+        connection->unread_most = unread;
+    }
     atomic_store_explicit(&connection->session.output_bytes, unread, memory_order_relaxed);
 }
 
@@ -122,7 +126,7 @@ static void keep_total(struct worker *worker)
     struct node *node = worker->node;
     struct connection *most = NULL;
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
-    if (limit == 0 || atomic_load(&node->unread_bytes) < limit / TOTAL_SHARE_MAX) {
+    if (limit == 0 || ledger_balance(&node->ledger, ACCOUNT_REPLIES) < limit / TOTAL_SHARE_MAX) {
         return;
     }
     for (struct connection *at = worker->unread; at != NULL; at = at->unread_next) {

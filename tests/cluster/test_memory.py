@@ -26,7 +26,7 @@ def fill(node, count, wanted=lambda slot: True):
 
 
 @contextlib.contextmanager
-def watched(nodes):
+def watched(nodes, memory=MEMORY):
     """The largest resident size of each node while the block runs, as a part of --memory."""
     peaks = [0.0] * len(nodes)
     ended = threading.Event()
@@ -34,7 +34,7 @@ def watched(nodes):
     def look():
         while not ended.wait(0.002):
             for i, node in enumerate(nodes):
-                peaks[i] = max(peaks[i], node.resident_bytes() / MEMORY)
+                peaks[i] = max(peaks[i], node.resident_bytes() / memory)
 
     thread = threading.Thread(target=look)
     thread.start()

@@ -24,69 +24,123 @@ static void teardown(void)
     fake_node_destroy(fake);
 }
 
-static enum intake_answer ask(struct intake_share *share, enum intake_source source, uint64_t size)
+struct upload {
+    struct reservation reservation;
+    struct ledger_waiter waiter;
+};
+
+static enum intake_answer ask(struct upload *upload, enum account account, uint64_t size)
 {
-    return intake_ask(&fake->worker, share, source, size);
+    return intake_ask(&fake->worker, &upload->reservation, account, size, &upload->waiter);
+}
+
+static void release(struct upload *upload)
+{
+    ledger_release(&fake->node, &upload->reservation);
+}
+
+static void expect_empty_ledger(void)
+{
+    const struct ledger *ledger = &fake->node.ledger;
+    for (int account = 0; account < ACCOUNTS; account++) {
+        ck_assert_uint_eq(ledger_balance(ledger, (enum account)account), 0);
+        ck_assert(!ledger->accounts[account].is_overdrawn);
+        ck_assert_ptr_null(ledger->accounts[account].queue);
+    }
+    ck_assert(!ledger_has_waiters(ledger));
+    ck_assert_uint_eq(atomic_load(&ledger->filled), 0);
 }
 
 START_TEST(requests_share_a_total)
 {
-    struct intake_share first = {0};
-    struct intake_share second = {0};
-    ck_assert_int_eq(ask(&first, INTAKE_FROM_CLIENT, HALF), INTAKE_READ);
-    ck_assert_int_eq(ask(&second, INTAKE_FROM_CLIENT, HALF), INTAKE_WAIT);
-    ck_assert(intake_waits(&fake->node));
+    struct upload first = {0};
+    struct upload second = {0};
+    ck_assert_int_eq(ask(&first, ACCOUNT_CLIENT_REQUESTS, HALF), INTAKE_READ);
+    ck_assert_int_eq(ask(&second, ACCOUNT_CLIENT_REQUESTS, HALF), INTAKE_WAIT);
+    ck_assert(ledger_has_waiters(&fake->node.ledger));
     /* The first one turns out to be larger. If it waited as well, neither would ever end. */
-    ck_assert_int_eq(ask(&first, INTAKE_FROM_CLIENT, 2 * HALF), INTAKE_READ);
-    ck_assert_int_eq(ask(&second, INTAKE_FROM_CLIENT, HALF), INTAKE_WAIT);
-    intake_end(&fake->node, &first);
-    ck_assert_int_eq(ask(&second, INTAKE_FROM_CLIENT, HALF), INTAKE_READ);
-    intake_end(&fake->node, &second);
-    ck_assert_uint_eq(atomic_load(&fake->node.intake_bytes[INTAKE_FROM_CLIENT]), 0);
-    ck_assert(!atomic_load(&fake->node.intake_first[INTAKE_FROM_CLIENT]));
+    ck_assert_int_eq(ask(&first, ACCOUNT_CLIENT_REQUESTS, 2 * HALF), INTAKE_READ);
+    ck_assert(first.reservation.overdraws);
+    ck_assert_int_eq(ask(&second, ACCOUNT_CLIENT_REQUESTS, HALF), INTAKE_WAIT);
+    atomic_store(&fake->worker.view_came, false);
+    release(&first);
+    ck_assert(atomic_load(&fake->worker.view_came)); /* it is woken */
+    ck_assert_int_eq(ask(&second, ACCOUNT_CLIENT_REQUESTS, HALF), INTAKE_READ);
+    release(&second);
+    expect_empty_ledger();
+}
+END_TEST
+
+/* Else a stream of smaller requests would keep a large one waiting. */
+START_TEST(requests_have_their_turns_in_order)
+{
+    struct upload first = {0};
+    struct upload large = {0};
+    struct upload small = {0};
+    ck_assert_int_eq(ask(&first, ACCOUNT_CLIENT_REQUESTS, HALF), INTAKE_READ);
+    ck_assert_int_eq(ask(&large, ACCOUNT_CLIENT_REQUESTS, HALF), INTAKE_WAIT);
+    ck_assert_int_eq(ask(&small, ACCOUNT_CLIENT_REQUESTS, HALF / 10), INTAKE_WAIT);
+    release(&first);
+    ck_assert_int_eq(ask(&small, ACCOUNT_CLIENT_REQUESTS, HALF / 10), INTAKE_WAIT);
+    if (_i == 0) {
+        ck_assert_int_eq(ask(&large, ACCOUNT_CLIENT_REQUESTS, HALF), INTAKE_READ);
+    } else {
+        ledger_stop_waiting(&fake->node, &large.waiter); /* its client has gone */
+    }
+    ck_assert_int_eq(ask(&small, ACCOUNT_CLIENT_REQUESTS, HALF / 10), INTAKE_READ);
+    release(&large);
+    release(&small);
+    expect_empty_ledger();
 }
 END_TEST
 
 /* Else two nodes whose clients ask for keys of the other one would wait for each other. */
 START_TEST(what_other_nodes_send_does_not_wait_for_clients)
 {
-    struct intake_share client = {0};
-    struct intake_share peer = {0};
-    struct intake_share primary = {0};
-    ck_assert_int_eq(ask(&client, INTAKE_FROM_CLIENT, HALF), INTAKE_READ);
-    ck_assert_int_eq(ask(&peer, INTAKE_FROM_PEER, HALF), INTAKE_READ);
-    ck_assert(intake_ask_for_effect(&fake->worker, &primary, HALF));
-    intake_end(&fake->node, &client);
-    intake_end(&fake->node, &peer);
-    intake_end(&fake->node, &primary);
-    for (int source = 0; source < INTAKE_SOURCES; source++) {
-        ck_assert_uint_eq(atomic_load(&fake->node.intake_bytes[source]), 0);
+    struct upload uploads[ACCOUNT_EFFECTS + 1] = {0};
+    for (int account = 0; account <= ACCOUNT_EFFECTS; account++) {
+        ck_assert_int_eq(ask(&uploads[account], (enum account)account, HALF), INTAKE_READ);
     }
+    for (int account = 0; account <= ACCOUNT_EFFECTS; account++) {
+        release(&uploads[account]);
+    }
+    expect_empty_ledger();
 }
 END_TEST
 
 START_TEST(what_can_never_fit_is_refused)
 {
-    struct intake_share share = {0};
-    ck_assert_int_eq(ask(&share, INTAKE_FROM_CLIENT, LIMIT), INTAKE_REFUSE);
-    ck_assert_uint_eq(share.bytes, 0);
+    struct upload upload = {0};
+    ck_assert_int_eq(ask(&upload, ACCOUNT_CLIENT_REQUESTS, LIMIT), INTAKE_REFUSE);
+    expect_empty_ledger();
     atomic_store(&fake->node.config.memory_bytes_max, 0);
-    ck_assert_int_eq(ask(&share, INTAKE_FROM_CLIENT, LIMIT), INTAKE_READ);
+    ck_assert_int_eq(ask(&upload, ACCOUNT_CLIENT_REQUESTS, LIMIT), INTAKE_READ);
+}
+END_TEST
+
+START_TEST(a_node_that_leads_nothing_reads_what_it_may_pass_on)
+{
+    struct upload client = {0};
+    struct upload peer = {0};
+    atomic_store(&fake->node.ledger.led_permille, 0);
+    ck_assert_int_eq(ask(&client, ACCOUNT_CLIENT_REQUESTS, HALF), INTAKE_READ);
+    ck_assert_int_eq(ask(&peer, ACCOUNT_PEER_REQUESTS, HALF), INTAKE_REFUSE);
+    release(&client);
+    expect_empty_ledger();
 }
 END_TEST
 
 START_TEST(one_of_several_requests_takes_its_part_along)
 {
-    struct intake_share all = {0};
-    ck_assert_int_eq(ask(&all, INTAKE_FROM_PEER, HALF), INTAKE_READ);
-    intake_note(&fake->node, &all, HALF / 2);
-    struct intake_share part = intake_part(&all, HALF / 4);
+    struct upload all = {0};
+    ck_assert_int_eq(ask(&all, ACCOUNT_PEER_REQUESTS, HALF), INTAKE_READ);
+    ledger_fill(&fake->node, &all.reservation, HALF / 2);
+    struct reservation part = ledger_split(&all.reservation, HALF / 4);
     ck_assert_uint_eq(part.bytes, HALF / 4);
-    intake_end(&fake->node, &part);
-    ck_assert_uint_eq(atomic_load(&fake->node.intake_bytes[INTAKE_FROM_PEER]), HALF - HALF / 4);
-    intake_end(&fake->node, &all);
-    ck_assert_uint_eq(atomic_load(&fake->node.intake_bytes[INTAKE_FROM_PEER]), 0);
-    ck_assert_uint_eq(atomic_load(&fake->node.intake_got), 0);
+    ledger_release(&fake->node, &part);
+    ck_assert_uint_eq(ledger_balance(&fake->node.ledger, ACCOUNT_PEER_REQUESTS), HALF - HALF / 4);
+    release(&all);
+    expect_empty_ledger();
 }
 END_TEST
 
@@ -97,6 +151,8 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, requests_share_a_total);
     tcase_add_test(tests, what_other_nodes_send_does_not_wait_for_clients);
+    tcase_add_loop_test(tests, requests_have_their_turns_in_order, 0, 2);
+    tcase_add_test(tests, a_node_that_leads_nothing_reads_what_it_may_pass_on);
     tcase_add_test(tests, what_can_never_fit_is_refused);
     tcase_add_test(tests, one_of_several_requests_takes_its_part_along);
     suite_add_tcase(suite, tests);

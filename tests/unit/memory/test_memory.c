@@ -4,6 +4,7 @@
 
 #include "node/core/slot.h"
 #include "node/memory/deferred_free.h"
+#include "node/memory/stock.h"
 #include "node/store/hash.h"
 #include "tests/unit/node/support/fake_node.h"
 
@@ -135,7 +136,7 @@ START_TEST(large_requests_that_pass_are_no_reason_to_refuse_small_writes)
     const uint64_t bytes = 4 * node_memory(&fake->node);
     limit(_i == 0 ? EVICTION_LRU : EVICTION_NONE);
     atomic_store(&fake->node.config.memory_bytes_max, bytes);
-    atomic_store(&fake->node.intake_bytes[INTAKE_FROM_PEER], bytes);
+    ledger_enter(&fake->node, ACCOUNT_PEER_REQUESTS, (int64_t)bytes);
     for (unsigned calls = 0; memory_make_room(&fake->worker); calls++) {
         ck_assert_uint_lt(calls, CALLS_MAX);
     }

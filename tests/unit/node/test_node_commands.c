@@ -461,7 +461,7 @@ START_TEST(test_memory)
     struct fixture *fixture = fixture_create();
     expect_part(fixture, "MEMORY STATS", "total.allocated\r\n:");
     expect_part(fixture, "MEMORY DOCTOR", "No memory problem was found on this node.\n");
-    atomic_store(&fixture->node.unread_bytes, UINT64_C(300) << 20);
+    ledger_enter(&fixture->node, ACCOUNT_REPLIES, INT64_C(300) << 20);
     expect_part(fixture, "MEMORY DOCTOR", "* Clients have 300 MiB of replies unread");
     expect_part(fixture, "INFO memory", "mem_clients_normal:314572800\r\n");
     atomic_store(&fixture->node.memory_peak, UINT64_C(1) << 40);

@@ -125,9 +125,24 @@ START_TEST(lease_requests_and_answers)
 }
 END_TEST
 
+START_TEST(a_lease_request_may_report_memory)
+{
+    struct quorum_wire wire = begin(QUORUM_LEASE_REQUEST);
+    struct quorum_wire back;
+    ck_assert_int_eq(decode_patched(&wire, AT_BODY + 16, 32), TORC_ECORRUPT); /* half a report */
+    wire.has_capacity = true;
+    wire.capacity = (struct capacity){UINT64_C(5) << 32, UINT64_C(7) << 32, true};
+    round_trip(&wire, &back);
+    ck_assert_uint_eq(back.capacity.unevictable_bytes, wire.capacity.unevictable_bytes);
+    ck_assert_uint_eq(back.capacity.bytes_max, wire.capacity.bytes_max);
+    ck_assert(back.capacity.holds_moved_slots);
+}
+END_TEST
+
 START_TEST(a_full_lease_request_is_one_datagram)
 {
     struct quorum_wire wire = begin(QUORUM_LEASE_REQUEST);
+    wire.has_capacity = true;
     struct buf buf = {0};
     wire.silent_count = QUORUM_SILENT_MAX;
     for (size_t i = 0; i < QUORUM_SILENT_MAX; i++) {
@@ -299,6 +314,7 @@ int main(void)
     TCase *tcase = tcase_create("quorum_message");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, lease_requests_and_answers);
+    tcase_add_test(tcase, a_lease_request_may_report_memory);
     tcase_add_test(tcase, a_full_lease_request_is_one_datagram);
     tcase_add_test(tcase, agreement_of_every_kind);
     tcase_add_test(tcase, unlawful_agreement_is_refused);

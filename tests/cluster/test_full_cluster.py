@@ -1,0 +1,130 @@
+"""A cluster whose memory is full loses no more keys than it must, and plans no copies that do not fit."""
+
+import os
+import subprocess
+
+import pytest
+
+from test_memory import watched
+from torc_cluster import BUILD, encode, key_for, parse_info, wait_until
+
+MEGABYTE = 1 << 20
+MEMORY = 64 * MEGABYTE
+OPTIONS = ["--memory", MEMORY, "--threads", 1]
+
+
+def fill(cluster):
+    """Writes more than fits. Nodes may evict a little more until the next view, so count keys after it."""
+    request = encode("SET", "key:%06d" % 0, "x" * 1000).replace(b"000000", b"%06d")
+    with cluster[0].raw(limit=60) as raw:
+        raw.send(encode("CLIENT", "REPLY", "OFF"))
+        for first in range(0, len(cluster.nodes) * 24_000, 1000):
+            raw.send(b"".join(request % i for i in range(first, first + 1000)))
+        assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
+    if cluster[0].ask("CONFIG", "GET", "eviction")[1] != b"none":
+        wait_until(lambda: all(node.resident_bytes() < 1.03 * MEMORY for node in cluster.nodes))
+
+
+def evicted(nodes):
+    return sum(int(parse_info(node.ask("INFO", "stats"))["evicted_keys"]) for node in nodes)
+
+
+def figure(node, name):
+    return int(parse_info(node.ask("INFO", "torc"))[name])
+
+
+def kill(cluster, node):
+    """Returns its id and the number of keys, once the others count it as down."""
+    node_id = node.ask("CLUSTER", "MYID")
+    node.kill()
+    wait_until(lambda: cluster.info(cluster[0])["cluster_nodes_down"] == "1")
+    return node_id, wait_until(lambda: cluster[0].client().dbsize())
+
+
+def wait_for_copies(cluster):
+    wait_until(lambda: all(figure(node, "changing") == figure(node, "slots_below_copies") == 0
+                           for node in cluster.running()), 60, "every slot has two copies")
+
+
+def ring(node, *words):
+    done = subprocess.run([BUILD / "client" / "torc-ring", "-s", f"{node.host}:{node.port}", *words],
+                          capture_output=True, text=True, timeout=60)
+    return done.stdout + done.stderr
+
+
+def test_restarts_evict_nothing(new_cluster):
+    cluster = new_cluster(3, OPTIONS)
+    fill(cluster)
+    assert evicted(cluster.nodes) > 0
+    before = None
+    for node in cluster.nodes:
+        assert node.terminate() == 0
+        before = before or wait_until(lambda: cluster[1].client().dbsize())
+        node.start().wait_answers()
+        cluster.wait_formed()
+    assert cluster[0].ask("DBSIZE") == before
+
+
+def test_losing_one_node_of_four_costs_a_quarter(new_cluster):
+    cluster = new_cluster(4, OPTIONS)
+    fill(cluster)
+    with watched(cluster.nodes[:3], MEMORY) as peaks:
+        node_id, before = kill(cluster, cluster[3])
+        assert cluster[0].ask("CLUSTER", "FORGET", node_id) == b"OK"
+        cluster.wait_formed(60)
+    assert cluster[0].ask("DBSIZE") >= 0.72 * before
+    assert max(peaks) <= 1.10
+
+
+@pytest.mark.parametrize("eviction, kept", [("none", 1), ("s3fifo", 0.97)])
+def test_a_new_node_takes_the_place_of_a_dead_one(new_cluster, eviction, kept):
+    """The others gain slots and lose as many, and have no room for both at once."""
+    cluster = new_cluster(4, [*OPTIONS, "--eviction", eviction], room=5)
+    fill(cluster)
+    memory = MEMORY
+    if eviction == "none":  # a node may end up with a twentieth more slots, by chance
+        memory += 3 * MEGABYTE
+        for node in cluster.nodes:
+            assert node.ask("CONFIG", "SET", "memory", memory) == b"OK"
+    _, before = kill(cluster, cluster[3])
+    with watched(cluster.nodes[:3], memory) as peaks:
+        cluster.add("--memory", 2 * MEMORY)
+        wait_for_copies(cluster)
+    assert cluster[0].ask("DBSIZE") >= kept * before
+    assert max(peaks) <= 1.10
+
+
+@pytest.mark.parametrize("unasked", [False, True], ids=["forget", "replace-after"])
+def test_copies_that_do_not_fit_wait_for_memory(new_cluster, unasked):
+    cluster = new_cluster(4, [*OPTIONS, "--eviction", "none", "--replace-after", int(unasked)], room=5)
+    fill(cluster)
+    left = cluster.nodes[:3]
+    with watched(left, MEMORY) as peaks:
+        node_id, before = kill(cluster, cluster[3])
+        assert unasked or cluster[0].ask("CLUSTER", "FORGET", node_id) == b"OK"
+        wait_until(lambda: any("bytes of memory, and may not evict" in node.log() for node in left))
+        assert max(figure(node, "memory_lacking_bytes") for node in left) > MEMORY // 10
+        assert "bytes of memory for new copies" in ring(cluster[0], "status")
+        assert figure(cluster[0], "changing") == 0 and figure(cluster[0], "slots_below_copies") > 0
+    assert max(peaks) <= 1.10
+    for node in left:
+        assert node.ask("CONFIG", "SET", "memory", 2 * MEMORY) == b"OK"
+    wait_for_copies(cluster)
+    assert cluster[0].ask("DBSIZE") == before
+    wait_until(lambda: "memory" not in ring(cluster[0], "status").partition("warning")[2])
+
+
+def test_a_node_that_leads_nothing_passes_large_values_on(new_cluster):
+    cluster = new_cluster(2, OPTIONS)
+    leader, follower = cluster.nodes
+    assert leader.ask("CLUSTER", "FAILOVER") == b"OK"
+    wait_until(lambda: figure(follower, "slots_primary") == 0)
+    fill(cluster)
+    key = key_for(lambda slot: True)
+    value = os.urandom(6 * MEGABYTE)
+    with watched(cluster.nodes, MEMORY) as peaks, follower.raw(limit=60) as raw:
+        assert raw.command("SET", key, value) == b"OK"
+        is_whole = raw.command("GET", key) == value
+        assert is_whole
+        assert raw.command("MSETNX", "one", value[:2 * MEGABYTE], "other", "x") == 1
+    assert max(peaks) <= 1.10
