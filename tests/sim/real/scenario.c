@@ -16,9 +16,9 @@
 struct scenario scenario;
 
 static const struct workload *const workloads[] = {
-    &lists_workload,   &messages_workload, &caches_workload, &queues_workload,
-    &streams_workload, &expiry_workload,   &moves_workload,  &operators_workload,
-    &large_workload,   &pipelines_workload};
+    &lists_workload,   &messages_workload,  &caches_workload, &queues_workload,
+    &streams_workload, &expiry_workload,    &moves_workload,  &operators_workload,
+    &large_workload,   &pipelines_workload, &memory_workload};
 
 static struct actor {
     struct client client;
@@ -155,7 +155,7 @@ static void choose(void)
     scenario.pause_max = scenario.is_calm ? draw(2 * MS, 60 * MS) : draw(200 * MS, 600 * MS);
     scenario.memory_is_limited = chance(0.1);
     scenario.allocations_fail = !scenario.is_calm && chance(0.15);
-    scenario.has_large_values = scenario.memory_is_limited || chance(0.1);
+    scenario.has_large_values = chance(scenario.memory_is_limited ? 0.5 : 0.1);
     scenario.has_events = chance(0.4);
     scenario.vanishing = !scenario.is_calm && chance(0.3) ? 0.02 : 0;
     fibers_init(preemptions[draw_index(COUNT_OF(preemptions))]);
@@ -167,7 +167,8 @@ static void form_cluster(struct client *client)
            (unsigned)(LEASE / MS), (unsigned)(PROXY_TIMEOUT / MS));
     APPEND(scenario.options, " --stuck-after-ms %u", (unsigned)(STUCK_AFTER / MS));
     if (scenario.memory_is_limited) {
-        APPEND(scenario.options, " --memory 4mb --eviction %s", chance(0.5) ? "none" : "ttl");
+        APPEND(scenario.options, " --memory %ld --eviction %s", MEMORY_LIMIT,
+               chance(0.5) ? "none" : "ttl");
     }
     if (scenario.has_events) {
         APPEND(scenario.options, " --notify-keyspace-events E$");

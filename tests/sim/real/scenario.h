@@ -10,6 +10,7 @@
 
 #define LEASE (300 * MS)
 #define STUCK_AFTER SECOND
+#define MEMORY_LIMIT (4L << 20) /* of each node, if it has one */
 #define PROXY_TIMEOUT (1500 * MS)
 
 enum phase {
@@ -45,7 +46,7 @@ struct workload {
 
 extern const struct workload lists_workload, messages_workload, caches_workload, queues_workload,
     streams_workload, expiry_workload, moves_workload, operators_workload, large_workload,
-    pipelines_workload;
+    pipelines_workload, memory_workload;
 
 struct script;
 /* Runs the seed, and returns only if all is well. `script`: see scripted.h; NULL = none. */

@@ -88,7 +88,14 @@ static void with_failing_allocations(void)
     scenario.allocations_fail = true;
 }
 
+static void with_full_memory(void)
+{
+    scenario.memory_is_limited = true;
+    scenario.has_large_values = false;
+}
+
 const struct script scripts[] = {
+    {"full-memory", with_full_memory, NULL},
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"failing-allocations", with_failing_allocations, NULL},

@@ -1,5 +1,7 @@
 /* What else a node asks of its machine: clocks, random numbers, memory, files and its log. */
 #include "base/error.h"
+#include "node/core/node.h"
+#include "node/os/allocator.h"
 #include "node/os/cgroup.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/network.h"
@@ -112,10 +114,28 @@ REPLACE(void *, allocator_huge_table, size_t size)
     return world_allocate(size);
 }
 
-/* As without /proc: the process has many nodes. */
+/* The process has many nodes. So each counts as large as its keys and values, and the large
+ * requests and replies in it, with no overhead and no unused pages. */
 REPLACE(uint64_t, allocator_resident_bytes, void)
 {
-    return 0;
+    const struct node *node = host_self()->node;
+    return node_memory(node) + atomic_load(&node->ledger.filled) +
+           ledger_balance(&node->ledger, ACCOUNT_REPLIES);
+}
+
+REPLACE(bool, allocator_is_known, void)
+{
+    return true;
+}
+
+REPLACE(bool, allocator_stats, struct allocator_stats *stats)
+{
+    stats->allocated = stats->active = __wrap_allocator_resident_bytes();
+    return true;
+}
+
+REPLACE(void, allocator_purge, void)
+{
 }
 
 REPLACE(void, cgroup_limits_read, const char *root, struct cgroup_limits *out)
