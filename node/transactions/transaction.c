@@ -280,6 +280,9 @@ static bool share_slot(const struct transaction *transaction, const struct buf *
 
 uint16_t transaction_slot(const struct transaction *transaction)
 {
+    if (result_of(transaction) != TORC_OK) {
+        return FRAME_NO_SLOT; /* the bytes of its keys may be missing */
+    }
     uint16_t slot = FRAME_NO_SLOT;
     const bool is_small =
         transaction->kept_size == 0 && buf_size(&transaction->bytes) < REQUEST_LARGE;
