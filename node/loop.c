@@ -418,7 +418,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     refused_clients_tick(worker, now_ms);
     worker->tracking.is_over_limit =
         worker->tracking.is_over_limit || tracking_is_over(worker->node);
-    unread_tick(worker, now_ms);
+    unread_tick(worker, now_ms, connection_close);
     worker_trim_arguments(worker);
     drop_failed_ring(worker);
     if (node_rests(worker->node)) {

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Checks that each folder includes only headers of itself and of folders before it.
 
+In the folders of WITHOUT_CYCLES the modules (a header and its source) are in such an order too.
 The linker checks the same for calls: see cmake/layer.cmake.
 """
+import graphlib
 import re
 import sys
 from pathlib import Path
@@ -23,6 +25,8 @@ ORDER = [
     "base ring replication " + NODE,
     "base ring torc client/secure+client/rules client/engine client/api client/ring+client/examples",
 ]
+
+WITHOUT_CYCLES = ["node/requests"]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
 
@@ -53,9 +57,27 @@ def wrong_includes(root: Path, order: list[str]) -> list[str]:
     return wrong
 
 
+def include_cycle(root: Path, folder: str) -> list[str]:
+    """A line if modules of the folder include each other."""
+    uses: dict[str, set[str]] = {}
+    for path in sorted((root / folder).glob("*.[ch]")):
+        matches = map(INCLUDE.match, path.read_text(encoding="utf-8").splitlines())
+        headers = [Path(match[1]) for match in matches if match is not None]
+        uses.setdefault(path.stem, set()).update(
+            header.stem for header in headers if str(header.parent) == folder and header.stem != path.stem)
+    try:
+        graphlib.TopologicalSorter(uses).prepare()
+    except graphlib.CycleError as error:
+        return [f"{folder}/ has a cycle of includes: {' -> '.join(reversed(error.args[1]))}"]
+    return []
+
+
 def main() -> int:
     """Prints what is wrong; 1 if anything is."""
-    wrong = wrong_includes(Path(__file__).resolve().parent.parent, ORDER)
+    root = Path(__file__).resolve().parent.parent
+    wrong = wrong_includes(root, ORDER)
+    for folder in WITHOUT_CYCLES:
+        wrong += include_cycle(root, folder)
     for line in wrong:
         print(line)
     return 1 if wrong else 0

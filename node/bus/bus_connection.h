@@ -7,6 +7,7 @@
 #define TORC_NODE_BUS_BUS_CONNECTION_H
 
 #include "base/buf.h"
+#include "node/bus/bus_frame.h"
 #include "node/bus/outgoing.h"
 #include "node/core/ledger.h"
 #include "node/core/session.h"
@@ -50,5 +51,9 @@ struct bus_connection {
     struct session session;  /* the session under which requests are executed */
     struct bus_connection *next, *previous; /* of the worker */
 };
+
+/* Sends the response to one request. */
+void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status status,
+                 struct bytes reply);
 
 #endif

@@ -40,7 +40,6 @@ struct remote_changes;
 struct remote_reads;
 struct replica_stream;
 struct script_worker;
-struct late_copy;
 struct links;
 struct operation;
 struct refills;
@@ -163,7 +162,6 @@ struct worker {
     struct replay *replay;        /* a script is executed that has keys in several slots; or NULL */
     struct headroom headroom;     /* of a helper */
     bool has_large_request;       /* it is under way, and has a batch of its own */
-    struct late_copy *late_copy;  /* of the request under way; usually NULL */
     bool has_lease;               /* when the present batch began */
     bool may_execute;             /* it has the lease, and the request is not a large one */
     uint32_t missed_user_changes; /* of the node, when the present batch began */

@@ -87,21 +87,6 @@ void bus_connection_close(struct bus_connection *bus)
     free(bus);
 }
 
-void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status status,
-                 struct bytes reply)
-{
-    if (reply.size > BUS_FRAME_SIZE_MAX) {
-        reply = BYTES_LITERAL("-ERR the reply is too large to be passed between nodes\r\n");
-    }
-    struct frame frame = {.kind = FRAME_RESPONSE,
-                          .flags = (uint8_t)status,
-                          .slot = FRAME_NO_SLOT,
-                          .id = id,
-                          .payload = reply};
-    frame_encode(&bus->out, &frame);
-    transport_want_send(&bus->transport);
-}
-
 /* The answer may leave. Its messages go with it, to the client's node. Nodes of level 1 expect that
  * they are published here. */
 static inline void pass_messages_on(struct worker *worker, struct answer *answer)

@@ -19,9 +19,6 @@ struct worker;
 /* Takes over a socket and its codec, which may be NULL; or with -1 the codec of a channel. */
 void bus_connection_open(struct worker *worker, int fd, struct transport_codec *codec);
 void bus_connection_close(struct bus_connection *bus);
-/* Sends the response to one request. */
-void bus_respond(struct bus_connection *bus, uint64_t id, enum response_status status,
-                 struct bytes reply);
 /* Tells a peer that a key which it has read for its clients has changed. NULL: any key may have.
  * `number` is that of the connection. False: the connection is gone. */
 bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer);

@@ -8,6 +8,7 @@
 #include "node/requests/anonymous_input.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
+#include "node/requests/large_request.h"
 #include "node/requests/late_copy.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"

@@ -11,6 +11,7 @@
 #include "node/requests/arrival.h"
 #include "node/requests/client_batch.h"
 #include "node/requests/client_index.h"
+#include "node/requests/large_request.h"
 #include "node/requests/order.h"
 #include "node/requests/pause.h"
 #include "node/requests/refused_client.h"

@@ -9,9 +9,9 @@
 #define TORC_NODE_REQUESTS_CONNECTION_H
 
 #include "base/buf.h"
+#include "node/core/ledger.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
-#include "node/requests/large_request.h"
 #include "node/resp/request.h"
 
 #include <stdbool.h>
@@ -20,7 +20,18 @@
 
 #define CONNECTION_KEPT_BYTES 8192 /* of buffer that an idle connection keeps between bursts */
 
+struct late_copy;
 struct operation;
+
+/* A request of more than a megabyte, while it is read: see large_request.h. */
+struct large_request {
+    struct reservation intake;
+    struct ledger_waiter waiter; /* while it waits, it is in the worker's room_waiters */
+    uint64_t skip;               /* bytes of a refused argument that are still to come */
+    bool refused;                /* the request in the connection's input gets an error */
+    bool waits;                  /* nothing is read until the next tick */
+    struct connection *next, *previous;
+};
 
 /* What is unfinished on a connection. The slots are sets: see order.h. */
 struct order {
@@ -56,7 +67,8 @@ struct connection {
     bool turn_wanted;  /* it is in the worker's turns */
     bool told; /* it is in the worker's list of clients with messages to send: see replies.h */
     struct connection *told_next, *told_previous;
-    struct large_request large; /* the request that is being read, if it is large */
+    struct large_request large;  /* the request that is being read, if it is large */
+    struct late_copy *late_copy; /* of the request that is being dispatched; usually NULL */
     struct connection *turn_next, *turn_previous;     /* in the worker's turns */
     struct connection *next, *previous;               /* of the worker */
     struct connection *unread_next, *unread_previous; /* see unread.h */

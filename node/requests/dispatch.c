@@ -101,7 +101,7 @@ static struct operation *make_operation(struct connection *connection,
                       !execution->instead)) {
         connection_take_request(connection, &operation->request);
     } else if (TORC_UNLIKELY(execution->instead || connection->large_request.size > 0)) {
-        late_copy_write(operation, execution->argc, execution->argv);
+        late_copy_write(connection, operation, execution->argc, execution->argv);
     } else {
         request_append(&operation->request, execution->argc, execution->argv);
     }

@@ -174,7 +174,7 @@ static void start_child(struct gather *gather, const struct execution *part, siz
     if (child != NULL) {
         child->target = target;
         child->command = part->command;
-        late_copy_write(child, part->argc, part->argv);
+        late_copy_write(gather->request->connection, child, part->argc, part->argv);
         operation_start(child);
     }
 }

@@ -6,7 +6,6 @@
 #define TORC_NODE_REQUESTS_LARGE_REQUEST_H
 
 #include "base/attributes.h"
-#include "node/core/ledger.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -14,15 +13,6 @@
 
 struct connection;
 struct worker;
-
-struct large_request {
-    struct reservation intake;
-    struct ledger_waiter waiter; /* while it waits, it is in the worker's room_waiters */
-    uint64_t skip;               /* bytes of a refused argument that are still to come */
-    bool refused;                /* the request in the connection's input gets an error */
-    bool waits;                  /* nothing is read until the next tick */
-    struct connection *next, *previous;
-};
 
 enum large_step {
     LARGE_READ,  /* read on */

@@ -30,7 +30,8 @@ struct late_copy {
 };
 
 /* False: there is nothing to leave to a helper, or no memory for that. */
-static bool reserve(struct operation *operation, size_t argc, const struct bytes *argv)
+static bool reserve(struct connection *connection, struct operation *operation, size_t argc,
+                    const struct bytes *argv)
 {
     struct worker *worker = operation->worker;
     size_t size = REPLY_FRAMING_MAX;
@@ -43,18 +44,19 @@ static bool reserve(struct operation *operation, size_t argc, const struct bytes
         !helpers_are_free(worker->node->helpers)) {
         return false;
     }
-    if (worker->late_copy == NULL) {
-        worker->late_copy = calloc(1, sizeof(*worker->late_copy));
+    if (connection->late_copy == NULL) {
+        connection->late_copy = calloc(1, sizeof(*connection->late_copy));
     }
-    return worker->late_copy != NULL && buf_reserve(&operation->request, size) == TORC_OK &&
-           buf_reserve(&worker->late_copy->gaps, gaps * sizeof(struct gap)) == TORC_OK;
+    return connection->late_copy != NULL && buf_reserve(&operation->request, size) == TORC_OK &&
+           buf_reserve(&connection->late_copy->gaps, gaps * sizeof(struct gap)) == TORC_OK;
 }
 
-void late_copy_write(struct operation *operation, size_t argc, const struct bytes *argv)
+void late_copy_write(struct connection *connection, struct operation *operation, size_t argc,
+                     const struct bytes *argv)
 {
     struct buf *out = &operation->request;
     struct reply_writer writer = {.out = out, .protocol = 2};
-    if (!reserve(operation, argc, argv)) {
+    if (!reserve(connection, operation, argc, argv)) {
         request_append(out, argc, argv);
         return;
     }
@@ -66,7 +68,7 @@ void late_copy_write(struct operation *operation, size_t argc, const struct byte
         }
         buf_append_format(out, "$%zu\r\n", argv[i].size);
         const struct gap gap = {operation, buf_tail(out), argv[i]};
-        buf_append(&operation->worker->late_copy->gaps, &gap, sizeof(gap));
+        buf_append(&connection->late_copy->gaps, &gap, sizeof(gap));
         buf_commit(out, argv[i].size);
         buf_append_text(out, "\r\n");
         operation->gaps++;
@@ -138,14 +140,14 @@ static void done(struct task *task)
 void late_copy_finish(struct connection *connection, struct instead *instead)
 {
     struct worker *worker = connection->worker;
-    struct late_copy *copy = worker->late_copy;
+    struct late_copy *copy = connection->late_copy;
     if (TORC_LIKELY(copy == NULL)) {
         if (instead != NULL) {
             instead->release(instead);
         }
         return;
     }
-    worker->late_copy = NULL;
+    connection->late_copy = NULL;
     if (connection->large_request.size > 0) {
         connection_take_request(connection, &copy->request);
     }

@@ -16,7 +16,8 @@ struct operation;
 
 /* Writes operation->request. Huge arguments must lie in the client's large request, or belong to
  * the `instead` under way. */
-void late_copy_write(struct operation *operation, size_t argc, const struct bytes *argv);
+void late_copy_write(struct connection *connection, struct operation *operation, size_t argc,
+                     const struct bytes *argv);
 /* Call after a large request or an `instead` (else NULL) was carried out. Releases the `instead`,
  * now or later. If there are gaps, takes the large request from the connection. */
 void late_copy_finish(struct connection *connection, struct instead *instead);

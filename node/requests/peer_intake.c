@@ -5,7 +5,6 @@
 #include "node/bus/parts.h"
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
-#include "node/requests/bus_server.h"
 
 #define PEER_WAIT_MS 2000 /* then a request is read on: others on the connection wait behind it */
 

@@ -4,7 +4,6 @@
 #include "base/list.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/client_socket.h"
 #include "node/requests/connection.h"
 
 #define LOOK_MS 100
@@ -121,7 +120,7 @@ void unread_forget(struct connection *connection)
 
 /* Disconnects the worker's client with the most unread output, if all clients together hold too
  * much of --memory. */
-static void keep_total(struct worker *worker)
+static void keep_total(struct worker *worker, void (*disconnect)(struct connection *))
 {
     struct node *node = worker->node;
     struct connection *most = NULL;
@@ -137,7 +136,7 @@ static void keep_total(struct worker *worker)
     }
     if (most != NULL && stat_read(&most->session.output_bytes) >= CONNECTION_OUTPUT_PAUSE) {
         log_closing(most, "and all clients together half of --memory");
-        connection_close(most);
+        disconnect(most);
     }
 }
 
@@ -149,7 +148,7 @@ static void turn_peaks(struct node *node, uint64_t now_ms)
     }
 }
 
-void unread_tick(struct worker *worker, uint64_t now_ms)
+void unread_tick(struct worker *worker, uint64_t now_ms, void (*disconnect)(struct connection *))
 {
     if (now_ms < worker->unread_look_at_ms) {
         return;
@@ -163,9 +162,9 @@ void unread_tick(struct worker *worker, uint64_t now_ms)
         struct connection *next = connection->unread_next;
         raise_peak(worker->node, stat_read(&connection->session.output_bytes));
         if (is_over(connection)) {
-            connection_close(connection);
+            disconnect(connection);
         }
         connection = next;
     }
-    keep_total(worker);
+    keep_total(worker, disconnect);
 }

@@ -28,6 +28,6 @@ void unread_forget(struct connection *connection);
 bool unread_allows(const struct node *node, size_t unread);
 /* Disconnects clients that are above their soft limit for too long. If all clients together have
  * left too much for --memory, disconnects the one with the most. Call it regularly. */
-void unread_tick(struct worker *worker, uint64_t now_ms);
+void unread_tick(struct worker *worker, uint64_t now_ms, void (*disconnect)(struct connection *));
 
 #endif

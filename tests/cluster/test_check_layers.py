@@ -30,6 +30,14 @@ def test_wrong_includes(tmp_path):
         "outside/d.c:1: outside/ may not include nowhere/e.h"]
 
 
+def test_a_cycle_of_modules(tmp_path):
+    write(tmp_path, "one/a.c", '#include "one/a.h"\n#include "one/b.h"\n')
+    write(tmp_path, "one/b.c", '#include "one/b.h"\n#include "other/a.h"\n')
+    assert check_layers.include_cycle(tmp_path, "one") == []
+    write(tmp_path, "one/b.h", '#include "one/a.h"\n')
+    assert check_layers.include_cycle(tmp_path, "one") == ["one/ has a cycle of includes: a -> b -> a"]
+
+
 def test_every_folder_of_code_has_a_place():
     """A new room that nobody has given a place would not be checked."""
     placed = check_layers.allowed_folders(check_layers.ORDER)
