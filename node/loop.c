@@ -19,6 +19,7 @@
 #include "node/replicas/stream_sender.h"
 #include "node/requests/admission.h"
 #include "node/requests/advance.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/blocking.h"
 #include "node/requests/bus_server.h"
 #include "node/requests/client_batch.h"
@@ -26,7 +27,6 @@
 #include "node/requests/connection.h"
 #include "node/requests/forward.h"
 #include "node/requests/large_request.h"
-#include "node/requests/late_reply.h"
 #include "node/requests/operation.h"
 #include "node/requests/order.h"
 #include "node/requests/refused_client.h"
@@ -229,8 +229,7 @@ static bool may_rest(const struct worker *worker)
 
 static bool awaits_replicas(const struct worker *worker)
 {
-    return atomic_load_explicit(&worker->waiting_count, memory_order_relaxed) >
-           worker->patient_count;
+    return atomic_load_explicit(&worker->waiting_count, memory_order_relaxed) > worker->lazy_count;
 }
 
 /* Sets how often the worker ticks: as often as it has a reason to. */
@@ -295,8 +294,8 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         worker_begin(worker);
         blocking_collect(worker);
     }
-    if (!mailbox_is_empty(&worker->late_replies)) {
-        late_replies_collect(worker);
+    if (!mailbox_is_empty(&worker->async_replies)) {
+        async_replies_collect(worker);
     }
     if (!mailbox_is_empty(&worker->tasks_done)) {
         worker_begin(worker);
@@ -325,8 +324,8 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         atomic_exchange(&worker->streams_dirty, false)) {
         poll_streams(worker, clock_monotonic_ms());
     }
-    if (worker->told != NULL) {
-        replies_flush_told(worker);
+    if (worker->pushing != NULL) {
+        replies_flush_pushes(worker);
     }
     transports_send(&worker->transports);
     if (TORC_UNLIKELY(deferred_free_is_behind(worker->node))) {
@@ -340,10 +339,10 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     }
     /* libev does not sleep while an idle watcher is active. An event that is fed here would be
      * handled before it sleeps. */
-    if (transports_have_work(&worker->transports) || worker->told != NULL ||
+    if (transports_have_work(&worker->transports) || worker->pushing != NULL ||
         worker->turns != NULL || worker->waits.deferring != NULL || worker->acks_arrived ||
         worker->refills->again || !mailbox_is_empty(&worker->posted) ||
-        !mailbox_is_empty(&worker->late_replies) || !mailbox_is_empty(&worker->tasks_done) ||
+        !mailbox_is_empty(&worker->async_replies) || !mailbox_is_empty(&worker->tasks_done) ||
         !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
         atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed)) {
         ev_idle_start(loop, &worker->more_to_do);
@@ -558,7 +557,7 @@ static void close_everything(struct worker *worker)
         stream_sender_destroy(worker->senders[i]);
     }
     blocking_collect(worker); /* there is no client left to answer */
-    late_replies_collect(worker);
+    async_replies_collect(worker);
     helpers_collect(worker);
     operations_abandon(worker); /* among them are those of the coordinators */
     coordinators_destroy(worker);

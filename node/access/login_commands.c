@@ -5,7 +5,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/session_commands.h"
 
 #include <stdlib.h>
@@ -21,7 +21,7 @@ struct login_attempt {
     bool is_hello;
     struct hello hello;
     uint64_t began_ms; /* monotonic clock */
-    struct late_reply *reply;
+    struct async_reply *reply;
     ev_timer retry;
 };
 
@@ -81,7 +81,7 @@ static bool decide(struct call *call, const struct login_attempt *attempt)
 static void end_attempt(struct login *login)
 {
     ev_timer_stop(login->worker->loop, &login->attempt->retry);
-    late_reply_give(login->attempt->reply);
+    async_reply_give(login->attempt->reply);
     free(login->attempt);
     login->attempt = NULL;
 }
@@ -123,7 +123,7 @@ static void log_in(struct call *call, struct login_attempt attempt, const struct
         return;
     }
     struct login_attempt *kept = malloc(sizeof(*kept));
-    attempt.reply = kept == NULL ? NULL : late_reply_begin(call);
+    attempt.reply = kept == NULL ? NULL : async_reply_begin(call);
     if (attempt.reply == NULL) {
         free(kept);
         call_reply_no_memory(call);

@@ -3,7 +3,7 @@
 #include "base/codec.h"
 #include "node/access/access.h"
 #include "node/core/worker.h"
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/shared_change.h"
 
 #include <stdlib.h>
@@ -25,7 +25,7 @@ static void give_error(struct shared_change *change, const char *code, const cha
     struct reply_writer reply = {.out = &change->reply->bytes, .protocol = 2};
     buf_reset(reply.out, 0);
     reply_error(&reply, "%s %s", code, text);
-    late_reply_give(change->reply);
+    async_reply_give(change->reply);
     shared_change_destroy(change);
 }
 
@@ -55,7 +55,7 @@ static void draft_and_post(struct worker *helper, struct shared_change *change,
     if (draft_failed(&draft)) {
         give_error(change, "ERR", draft_error(&draft));
     } else if (draft.count == 0) {
-        late_reply_give(change->reply);
+        async_reply_give(change->reply);
         shared_change_destroy(change);
     } else {
         change->after = settings->number;
@@ -129,7 +129,7 @@ void user_change_begin(struct call *call, user_change_drafter *drafter)
         return;
     }
     struct shared_change *change = calloc(1, sizeof(*change));
-    struct late_reply *reply = change == NULL ? NULL : late_reply_begin(call);
+    struct async_reply *reply = change == NULL ? NULL : async_reply_begin(call);
     if (reply == NULL) {
         free(change);
         call_reply_no_memory(call);

@@ -8,7 +8,7 @@
 #include "node/config/config_shared.h"
 #include "node/core/node.h"
 #include "node/os/file_limit.h"
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/shared_change.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
@@ -221,7 +221,7 @@ static bool set_everywhere(struct call *call, const struct config_pairs *pairs)
     }
     bool failed = change->edits.failed || change->context.failed;
     change->made = on_agreed;
-    change->reply = failed ? NULL : late_reply_begin(call);
+    change->reply = failed ? NULL : async_reply_begin(call);
     if (change->reply == NULL) {
         shared_change_destroy(change);
         return false;

@@ -6,8 +6,8 @@
 #include "node/core/peers.h"
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/connection.h"
-#include "node/requests/late_reply.h"
 #include "node/requests/operation.h"
 
 #include <inttypes.h>
@@ -17,7 +17,7 @@
 
 struct survey {
     struct task task; /* must be first */
-    struct late_reply *reply;
+    struct async_reply *reply;
     int protocol;
     struct buf text;
 };
@@ -85,13 +85,13 @@ static void visit(struct task *task)
     struct survey *survey = (struct survey *)task;
     struct worker *worker = task->worker;
     const struct node *node = worker->node;
-    struct late_reply *reply = survey->reply;
+    struct async_reply *reply = survey->reply;
     write_lines(survey, &worker->waits);
     if (worker == reply->worker) {
         struct reply_writer writer = {.out = &reply->bytes, .protocol = survey->protocol};
         reply->bytes.failed = survey->text.failed;
         reply_verbatim(&writer, "txt", buf_bytes(&survey->text));
-        late_reply_finish(reply);
+        async_reply_finish(reply);
     } else if (!atomic_load(&node->stopping)) {
         pass_to(survey, node->workers[(worker->index + 1) % node->worker_count]);
         return;
@@ -106,7 +106,7 @@ void debug_requests_command(struct call *call)
 {
     const struct worker *worker = call->worker;
     struct survey *survey = calloc(1, sizeof(*survey));
-    struct late_reply *reply = survey == NULL ? NULL : late_reply_begin(call);
+    struct async_reply *reply = survey == NULL ? NULL : async_reply_begin(call);
     if (reply == NULL) {
         free(survey);
         call_reply_no_memory(call);

@@ -11,9 +11,9 @@
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/requests/asker.h"
-#include "node/requests/instead.h"
 #include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/element.h"
 
 #include <string.h>
@@ -144,7 +144,7 @@ static void ask_all_nodes(struct call *call)
                                  "cluster run this release");
         return;
     }
-    struct bytes *argv = instead_begin(call, "torc.hotkeys", call->argc, &hotkeys_asker);
+    struct bytes *argv = rewrite_begin(call, "torc.hotkeys", call->argc, &hotkeys_asker);
     if (argv == NULL) {
         call_reply_no_memory(call);
         return;

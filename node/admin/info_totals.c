@@ -10,9 +10,9 @@
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
-#include "node/requests/instead.h"
 #include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/element.h"
 #include "node/resp/info_text.h"
 
@@ -155,7 +155,7 @@ bool info_asks_others(struct call *call)
         call->session->reply_mode != REPLY_ON || node_feature_level(node) < LEVEL_TOTALS) {
         return false;
     }
-    struct bytes *argv = instead_begin(call, "torc.totals", call->argc, &info_asker);
+    struct bytes *argv = rewrite_begin(call, "torc.totals", call->argc, &info_asker);
     if (argv == NULL) {
         return false;
     }

@@ -26,7 +26,7 @@ struct answer;
 struct call;
 struct command;
 struct copy;
-struct instead;
+struct rewrite;
 struct operation;
 struct session;
 struct worker;
@@ -37,13 +37,13 @@ enum call_outcome {
     CALL_BLOCKS,        /* it waits for a value: see call_wait */
     CALL_TAKES_LONG,    /* a helper is to call it again: see call_defer */
     CALL_NEEDS_SLOTS,   /* a script wants a key of another slot, and was undone */
-    CALL_REWRITTEN,     /* another command is executed in its place: see requests/instead.h */
-    CALL_REPLIES_LATER, /* see requests/late_reply.h */
+    CALL_REWRITTEN,     /* another command is executed in its place: see requests/rewrite.h */
+    CALL_REPLIES_LATER, /* see requests/async_reply.h */
 };
 
 /* What a client's command without keys goes on as, by its outcome. */
 union call_sequel {
-    struct instead *instead;     /* CALL_REWRITTEN */
+    struct rewrite *rewrite;     /* CALL_REWRITTEN */
     struct operation *operation; /* CALL_REPLIES_LATER */
 };
 

@@ -11,7 +11,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/shared_change.h"
 #include "ring/settings_agreement.h"
 
@@ -85,7 +85,7 @@ static void answer(struct node *node, struct shared_change *change, const char *
     } else if (change->made != NULL) {
         change->made(node, buf_bytes(&change->context));
     }
-    late_reply_give(change->reply);
+    async_reply_give(change->reply);
     shared_change_destroy(change);
 }
 

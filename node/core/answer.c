@@ -9,7 +9,7 @@ static void urge(const struct answer *answer, const struct worker *worker)
     for (size_t i = 0; i < set->count; i++) {
         struct replica_stream *stream =
             set->many != NULL ? set->many[i].stream : set->few[i].stream;
-        if (atomic_load_explicit(&stream->patient, memory_order_relaxed)) {
+        if (atomic_load_explicit(&stream->lazy, memory_order_relaxed)) {
             worker_note_stream(worker, worker->node, stream);
         }
     }
@@ -21,7 +21,7 @@ enum ack_state answer_state(const struct answer *answer, const struct worker *wo
      * it closes the streams, and nothing waits for closed streams. */
     enum ack_state state =
         answer->acks.count == 0 ? ACKS_DONE : ack_set_state(&answer->acks, wake ? worker->bit : 0);
-    if (state == ACKS_PENDING && wake && !answer->patient) {
+    if (state == ACKS_PENDING && wake && !answer->lazy) {
         urge(answer, worker);
     }
     if (!answer->guarded || state == ACKS_FAILED) {

@@ -25,7 +25,7 @@ struct answer {
     bool guarded;   /* at least one reply needs the lease */
     uint64_t term;  /* the term in which that command was executed */
     /* Nobody waits for it alone, so the effects that it waits for may be sent with later ones. */
-    bool patient;
+    bool lazy;
 };
 
 /* The reply to the command just executed may leave only if this node has kept its lease since. */
@@ -62,7 +62,7 @@ static inline void answer_reset(struct answer *answer, size_t kept)
     }
     answer->count = 0;
     answer->guarded = false;
-    answer->patient = false;
+    answer->lazy = false;
 }
 void answer_deinit(struct answer *answer);
 

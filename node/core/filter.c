@@ -14,15 +14,15 @@ void filters_refused(const struct node *node, struct session *session,
 
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer,
-                             struct instead **instead)
+                             struct rewrite **rewrite)
 {
     enum filtered result = FILTER_PASS;
     for (const struct session_filter *const *at = node->filters; *at != NULL; at++) {
         enum filtered one =
             (*at)->before == NULL ? FILTER_PASS : (*at)->before(connection, prepared, writer);
-        if (one == FILTER_INSTEAD) {
-            *instead = (*at)->instead(connection, prepared, writer);
-            return *instead != NULL ? FILTER_INSTEAD : FILTER_ANSWERED;
+        if (one == FILTER_REWRITE) {
+            *rewrite = (*at)->rewrite(connection, prepared, writer);
+            return *rewrite != NULL ? FILTER_REWRITE : FILTER_ANSWERED;
         }
         if (one == FILTER_ANSWERED) {
             return one;

@@ -14,7 +14,7 @@
 
 struct command;
 struct connection;
-struct instead;
+struct rewrite;
 struct node;
 struct prepared;
 struct session;
@@ -24,7 +24,7 @@ enum filtered {
     FILTER_PASS = 0,
     FILTER_NOTE_READS = 1, /* execute it, and tell the key listeners what it reads */
     FILTER_ANSWERED = 2,   /* the filter has written the reply: do not execute it */
-    FILTER_INSTEAD = 3,    /* execute what its function `instead` returns */
+    FILTER_REWRITE = 3,    /* execute what its function `rewrite` returns */
 };
 
 /* Where a request stands in the order of its connection: see requests/order.h. */
@@ -42,8 +42,8 @@ struct session_filter {
     /* Before `before`. True if it has set the place of the command. */
     bool (*place)(const struct session *session, const struct command *command,
                   struct place *place);
-    /* After FILTER_INSTEAD. NULL: there is no memory, and it has replied. */
-    struct instead *(*instead)(struct connection *connection, const struct prepared *prepared,
+    /* After FILTER_REWRITE. NULL: there is no memory, and it has replied. */
+    struct rewrite *(*rewrite)(struct connection *connection, const struct prepared *prepared,
                                struct reply_writer *writer);
     /* A request was refused, by a filter or otherwise. `command` is NULL if it is not known. */
     void (*refused)(struct session *session, const struct command *command);
@@ -53,10 +53,10 @@ struct session_filter {
     void (*ended)(struct node *node, struct session *session);
 };
 
-/* Asks the filters in order, until one has answered. *instead is set with FILTER_INSTEAD. */
+/* Asks the filters in order, until one has answered. *rewrite is set with FILTER_REWRITE. */
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer,
-                             struct instead **instead);
+                             struct rewrite **rewrite);
 bool filters_place(const struct node *node, const struct session *session,
                    const struct command *command, struct place *place);
 void filters_refused(const struct node *node, struct session *session,

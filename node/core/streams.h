@@ -48,8 +48,8 @@ struct replica_stream {
                                  those about slots that are not this node's any more fail */
     _Atomic bool closing;     /* about to be closed: slots must not start to use it again */
     _Atomic bool dirty;       /* it has something to send, and its worker has not looked yet */
-    _Atomic bool patient;     /* it has something that may wait for the next thing to send, until a
-                                 reply waits for it, or for the next tick */
+    _Atomic bool lazy;        /* it has something that may wait for the next thing to send, until a
+                                    reply waits for it, or for the next tick */
     uint64_t checked;         /* worker `shard`: end of the last copy check in it */
     _Atomic uint64_t waiting; /* bit w: wake worker w at the next acknowledgement */
     struct replica_stream *next_closed; /* peers lock; kept until the node stops */

@@ -128,7 +128,7 @@ struct worker {
     _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
     struct mailbox posted;     /* blocked operations of this worker that were served or taken out */
     struct mailbox tasks_done; /* by helpers: see helpers.h */
-    struct mailbox late_replies;  /* given by other threads: see late_reply.h */
+    struct mailbox async_replies; /* given by other threads: see async_reply.h */
     struct mailbox arrivals;      /* from handshakers: see admission.h */
     struct mailbox invalidations; /* for its clients */
 
@@ -177,7 +177,7 @@ struct worker {
     struct client_index *client_index; /* the same connections, by client id */
     struct connection *turns;          /* clients with requests that may go on, in order */
     size_t made;                       /* bytes of large replies in the present client's turn */
-    struct connection *told;           /* clients with messages to send, the oldest first */
+    struct connection *pushing;        /* clients with messages to send, the oldest first */
     struct connection *unread;         /* clients that have not read all their replies */
     uint64_t unread_look_at_ms;        /* when to check them next; monotonic clock */
     struct connection *room_waiters;   /* clients whose large request waits for room */
@@ -188,7 +188,7 @@ struct worker {
     struct stream_sender *senders[NODES_MAX]; /* by peer; NULL until needed */
     bool acks_arrived;                        /* look at waits.unacknowledged before sleeping */
     struct wait_lists waits;
-    size_t patient_count;    /* of the unacknowledged: nobody waits for their replies */
+    size_t lazy_count;       /* of the unacknowledged: nobody waits for their replies */
     struct names names;      /* of writes that it forwards */
     struct names wait_names; /* of blocking commands; they have their own origin, since one that
                                 waits for long would keep later writes from being settled */

@@ -8,10 +8,10 @@
 #include "node/observe/monitored.h"
 #include "node/observe/observe.h"
 #include "node/os/clock.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/client_index.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
-#include "node/requests/late_reply.h"
 #include "node/requests/replies.h"
 #include "node/requests/unread.h"
 #include "node/resp/element.h"
@@ -31,7 +31,7 @@ struct source {
 
 struct monitor {
     struct connection *connection;
-    struct late_reply *reply; /* to MONITOR, until every node has started its feed */
+    struct async_reply *reply; /* to MONITOR, until every node has started its feed */
     ev_timer timer;
     uint64_t position;         /* in this node's feed */
     struct broadcast *sources; /* of the other nodes */
@@ -79,11 +79,11 @@ static void take_lines(struct recipient *recipient, const struct bytes *reply)
     if (reply != NULL && parse_answer(*reply, &((struct source *)recipient)->position, &lines)) {
         send_lines(monitor, lines);
     }
-    struct late_reply *late = monitor->reply;
+    struct async_reply *late = monitor->reply;
     if (late != NULL && monitor->sources->in_flight == 0) {
         monitor->reply = NULL;
         buf_append_text(&late->bytes, "+OK\r\n");
-        late_reply_finish(late);
+        async_reply_finish(late);
     }
 }
 
@@ -145,7 +145,7 @@ void monitor_command(struct call *call)
     monitor->timer.data = monitor;
     ev_timer_start(worker->loop, &monitor->timer);
     read_feeds(monitor);
-    monitor->reply = monitor->sources->in_flight > 0 ? late_reply_begin(call) : NULL;
+    monitor->reply = monitor->sources->in_flight > 0 ? async_reply_begin(call) : NULL;
     if (monitor->reply == NULL) {
         reply_ok(call->reply);
     }
@@ -178,7 +178,7 @@ static void ended(struct node *node, struct session *session)
     atomic_fetch_and(&session->modes, ~(unsigned)SESSION_MONITOR);
     ev_timer_stop(monitor->connection->worker->loop, &monitor->timer);
     if (monitor->reply != NULL) {
-        late_reply_give(monitor->reply); /* the client is gone */
+        async_reply_give(monitor->reply); /* the client is gone */
     }
     broadcast_destroy(monitor->sources);
     free(monitor);

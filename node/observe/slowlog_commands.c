@@ -4,9 +4,9 @@
 #include "node/core/worker.h"
 #include "node/observe/observe.h"
 #include "node/requests/asker.h"
-#include "node/requests/instead.h"
 #include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 
@@ -83,7 +83,7 @@ void slowlog_get_command(struct call *call)
         reply_error(call->reply, COUNT_INVALID);
     } else if (call->session->access == ACCESS_ANY && call->session->reply_mode == REPLY_ON &&
                node_feature_level(call->worker->node) >= OBSERVE_LEVEL) {
-        struct bytes *argv = instead_begin(call, "torc.slowlog", 2, &merging_asker);
+        struct bytes *argv = rewrite_begin(call, "torc.slowlog", 2, &merging_asker);
         if (argv == NULL) {
             call_reply_no_memory(call);
         } else {

@@ -7,8 +7,8 @@
 #include "node/pubsub/outbox.h"
 #include "node/pubsub/pubsub.h"
 #include "node/requests/advance.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/connection.h"
-#include "node/requests/late_reply.h"
 #include "node/requests/operation.h"
 #include "node/requests/replies.h"
 #include "node/resp/reply.h"
@@ -162,7 +162,7 @@ static void publish(struct call *call, enum listen_kind kind)
         reply_integer(call->reply, (int64_t)deliver_here(worker, &message));
         return;
     }
-    struct operation *operation = late_operation_begin(call);
+    struct operation *operation = async_operation_begin(call);
     if (operation == NULL) {
         call_reply_no_memory(call);
         return;

@@ -7,8 +7,8 @@
 #include "node/pubsub/listening.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/subscriptions.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/connection.h"
-#include "node/requests/late_reply.h"
 #include "node/requests/operation.h"
 #include "node/resp/reply.h"
 
@@ -25,7 +25,7 @@ static const char *const ends[LISTEN_KINDS] = {[LISTEN_CHANNEL] = "unsubscribe",
 /* A client's command while some nodes do not know of its channels yet. */
 struct subscribe_request {
     struct subscribing base; /* must be first */
-    struct late_reply *late;
+    struct async_reply *pending;
     enum listen_kind kind;
     size_t count;
     struct buf names; /* owned; write_bytes32 */
@@ -69,13 +69,13 @@ static void destroy(struct subscribe_request *request)
 static void finish(struct worker *worker, struct pubsub_mail *mail)
 {
     struct subscribe_request *request = (struct subscribe_request *)mail;
-    struct late_reply *late = request->late;
-    struct connection *connection = late == NULL ? NULL : late->operation->connection;
+    struct async_reply *pending = request->pending;
+    struct connection *connection = pending == NULL ? NULL : pending->operation->connection;
     struct reader names;
     reader_init(&names, buf_bytes(&request->names));
     for (size_t i = 0; i < request->count; i++) {
         const struct bytes name = read_bytes32(&names, UINT32_MAX);
-        struct reply_writer writer = {.out = late == NULL ? NULL : &late->bytes,
+        struct reply_writer writer = {.out = pending == NULL ? NULL : &pending->bytes,
                                       .protocol =
                                           connection == NULL ? 2 : connection->session.protocol};
         if (connection != NULL && !request->base.failed) {
@@ -88,8 +88,8 @@ static void finish(struct worker *worker, struct pubsub_mail *mail)
                                  "not know that it has a subscriber");
         }
     }
-    if (late != NULL) {
-        late_reply_finish(late);
+    if (pending != NULL) {
+        async_reply_finish(pending);
     }
     destroy(request);
 }
@@ -151,12 +151,12 @@ static void subscribe(struct call *call, enum listen_kind kind)
         destroy(request);
         return;
     }
-    request->late = late_reply_begin(call);
-    if (request->late == NULL) {
+    request->pending = async_reply_begin(call);
+    if (request->pending == NULL) {
         call_reply_no_memory(call);
         return;
     }
-    request->late->operation->answer.count = (unsigned)count;
+    request->pending->operation->answer.count = (unsigned)count;
 }
 
 void subscribe_command(struct call *call)

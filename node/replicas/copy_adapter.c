@@ -79,7 +79,7 @@ static void append_whole(struct copy_adapter *adapter, struct replica_stream *st
         stream->checked = *position;
     }
     if (may_wait(op)) {
-        atomic_store_explicit(&stream->patient, true, memory_order_relaxed);
+        atomic_store_explicit(&stream->lazy, true, memory_order_relaxed);
     } else {
         worker_note_stream(adapter->worker, node, stream);
     }

@@ -140,7 +140,7 @@ void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
         atomic_load_explicit(&sender->peer->streams[sender->worker->index], memory_order_acquire);
     if (stream == sender->stream && sender->state == SENDER_OPEN &&
         now_ms < sender->sent_ms + PATIENCE_MS && !atomic_load(&stream->dirty) &&
-        atomic_load_explicit(&stream->patient, memory_order_relaxed)) {
+        atomic_load_explicit(&stream->lazy, memory_order_relaxed)) {
         return;
     }
     if (stream != sender->stream) {
@@ -154,7 +154,7 @@ void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
         return;
     }
     atomic_store(&stream->dirty, false);
-    atomic_store_explicit(&stream->patient, false, memory_order_relaxed);
+    atomic_store_explicit(&stream->lazy, false, memory_order_relaxed);
     sender->sent_ms = now_ms;
     if (sender->state == SENDER_IDLE) {
         sender_connect(sender, now_ms);

@@ -8,8 +8,8 @@
 #include "node/requests/anonymous_input.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
+#include "node/requests/large_copy.h"
 #include "node/requests/large_request.h"
-#include "node/requests/late_copy.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
 #include "node/requests/order.h"
@@ -200,7 +200,7 @@ static bool execute_large(struct connection *connection, char *data, size_t end,
     const size_t done = execute_requests(connection, prepared, 1);
     assert(done == 1 || connection->session.halted); /* nothing is before it */
     worker->has_large_request = false;
-    late_copy_finish(connection, NULL);
+    large_copy_finish(connection, NULL);
     worker->may_execute = worker->has_lease;
     order_fence(connection, FRAME_NO_SLOT); /* it leaves in parts: others would overtake it */
     bool taken = connection->large_request.size == 0;

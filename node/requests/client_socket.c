@@ -110,7 +110,7 @@ void connection_close(struct connection *connection)
     }
     leave_turns(connection);
     order_forget(connection);
-    replies_forget_told(connection);
+    replies_forget_pushes(connection);
     forget_operations(connection);
     LIST_REMOVE(worker->connections, connection, next, previous);
     request_parser_deinit(&connection->parser);

@@ -6,7 +6,7 @@
 #include "node/commands/handlers.h"
 #include "node/commands/scan_options.h"
 #include "node/core/worker.h"
-#include "node/requests/instead.h"
+#include "node/requests/rewrite.h"
 #include "node/requests/scan_cursor.h"
 #include "node/resp/number.h"
 #include "ring/slot.h"
@@ -16,15 +16,15 @@
 #define ARGUMENTS_MAX 9 /* name, key, cursor and three options */
 
 struct scan_request {
-    struct instead instead; /* first: release frees all by it */
+    struct rewrite rewrite; /* first: release frees all by it */
     struct bytes argv[ARGUMENTS_MAX];
     char key[SLOT_KEY_SIZE];
     char count[NUMBER_INT64_SIZE];
 };
 
-static void release(struct instead *instead)
+static void release(struct rewrite *rewrite)
 {
-    free(instead);
+    free(rewrite);
 }
 
 /* Returns the number of arguments. */
@@ -68,10 +68,10 @@ void clusterscan_command(struct call *call)
         return;
     }
     const size_t argc = write_request(request, call->argv[1], &options);
-    request->instead =
-        (struct instead){.command = command_find(call->worker->node->commands, request->argv[0]),
+    request->rewrite =
+        (struct rewrite){.command = command_find(call->worker->node->commands, request->argv[0]),
                          .argv = request->argv,
                          .argc = argc,
                          .release = release};
-    instead_return(call, &request->instead);
+    rewrite_return(call, &request->rewrite);
 }

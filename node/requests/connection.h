@@ -20,7 +20,7 @@
 
 #define CONNECTION_KEPT_BYTES 8192 /* of buffer that an idle connection keeps between bursts */
 
-struct late_copy;
+struct large_copy;
 struct operation;
 
 /* A request of more than a megabyte, while it is read: see large_request.h. */
@@ -65,10 +65,11 @@ struct connection {
     bool stalled;      /* `in` may hold requests that were left because too much was outstanding */
     bool paused;       /* the same, because of CLIENT PAUSE */
     bool turn_wanted;  /* it is in the worker's turns */
-    bool told; /* it is in the worker's list of clients with messages to send: see replies.h */
-    struct connection *told_next, *told_previous;
-    struct large_request large;  /* the request that is being read, if it is large */
-    struct late_copy *late_copy; /* of the request that is being dispatched; usually NULL */
+    bool
+        has_pushes; /* it is in the worker's list of clients with messages to send: see replies.h */
+    struct connection *push_next, *push_previous;
+    struct large_request large;    /* the request that is being read, if it is large */
+    struct large_copy *large_copy; /* of the request that is being dispatched; usually NULL */
     struct connection *turn_next, *turn_previous;     /* in the worker's turns */
     struct connection *next, *previous;               /* of the worker */
     struct connection *unread_next, *unread_previous; /* see unread.h */

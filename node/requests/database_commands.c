@@ -3,7 +3,7 @@
 #include "node/core/worker.h"
 #include "node/requests/database.h"
 #include "node/requests/execute.h"
-#include "node/requests/instead.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
 #include "ring/slot.h"
@@ -42,14 +42,14 @@ static bool read_both(struct call *call, unsigned numbers[2])
 /* ---- SWAPDB: a write in every slot ---- */
 
 struct swap {
-    struct instead instead;
+    struct rewrite rewrite;
     char keys[SLOT_COUNT][2];              /* one in each slot */
     struct bytes argv[1 + 3 * SLOT_COUNT]; /* torc.swapslot key a b key a b ... */
 };
 
-static void release(struct instead *instead)
+static void release(struct rewrite *rewrite)
 {
-    free(instead);
+    free(rewrite);
 }
 
 /* The slot of a key of two bytes is 14 bits of a CRC that is different for each of them. */
@@ -89,12 +89,12 @@ void swapdb_command(struct call *call)
         swap->argv[argc++] = call->argv[1];
         swap->argv[argc++] = call->argv[2];
     }
-    swap->instead =
-        (struct instead){.command = command_find(call->worker->node->commands, swap->argv[0]),
+    swap->rewrite =
+        (struct rewrite){.command = command_find(call->worker->node->commands, swap->argv[0]),
                          .argv = swap->argv,
                          .argc = argc,
                          .release = release};
-    instead_return(call, &swap->instead);
+    rewrite_return(call, &swap->rewrite);
 }
 
 static size_t count_in(struct keyspace *keys, unsigned database)

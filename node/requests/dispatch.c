@@ -1,5 +1,5 @@
 #include "node/requests/dispatch.h"
-#include "node/requests/instead.h"
+#include "node/requests/rewrite.h"
 
 #include "base/error.h"
 #include "base/limits.h"
@@ -10,15 +10,15 @@
 #include "node/core/worker.h"
 #include "node/requests/admit.h"
 #include "node/requests/advance.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/blocking.h"
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
 #include "node/requests/forward.h"
 #include "node/requests/gather.h"
 #include "node/requests/keys_by_slot.h"
-#include "node/requests/late_copy.h"
-#include "node/requests/late_reply.h"
-#include "node/requests/late_route.h"
+#include "node/requests/large_copy.h"
+#include "node/requests/large_route.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
 #include "node/requests/operation.h"
@@ -98,10 +98,10 @@ static struct operation *make_operation(struct connection *connection,
         return NULL;
     }
     if (TORC_UNLIKELY(connection->large_request.size > 0 && execution->write_name == NULL &&
-                      !execution->instead)) {
+                      !execution->is_rewritten)) {
         connection_take_request(connection, &operation->request);
-    } else if (TORC_UNLIKELY(execution->instead || connection->large_request.size > 0)) {
-        late_copy_write(connection, operation, execution->argc, execution->argv);
+    } else if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
+        large_copy_write(connection, operation, execution->argc, execution->argv);
     } else {
         request_append(&operation->request, execution->argc, execution->argv);
     }
@@ -295,7 +295,7 @@ static void wait_for_keys(struct connection *connection, const struct execution 
  * asks each of them, and adds up. */
 static bool means_this_node(const struct session *session, const struct execution *execution)
 {
-    return (session->access == ACCESS_DIRECT && !execution->instead) ||
+    return (session->access == ACCESS_DIRECT && !execution->is_rewritten) ||
            (session->counts_nodes && execution->command->route == ROUTE_ALL_SUM);
 }
 
@@ -308,17 +308,17 @@ static bool echoes_much(const struct connection *connection, const struct execut
            connection->worker->has_lease;
 }
 
-/* Leaves a request with very many arguments to a helper. Takes `instead` over; it may be NULL. */
-static void carry_out_late(struct connection *connection, const struct execution *execution,
-                           struct instead *instead)
+/* Leaves a request with very many arguments to a helper. Takes `rewrite` over; it may be NULL. */
+static void carry_out_large(struct connection *connection, const struct execution *execution,
+                            struct rewrite *rewrite)
 {
     struct operation *operation = make_empty_operation(connection, execution);
-    if (operation == NULL || !late_route_begin(connection, operation, instead)) {
+    if (operation == NULL || !large_route_begin(connection, operation, rewrite)) {
         if (operation != NULL) {
             operation_destroy(operation);
         }
-        if (instead != NULL) {
-            instead->release(instead);
+        if (rewrite != NULL) {
+            rewrite->release(rewrite);
         }
         refuse_without_memory(connection, execution);
     }
@@ -327,15 +327,15 @@ static void carry_out_late(struct connection *connection, const struct execution
 /* True if a look at each key would stall the worker. */
 static bool has_many_keys(const struct connection *connection, const struct execution *execution)
 {
-    return TORC_UNLIKELY(connection->large_request.size > 0) && !execution->instead &&
+    return TORC_UNLIKELY(connection->large_request.size > 0) && !execution->is_rewritten &&
            execution->write_name == NULL &&
-           late_route_is_due(
+           large_route_is_due(
                connection->worker,
                command_keys_end(execution->command, execution->argv, execution->argc));
 }
 
-static void carry_out_instead(struct connection *connection, const struct execution *execution,
-                              struct instead *instead);
+static void carry_out_rewrite(struct connection *connection, const struct execution *execution,
+                              struct rewrite *rewrite);
 static void carry_out_together(struct connection *connection, const struct execution *execution);
 
 /* Carries out a command without keys at this node. */
@@ -350,9 +350,9 @@ static void carry_out_here(struct connection *connection, struct execution *exec
         execution->slot = FRAME_NO_SLOT;
         begin_operation(connection, execution, EXECUTE_BY_HELPER);
     } else if (outcome == CALL_REPLIES_LATER) {
-        late_reply_push(connection, sequel.operation);
+        async_reply_push(connection, sequel.operation);
     } else if (outcome == CALL_REWRITTEN) {
-        carry_out_instead(connection, execution, sequel.instead);
+        carry_out_rewrite(connection, execution, sequel.rewrite);
     }
 }
 
@@ -387,8 +387,8 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     if (is_node_wide(route) && worker_view(worker) == NULL) { /* it knows no other nodes yet */
-        execution->instead ? refuse_with(connection, execution, CALL_NOT_JOINED)
-                           : carry_out_here(connection, execution);
+        execution->is_rewritten ? refuse_with(connection, execution, CALL_NOT_JOINED)
+                                : carry_out_here(connection, execution);
         return;
     }
     if (is_node_wide(route)) {
@@ -397,7 +397,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     }
     bool single_key = execution->command->last_key == execution->command->first_key;
     if (!single_key && has_many_keys(connection, execution)) {
-        carry_out_late(connection, execution, NULL);
+        carry_out_large(connection, execution, NULL);
         return;
     }
     if (!single_key && (route_is_split(route) || route == ROUTE_SLOT) &&
@@ -451,37 +451,37 @@ static void carry_out_together(struct connection *connection, const struct execu
     next.command = command_find(worker->node->commands, argv[0]);
     next.argv = argv;
     next.argc = execution->argc + 2;
-    next.instead = true;
+    next.is_rewritten = true;
     carry_out_first(connection, &next);
     free(argv);
 }
 
 /* Carries out what a handler wants instead of its command. */
-static void carry_out_instead(struct connection *connection, const struct execution *execution,
-                              struct instead *instead)
+static void carry_out_rewrite(struct connection *connection, const struct execution *execution,
+                              struct rewrite *rewrite)
 {
     struct execution next = *execution;
-    next.command = instead->command;
-    next.argv = instead->argv;
-    next.argc = instead->argc;
-    next.asker = instead->asker;
-    next.instead = true;
-    if (TORC_UNLIKELY(instead->complete != NULL)) {
-        carry_out_late(connection, &next, instead);
+    next.command = rewrite->command;
+    next.argv = rewrite->argv;
+    next.argc = rewrite->argc;
+    next.asker = rewrite->asker;
+    next.is_rewritten = true;
+    if (TORC_UNLIKELY(rewrite->complete != NULL)) {
+        carry_out_large(connection, &next, rewrite);
         return;
     }
     if (next.command->first_key > 0) {
         next.slot = slot_of_key(next.argv[next.command->first_key]);
         next.hash = key_hash(next.argv[next.command->first_key]);
     }
-    if (instead->any_slot) {
+    if (rewrite->any_slot) {
         carry_out_together(connection, &next);
     } else if (next.asker != NULL) {
         carry_out_first(connection, &next);
     } else {
         carry_out(connection, &next);
     }
-    late_copy_finish(connection, instead);
+    large_copy_finish(connection, rewrite);
 }
 
 /* `plain`: the session has no modes. */
@@ -504,14 +504,14 @@ static inline void carry_out_lawful(struct connection *connection, const struct 
 
 /* A filter has answered the request in worker->filtered, or replaces it. */
 static void take_filtered(struct connection *connection, const struct execution *execution,
-                          bool is_error, struct instead *instead)
+                          bool is_error, struct rewrite *rewrite)
 {
     struct worker *worker = connection->worker;
     const size_t before = buf_size(&worker->chunk.bytes);
     buf_append(&worker->chunk.bytes, buf_head(&worker->filtered), buf_size(&worker->filtered));
     buf_reset(&worker->filtered, ANSWER_KEPT);
-    if (instead != NULL) {
-        carry_out_instead(connection, execution, instead);
+    if (rewrite != NULL) {
+        carry_out_rewrite(connection, execution, rewrite);
     } else if (is_error) {
         refused_at(connection, execution->command, before);
     }
@@ -539,12 +539,12 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
                                   .deferred = turn == TURN_DEFERRED};
     const bool plain = atomic_load_explicit(&session->modes, memory_order_relaxed) == 0;
     enum filtered filtered = FILTER_PASS;
-    struct instead *instead = NULL;
+    struct rewrite *rewrite = NULL;
     bool is_error = false;
     if (TORC_UNLIKELY(!plain)) { /* a filter may seal the chunk */
         struct worker *worker = connection->worker;
         struct reply_writer answer = {.out = &worker->filtered, .protocol = session->protocol};
-        filtered = filters_before(worker->node, connection, prepared, &answer, &instead);
+        filtered = filters_before(worker->node, connection, prepared, &answer, &rewrite);
         is_error = answer.errors > 0;
         execution.tracked = filtered == FILTER_NOTE_READS;
     }
@@ -555,7 +555,7 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     }
     chunk->count++;
     if (TORC_UNLIKELY(filtered >= FILTER_ANSWERED)) {
-        take_filtered(connection, &execution, is_error, instead);
+        take_filtered(connection, &execution, is_error, rewrite);
     } else if (refuse(connection, prepared, &writer)) {
         refused_at(connection, prepared->command, before);
     } else {

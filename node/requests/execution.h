@@ -25,9 +25,9 @@ struct execution {
     struct session *session; /* who asks */
     struct answer *answer;   /* receives the reply, and what the reply must wait for */
     int protocol;
-    uint16_t slot; /* of the keys; not used by execute_local */
-    bool tracked;  /* the client caches what it reads: see tracking.h */
-    bool instead;  /* it is not what the client has sent: see below */
+    uint16_t slot;     /* of the keys; not used by execute_local */
+    bool tracked;      /* the client caches what it reads: see tracking.h */
+    bool is_rewritten; /* it is not what the client has sent: see rewrite.h */
 
     /* Usually zero. They stand together, so that few instructions clear them. */
     const struct write_name *write_name; /* of a named write; NULL = no name */

@@ -11,7 +11,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/join.h"
 #include "node/requests/keys_by_slot.h"
-#include "node/requests/late_copy.h"
+#include "node/requests/large_copy.h"
 #include "node/requests/offload.h"
 #include "node/requests/operation.h"
 #include "node/requests/reply_merge.h"
@@ -96,7 +96,7 @@ static void all_replied(void *owner)
         gather->work.task = (struct task){.done = take_turn};
         atomic_load(&worker->node->stopping) ? take_turn(&gather->work.task)
                                              : helpers_yield(worker, &gather->work.task);
-    } else if (gather->reply_bytes >= LATE_COPY_SIZE_MIN &&
+    } else if (gather->reply_bytes >= LARGE_COPY_SIZE_MIN &&
                (route == ROUTE_SPLIT_ARRAY || route == ROUTE_ALL_CONCAT) &&
                helpers_are_free(worker->node->helpers)) {
         gather->work =
@@ -174,7 +174,7 @@ static void start_child(struct gather *gather, const struct execution *part, siz
     if (child != NULL) {
         child->target = target;
         child->command = part->command;
-        late_copy_write(gather->request->connection, child, part->argc, part->argv);
+        large_copy_write(gather->request->connection, child, part->argc, part->argv);
         operation_start(child);
     }
 }

@@ -67,7 +67,7 @@ enum wait_reason {
     WAIT_VALUE,       /* it blocks in its slot: see blocking.h */
     WAIT_CHILDREN,    /* its parts: see join.h */
     WAIT_MERGE,       /* a helper merges the large replies of its parts */
-    WAIT_NODE,        /* another part of this node gives the reply: see late_reply.h */
+    WAIT_NODE,        /* another part of this node gives the reply: see async_reply.h */
     /* STATE_EXECUTED */
     WAIT_REPLICAS, /* their acknowledgements, and this node's lease */
     /* STATE_COMMITTED */
@@ -101,7 +101,7 @@ struct operation {
     /* what is asked */
     const struct command *command; /* NULL for a chunk of replies */
     struct reservation intake;     /* if its text is large: its room in the ledger */
-    uint32_t gaps;                 /* in `request`, which a helper has yet to fill: late_copy.h */
+    uint32_t gaps;                 /* in `request`, which a helper has yet to fill: large_copy.h */
     uint32_t missed_user_changes;  /* of the node, when the client was permitted to ask */
     uint64_t writer;               /* id of a client that is not told of its own changes; or 0 */
     int protocol;
@@ -123,7 +123,7 @@ struct operation {
     struct write_name write_name;                  /* id 0 = no name */
     uint64_t named_ms;                             /* when it got the name; monotonic clock */
     struct operation *named_next, *named_previous; /* in the worker's list, by id */
-    uint32_t told_before;                          /* remote_reads_stamp when it was sent */
+    uint32_t invalidation_stamp;                   /* remote_reads_stamp when it was sent */
     uint16_t target_sent;                          /* the peer to which it was last sent */
     bool listed;                                   /* the name was given by this worker */
     bool uncertain;                                /* it may have been executed */
@@ -218,7 +218,7 @@ static inline void operation_count_wait(const struct operation *operation, enum 
     const uint16_t slot = operation->slot;
     if (reason == WAIT_REPLICAS) {
         atomic_fetch_add_explicit(&worker->waiting_count, (size_t)change, memory_order_relaxed);
-        worker->patient_count += (size_t)(change * operation->answer.patient);
+        worker->lazy_count += (size_t)(change * operation->answer.lazy);
     } else if (wait_is_held(reason) && slot != FRAME_NO_SLOT) {
         worker->held_count[slot] += (uint32_t)change;
     } else if (reason >= WAIT_PEER && reason <= WAIT_TRANSACTION && slot != FRAME_NO_SLOT &&

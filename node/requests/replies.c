@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-#define TOLD_IN_TURN 32          /* clients that get messages in one round of the loop */
+#define PUSHES_IN_TURN 32        /* clients that get messages in one round of the loop */
 #define CHUNK_KEPT (256u * 1024) /* of the worker's buffer for chunks */
 
 /* ---- clients as askers ---- */
@@ -181,9 +181,9 @@ void replies_tell_bytes(struct connection *connection, struct bytes message)
 {
     if (TORC_LIKELY(connection->first == NULL)) {
         buf_append(&connection->out, message.data, message.size);
-        if (!connection->told) {
-            connection->told = true;
-            LIST_APPEND(connection->worker->told, connection, told_next, told_previous);
+        if (!connection->has_pushes) {
+            connection->has_pushes = true;
+            LIST_APPEND(connection->worker->pushing, connection, push_next, push_previous);
         }
         return;
     }
@@ -192,19 +192,19 @@ void replies_tell_bytes(struct connection *connection, struct bytes message)
     replies_tell(connection, &copy);
 }
 
-void replies_forget_told(struct connection *connection)
+void replies_forget_pushes(struct connection *connection)
 {
-    if (connection->told) {
-        connection->told = false;
-        LIST_REMOVE(connection->worker->told, connection, told_next, told_previous);
+    if (connection->has_pushes) {
+        connection->has_pushes = false;
+        LIST_REMOVE(connection->worker->pushing, connection, push_next, push_previous);
     }
 }
 
-void replies_flush_told(struct worker *worker)
+void replies_flush_pushes(struct worker *worker)
 {
-    for (unsigned i = 0; i < TOLD_IN_TURN && worker->told != NULL; i++) {
-        struct connection *connection = worker->told;
-        replies_forget_told(connection);
+    for (unsigned i = 0; i < PUSHES_IN_TURN && worker->pushing != NULL; i++) {
+        struct connection *connection = worker->pushing;
+        replies_forget_pushes(connection);
         connection_want_flush(connection);
     }
 }

@@ -42,8 +42,8 @@ void replies_tell(struct connection *connection, struct buf *message);
 void replies_tell_bytes(struct connection *connection, struct bytes message);
 /* Sends such messages to the next few clients. A message may go to thousands; while they have their
  * turn, others are served, and further messages join those that wait: one call sends them all. */
-void replies_flush_told(struct worker *worker);
+void replies_flush_pushes(struct worker *worker);
 /* Before the connection is freed. */
-void replies_forget_told(struct connection *connection);
+void replies_forget_pushes(struct connection *connection);
 
 #endif

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct late_reply;
+struct async_reply;
 struct node;
 
 #define SETTINGS_SHARED_LEVEL 1 /* feature level from which on nodes have settings in common */
@@ -27,9 +27,9 @@ struct node;
  */
 struct shared_change {
     struct mail mail;
-    struct buf edits;         /* setting_edits_encode */
-    struct late_reply *reply; /* for when every node that is up has the change; or NULL */
-    struct buf context;       /* for these two: */
+    struct buf edits;          /* setting_edits_encode */
+    struct async_reply *reply; /* for when every node that is up has the change; or NULL */
+    struct buf context;        /* for these two: */
     /* Called then, on the control thread; NULL = nothing else is to be done. */
     void (*made)(struct node *node, struct bytes context);
     /* The edits rest on the set `after`; another change came first. Takes the change over. Called

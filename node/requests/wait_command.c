@@ -7,7 +7,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/operation.h"
 #include "node/resp/number.h"
 
@@ -79,7 +79,7 @@ void wait_command(struct call *call)
         reply_integer(call->reply, count_replicas(worker->node));
         return;
     }
-    struct operation *operation = late_operation_begin(call);
+    struct operation *operation = async_operation_begin(call);
     if (operation == NULL) {
         call_reply_no_memory(call);
         return;

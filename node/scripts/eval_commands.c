@@ -23,10 +23,10 @@
 #include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
-#include "node/requests/instead.h"
-#include "node/requests/late_route.h"
+#include "node/requests/large_route.h"
 #include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/known_scripts.h"
@@ -40,10 +40,10 @@
 #define KEYS_AT 4     /* in torc.eval */
 #define WANTS_KEY '?' /* before a key: what torc.eval.local says instead of a reply */
 
-/* ---- what is carried out instead ---- */
+/* ---- what it is rewritten to ---- */
 
 struct eval {
-    struct instead instead;
+    struct rewrite rewrite;
     struct known_script *script; /* whose text is in the arguments; or NULL */
     const struct bytes *tail;    /* the client's arguments, which belong at `tail_at` */
     size_t tail_at;
@@ -51,9 +51,9 @@ struct eval {
     struct bytes argv[];
 };
 
-static void release(struct instead *instead)
+static void release(struct rewrite *rewrite)
 {
-    struct eval *eval = (struct eval *)instead;
+    struct eval *eval = (struct eval *)rewrite;
     if (eval->script != NULL) {
         script_cache_release(eval->script);
     }
@@ -73,19 +73,19 @@ static struct eval *create(struct call *call, const char *name, size_t count)
     const struct bytes caller = script_access_caller(call->session);
     eval->argv[count] = (struct bytes){memcpy(eval->caller, caller.data, caller.size), caller.size};
     eval->script = NULL;
-    eval->instead =
-        (struct instead){.command = command_find(call->worker->node->commands, eval->argv[0]),
+    eval->rewrite =
+        (struct rewrite){.command = command_find(call->worker->node->commands, eval->argv[0]),
                          .argv = eval->argv,
                          .argc = argc,
                          .release = release};
     return eval;
 }
 
-static bool complete(struct instead *instead)
+static bool complete(struct rewrite *rewrite)
 {
-    struct eval *eval = (struct eval *)instead;
+    struct eval *eval = (struct eval *)rewrite;
     memcpy(eval->argv + eval->tail_at, eval->tail,
-           (instead->argc - 1 - eval->tail_at) * sizeof(struct bytes));
+           (rewrite->argc - 1 - eval->tail_at) * sizeof(struct bytes));
     return true;
 }
 
@@ -95,12 +95,12 @@ static void finish(struct call *call, struct eval *eval, size_t at, const struct
     eval->tail = tail;
     eval->tail_at = at;
     /* The key that a script has asked for belongs to the worker, and does not last. */
-    if (at == KEYS_AT && late_route_is_due(call->worker, call->argc)) {
-        eval->instead.complete = complete;
+    if (at == KEYS_AT && large_route_is_due(call->worker, call->argc)) {
+        eval->rewrite.complete = complete;
     } else {
-        (void)complete(&eval->instead);
+        (void)complete(&eval->rewrite);
     }
-    instead_return(call, &eval->instead);
+    rewrite_return(call, &eval->rewrite);
 }
 
 static const char *name_of_row(const struct script_request *request)
@@ -200,7 +200,7 @@ static void begin_long(struct call *call, const struct script_request *request,
     eval->argv[1] = request->text;
     eval->argv[2] = bytes_of(request->readonly ? "1" : "0");
     eval->argv[3] = bytes_of("0");
-    eval->instead.asker = &local_asker;
+    eval->rewrite.asker = &local_asker;
     finish(call, eval, KEYS_AT, request->values);
 }
 
@@ -398,8 +398,8 @@ static void ask_others(struct call *call, bool readonly)
         eval->argv[1] = call->argv[1];
         eval->argv[2] = bytes_of(readonly ? "1" : "0");
         memcpy(eval->argv + 3, call->argv + 2, (call->argc - 2) * sizeof(struct bytes));
-        eval->instead.asker = &text_asker;
-        instead_return(call, &eval->instead);
+        eval->rewrite.asker = &text_asker;
+        rewrite_return(call, &eval->rewrite);
     }
 }
 

@@ -8,7 +8,7 @@
 #include "node/os/clock.h"
 #include "node/rdb/rdb_crc.h"
 #include "node/rdb/rdb_functions.h"
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 #include "node/requests/shared_change.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/store.h"
@@ -333,7 +333,7 @@ struct planning {
 
 static void give(struct shared_change *change)
 {
-    late_reply_give(change->reply);
+    async_reply_give(change->reply);
     shared_change_destroy(change);
 }
 
@@ -407,7 +407,7 @@ void function_change_begin(struct call *call, enum function_change kind, struct 
         buf_append(&change->context, &first, 1);
         buf_append(&change->context, text.data, text.size);
         change->outdated = plan_again;
-        change->reply = change->context.failed ? NULL : late_reply_begin(call);
+        change->reply = change->context.failed ? NULL : async_reply_begin(call);
     }
     if (change == NULL || change->reply == NULL) {
         reply_error(call->reply, "ERR out of memory");

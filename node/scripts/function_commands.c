@@ -10,9 +10,9 @@
 #include "node/rdb/rdb_functions.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
-#include "node/requests/instead.h"
 #include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/glob.h"
 #include "node/scripts/function_change.h"
 #include "node/scripts/known_scripts.h"
@@ -273,7 +273,7 @@ static const struct asker stats_asker = {.deliver = deliver_stats};
 void function_stats_command(struct call *call)
 {
     if (find_libraries(call) != NULL &&
-        instead_begin(call, "torc.running", 1, &stats_asker) == NULL) {
+        rewrite_begin(call, "torc.running", 1, &stats_asker) == NULL) {
         reply_error(call->reply, "ERR out of memory");
     }
 }

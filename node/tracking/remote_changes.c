@@ -6,7 +6,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 #include "node/tracking/remote_reads.h"
 #include "node/tracking/tracking.h"
 
@@ -26,7 +26,7 @@ struct source {
 
 /* A client that waits for its reply. */
 struct beginner {
-    struct late_reply *reply;
+    struct async_reply *reply;
     size_t prefix_count; /* which all nodes must have confirmed */
     uint64_t deadline_ms;
     struct beginner *next;
@@ -112,7 +112,7 @@ static void reply_to_beginners(struct remote_changes *changes, uint64_t now_ms)
         }
         *at = beginner->next;
         buf_append_text(&beginner->reply->bytes, "+OK\r\n");
-        late_reply_give(beginner->reply);
+        async_reply_give(beginner->reply);
         free(beginner);
     }
 }
@@ -237,7 +237,7 @@ bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_
         free(beginner);
         return false;
     }
-    *beginner = (struct beginner){.reply = late_reply_begin(call),
+    *beginner = (struct beginner){.reply = async_reply_begin(call),
                                   .prefix_count = changes->prefix_count,
                                   .deadline_ms = now_ms + BEGIN_LIMIT_MS,
                                   .next = changes->beginners};

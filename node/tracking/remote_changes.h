@@ -22,7 +22,7 @@ struct remote_changes;
 struct worker;
 
 /* CLIENT TRACKING ON BCAST on the client port, after tracking_begin. True: the reply follows once
- * every node reports changes (see late_reply.h). False: the handler replies, because they all do
+ * every node reports changes (see async_reply.h). False: the handler replies, because they all do
  * already. Any key if `count` is 0. */
 bool remote_changes_begin(struct call *call, const struct bytes *prefixes, size_t count);
 /* Asks nodes that have come up, and all others whether they are still there. */

@@ -79,7 +79,7 @@ static struct remote_reads_peer *peer_reads_of(struct worker *worker, uint16_t p
 
 void remote_reads_sent(struct operation *operation)
 {
-    operation->told_before =
+    operation->invalidation_stamp =
         remote_reads_stamp(operation->worker->tracking.remote_reads, operation->slot);
 }
 
@@ -91,7 +91,7 @@ void remote_reads_answered(const struct operation *operation, const struct sessi
     /* Without a lease, this node may not learn of a view that gives the slot to another node. */
     bool kept = noted &&
                 remote_reads_stamp(worker->tracking.remote_reads, operation->slot) ==
-                    operation->told_before &&
+                    operation->invalidation_stamp &&
                 worker_may_answer(worker, term);
     if (kept && tracking_hears_everything(session)) {
         return;

@@ -202,7 +202,7 @@ void torc_transaction_run_command(struct call *call)
 void torc_transaction_run_last_command(struct call *call)
 {
     torc_transaction_run_command(call);
-    call->answer->patient = true;
+    call->answer->lazy = true;
 }
 
 /* Several slots vote in one reply, so that it leaves once. */
@@ -345,7 +345,7 @@ void torc_transaction_settle_command(struct call *call)
         const bool counts = bytes_equal(call->argv[2], BYTES_LITERAL("1"));
         advance_to(slot, &head);
         reply_integer(call->reply, slot_settle(call->worker, slot, &head.name, counts));
-        call->answer->patient = true;
+        call->answer->lazy = true;
         end_guarded(call, slot);
     }
 }

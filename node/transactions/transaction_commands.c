@@ -12,10 +12,10 @@
 #include "node/requests/dispatch.h"
 #include "node/requests/execute.h"
 #include "node/requests/inner_command.h"
-#include "node/requests/instead.h"
-#include "node/requests/late_route.h"
+#include "node/requests/large_route.h"
 #include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/number.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/transaction.h"
@@ -164,20 +164,20 @@ static void deliver_script(struct operation *operation)
 
 static const struct asker script_asker = {.deliver = deliver_script};
 
-static struct instead *find_script(struct connection *connection, const struct prepared *prepared,
+static struct rewrite *find_script(struct connection *connection, const struct prepared *prepared,
                                    struct reply_writer *writer)
 {
     const size_t argc = prepared->request.count + 2;
     struct bytes *argv = NULL;
-    struct instead *instead =
-        instead_create(connection->worker, "torc.script.find", argc, &script_asker, &argv);
-    if (instead == NULL) {
+    struct rewrite *rewrite =
+        rewrite_create(connection->worker, "torc.script.find", argc, &script_asker, &argv);
+    if (rewrite == NULL) {
         reply_queued(writer, "ERR out of memory");
         return NULL;
     }
     argv[1] = prepared->argv[1];
     memcpy(argv + 2, prepared->argv, (argc - 2) * sizeof(*argv));
-    return instead;
+    return rewrite;
 }
 
 /* True if other nodes may know the script that the command names, and this one does not. */
@@ -223,7 +223,7 @@ static const char *queue_request(struct connection *connection, const struct pre
         (command->group == GROUP_SCRIPTING &&
          (large > 0 || !worker->node->script_is_confined(worker, command, prepared->argv, argc)));
     const bool postpones =
-        place != NULL && command->first_key > 0 && late_route_is_due(worker, argc);
+        place != NULL && command->first_key > 0 && large_route_is_due(worker, argc);
     return queue(worker->node, session, command, prepared->argv, argc,
                  postpones ? &worker->arguments : NULL);
 }
@@ -256,7 +256,7 @@ static enum filtered before(struct connection *connection, const struct prepared
                                         : find_fault(connection->worker->node, command);
     const struct node *node = connection->worker->node;
     if (fault == NULL && lacks_script(node, prepared)) {
-        return FILTER_INSTEAD;
+        return FILTER_REWRITE;
     }
     if (fault == NULL) {
         note_selection(node, session, prepared);
@@ -291,7 +291,7 @@ static void refused(struct session *session, const struct command *command)
 
 const struct session_filter transaction_filter = {.before = before,
                                                   .place = place_exec,
-                                                  .instead = find_script,
+                                                  .rewrite = find_script,
                                                   .refused = refused,
                                                   .ended = ended};
 
@@ -321,24 +321,24 @@ void discard_command(struct call *call)
 
 /* A batch, with the transaction that has its arguments. */
 struct exec {
-    struct instead instead;
+    struct rewrite rewrite;
     struct transaction *transaction;
 };
 
-static void release(struct instead *instead)
+static void release(struct rewrite *rewrite)
 {
-    transaction_destroy(((struct exec *)instead)->transaction);
-    free((void *)(uintptr_t)instead->argv);
-    free(instead);
+    transaction_destroy(((struct exec *)rewrite)->transaction);
+    free((void *)(uintptr_t)rewrite->argv);
+    free(rewrite);
 }
 
-static bool complete(struct instead *instead)
+static bool complete(struct rewrite *rewrite)
 {
-    struct transaction *transaction = ((struct exec *)instead)->transaction;
-    if (instead->argv == NULL) {
-        instead->argv = transaction_arguments(transaction, instead->command->name, &instead->argc);
+    struct transaction *transaction = ((struct exec *)rewrite)->transaction;
+    if (rewrite->argv == NULL) {
+        rewrite->argv = transaction_arguments(transaction, rewrite->command->name, &rewrite->argc);
     }
-    return instead->argv != NULL;
+    return rewrite->argv != NULL;
 }
 
 /* The client has selected a database if the commands were executed, so if this is an array. */
@@ -365,7 +365,7 @@ static bool is_still_permitted(struct call *call, const struct exec *exec)
     struct key_state state;
     struct invocation request;
     bool permitted = true;
-    batch_reader_init(&reader, exec->instead.argv, exec->instead.argc);
+    batch_reader_init(&reader, exec->rewrite.argv, exec->rewrite.argc);
     while (batch_next_watch(&reader, &key, &state)) {
     }
     while (permitted && batch_next(&reader, &request.argv, &request.argc)) {
@@ -407,29 +407,29 @@ void exec_command(struct call *call)
     }
     const struct bytes name = bytes_of(transaction_batch_name(transaction));
     *exec = (struct exec){
-        .instead = {.command = command_find(call->worker->node->commands, name),
+        .rewrite = {.command = command_find(call->worker->node->commands, name),
                     .any_slot = (transaction->flags & COMMAND_ANY_SLOT) != 0,
                     .owns_arguments = true,
                     .complete = transaction_has_postponed(transaction) ? complete : NULL,
                     .release = release},
         .transaction = transaction};
     const bool is_checked = access_changed_in_multi(call->session);
-    if ((is_checked || exec->instead.complete == NULL) && !complete(&exec->instead)) {
+    if ((is_checked || exec->rewrite.complete == NULL) && !complete(&exec->rewrite)) {
         reply_error(call->reply, "ERR out of memory");
-        release(&exec->instead);
+        release(&exec->rewrite);
         return;
     }
     if (is_checked && !is_still_permitted(call, exec)) {
-        release(&exec->instead);
+        release(&exec->rewrite);
         return;
     }
-    if (transaction->selects && exec->instead.command->route == ROUTE_LOCAL) {
+    if (transaction->selects && exec->rewrite.command->route == ROUTE_LOCAL) {
         session_select(call->session, transaction->database);
     } else if (transaction->selects) {
         call->session->next_database = transaction->database;
-        exec->instead.asker = &selecting_asker;
+        exec->rewrite.asker = &selecting_asker;
     }
-    instead_return(call, &exec->instead);
+    rewrite_return(call, &exec->rewrite);
 }
 
 /* ---- watching ---- */
@@ -495,7 +495,7 @@ void watch_command(struct call *call)
         reply_error(call->reply, "ERR one WATCH may have %d keys", WAITED_KEYS_MAX);
         return;
     }
-    struct bytes *argv = instead_begin(call, "torc.state", call->argc, &watch_asker);
+    struct bytes *argv = rewrite_begin(call, "torc.state", call->argc, &watch_asker);
     if (argv == NULL) {
         reply_error(call->reply, "ERR out of memory");
         return;

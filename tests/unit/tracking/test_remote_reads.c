@@ -98,8 +98,8 @@ static struct operation sent(void)
                               .command = command_find(fake->node.commands, bytes_of("get")),
                               .slot = slot_of_key(bytes_of(key)),
                               .target_sent = fake_peer(fake, OTHER),
-                              .told_before = remote_reads_stamp(worker->tracking.remote_reads,
-                                                                slot_of_key(bytes_of(key)))};
+                              .invalidation_stamp = remote_reads_stamp(
+                                  worker->tracking.remote_reads, slot_of_key(bytes_of(key)))};
 }
 
 static void answer(struct operation *operation, bool is_noted)

@@ -2,12 +2,12 @@
  * The reply to a client's command that another thread gives, for example the control thread once
  * all nodes have something. A handler without keys asks for one and hands it over:
  *
- *      handler: late_reply_begin ──► the other thread: late_reply_give ──► the client's worker
+ *      handler: async_reply_begin ──► the other thread: async_reply_give ──► the client's worker
  *
  * The client's later requests wait until the reply is there. No thread does.
  */
-#ifndef TORC_NODE_REQUESTS_LATE_REPLY_H
-#define TORC_NODE_REQUESTS_LATE_REPLY_H
+#ifndef TORC_NODE_REQUESTS_ASYNC_REPLY_H
+#define TORC_NODE_REQUESTS_ASYNC_REPLY_H
 
 #include "base/buf.h"
 #include "node/os/mailbox.h"
@@ -18,7 +18,7 @@ struct operation;
 struct worker;
 
 /* Belongs to whoever is to give the reply. */
-struct late_reply {
+struct async_reply {
     struct mail mail;            /* on its way back to the worker */
     struct worker *worker;       /* constant */
     struct operation *operation; /* the worker's */
@@ -27,20 +27,20 @@ struct late_reply {
 
 /* The handler's worker. The handler writes no reply itself. NULL: it must, because there is no
  * memory, or because it is not a client that asks. */
-struct late_reply *late_reply_begin(struct call *call);
-/* Any thread, exactly once. Sends late->bytes to the client, if it is still there. */
-void late_reply_give(struct late_reply *late);
+struct async_reply *async_reply_begin(struct call *call);
+/* Any thread, exactly once. Sends pending->bytes to the client, if it is still there. */
+void async_reply_give(struct async_reply *pending);
 
-/* Instead of late_reply_give, if the client's own worker gives the reply. */
-void late_reply_finish(struct late_reply *late);
+/* Instead of async_reply_give, if the client's own worker gives the reply. */
+void async_reply_finish(struct async_reply *pending);
 
 /* The same for a reply that the handler's own worker gives later, by operation_finish, while the
  * client's next requests are carried out. NULL as above. */
-struct operation *late_operation_begin(struct call *call);
+struct operation *async_operation_begin(struct call *call);
 
-/* After a handler has called late_reply_begin: the reply takes its place in the client's queue. */
-void late_reply_push(struct connection *connection, struct operation *operation);
+/* After a handler has called async_reply_begin: the reply takes its place in the client's queue. */
+void async_reply_push(struct connection *connection, struct operation *operation);
 /* Of the worker: sends what was given. */
-void late_replies_collect(struct worker *worker);
+void async_replies_collect(struct worker *worker);
 
 #endif

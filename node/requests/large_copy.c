@@ -1,4 +1,4 @@
-#include "node/requests/late_copy.h"
+#include "node/requests/large_copy.h"
 
 #include "base/error.h"
 #include "base/spend.h"
@@ -7,9 +7,9 @@
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/connection.h"
-#include "node/requests/instead.h"
 #include "node/requests/operation.h"
 #include "node/requests/order.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/request_text.h"
 
 #include <stdlib.h>
@@ -21,12 +21,12 @@ struct gap {
     struct bytes from;
 };
 
-struct late_copy {
+struct large_copy {
     struct task task;
     struct buf gaps; /* of struct gap */
     /* The owners of the arguments: */
     struct buf request;
-    struct instead *instead;
+    struct rewrite *rewrite;
 };
 
 /* False: there is nothing to leave to a helper, or no memory for that. */
@@ -38,21 +38,21 @@ static bool reserve(struct connection *connection, struct operation *operation, 
     size_t gaps = 0;
     for (size_t i = 0; i < argc; i++) {
         size += REPLY_FRAMING_MAX + argv[i].size;
-        gaps += argv[i].size >= LATE_COPY_SIZE_MIN;
+        gaps += argv[i].size >= LARGE_COPY_SIZE_MIN;
     }
     if (gaps == 0 || (operation->command->flags & COMMAND_BLOCKING) != 0 ||
         !helpers_are_free(worker->node->helpers)) {
         return false;
     }
-    if (connection->late_copy == NULL) {
-        connection->late_copy = calloc(1, sizeof(*connection->late_copy));
+    if (connection->large_copy == NULL) {
+        connection->large_copy = calloc(1, sizeof(*connection->large_copy));
     }
-    return connection->late_copy != NULL && buf_reserve(&operation->request, size) == TORC_OK &&
-           buf_reserve(&connection->late_copy->gaps, gaps * sizeof(struct gap)) == TORC_OK;
+    return connection->large_copy != NULL && buf_reserve(&operation->request, size) == TORC_OK &&
+           buf_reserve(&connection->large_copy->gaps, gaps * sizeof(struct gap)) == TORC_OK;
 }
 
-void late_copy_write(struct connection *connection, struct operation *operation, size_t argc,
-                     const struct bytes *argv)
+void large_copy_write(struct connection *connection, struct operation *operation, size_t argc,
+                      const struct bytes *argv)
 {
     struct buf *out = &operation->request;
     struct reply_writer writer = {.out = out, .protocol = 2};
@@ -62,20 +62,20 @@ void late_copy_write(struct connection *connection, struct operation *operation,
     }
     reply_array(&writer, argc);
     for (size_t i = 0; i < argc; i++) {
-        if (argv[i].size < LATE_COPY_SIZE_MIN) {
+        if (argv[i].size < LARGE_COPY_SIZE_MIN) {
             reply_bulk(&writer, argv[i]);
             continue;
         }
         buf_append_format(out, "$%zu\r\n", argv[i].size);
         const struct gap gap = {operation, buf_tail(out), argv[i]};
-        buf_append(&connection->late_copy->gaps, &gap, sizeof(gap));
+        buf_append(&connection->large_copy->gaps, &gap, sizeof(gap));
         buf_commit(out, argv[i].size);
         buf_append_text(out, "\r\n");
         operation->gaps++;
     }
 }
 
-static const struct gap *gaps_of(const struct late_copy *copy, size_t *count)
+static const struct gap *gaps_of(const struct large_copy *copy, size_t *count)
 {
     *count = buf_size(&copy->gaps) / sizeof(struct gap);
     return (const void *)buf_head(&copy->gaps);
@@ -83,7 +83,7 @@ static const struct gap *gaps_of(const struct late_copy *copy, size_t *count)
 
 /* True if the source of the first gap is not needed afterwards. A key may fill two gaps, and the
  * text of a script may belong to the cache. */
-static bool may_spend(const struct late_copy *copy, const struct gap *gaps, size_t count)
+static bool may_spend(const struct large_copy *copy, const struct gap *gaps, size_t count)
 {
     for (size_t i = 1; i < count; i++) {
         if (gaps[i].from.data == gaps->from.data) {
@@ -91,13 +91,13 @@ static bool may_spend(const struct late_copy *copy, const struct gap *gaps, size
         }
     }
     return buf_contains(&copy->request, gaps->from.data) ||
-           (copy->instead != NULL && copy->instead->owns_arguments);
+           (copy->rewrite != NULL && copy->rewrite->owns_arguments);
 }
 
 static void run(struct task *task, struct worker *helper, bool stopping)
 {
     (void)helper;
-    struct late_copy *copy = (struct late_copy *)task;
+    struct large_copy *copy = (struct large_copy *)task;
     size_t count;
     const struct gap *gaps = gaps_of(copy, &count);
     for (size_t i = 0; i < count && !stopping; i++) {
@@ -107,14 +107,14 @@ static void run(struct task *task, struct worker *helper, bool stopping)
             memcpy(gaps[i].to, gaps[i].from.data, gaps[i].from.size);
         }
     }
-    if (copy->instead != NULL) {
-        copy->instead->release(copy->instead);
+    if (copy->rewrite != NULL) {
+        copy->rewrite->release(copy->rewrite);
     }
 }
 
 static void done(struct task *task)
 {
-    struct late_copy *copy = (struct late_copy *)task;
+    struct large_copy *copy = (struct large_copy *)task;
     struct worker *worker = task->worker;
     size_t count;
     const struct gap *gaps = gaps_of(copy, &count);
@@ -137,22 +137,22 @@ static void done(struct task *task)
     free(copy);
 }
 
-void late_copy_finish(struct connection *connection, struct instead *instead)
+void large_copy_finish(struct connection *connection, struct rewrite *rewrite)
 {
     struct worker *worker = connection->worker;
-    struct late_copy *copy = connection->late_copy;
+    struct large_copy *copy = connection->large_copy;
     if (TORC_LIKELY(copy == NULL)) {
-        if (instead != NULL) {
-            instead->release(instead);
+        if (rewrite != NULL) {
+            rewrite->release(rewrite);
         }
         return;
     }
-    connection->late_copy = NULL;
+    connection->large_copy = NULL;
     if (connection->large_request.size > 0) {
         connection_take_request(connection, &copy->request);
     }
     order_fence(connection, FRAME_NO_SLOT);
-    copy->instead = instead;
+    copy->rewrite = rewrite;
     copy->task = (struct task){.slot = SLOT_COUNT, .run = run, .done = done};
     helpers_post(worker, &copy->task);
 }

@@ -1,4 +1,4 @@
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"
@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-struct operation *late_operation_begin(struct call *call)
+struct operation *async_operation_begin(struct call *call)
 {
     struct worker *worker = call->worker;
     if (call->sequel == NULL) {
@@ -26,21 +26,21 @@ struct operation *late_operation_begin(struct call *call)
     return operation;
 }
 
-struct late_reply *late_reply_begin(struct call *call)
+struct async_reply *async_reply_begin(struct call *call)
 {
-    struct late_reply *late = calloc(1, sizeof(*late));
-    struct operation *operation = late == NULL ? NULL : late_operation_begin(call);
+    struct async_reply *pending = calloc(1, sizeof(*pending));
+    struct operation *operation = pending == NULL ? NULL : async_operation_begin(call);
     if (operation == NULL) {
-        free(late);
+        free(pending);
         return NULL;
     }
     operation_wait(operation, WAIT_NODE);
-    late->worker = call->worker;
-    late->operation = operation;
-    return late;
+    pending->worker = call->worker;
+    pending->operation = operation;
+    return pending;
 }
 
-void late_reply_push(struct connection *connection, struct operation *operation)
+void async_reply_push(struct connection *connection, struct operation *operation)
 {
     operation->silent = connection->session.reply_mode != REPLY_ON;
     if (operation->wait == WAIT_NODE) {
@@ -55,32 +55,32 @@ void late_reply_push(struct connection *connection, struct operation *operation)
     }
 }
 
-void late_reply_give(struct late_reply *late)
+void async_reply_give(struct async_reply *pending)
 {
-    struct worker *worker = late->worker;
-    mailbox_post(&worker->late_replies, &late->mail);
+    struct worker *worker = pending->worker;
+    mailbox_post(&worker->async_replies, &pending->mail);
     worker_wake(worker);
 }
 
-void late_reply_finish(struct late_reply *late)
+void async_reply_finish(struct async_reply *pending)
 {
-    struct operation *operation = late->operation;
+    struct operation *operation = pending->operation;
     buf_deinit(&operation->answer.bytes);
-    operation->answer.bytes = late->bytes;
-    free(late);
+    operation->answer.bytes = pending->bytes;
+    free(pending);
     if (operation->connection != NULL) {
         connection_unblock(operation->connection);
     }
     operation_finish(operation);
 }
 
-void late_replies_collect(struct worker *worker)
+void async_replies_collect(struct worker *worker)
 {
-    struct mail *mail = mailbox_take(&worker->late_replies);
+    struct mail *mail = mailbox_take(&worker->async_replies);
     while (mail != NULL) {
-        struct late_reply *late =
-            (struct late_reply *)(void *)((char *)mail - offsetof(struct late_reply, mail));
+        struct async_reply *pending =
+            (struct async_reply *)(void *)((char *)mail - offsetof(struct async_reply, mail));
         mail = mail->next;
-        late_reply_finish(late);
+        async_reply_finish(pending);
     }
 }

@@ -1,4 +1,4 @@
-#include "node/requests/instead.h"
+#include "node/requests/rewrite.h"
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"
@@ -6,16 +6,16 @@
 #include <stdlib.h>
 
 struct with_arguments {
-    struct instead instead;
+    struct rewrite rewrite;
     struct bytes argv[];
 };
 
-static void release(struct instead *instead)
+static void release(struct rewrite *rewrite)
 {
-    free(instead);
+    free(rewrite);
 }
 
-struct instead *instead_create(struct worker *worker, const char *name, size_t argc,
+struct rewrite *rewrite_create(struct worker *worker, const char *name, size_t argc,
                                const struct asker *asker, struct bytes **argv)
 {
     struct with_arguments *made = malloc(sizeof(*made) + argc * sizeof(struct bytes));
@@ -23,34 +23,34 @@ struct instead *instead_create(struct worker *worker, const char *name, size_t a
         return NULL;
     }
     made->argv[0] = bytes_of(name);
-    made->instead = (struct instead){.command = command_find(worker->node->commands, made->argv[0]),
+    made->rewrite = (struct rewrite){.command = command_find(worker->node->commands, made->argv[0]),
                                      .argv = made->argv,
                                      .argc = argc,
                                      .asker = asker,
                                      .release = release};
     *argv = made->argv;
-    return &made->instead;
+    return &made->rewrite;
 }
 
-void instead_return(struct call *call, struct instead *instead)
+void rewrite_return(struct call *call, struct rewrite *rewrite)
 {
     if (call->sequel == NULL) {
-        instead->release(instead);
+        rewrite->release(rewrite);
         reply_error(call->reply, "ERR only a client can send this command");
         return;
     }
     call->outcome = CALL_REWRITTEN;
-    call->sequel->instead = instead;
+    call->sequel->rewrite = rewrite;
 }
 
-struct bytes *instead_begin(struct call *call, const char *name, size_t argc,
+struct bytes *rewrite_begin(struct call *call, const char *name, size_t argc,
                             const struct asker *asker)
 {
     struct bytes *argv = NULL;
-    struct instead *instead =
-        call->sequel == NULL ? NULL : instead_create(call->worker, name, argc, asker, &argv);
-    if (instead != NULL) {
-        instead_return(call, instead);
+    struct rewrite *rewrite =
+        call->sequel == NULL ? NULL : rewrite_create(call->worker, name, argc, asker, &argv);
+    if (rewrite != NULL) {
+        rewrite_return(call, rewrite);
     }
     return argv;
 }

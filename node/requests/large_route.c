@@ -1,4 +1,4 @@
-#include "node/requests/late_route.h"
+#include "node/requests/large_route.h"
 
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
@@ -6,12 +6,12 @@
 #include "node/requests/advance.h"
 #include "node/requests/connection.h"
 #include "node/requests/gather.h"
-#include "node/requests/instead.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/offload.h"
 #include "node/requests/operation.h"
 #include "node/requests/order.h"
 #include "node/requests/replies.h"
+#include "node/requests/rewrite.h"
 #include "node/resp/request_text.h"
 #include "ring/slot.h"
 
@@ -20,7 +20,7 @@
 #define NO_MEMORY "ERR out of memory"
 #define MANY_ARGUMENTS 8192 /* a worker needs a millisecond to route or rewrite so many */
 
-struct late_route {
+struct large_route {
     struct offload work;
     bool may_cross;        /* its keys may be in several slots */
     const char *error;     /* NULL: the operation can start */
@@ -28,10 +28,10 @@ struct late_route {
     /* The owners of the arguments: */
     struct buf request;
     struct argument_list arguments;
-    struct instead *instead; /* NULL: the request itself is carried out */
+    struct rewrite *rewrite; /* NULL: the request itself is carried out */
 };
 
-bool late_route_is_due(const struct worker *worker, size_t count)
+bool large_route_is_due(const struct worker *worker, size_t count)
 {
     return count >= MANY_ARGUMENTS && worker->has_large_request &&
            node_feature_level(worker->node) >= 1;
@@ -68,32 +68,32 @@ static void write_request(struct operation *operation, const struct bytes *argv,
 }
 
 /* Returns an error, or NULL. */
-static const char *route(struct late_route *late, struct worker *helper)
+static const char *route(struct large_route *self, struct worker *helper)
 {
-    struct operation *operation = late->work.operation;
+    struct operation *operation = self->work.operation;
     const struct command *command = operation->command;
-    const struct instead *instead = late->instead;
-    const struct bytes *argv = instead != NULL ? instead->argv : late->arguments.items;
-    const size_t argc = instead != NULL ? instead->argc : late->arguments.count;
+    const struct rewrite *rewrite = self->rewrite;
+    const struct bytes *argv = rewrite != NULL ? rewrite->argv : self->arguments.items;
+    const size_t argc = rewrite != NULL ? rewrite->argc : self->arguments.count;
     const bool has_keys = command->first_key > 0;
     operation->slot = has_keys ? slot_of_key(argv[command->first_key]) : FRAME_NO_SLOT;
-    const bool crosses = has_keys && ((instead != NULL && instead->any_slot) ||
+    const bool crosses = has_keys && ((rewrite != NULL && rewrite->any_slot) ||
                                       !keys_in_one_slot(command, argv, argc, operation->slot));
-    if (!crosses && instead == NULL) {
+    if (!crosses && rewrite == NULL) {
         buf_deinit(&operation->request);
-        operation->request = late->request;
-        buf_init(&late->request);
+        operation->request = self->request;
+        buf_init(&self->request);
         return NULL;
     }
-    if (crosses && !late->may_cross) {
+    if (crosses && !self->may_cross) {
         return CROSSSLOT_ERROR;
     }
     if (!headroom_await(helper, arguments_size(argv, argc), 0)) {
         return HEADROOM_ERROR;
     }
     if (crosses && route_is_split(command->route)) {
-        late->gather = gather_split(operation, argv, argc);
-        return late->gather != NULL ? NULL : NO_MEMORY;
+        self->gather = gather_split(operation, argv, argc);
+        return self->gather != NULL ? NULL : NO_MEMORY;
     }
     write_request(operation, argv, argc, crosses);
     return operation->request.failed ? NO_MEMORY : NULL;
@@ -101,23 +101,23 @@ static const char *route(struct late_route *late, struct worker *helper)
 
 static void run(struct offload *work, struct worker *helper, bool stopping)
 {
-    struct late_route *late = (struct late_route *)work;
-    struct instead *instead = late->instead;
-    late->error = stopping                                        ? OPERATION_STOPPING
-                  : instead == NULL || instead->complete(instead) ? route(late, helper)
+    struct large_route *self = (struct large_route *)work;
+    struct rewrite *rewrite = self->rewrite;
+    self->error = stopping                                        ? OPERATION_STOPPING
+                  : rewrite == NULL || rewrite->complete(rewrite) ? route(self, helper)
                                                                   : NO_MEMORY;
-    if (instead != NULL) {
-        instead->release(instead);
+    if (rewrite != NULL) {
+        rewrite->release(rewrite);
     }
-    buf_deinit(&late->request);
-    argument_list_deinit(&late->arguments);
+    buf_deinit(&self->request);
+    argument_list_deinit(&self->arguments);
 }
 
 static void done(struct offload *work)
 {
     struct operation *operation = work->operation;
-    const char *error = ((struct late_route *)work)->error;
-    struct gather *gather = ((struct late_route *)work)->gather;
+    const char *error = ((struct large_route *)work)->error;
+    struct gather *gather = ((struct large_route *)work)->gather;
     struct worker *worker = operation->worker;
     free(work);
     if (gather != NULL) {
@@ -133,26 +133,26 @@ static void done(struct offload *work)
     }
 }
 
-bool late_route_begin(struct connection *connection, struct operation *operation,
-                      struct instead *instead)
+bool large_route_begin(struct connection *connection, struct operation *operation,
+                       struct rewrite *rewrite)
 {
     struct worker *worker = connection->worker;
-    struct late_route *late = calloc(1, sizeof(*late));
-    if (late == NULL) {
+    struct large_route *self = calloc(1, sizeof(*self));
+    if (self == NULL) {
         return false;
     }
-    *late = (struct late_route){.work = {.operation = operation, .run = run, .done = done},
-                                .may_cross = connection->session.access == ACCESS_ANY,
-                                .instead = instead};
+    *self = (struct large_route){.work = {.operation = operation, .run = run, .done = done},
+                                 .may_cross = connection->session.access == ACCESS_ANY,
+                                 .rewrite = rewrite};
     if (connection->large_request.size > 0) {
-        connection_take_request(connection, &late->request);
-        late->arguments = worker->arguments; /* a large request has a batch of its own */
+        connection_take_request(connection, &self->request);
+        self->arguments = worker->arguments; /* a large request has a batch of its own */
         argument_list_init(&worker->arguments);
         operation->intake = connection->large.intake;
         connection->large.intake = (struct reservation){0};
     }
     replies_push(connection, operation);
     order_fence(connection, FRAME_NO_SLOT);
-    offload(&late->work, WAIT_ARGUMENTS);
+    offload(&self->work, WAIT_ARGUMENTS);
     return true;
 }

@@ -1,6 +1,6 @@
 /* A command whose reply another thread gives: asked of a node that is put together in memory, of
  * which no thread runs. */
-#include "node/requests/late_reply.h"
+#include "node/requests/async_reply.h"
 
 #include "node/commands/call.h"
 #include "node/requests/connection.h"
@@ -18,12 +18,12 @@
 static struct fake_node *fake;
 static struct worker *worker;
 static struct connection *client;
-static struct late_reply *late;
+static struct async_reply *pending;
 
 static void begin_late(struct call *call)
 {
-    late = late_reply_begin(call);
-    if (late == NULL) {
+    pending = async_reply_begin(call);
+    if (pending == NULL) {
         reply_error(call->reply, "ERR refused");
     }
 }
@@ -58,7 +58,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    late_replies_collect(worker);
+    async_replies_collect(worker);
     if (client != NULL) {
         ck_assert_ptr_null(client->first);
         buf_deinit(&client->out);
@@ -85,9 +85,9 @@ static void expect(const char *answers)
 
 static void give(const char *reply)
 {
-    buf_append_text(&late->bytes, reply);
-    late_reply_give(late);
-    late_replies_collect(worker);
+    buf_append_text(&pending->bytes, reply);
+    async_reply_give(pending);
+    async_replies_collect(worker);
 }
 
 START_TEST(the_client_waits_for_it_and_is_answered_in_order)
@@ -96,7 +96,7 @@ START_TEST(the_client_waits_for_it_and_is_answered_in_order)
     run(&late_command);
     expect("+OK\r\n");
     ck_assert(client->session.halted); /* what the client sends next is not begun */
-    late_replies_collect(worker);
+    async_replies_collect(worker);
     expect("");
     give("+LATE\r\n");
     expect("+LATE\r\n");
@@ -138,7 +138,7 @@ START_TEST(another_node_is_answered_at_once)
                                         .answer = &answer,
                                         .protocol = 2};
     ck_assert_int_eq(execute_local(worker, &execution), EXECUTED);
-    ck_assert_ptr_null(late);
+    ck_assert_ptr_null(pending);
     ck_assert(bytes_equal(buf_bytes(&answer.bytes), bytes_of("-ERR refused\r\n")));
     answer_deinit(&answer);
 }
@@ -146,8 +146,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("late_reply");
-    TCase *tcase = tcase_create("late_reply");
+    Suite *suite = suite_create("async_reply");
+    TCase *tcase = tcase_create("async_reply");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, the_client_waits_for_it_and_is_answered_in_order);
     tcase_add_test(tcase, a_client_that_is_gone_gets_nothing);

@@ -3,8 +3,8 @@
  * worker. So a helper finds the slots of its keys, and writes what is sent there. The client's next
  * requests wait. It is too late for a redirect then, so the direct port forwards it too.
  */
-#ifndef TORC_NODE_REQUESTS_LATE_ROUTE_H
-#define TORC_NODE_REQUESTS_LATE_ROUTE_H
+#ifndef TORC_NODE_REQUESTS_LARGE_ROUTE_H
+#define TORC_NODE_REQUESTS_LARGE_ROUTE_H
 
 #include "base/attributes.h"
 #include "base/bytes.h"
@@ -13,17 +13,17 @@
 
 struct command;
 struct connection;
-struct instead;
+struct rewrite;
 struct operation;
 struct worker;
 
 /* True if the request under way is to take this way. `count`: of its arguments that need work. */
-bool late_route_is_due(const struct worker *worker, size_t count);
-/* Queues an operation that has no request yet, and starts it later. Its request is `instead`, or
+bool large_route_is_due(const struct worker *worker, size_t count);
+/* Queues an operation that has no request yet, and starts it later. Its request is `rewrite`, or
  * else the client's large request. Takes all three over, and the worker's arguments. False: there
  * is no memory, and nothing was taken. */
-bool late_route_begin(struct connection *connection, struct operation *operation,
-                      struct instead *instead) TORC_MUST_USE;
+bool large_route_begin(struct connection *connection, struct operation *operation,
+                       struct rewrite *rewrite) TORC_MUST_USE;
 
 /* The command that executes this one on keys of several slots: see transactions/coordinator.h. */
 struct bytes together_name(const struct command *command);
