@@ -15,8 +15,8 @@
 #include <math.h>
 #include <string.h>
 
-#define LARGE_HASH_BITS 8 /* smaller hash parts are resized within 0.2 ms, whatever the keys are   \
-                           */
+/* Smaller hash parts are resized within 0.2 ms, whatever the keys are. */
+#define LARGE_HASH_BITS 8
 #define ARRAY_BITS_MAX 26 /* Lua keeps larger keys in the hash part */
 #define EVENT_MODE 3      /* Lua's number for `__mode` */
 

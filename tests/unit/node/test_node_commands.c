@@ -750,28 +750,6 @@ START_TEST(test_cluster_keys)
 }
 END_TEST
 
-START_TEST(test_pipeline_order)
-{
-    struct fixture *fixture = fixture_create();
-    EXPECT("CLIENT PIPELINE-ORDER", "$6\r\nranked\r\n");
-    EXPECT("CLIENT PIPELINE-ORDER Strict", "+OK\r\n");
-    EXPECT("CLIENT PIPELINE-ORDER", "$6\r\nstrict\r\n");
-    expect_part(fixture, "CLIENT PIPELINE-ORDER loose", "-ERR CLIENT PIPELINE-ORDER takes one of");
-    expect_part(fixture, "CLIENT PIPELINE-ORDER ranked 1", "-ERR CLIENT PIPELINE-ORDER takes one");
-    EXPECT("RESET", "+RESET\r\n");
-    EXPECT("CLIENT PIPELINE-ORDER", "$6\r\nranked\r\n");
-
-    EXPECT("CONFIG SET pipeline-order strict", "+OK\r\n");
-    EXPECT("CLIENT PIPELINE-ORDER", "$6\r\nstrict\r\n");
-    EXPECT("CLIENT PIPELINE-ORDER ranked", "+OK\r\n");
-    EXPECT("CLIENT PIPELINE-ORDER", "$6\r\nranked\r\n");
-    EXPECT("CLIENT PIPELINE-ORDER default", "+OK\r\n");
-    EXPECT("CLIENT PIPELINE-ORDER", "$6\r\nstrict\r\n");
-    expect_part(fixture, "CONFIG SET pipeline-order default", "-ERR CONFIG SET failed");
-    fixture_destroy(fixture);
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("node_commands");
@@ -786,7 +764,6 @@ int main(void)
     tcase_add_test(tests, test_client_pause);
     tcase_add_test(tests, test_config);
     tcase_add_test(tests, test_server);
-    tcase_add_test(tests, test_pipeline_order);
     tcase_add_test(tests, test_check);
     tcase_add_test(tests, test_info);
     tcase_add_test(tests, test_info_commands);

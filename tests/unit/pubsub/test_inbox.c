@@ -36,8 +36,8 @@ static void setup(void)
 
 static void teardown(void)
 {
-    client.told = false;
-    fake->worker.told = NULL;
+    client.has_pushes = false;
+    fake->worker.pushing = NULL;
     subscriptions_end(&client);
     buf_deinit(&client.out);
     pubsub_end_worker(&fake->worker);
