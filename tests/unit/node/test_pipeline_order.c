@@ -1,8 +1,6 @@
 /* The setting pipeline-order, of the cluster and of a connection. */
 #include "tests/unit/node/support/command_fixture.h"
 
-#define SYNTAX "-ERR syntax error\r\n"
-
 START_TEST(test_pipeline_order)
 {
     struct fixture *fixture = fixture_create();
