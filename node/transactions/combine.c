@@ -618,13 +618,37 @@ static enum plan_state next_of_bring(struct combine *combine, struct plan *plan,
     return finish(reply, buf_bytes(&combine->answer));
 }
 
+/* True if a command of the last round had no memory. The others may have been executed: without the
+ * push, a pop would lose its value. */
+static bool round_lacked_memory(const struct plan *plan)
+{
+    static const struct bytes errors[] = {BYTES_LITERAL("-OOM "),
+                                          BYTES_LITERAL("-ERR out of memory")};
+    for (const struct step *step = plan_steps(plan); step != NULL; step = step->next) {
+        struct bytes left = step->left;
+        for (size_t size; (size = element_size(left)) > 0;
+             left = (struct bytes){left.data + size, left.size - size}) {
+            for (size_t i = 0; i < sizeof(errors) / sizeof(*errors); i++) {
+                if (size >= errors[i].size &&
+                    memcmp(left.data, errors[i].data, errors[i].size) == 0) {
+                    return true;
+                }
+            }
+        }
+    }
+    return false;
+}
+
 enum plan_state combine_next(struct combine *combine, struct worker *thread, struct plan *plan,
                              struct buf *reply)
 {
     const struct streams_request streams = {combine->command, combine->argv, combine->argc,
                                             combine->protocol};
     combine->worker = thread;
-    combine->round++;
+    if (++combine->round > 1 && round_lacked_memory(plan)) {
+        return plan_fail(
+            plan, "OOM a node had no memory for a part of this command; nothing was executed");
+    }
     switch (combine->kind) {
     case KIND_MOVE: return next_of_move(combine, plan, reply);
     case KIND_MOVE_MEMBER: return next_of_move_member(combine, plan, reply);

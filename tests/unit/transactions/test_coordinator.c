@@ -8,6 +8,7 @@
 #include "node/requests/replies.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator.h"
+#include "node/transactions/plan.h"
 #include "node/transactions/transaction.h"
 #include "ring/slot.h"
 #include "tests/unit/node/support/fake_node.h"
@@ -132,6 +133,34 @@ START_TEST(a_silent_attempt_is_undone_although_the_home_slot_was_busy)
 }
 END_TEST
 
+/* Gives each step of the round the reply for its slot. */
+static enum plan_state answer_round(struct plan *plan, const char *own, const char *remote)
+{
+    for (struct step *step = plan_steps(plan); step != NULL; step = step->next) {
+        buf_append_text(&step->reply, step->slot == slot_of_key(bytes_of(own_key)) ? own : remote);
+    }
+    return plan_next(plan, worker);
+}
+
+/* _i: 0, the push has no memory; 1, it succeeds. */
+START_TEST(a_move_is_undone_if_its_push_has_no_memory)
+{
+    const struct bytes argv[] = {BYTES_LITERAL("RPOPLPUSH"), bytes_of(own_key),
+                                 bytes_of(remote_key)};
+    struct transaction_clock clock = {.now_us = clock_wall_us(), .same_until_us = UINT64_MAX};
+    const struct plan_origin origin = {
+        .worker = worker, .home = slot_of_key(argv[1]), .protocol = 2, .clock = &clock};
+    struct plan *plan = transaction_plan_create(&origin, argv, 3);
+    ck_assert_int_eq(plan_next(plan, worker), PLAN_STEPS);
+    ck_assert_int_eq(answer_round(plan, "*1\r\n$1\r\nv\r\n", "*1\r\n+none\r\n"), PLAN_STEPS);
+    ck_assert_int_eq(
+        answer_round(plan, "*1\r\n$1\r\nv\r\n", _i == 0 ? "*1\r\n-OOM no\r\n" : "*1\r\n:1\r\n"),
+        _i == 0 ? PLAN_FAILED : PLAN_DONE);
+    ck_assert_int_eq(*buf_head(plan_reply(plan)), _i == 0 ? '-' : '$');
+    transaction_plan_destroy(plan);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("transactions/coordinator");
@@ -139,6 +168,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 30);
     tcase_add_test(tests, a_silent_attempt_is_undone_although_the_home_slot_was_busy);
+    tcase_add_loop_test(tests, a_move_is_undone_if_its_push_has_no_memory, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
