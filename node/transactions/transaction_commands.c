@@ -301,6 +301,7 @@ void multi_command(struct call *call)
         reply_error(call->reply, "ERR MULTI calls can not be nested");
     } else if (transaction_of(call->session) == NULL) {
         reply_error(call->reply, "ERR out of memory");
+        session_end(call->session); /* or its commands would be executed one by one */
     } else {
         atomic_fetch_or(&call->session->modes, SESSION_MULTI);
         reply_ok(call->reply);

@@ -238,9 +238,7 @@ static void receive(struct client *client, struct pipeline *pipeline, unsigned c
     const enum outcome outcome = outcome_of(client, reply);
     for (unsigned i = 0; i < pipeline->event_count; i++) {
         struct event *event = &pipeline->events[i];
-        if (event->command == command && outcome == OUTCOME_PARTIAL && requests > 1) {
-            event->rank = READ; /* if MULTI has failed, its commands have run one by one */
-        } else if (event->command == command && outcome == OUTCOME_DONE) {
+        if (event->command == command && outcome == OUTCOME_DONE) {
             /* A blocking command that times out has changed nothing. */
             event->succeeded = form->kinds[0] != EVENT_CHANGE || reply->type != REPLY_NIL;
             event->saw_target =
