@@ -248,7 +248,11 @@ class Writer(threading.Thread):
         else:
             client.lpush(self.keys[0] + b":list", b"first")
             values.insert(0, b"first")
-            assert client.rpop(self.keys[0] + b":list") == values.pop()
+            last = values.pop()
+            try:
+                assert client.rpop(self.keys[0] + b":list") == last
+            except redis.ResponseError as error:  # a failover has lost the reply, which is long
+                assert str(error) == "UNCERTAIN the write was made, and its reply was too long to keep"
 
     def write(self, clients):
         database, key = self.rng.randrange(DATABASES), self.rng.choice(self.keys)
