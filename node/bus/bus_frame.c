@@ -125,12 +125,12 @@ int wait_terms_decode(struct bytes *payload, struct wait_terms *out)
     return TORC_OK;
 }
 
-void writer_encode(struct buf *out, uint64_t writer)
+void frame_number_encode(struct buf *out, uint64_t number)
 {
-    write_u64(out, writer);
+    write_u64(out, number);
 }
 
-int writer_decode(struct bytes *payload, uint64_t *out)
+int frame_number_decode(struct bytes *payload, uint64_t *out)
 {
     struct reader reader;
     reader_init(&reader, *payload);

@@ -42,7 +42,8 @@ enum frame_flag {
     FRAME_FLAG_TRACKED = 16, /* read: note the keys, see remote_reads.h */
     FRAME_FLAG_WRITER = 32,  /* write: the payload has the client's id; level 1 */
     FRAME_FLAG_DATABASE = 64, /* request: the payload has the number of its database; level 1 */
-    FRAME_FLAG_FIRST = 8,     /* request: the sender has no other in flight for this slot */
+    FRAME_FLAG_EPOCH = 128, /* part of a command on all keys: the payload has the epoch; level 2 */
+    FRAME_FLAG_FIRST = 8,   /* request: the sender has no other in flight for this slot */
 };
 
 /* In the flags of a FRAME_PART. The payloads of all parts together are the encoded frame. A last
@@ -105,10 +106,10 @@ void wait_terms_encode(struct buf *out, const struct wait_terms *terms);
 /* Takes them from the front of a payload. 0 or TORC_ECORRUPT. */
 int wait_terms_decode(struct bytes *payload, struct wait_terms *out) TORC_MUST_USE;
 
-/* The id of the client that writes, for clients that are not to be told of their own changes. */
-void writer_encode(struct buf *out, uint64_t writer);
+/* The field of FRAME_FLAG_WRITER or FRAME_FLAG_EPOCH. */
+void frame_number_encode(struct buf *out, uint64_t number);
 /* Takes it from the front of a payload. 0 or TORC_ECORRUPT. */
-int writer_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
+int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 
 /* The number of a request's database, which is not 0. */
 void database_encode(struct buf *out, uint16_t database);

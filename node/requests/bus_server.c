@@ -443,6 +443,31 @@ static void count_request(struct worker *worker, const struct command *command)
     }
 }
 
+/* What stands before the command, as far as the frame's flags say. */
+struct request_head {
+    struct write_name write_name;
+    struct wait_terms terms;
+    uint64_t writer;
+    uint64_t epoch;
+    uint16_t database;
+};
+
+/* Takes it out of the payload. False: it is cut short or invalid. */
+static bool take_head(struct frame *frame, struct request_head *out)
+{
+    struct bytes *payload = &frame->payload;
+    const unsigned flags = frame->flags;
+    return ((flags & FRAME_FLAG_NAMED) == 0 ||
+            write_name_decode(payload, &out->write_name) == TORC_OK) &&
+           ((flags & FRAME_FLAG_WAIT) == 0 || wait_terms_decode(payload, &out->terms) == TORC_OK) &&
+           ((flags & FRAME_FLAG_WRITER) == 0 ||
+            frame_number_decode(payload, &out->writer) == TORC_OK) &&
+           ((flags & FRAME_FLAG_DATABASE) == 0 ||
+            database_decode(payload, &out->database) == TORC_OK) &&
+           ((flags & FRAME_FLAG_EPOCH) == 0 ||
+            frame_number_decode(payload, &out->epoch) == TORC_OK);
+}
+
 /* False: the peer has sent something invalid. */
 static bool serve_request(struct bus_connection *bus, const struct frame *received)
 {
@@ -452,18 +477,9 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
     size_t argc = 2;
     struct frame bare = *received; /* without the name and the terms */
     const struct frame *frame = &bare;
-    struct write_name write_name;
-    bool named = (bare.flags & FRAME_FLAG_NAMED) != 0;
-    bool waits = (bare.flags & FRAME_FLAG_WAIT) != 0;
-    struct wait_terms terms = {0};
-    uint64_t writer = 0;
-    uint16_t database = 0;
-    if ((named && write_name_decode(&bare.payload, &write_name) != TORC_OK) ||
-        (waits && wait_terms_decode(&bare.payload, &terms) != TORC_OK) ||
-        ((bare.flags & FRAME_FLAG_WRITER) != 0 &&
-         writer_decode(&bare.payload, &writer) != TORC_OK) ||
-        ((bare.flags & FRAME_FLAG_DATABASE) != 0 &&
-         database_decode(&bare.payload, &database) != TORC_OK)) {
+    struct request_head fields = {0};
+    const bool waits = (bare.flags & FRAME_FLAG_WAIT) != 0;
+    if (!take_head(&bare, &fields)) {
         return false;
     }
     const struct command *command =
@@ -479,30 +495,33 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
         return false;
     }
     bus->session.protocol = (frame->flags & FRAME_FLAG_RESP3) != 0 ? 3 : 2;
-    struct execution execution = {.command = command,
-                                  .argv = argv,
-                                  .argc = argc,
-                                  .slot = frame->slot,
-                                  .database = database,
-                                  .session = &bus->session,
-                                  .protocol = bus->session.protocol,
-                                  .write_name = named ? &write_name : NULL,
-                                  .answer = &worker->chunk,
-                                  .writer = writer,
-                                  .tracked = is_tracked(bus, frame, command)};
+    struct execution execution = {
+        .command = command,
+        .argv = argv,
+        .argc = argc,
+        .slot = frame->slot,
+        .database = fields.database,
+        .session = &bus->session,
+        .protocol = bus->session.protocol,
+        .write_name = (bare.flags & FRAME_FLAG_NAMED) != 0 ? &fields.write_name : NULL,
+        .answer = &worker->chunk,
+        .writer = fields.writer,
+        .tracked = is_tracked(bus, frame, command)};
     count_request(worker, command);
     if (TORC_UNLIKELY(waits)) {
-        begin_blocking(bus, frame, &execution, &terms);
+        begin_blocking(bus, frame, &execution, &fields.terms);
         return true;
     }
     if (keyed && follows_a_refused(bus, frame)) {
         refuse_slot(bus, frame->slot, frame->id);
         return true;
     }
-    if (!keyed && lacks_slots(worker, command)) {
+    /* This node's part would lack the slots that it is taking over, or that it will take over by
+     * the peer's view. The peer asks again. */
+    if (!keyed &&
+        (atomic_load(&worker->node->epoch) < fields.epoch || lacks_slots(worker, command))) {
         bus_respond(bus, frame->id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
-        return true; /* this node's part would lack the slots that it is taking over: the peer asks
-                        again */
+        return true;
     }
     const bool executed = try_at_once(worker, frame, &execution);
     answer_request(bus, frame, &execution, executed);

@@ -15,6 +15,8 @@
 #include <string.h>
 #include <xxhash.h>
 
+#define LEVEL_EPOCH_OF_PARTS 2 /* feature level of FRAME_FLAG_EPOCH */
+
 /* ---- names of writes ---- */
 
 static uint64_t make_origin(const struct operation *operation)
@@ -88,12 +90,17 @@ static uint8_t write_head(struct operation *operation, struct buf *before)
         flags |= FRAME_FLAG_FIRST;
     }
     if (TORC_UNLIKELY(operation->writer != 0) && node_feature_level(worker->node) >= 1) {
-        writer_encode(before, operation->writer);
+        frame_number_encode(before, operation->writer);
         flags |= FRAME_FLAG_WRITER;
     }
     if (TORC_UNLIKELY(operation->database != 0)) {
         database_encode(before, operation->database);
         flags |= FRAME_FLAG_DATABASE;
+    }
+    if (operation->slot == FRAME_NO_SLOT && command_is_node_wide(operation->command) &&
+        node_feature_level(worker->node) >= LEVEL_EPOCH_OF_PARTS) {
+        frame_number_encode(before, worker->view_epoch);
+        flags |= FRAME_FLAG_EPOCH;
     }
     if (TORC_UNLIKELY(operation->tracked) &&
         ((operation->command->flags & COMMAND_TOGETHER) == 0 ||

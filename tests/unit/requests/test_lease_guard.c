@@ -508,6 +508,32 @@ START_TEST(test_asked_by_a_peer)
 }
 END_TEST
 
+/* By the asker's newer view this node may lead the slots of one that has failed. */
+START_TEST(test_a_part_waits_for_the_view_of_its_asker)
+{
+    lead(NODE_DOWN);
+    struct bus_connection *bus = fake_bus_open(fake);
+    for (uint64_t newer = 0; newer < 2; newer++) {
+        struct buf payload = {0};
+        frame_number_encode(&payload, atomic_load(&fake->node.epoch) + newer);
+        buf_append_text(&payload, "*1\r\n$6\r\nDBSIZE\r\n");
+        const struct frame frame = {.kind = FRAME_REQUEST,
+                                    .flags = FRAME_FLAG_EPOCH,
+                                    .slot = FRAME_NO_SLOT,
+                                    .id = 1,
+                                    .payload = buf_bytes(&payload)};
+        frame_encode(&bus->in, &frame);
+        buf_deinit(&payload);
+        bus->held = true;
+        worker->bus_held++;
+        bus_connections_tick(worker, clock_monotonic_ms());
+        ck_assert(newer ? answered(bus, RESPONSE_NOT_OWNER, "")
+                        : answered(bus, RESPONSE_DONE, ":0\r\n"));
+    }
+    close_bus(bus);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("lease_guard");
@@ -527,6 +553,7 @@ int main(void)
     tcase_add_test(tests, test_lease_ends_during_a_split_command);
     tcase_add_test(tests, test_node_wide);
     tcase_add_test(tests, test_asked_by_a_peer);
+    tcase_add_test(tests, test_a_part_waits_for_the_view_of_its_asker);
     tcase_set_timeout(tests, 60);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
