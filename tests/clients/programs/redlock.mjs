@@ -14,9 +14,10 @@ await lock.extend(60000);
 await lock.unlock();
 await assert.rejects(lock.extend(60000), Redlock.LockError);
 
-// One that nobody unlocks ends by itself.
-await theirs.lock(resource, 20);
-const patient = new Redlock([clients[0]], { retryCount: -1, retryDelay: 5, retryJitter: 5 });
+// One that nobody unlocks ends by itself. Redlock tries again if it has ended before the reply comes.
+const [patient, forgetful] = clients.map(
+  (client) => new Redlock([client], { retryCount: -1, retryDelay: 5, retryJitter: 5 }));
+await forgetful.lock(resource, 20);
 await (await patient.lock(resource, 60000)).unlock();
 
 // Whoever has the lock may read and write in two steps.
