@@ -35,11 +35,13 @@ void healing_await(struct client *client)
     const uint64_t began = world_now();
     long before = -1; /* two looks must agree: a view may be under way */
     for (;; fiber_sleep(LOOK_EVERY)) {
+        for (unsigned i = 0; i < scenario.node_count; i++) {
+            if (!host_runs(host_at(i))) {
+                scenario_start_node(host_at(i)); /* it was told to end, or had no memory */
+            }
+        }
         long epoch = -1;
         for (unsigned i = 0; i < scenario.node_count && (i == 0 || epoch >= 0); i++) {
-            if (!host_runs(host_at(i))) {
-                scenario_start_node(host_at(i)); /* it has ended by itself, as it was told */
-            }
             const long own = whole_epoch(client, host_at(i));
             epoch = i == 0 || own == epoch ? own : -1;
         }
