@@ -509,6 +509,7 @@ static void take_filtered(struct connection *connection, const struct execution 
     struct worker *worker = connection->worker;
     const size_t before = buf_size(&worker->chunk.bytes);
     buf_append(&worker->chunk.bytes, buf_head(&worker->filtered), buf_size(&worker->filtered));
+    worker->chunk.bytes.failed = worker->chunk.bytes.failed || worker->filtered.failed;
     buf_reset(&worker->filtered, ANSWER_KEPT);
     if (rewrite != NULL) {
         carry_out_rewrite(connection, execution, rewrite);
