@@ -25,13 +25,15 @@ static struct database *create(struct store *store, unsigned number)
         return NULL;
     }
     database_init(created, store, number);
-    if (!atomic_compare_exchange_strong(&store->databases[number], &none, created)) {
-        free(created);
-        return none;
-    }
+    /* First: a thread that finds the database must also reach it by keyspace_next. Otherwise a
+     * transaction that is undone would leave its writes and its journal there. */
     unsigned count = atomic_load(&store->database_count);
     while (count <= number &&
            !atomic_compare_exchange_weak(&store->database_count, &count, number + 1)) {
+    }
+    if (!atomic_compare_exchange_strong(&store->databases[number], &none, created)) {
+        free(created);
+        return none;
     }
     return created;
 }
