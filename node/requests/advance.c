@@ -473,23 +473,16 @@ static inline void advance_if(struct operation *operation, bool goes_on)
     }
 }
 
-static inline void end_any_wait(struct operation *operation)
-{
-    if (operation->wait != WAIT_NOTHING) {
-        operation_wake_any(operation);
-    }
-}
-
 void operation_start(struct operation *operation)
 {
-    end_any_wait(operation);
+    operation_wake_any(operation);
     operation_enter(operation, STATE_READY);
     advance(operation);
 }
 
 void operation_finish(struct operation *operation)
 {
-    end_any_wait(operation);
+    operation_wake_any(operation);
     advance_if(operation, replied(operation, STATE_EXECUTED));
 }
 
@@ -505,7 +498,7 @@ void operation_finish_untracked(struct operation *operation)
 
 void operation_fail(struct operation *operation, const char *error)
 {
-    end_any_wait(operation);
+    operation_wake_any(operation);
     advance_if(operation, fail(operation, error));
 }
 
@@ -587,7 +580,7 @@ static bool is_null(struct bytes reply)
 void operation_returned(struct operation *operation, bool executed)
 {
     assert(operation->state == STATE_UNDER_WAY);
-    end_any_wait(operation);
+    operation_wake_any(operation);
     if (operation->blocked != NULL && executed && is_null(buf_bytes(&operation->answer.bytes))) {
         /* What it had found was gone when the helper came to it. */
         answer_reset(&operation->answer, 0);

@@ -113,9 +113,7 @@ struct operation *operation_create(struct worker *worker, const struct asker *as
 
 void operation_destroy(struct operation *operation)
 {
-    if (TORC_UNLIKELY(operation->wait != WAIT_NOTHING)) {
-        operation_wake_any(operation);
-    }
+    operation_wake_any(operation);
     operation_forget_name(operation);
     if (TORC_UNLIKELY(operation->blocked != NULL)) {
         assert(!operation->blocked->waiting);
@@ -146,11 +144,9 @@ void operation_renew_deadline(struct operation *operation)
     operation->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(operation->worker);
 }
 
-void operation_wake_any(struct operation *operation)
+void operation_wake_waiting(struct operation *operation)
 {
-    if (operation->wait != WAIT_NOTHING) {
-        operation_wake(operation, operation->wait);
-    }
+    operation_wake(operation, operation->wait);
 }
 
 const char *operation_state_name(enum operation_state state)

@@ -260,7 +260,15 @@ static inline __attribute__((always_inline)) void operation_wake(struct operatio
     operation_count_wait(operation, reason, -1);
 }
 
-/* The same for whatever it waits for, if anything. */
-void operation_wake_any(struct operation *operation);
+/* Call operation_wake_any. */
+void operation_wake_waiting(struct operation *operation);
+
+/* As operation_wake, for whatever it waits for, if anything. */
+static inline void operation_wake_any(struct operation *operation)
+{
+    if (operation->wait != WAIT_NOTHING) {
+        operation_wake_waiting(operation);
+    }
+}
 
 #endif
