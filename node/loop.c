@@ -278,6 +278,16 @@ static void on_idle(struct ev_loop *loop, ev_idle *watcher, int events)
     (void)events;
 }
 
+static bool has_work(struct worker *worker)
+{
+    return transports_have_work(&worker->transports) || worker->pushing != NULL ||
+           worker->turns != NULL || worker->waits.deferring != NULL || worker->acks_arrived ||
+           worker->refills->again || !mailbox_is_empty(&worker->posted) ||
+           !mailbox_is_empty(&worker->async_replies) || !mailbox_is_empty(&worker->tasks_done) ||
+           !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
+           atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed);
+}
+
 static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
     (void)events;
@@ -339,12 +349,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     }
     /* libev does not sleep while an idle watcher is active. An event that is fed here would be
      * handled before it sleeps. */
-    if (transports_have_work(&worker->transports) || worker->pushing != NULL ||
-        worker->turns != NULL || worker->waits.deferring != NULL || worker->acks_arrived ||
-        worker->refills->again || !mailbox_is_empty(&worker->posted) ||
-        !mailbox_is_empty(&worker->async_replies) || !mailbox_is_empty(&worker->tasks_done) ||
-        !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
-        atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed)) {
+    if (has_work(worker)) {
         ev_idle_start(loop, &worker->more_to_do);
     } else {
         ev_idle_stop(loop, &worker->more_to_do);
