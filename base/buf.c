@@ -1,7 +1,7 @@
 #include "base/buf.h"
 
+#include "base/consume.h"
 #include "base/error.h"
-#include "base/spend.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -115,10 +115,10 @@ void buf_append(struct buf *buf, const void *data, size_t size)
     buf->end += size;
 }
 
-void buf_append_spent(struct buf *buf, const void *data, size_t size)
+void buf_append_consuming(struct buf *buf, const void *data, size_t size)
 {
     if (buf_reserve(buf, size) == TORC_OK) {
-        bytes_spend(buf_tail(buf), data, size);
+        bytes_consume(buf_tail(buf), data, size);
         buf->end += size;
     }
 }
@@ -154,10 +154,10 @@ void buf_consume(struct buf *buf, size_t size)
     }
 }
 
-void buf_consume_spent(struct buf *buf, size_t size)
+void buf_consume_releasing(struct buf *buf, size_t size)
 {
     if (buf->capacity >= BLOCK_HUGE) {
-        block_spend(buf->data, buf->start, size);
+        block_consume(buf->data, buf->start, size);
     }
     buf_consume(buf, size);
 }

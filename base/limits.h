@@ -44,7 +44,7 @@
 #define CONNECTION_OUTPUT_TOTAL (64u * 1024)
 #define CONNECTION_TURN_BYTES (4u * 1024)
 #define CONNECTION_BLOCKED_INPUT (4u * 1024)
-#define CONNECTION_TOLD_MAX (16u * 1024)
+#define CONNECTION_INVALIDATIONS_MAX (16u * 1024)
 #define CONNECTION_READ_SIZE 512
 #define CONNECTION_READ_TRUST 1024
 #define CONNECTION_INPUT_MAX (1024u * 1024)
@@ -76,7 +76,7 @@
 /* Unread requests of a client that waits for values; it is read so that its end is noticed. */
 #define CONNECTION_BLOCKED_INPUT (1024u * 1024)
 /* Unsent bytes at which a client that is told of changes, and does not read, is closed. */
-#define CONNECTION_TOLD_MAX (64u * 1024 * 1024)
+#define CONNECTION_INVALIDATIONS_MAX (64u * 1024 * 1024)
 #define CONNECTION_READ_SIZE (16u * 1024)    /* bytes asked of the kernel at a time */
 /* Unacknowledged bytes towards one replica. */
 #define CONNECTION_READ_TRUST (1024u * 1024) /* of a bulk's claimed size, allocated ahead */

@@ -27,10 +27,10 @@
 #include "node/requests/connection.h"
 #include "node/requests/forward.h"
 #include "node/requests/large_request.h"
-#include "node/requests/operation.h"
 #include "node/requests/order.h"
 #include "node/requests/refused_client.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/requests/room_request.h"
 #include "node/requests/unread.h"
 #include "node/scripts/script_worker.h"
@@ -154,7 +154,7 @@ static void retry_held(struct worker *worker)
     if (atomic_load(&worker->view_came) && atomic_exchange(&worker->view_came, false)) {
         worker_begin(worker);
         worker_follow_view(worker);
-        operations_tick(worker, clock_monotonic_ms());
+        requests_tick(worker, clock_monotonic_ms());
         bus_connections_tick(worker, clock_monotonic_ms());
         large_requests_tick(worker);
     }
@@ -183,7 +183,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
 }
 
 /* Writes are not sent again after this time. */
-#define OUTCOMES_AGE_MS (2 * OPERATION_REPEAT_LIMIT_MS)
+#define OUTCOMES_AGE_MS (2 * REQUEST_REPEAT_LIMIT_MS)
 
 static void age_outcomes(struct worker *worker, uint64_t now_ms)
 {
@@ -313,7 +313,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     }
     if (worker->acks_arrived) {
         worker->acks_arrived = false;
-        operations_check_acks(worker);
+        requests_check_acks(worker);
     }
     if (worker->transactions.coordinators != NULL) {
         retry_held(worker); /* the next transaction then shares packets with the end of the last */
@@ -412,7 +412,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     if (worker->index == 0) {
         blocking_tick(worker, now_ms);
     }
-    operations_tick(worker, now_ms);
+    requests_tick(worker, now_ms);
     coordinators_tick(worker, now_ms);
     bus_connections_tick(worker, now_ms);
     poll_streams(worker, now_ms);
@@ -426,7 +426,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     worker_trim_arguments(worker);
     drop_failed_ring(worker);
     if (node_rests(worker->node)) {
-        operations_free_spare(worker);
+        requests_free_spare(worker);
     }
     /* Replies may be waiting only for the lease, and nothing wakes the worker when it returns. */
     worker->acks_arrived = worker->acks_arrived || worker->waits.unacknowledged != NULL;
@@ -451,7 +451,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
 
 static void on_told(struct link *link, const struct frame *frame)
 {
-    remote_reads_told(link->context, link->peer->index, frame);
+    remote_reads_invalidate(link->context, link->peer->index, frame);
 }
 
 static void on_lost(struct link *link)
@@ -564,7 +564,7 @@ static void close_everything(struct worker *worker)
     blocking_collect(worker); /* there is no client left to answer */
     async_replies_collect(worker);
     helpers_collect(worker);
-    operations_abandon(worker); /* among them are those of the coordinators */
+    requests_abandon(worker); /* among them are those of the coordinators */
     coordinators_destroy(worker);
     pubsub_end_worker(worker); /* all of these may have left messages */
     remote_reads_deinit(worker->tracking.remote_reads);
@@ -589,7 +589,7 @@ void worker_destroy(struct worker *worker)
     argument_list_deinit(&worker->arguments);
     argument_list_deinit(&worker->replayed);
     argument_list_deinit(&worker->looked_at);
-    operations_free_spare(worker);
+    requests_free_spare(worker);
     buf_deinit(&worker->frame_head);
     buf_deinit(&worker->effects);
     buf_deinit(&worker->key_log);
@@ -605,7 +605,7 @@ void worker_destroy(struct worker *worker)
 void worker_follow_view(struct worker *worker)
 {
     if (worker_take_view(worker)) {
-        operations_follow_view(worker);
+        requests_follow_view(worker);
         remote_reads_follow_view(worker);
         remote_changes_tick(worker, clock_monotonic_ms());
         pubsub_follow_view(worker);

@@ -9,7 +9,7 @@
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
 #include "node/requests/long_command.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 
 #define EXEC_DENIED "EXECABORT Transaction discarded because of: NOPERM"
 
@@ -60,7 +60,7 @@ static bool check_limits(struct login *login, const struct invocation *request,
     return limit == NULL;
 }
 
-/* An open cluster keeps serving through a node that is behind; operation.c drops the requests that
+/* An open cluster keeps serving through a node that is behind; request.c drops the requests that
  * it holds if the users turn out to have changed. */
 static bool check_provisional(struct login *login, const struct command *command,
                               struct reply_writer *writer)
@@ -138,17 +138,17 @@ bool access_check_queued(struct session *session, const struct invocation *reque
 /* True if the user's new rules permit the command for which the client waits. */
 static bool may_keep_waiting(struct connection *connection, const struct user *user)
 {
-    struct operation *operation = connection->blocked;
-    if (operation->blocked == NULL) {
+    struct request *request = connection->blocked;
+    if (request->blocked == NULL) {
         /* The channels of a SUBSCRIBE under way are not among the subscriptions yet. */
         return atomic_load(&connection->session.last_command)->group != GROUP_PUBSUB;
     }
-    if (request_is_large(buf_size(&operation->request))) {
+    if (request_is_large(buf_size(&request->text))) {
         return false; /* a helper may be using it */
     }
-    struct invocation request = {.command = operation->command};
-    request.argv = operation_parse(operation, connection->worker, &request.argc);
-    return permit_request(user, &connection->worker->node->access->catalog, &request).denial ==
+    struct invocation invocation = {.command = request->command};
+    invocation.argv = request_arguments(request, connection->worker, &invocation.argc);
+    return permit_request(user, &connection->worker->node->access->catalog, &invocation).denial ==
            DENIED_NOTHING;
 }
 

@@ -8,7 +8,7 @@
 #include "node/requests/asker.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/connection.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -29,11 +29,11 @@ static void write_node(struct buf *out, const char *field, const struct peer *pe
     buf_append_format(out, " %s=%s", field, id);
 }
 
-static void write_line(struct buf *out, const struct operation *request, uint64_t now_ms)
+static void write_line(struct buf *out, const struct request *request, uint64_t now_ms)
 {
-    const struct operation *whole = request->parent != NULL ? request->parent : request;
+    const struct request *whole = request->parent != NULL ? request->parent : request;
     buf_append_format(out, "worker=%u state=%s wait=%s age-ms=%" PRIu64, request->worker->index,
-                      operation_state_name(request->state), wait_reason_name(request->wait),
+                      request_state_name(request->state), wait_reason_name(request->wait),
                       now_ms - request->began_ms);
     if (whole->connection != NULL) {
         buf_append_format(out, " client=%" PRIu64, whole->connection->session.id);
@@ -56,14 +56,14 @@ static void write_line(struct buf *out, const struct operation *request, uint64_
 
 static void write_lines(struct survey *survey, const struct wait_lists *waits)
 {
-    const struct operation *lists[] = {waits->held, waits->others, waits->unacknowledged,
-                                       waits->publishers};
+    const struct request *lists[] = {waits->held, waits->others, waits->unacknowledged,
+                                     waits->publishers};
     const uint64_t now_ms = clock_monotonic_ms();
-    for (size_t i = 0; i < sizeof(lists) / sizeof(const struct operation *); i++) {
-        const struct operation *at = lists[i];
+    for (size_t i = 0; i < sizeof(lists) / sizeof(const struct request *); i++) {
+        const struct request *at = lists[i];
         for (unsigned count = 0; at != NULL && count < LINES_PER_LIST;
              at = at->wait_next, count++) {
-            if (at != survey->reply->operation) {
+            if (at != survey->reply->request) {
                 write_line(&survey->text, at, now_ms);
             }
         }

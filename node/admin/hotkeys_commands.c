@@ -11,8 +11,8 @@
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/requests/asker.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/requests/rewrite.h"
 #include "node/resp/element.h"
 
@@ -124,14 +124,14 @@ static void combine(const struct buf *parts, struct reply_writer *reply)
     }
 }
 
-static void deliver(struct operation *operation)
+static void deliver(struct request *request)
 {
-    struct buf parts = operation->answer.bytes;
-    struct reply_writer reply = {.out = &operation->answer.bytes, .protocol = operation->protocol};
+    struct buf parts = request->answer.bytes;
+    struct reply_writer reply = {.out = &request->answer.bytes, .protocol = request->protocol};
     buf_init(reply.out);
     combine(&parts, &reply);
     buf_deinit(&parts);
-    client_asker.deliver(operation);
+    client_asker.deliver(request);
 }
 
 static const struct asker hotkeys_asker = {.deliver = deliver};

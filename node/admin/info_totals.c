@@ -10,8 +10,8 @@
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/requests/rewrite.h"
 #include "node/resp/element.h"
 #include "node/resp/info_text.h"
@@ -119,27 +119,27 @@ static void write_totals(struct buf *text, const struct call *call, struct bytes
 }
 
 /* The nodes have answered: writes what the client has asked for. */
-static void deliver(struct operation *operation)
+static void deliver(struct request *request)
 {
-    struct worker *worker = operation->worker;
-    if (operation->connection != NULL) {
+    struct worker *worker = request->worker;
+    if (request->connection != NULL) {
         struct buf text = {0};
         struct buf answer = {0};
         size_t argc = 0;
-        const struct bytes *argv = operation_parse(operation, worker, &argc);
-        struct reply_writer reply = {.out = &answer, .protocol = operation->protocol};
+        const struct bytes *argv = request_arguments(request, worker, &argc);
+        struct reply_writer reply = {.out = &answer, .protocol = request->protocol};
         struct call call = {.argv = argv,
                             .argc = argc,
                             .now_ms = worker->now_wall_ms,
-                            .session = &operation->connection->session,
+                            .session = &request->connection->session,
                             .worker = worker,
                             .reply = &reply};
-        write_totals(&text, &call, buf_bytes(&operation->answer.bytes));
+        write_totals(&text, &call, buf_bytes(&request->answer.bytes));
         call_reply_text(&call, &text);
-        buf_deinit(&operation->answer.bytes);
-        operation->answer.bytes = answer;
+        buf_deinit(&request->answer.bytes);
+        request->answer.bytes = answer;
     }
-    client_asker.deliver(operation);
+    client_asker.deliver(request);
 }
 
 static const struct asker info_asker = {.deliver = deliver};

@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct operation;
+struct request;
 struct parts;
 struct peer;
 
@@ -37,18 +37,18 @@ struct bus_connection {
     struct reservation intake; /* of the large message that `in` begins with */
     struct ledger_waiter read_waiter, parts_waiter; /* for room: see peer_intake.h */
     struct peer *peer;
-    unsigned shard;          /* stream */
-    uint64_t generation;     /* stream */
-    uint64_t number;         /* distinguishes connections of one stream */
-    uint64_t position;       /* stream: everything before it was applied or skipped */
-    uint64_t told_ms;        /* stream: when it was acknowledged last; monotonic; requests: when the
-                                peer was told of those that take long */
-    uint64_t told_sequence;  /* requests: number of the worker's last operation at that time */
-    bool superseded;         /* stream: a newer connection has replaced this one */
-    uint64_t opened_ms;      /* monotonic */
-    struct operation *first; /* requests in progress */
-    uint8_t *refused;        /* bitmap of slots, see bus_refuse; owned; NULL = none */
-    struct session session;  /* the session under which requests are executed */
+    unsigned shard;       /* stream */
+    uint64_t generation;  /* stream */
+    uint64_t number;      /* distinguishes connections of one stream */
+    uint64_t position;    /* stream: everything before it was applied or skipped */
+    uint64_t reported_ms; /* stream: when it was acknowledged last; monotonic; requests: when the
+                         peer was told of those that take long */
+    uint64_t reported_sequence; /* requests: number of the worker's last request at that time */
+    bool superseded;            /* stream: a newer connection has replaced this one */
+    uint64_t opened_ms;         /* monotonic */
+    struct request *first;      /* requests in progress */
+    uint8_t *refused;           /* bitmap of slots, see bus_refuse; owned; NULL = none */
+    struct session session;     /* the session under which requests are executed */
     struct bus_connection *next, *previous; /* of the worker */
 };
 

@@ -29,10 +29,10 @@ enum frame_kind {
     FRAME_REQUEST = 4,  /* payload: one command, RESP */
     FRAME_RESPONSE = 5, /* payload: if executed, the reply, RESP */
     FRAME_CANCEL = 6,   /* answer the blocking command with this id now, even if nothing has come */
-    FRAME_TOLD = 7,     /* a noted key has changed; without a slot: any key may have changed */
-    FRAME_WORKING = 8,  /* the request with this id takes long, and will be answered; level 1 */
-    FRAME_PART = 9,     /* payload: a part of the large frame with this id; level 1 */
-    FRAME_TAKEN = 10,   /* the receiver has read one more part; level 1 */
+    FRAME_INVALIDATE = 7, /* a noted key has changed; without a slot: any key may have changed */
+    FRAME_WORKING = 8,    /* the request with this id takes long, and will be answered; level 1 */
+    FRAME_PART = 9,       /* payload: a part of the large frame with this id; level 1 */
+    FRAME_TAKEN = 10,     /* the receiver has read one more part; level 1 */
 };
 
 enum frame_flag {

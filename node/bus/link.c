@@ -374,8 +374,8 @@ static bool accept_frame(struct link *link, const struct frame *frame)
         link_break(link, TORC_ECONNECT);
         return false;
     }
-    if (frame->kind == FRAME_TOLD && link->told != NULL) {
-        link->told(link, frame);
+    if (frame->kind == FRAME_INVALIDATE && link->invalidate != NULL) {
+        link->invalidate(link, frame);
         return true;
     }
     if (frame->kind == FRAME_PART) {

@@ -46,11 +46,11 @@ enum link_state { LINK_IDLE, LINK_GREETING, LINK_OPEN };
 
 struct link {
     struct node *node;
-    /* `told` gets FRAME_TOLD, which answers no request; `lost` is called when the connection has
-     * broken. NULL = not wanted. */
-    void (*told)(struct link *link, const struct frame *frame);
+    /* `invalidate` gets FRAME_INVALIDATE, which answers no request; `lost` is called when the
+     * connection has broken. NULL = not wanted. */
+    void (*invalidate)(struct link *link, const struct frame *frame);
     void (*lost)(struct link *link);
-    void *context; /* for `told` and `lost` */
+    void *context; /* for `invalidate` and `lost` */
     struct peer *peer;
     struct trunks *trunks;
     struct transport transport;

@@ -12,7 +12,7 @@ struct link *links_get(struct links *links, uint16_t peer)
         if (link != NULL) {
             link_init(link, links->trunks.node, peers_at(links->trunks.node->peers, peer),
                       &links->trunks);
-            link->told = links->told;
+            link->invalidate = links->invalidate;
             link->lost = links->lost;
             link->context = links->context;
             links->by_peer[peer] = link;

@@ -14,7 +14,7 @@
 struct links {
     struct trunks trunks; /* through which they connect */
     /* Copied to each link: see link.h. */
-    void (*told)(struct link *link, const struct frame *frame);
+    void (*invalidate)(struct link *link, const struct frame *frame);
     void (*lost)(struct link *link);
     void *context;
     struct link *by_peer[NODES_MAX]; /* by the peer's index; NULL until needed */

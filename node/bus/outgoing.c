@@ -88,7 +88,7 @@ bool outgoing_next(struct outgoing *outgoing, struct buf *out, uint64_t *left)
     buf_append(out, frame->body.data, size);
     buf_reset(&frame->head, 0);
     if (buf_size(&frame->owned) > 0) {
-        buf_consume_spent(&frame->owned, size);
+        buf_consume_releasing(&frame->owned, size);
     }
     frame->begun = true;
     frame->body.data += size;

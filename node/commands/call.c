@@ -1,7 +1,7 @@
 #include "node/commands/call.h"
 
+#include "base/consume.h"
 #include "base/error.h"
-#include "base/spend.h"
 #include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
@@ -74,7 +74,7 @@ static void select_database(struct buf *effects, unsigned database)
 bool call_may_refer_to(const struct call *call, struct bytes argument)
 {
     const struct large_value *large = call->large;
-    return large != NULL && large->effect.size == 0 && argument.size >= SPEND_SIZE_MIN &&
+    return large != NULL && large->effect.size == 0 && argument.size >= CONSUME_SIZE_MIN &&
            large->request.size > 0 &&
            (argument.data == large->stays.data ||
             (uintptr_t)argument.data - (uintptr_t)large->request.data < large->request.size);
@@ -171,7 +171,7 @@ void call_effect_delete(struct call *call, struct bytes key)
 void call_wait(struct call *call, size_t first, size_t count, enum object_type type)
 {
     assert(count > 0);
-    if (call->wait == NULL) { /* on a helper, and the value is gone: see operation_returned */
+    if (call->wait == NULL) { /* on a helper, and the value is gone: see request_returned */
         reply_null_array(call->reply);
         return;
     }

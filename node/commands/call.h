@@ -27,7 +27,7 @@ struct call;
 struct command;
 struct copy;
 struct rewrite;
-struct operation;
+struct request;
 struct session;
 struct worker;
 
@@ -43,8 +43,8 @@ enum call_outcome {
 
 /* What a client's command without keys goes on as, by its outcome. */
 union call_sequel {
-    struct rewrite *rewrite;     /* CALL_REWRITTEN */
-    struct operation *operation; /* CALL_REPLIES_LATER */
+    struct rewrite *rewrite; /* CALL_REWRITTEN */
+    struct request *request; /* CALL_REPLIES_LATER */
 };
 
 /* What a blocking command waits for, with CALL_BLOCKS. */
@@ -108,7 +108,7 @@ struct call {
     bool may_cross;            /* that command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases;    /* keys of other databases may have changed too */
     bool no_memory;            /* for COMMAND_SCRIPT: the node is over --memory */
-    bool may_spend;            /* nobody needs its arguments again: see base/spend.h */
+    bool may_consume;          /* nobody needs its arguments again: see base/consume.h */
     struct call_wait *wait;    /* for blocking commands; otherwise NULL */
     struct answer *answer;     /* where `keys` is NULL: what the reply has to wait for */
     union call_sequel *sequel; /* likewise; NULL unless a client of this node asks */

@@ -1,8 +1,8 @@
 #include "node/commands/common.h"
 
+#include "base/consume.h"
 #include "base/error.h"
 #include "base/limits.h"
-#include "base/spend.h"
 #include "node/commands/key_options.h"
 #include "node/resp/number.h"
 #include "replication/copy.h"

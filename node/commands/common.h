@@ -41,8 +41,8 @@ void reply_object_string(struct call *call, const struct object *object);
  * replied. */
 bool reply_string_or_defer(struct call *call, const struct object *object);
 
-/* True for SET and its variants, which never hold a large value twice: see base/spend.h. */
-bool command_spends_value(const struct command *command);
+/* True for SET and its variants, which never hold a large value twice: see base/consume.h. */
+bool command_consumes_value(const struct command *command);
 
 /* As call_defer, for a handler that is about to copy `count` of the members of a container: these
  * may be few and large. */

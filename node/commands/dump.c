@@ -39,7 +39,7 @@ void dump_command(struct call *call)
     if (dump.failed || rdb.failed) {
         call_reply_no_memory(call);
     } else {
-        reply_bulk_spent(call->reply, buf_bytes(portable ? &dump : &rdb));
+        reply_bulk_consuming(call->reply, buf_bytes(portable ? &dump : &rdb));
     }
     buf_deinit(&rdb);
     buf_deinit(&dump);

@@ -1,8 +1,8 @@
 /*
  * XADD. The replicas are told the id that was chosen, and up to which entry the stream was trimmed.
  */
+#include "base/consume.h"
 #include "base/error.h"
-#include "base/spend.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream_trim.h"

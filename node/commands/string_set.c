@@ -2,8 +2,8 @@
  * Commands that set whole strings. Whatever the conditions and relative times were, the replicas
  * are told SET with an absolute expiry.
  */
+#include "base/consume.h"
 #include "base/error.h"
-#include "base/spend.h"
 #include "node/commands/command.h"
 #include "node/commands/command_errors.h"
 #include "node/commands/common.h"
@@ -24,13 +24,13 @@ static bool store_large(struct call *call, struct bytes value, uint64_t expire_a
         return false;
     }
     keyspace_touch(call->keys, object, call->now_ms);
-    bytes_spend(data, value.data, value.size);
+    bytes_consume(data, value.data, value.size);
     call->large->stays = (struct bytes){data, value.size};
     effect_set(call, call->argv[1], call->large->stays, expire_at_ms);
     return true;
 }
 
-bool command_spends_value(const struct command *command)
+bool command_consumes_value(const struct command *command)
 {
     command_handler *handler = command->handler;
     return handler == set_command || handler == setex_command || handler == psetex_command ||
@@ -41,7 +41,7 @@ bool command_spends_value(const struct command *command)
 static bool store_string(struct call *call, struct bytes value, uint64_t expire_at_ms)
 {
     struct object *object;
-    if (TORC_UNLIKELY(value.size >= SPEND_SIZE_MIN) && call->may_spend) {
+    if (TORC_UNLIKELY(value.size >= CONSUME_SIZE_MIN) && call->may_consume) {
         return store_large(call, value, expire_at_ms);
     }
     if (keyspace_set_string(call->keys, call->argv[1], call->hash, value, expire_at_ms, &object) !=

@@ -216,13 +216,13 @@ static void measure_rates(struct control *control)
     struct node *node = control->node;
     const struct rates_seen *before = &control->rates_seen;
     struct rates_seen now = {.at_ms = clock_monotonic_ms(),
-                             .operations = NODE_STAT(node, commands),
+                             .requests = NODE_STAT(node, commands),
                              .bytes_in = NODE_STAT(node, bytes_in),
                              .bytes_out = NODE_STAT(node, bytes_out)};
     uint64_t passed_ms = now.at_ms - before->at_ms;
     if (before->at_ms != 0 && passed_ms > 0) {
-        uint64_t operations = (now.operations - before->operations) * 1000 / passed_ms;
-        atomic_store(&node->operations_per_second, (uint32_t)operations);
+        uint64_t requests = (now.requests - before->requests) * 1000 / passed_ms;
+        atomic_store(&node->operations_per_second, (uint32_t)requests);
         atomic_store(&node->bytes_in_per_second,
                      (now.bytes_in - before->bytes_in) * 1000 / passed_ms);
         atomic_store(&node->bytes_out_per_second,

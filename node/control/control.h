@@ -42,7 +42,7 @@ struct inbox_message;
 /* Counters at the last housekeeping, to compute what happens in a second. */
 struct rates_seen {
     uint64_t at_ms; /* monotonic clock */
-    uint64_t operations, bytes_in, bytes_out;
+    uint64_t requests, bytes_in, bytes_out;
 };
 
 struct control {

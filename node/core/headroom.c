@@ -241,7 +241,7 @@ static uint64_t argument_copies(const struct call *call)
         all += call->argv[i].size;
         largest = call->argv[i].size > largest.size ? call->argv[i] : largest;
     }
-    const uint64_t stored = call->may_spend && command_spends_value(call->command) ? 0 : all;
+    const uint64_t stored = call->may_consume && command_consumes_value(call->command) ? 0 : all;
     const uint64_t sent = call_may_refer_to(call, largest) ? all - largest.size : all;
     return stored + (call->effects != NULL ? sent : 0);
 }

@@ -40,15 +40,15 @@ void listeners_flushed_all(struct node *node, const struct worker *self)
     CALL_EACH(node, flushed_all, node, self)
 }
 
-void listeners_read_sent(struct operation *operation, const struct node *node)
+void listeners_read_sent(struct request *request, const struct node *node)
 {
-    CALL_EACH(node, read_sent, operation)
+    CALL_EACH(node, read_sent, request)
 }
 
-void listeners_read_answered(const struct node *node, const struct operation *operation,
+void listeners_read_answered(const struct node *node, const struct request *request,
                              const struct session *session, bool noted)
 {
-    CALL_EACH(node, read_answered, operation, session, noted)
+    CALL_EACH(node, read_answered, request, session, noted)
 }
 
 bool listeners_note_for_peer(struct node *node, struct session *peer)

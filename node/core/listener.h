@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 struct key_log;
-struct operation;
+struct request;
 struct session;
 struct worker;
 
@@ -50,10 +50,9 @@ struct key_listener {
     /* Every slot of this node was flushed. */
     void (*flushed_all)(struct node *node, const struct worker *self);
     /* A read to be noted is about to be sent to another node; and its answer has come, with
-     * operation->reads. `noted`: that node has noted the read. */
-    void (*read_sent)(struct operation *operation);
-    void (*read_answered)(const struct operation *operation, const struct session *session,
-                          bool noted);
+     * request->reads. `noted`: that node has noted the read. */
+    void (*read_sent)(struct request *request);
+    void (*read_answered)(const struct request *request, const struct session *session, bool noted);
     /* Another node wants the reads of its clients noted. False: not possible now. */
     bool (*note_for_peer)(struct node *node, struct session *peer);
 };
@@ -73,8 +72,8 @@ void listeners_gone(struct worker *worker, struct slot *slot, const struct keysp
                     struct bytes key, uint64_t hash);
 void listeners_flushed(struct node *node, struct slot *slot, const struct worker *self);
 void listeners_flushed_all(struct node *node, const struct worker *self);
-void listeners_read_sent(struct operation *operation, const struct node *node);
-void listeners_read_answered(const struct node *node, const struct operation *operation,
+void listeners_read_sent(struct request *request, const struct node *node);
+void listeners_read_answered(const struct node *node, const struct request *request,
                              const struct session *session, bool noted);
 bool listeners_note_for_peer(struct node *node, struct session *peer);
 

@@ -38,7 +38,7 @@ struct helpers;
 struct key_listener;
 struct key_stats;
 struct observe;
-struct operation;
+struct request;
 struct peers;
 struct pubsub;
 struct script_cache;
@@ -92,9 +92,9 @@ struct node {
     struct ev_loop *control_loop;
     const struct key_listener *const *listeners; /* ends with NULL: see listener.h */
     const struct session_filter *const *filters; /* ends with NULL: see filter.h */
-    /* Executes an operation whose keys are in several slots; operation_returned follows. False:
+    /* Executes a request whose keys are in several slots; request_returned follows. False:
      * there is no memory. See transactions/coordinator.h. */
-    bool (*coordinate)(struct operation *operation);
+    bool (*coordinate)(struct request *request);
     /* True if this EVAL, EVALSHA or FCALL, as a client sends it, can use only the keys that it
      * declares and cannot publish. False in doubt, and for a script that this node does not know.
      * See scripts/confinement.h. */

@@ -222,7 +222,7 @@ enum replay_step replay_move(struct replay *replay, const struct replay_command 
     return step;
 }
 
-bool replay_add(struct replay *replay, struct bytes replies, bool spend)
+bool replay_add(struct replay *replay, struct bytes replies, bool consume)
 {
     const size_t count = buf_size(&replay->asked) / sizeof(struct asked);
     for (size_t i = 0; i < count; i++) {
@@ -234,7 +234,7 @@ bool replay_add(struct replay *replay, struct bytes replies, bool spend)
         memcpy(&asked, buf_head(&replay->asked) + i * sizeof(asked), sizeof(asked));
         asked.reply_size = (uint32_t)size;
         buf_append(&replay->replies, &asked, sizeof(asked));
-        (spend ? buf_append_spent : buf_append)(&replay->replies, replies.data, size);
+        (consume ? buf_append_consuming : buf_append)(&replay->replies, replies.data, size);
         replies = (struct bytes){replies.data + size, replies.size - size};
         if (i == 0) { /* whatever came before it was true */
             replay->certain = buf_size(&replay->replies);

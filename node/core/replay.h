@@ -93,9 +93,9 @@ static inline bool replay_lacks_memory(const struct replay *replay)
     return replay->no_memory || replay->replies.failed || replay->wanted.failed ||
            replay->asked.failed || replay->messages.failed;
 }
-/* The replies to all commands that are wanted, one after the other; spent (base/spend.h) if
- * `spend`. False: some are missing. */
-bool replay_add(struct replay *replay, struct bytes replies, bool spend) TORC_MUST_USE;
+/* The replies to all commands that are wanted, one after the other; consumed (base/consume.h) if
+ * `consume`. False: some are missing. */
+bool replay_add(struct replay *replay, struct bytes replies, bool consume) TORC_MUST_USE;
 /* The script has replied. False: it was misled before. */
 bool replay_end(struct replay *replay) TORC_MUST_USE;
 

@@ -41,7 +41,7 @@ struct remote_reads;
 struct replica_stream;
 struct script_worker;
 struct links;
-struct operation;
+struct request;
 struct refills;
 struct refused_client;
 struct copy_adapter;
@@ -67,7 +67,7 @@ struct listener {
 struct names {
     uint64_t origin; /* 0 = not known yet */
     uint64_t last_id;
-    struct operation *first; /* operations with such a name, oldest first */
+    struct request *first; /* requests with such a name, oldest first */
 };
 
 /* What a worker knows of forwarding to one slot. It is together, so that it costs one cache miss.
@@ -76,18 +76,18 @@ struct slot_route {
     uint32_t sent;   /* requests in flight to the slot's leader */
     uint16_t leader; /* 1 + the peer to which one was forwarded under this view; 0 = none */
     /* A request came back unexecuted while others, which may have been executed, were still in
-     * flight. Hold the slot's operations until those are answered too, then send them in order. */
+     * flight. Hold the slot's requests until those are answered too, then send them in order. */
     bool recalled;
 };
 
-/* Each request that waits is in one of these lists, by its reason: see requests/operation.h. */
+/* Each request that waits is in one of these lists, by its reason: see requests/request.h. */
 struct wait_lists {
-    struct operation *held;           /* are tried again at each tick, and when a view comes */
-    struct operation *unacknowledged; /* by the replicas */
-    struct operation *publishers;     /* whose messages are due, in order: see replies.h */
-    struct operation *others;         /* somebody wakes them */
-    bool held_unsorted;               /* not in the order in which they began */
-    struct connection *deferring;     /* clients whose deferred requests may be due: see order.h */
+    struct request *held;           /* are tried again at each tick, and when a view comes */
+    struct request *unacknowledged; /* by the replicas */
+    struct request *publishers;     /* whose messages are due, in order: see replies.h */
+    struct request *others;         /* somebody wakes them */
+    bool held_unsorted;             /* not in the order in which they began */
+    struct connection *deferring;   /* clients whose deferred requests may be due: see order.h */
 };
 
 /* Belongs to transactions/. Each pointer is NULL until it is needed. */
@@ -124,9 +124,9 @@ struct worker {
     _Atomic bool streams_dirty;   /* a stream that this worker sends has something new */
     _Atomic bool compacting;      /* it is moving keys out of sparse pages, slot by slot */
     _Atomic bool stats_reset;     /* CONFIG RESETSTAT: see command_stats_restart */
-    _Atomic bool view_came;       /* there is a new view: held operations may be able to go on */
+    _Atomic bool view_came;       /* there is a new view: held requests may be able to go on */
     _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
-    struct mailbox posted;     /* blocked operations of this worker that were served or taken out */
+    struct mailbox posted;     /* blocked requests of this worker that were served or taken out */
     struct mailbox tasks_done; /* by helpers: see helpers.h */
     struct mailbox async_replies; /* given by other threads: see async_reply.h */
     struct mailbox arrivals;      /* from handshakers: see admission.h */
@@ -145,7 +145,7 @@ struct worker {
     struct prng prng;
     struct transports transports;
     struct argument_list arguments; /* of the batch under way */
-    struct argument_list replayed;  /* of a held operation, or an effect being applied */
+    struct argument_list replayed;  /* of a held request, or an effect being applied */
     struct argument_list looked_at; /* arguments of an effect that is being published, while the two
                                        above are in use */
     const struct key_events *events; /* NULL: nobody wants any; set by worker_begin */
@@ -193,13 +193,13 @@ struct worker {
     struct names wait_names; /* of blocking commands; they have their own origin, since one that
                                 waits for long would keep later writes from being settled */
     uint64_t age_at_ms;      /* when to age outcomes next; monotonic clock */
-    struct operation *spare_operations; /* see operation.h */
+    struct request *spare_requests; /* see request.h */
     size_t spare_bytes;
     struct buf frame_head; /* what precedes the command in the request that is being forwarded */
     struct slot_route routes[SLOT_COUNT];
     bool knows_leaders; /* otherwise no route has one */
     uint32_t held_count[SLOT_COUNT];
-    uint64_t last_sequence; /* of the last operation that began */
+    uint64_t last_sequence; /* of the last request that began */
     struct worker_tracking tracking;
     uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;    /* where the expiry sweep goes on */
@@ -249,7 +249,7 @@ bool worker_is_current(const struct worker *worker);
 /* True if the reply to a command that was executed in that term may leave now. */
 bool worker_may_answer(const struct worker *worker, uint64_t term);
 /* Switches to the node's present view. True if that is a newer one: then the caller must see to the
- * operations in flight (worker_follow_view). */
+ * requests in flight (worker_follow_view). */
 bool worker_take_view(struct worker *worker);
 /* The view that the worker works with, which worker_take_view sets. NULL before the node has
  * joined. Borrowed until the loop sleeps. */

@@ -1,6 +1,6 @@
 #include "node/memory/deferred_free.h"
 
-#include "base/spend.h"
+#include "base/consume.h"
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"

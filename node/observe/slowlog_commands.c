@@ -4,8 +4,8 @@
 #include "node/core/worker.h"
 #include "node/observe/observe.h"
 #include "node/requests/asker.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/requests/rewrite.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
@@ -51,24 +51,23 @@ void torc_slowlog_command(struct call *call)
 }
 
 /* The reply is one text with the entries of all nodes that have answered, or an error. */
-static void deliver(struct operation *operation)
+static void deliver(struct request *request)
 {
-    struct buf joined = operation->answer.bytes;
+    struct buf joined = request->answer.bytes;
     size_t argc = 0;
     uint64_t count = 0;
-    const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
     if (buf_size(&joined) > 0 && *buf_head(&joined) != '-' && !joined.failed &&
         parse_count(argv[1], &count)) {
-        struct reply_writer reply = {.out = &operation->answer.bytes,
-                                     .protocol = operation->protocol};
+        struct reply_writer reply = {.out = &request->answer.bytes, .protocol = request->protocol};
         struct bytes body;
         const size_t size = (size_t)element_number(buf_bytes(&joined), &body);
-        const size_t skipped = operation->protocol == 3 ? strlen("txt:") : 0;
+        const size_t skipped = request->protocol == 3 ? strlen("txt:") : 0;
         buf_init(reply.out);
         slowlog_merge((struct bytes){body.data + skipped, size - skipped}, count, &reply);
         buf_deinit(&joined);
     }
-    client_asker.deliver(operation);
+    client_asker.deliver(request);
 }
 
 static const struct asker merging_asker = {.deliver = deliver};

@@ -9,16 +9,16 @@
 #include "node/requests/advance.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/connection.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>
 
-/* An operation whose messages are under way. */
+/* A request whose messages are under way. */
 struct publisher {
     struct publishing publishing; /* must be first */
-    struct operation *operation;
+    struct request *request;
 };
 
 bool publish_is_possible(const struct worker *worker)
@@ -39,23 +39,22 @@ void publish_message(struct worker *worker, const struct message *message,
 /* ---- replies that wait for their messages ---- */
 
 /* True for PUBLISH itself, whose reply is the number of receivers. */
-static bool counts_receivers(const struct operation *operation)
+static bool counts_receivers(const struct request *request)
 {
-    return operation->command != NULL && operation->command->group == GROUP_PUBSUB;
+    return request->command != NULL && request->command->group == GROUP_PUBSUB;
 }
 
 /* The subscribers' nodes have all of its messages. */
-static struct operation *end_publishing(struct publishing *publishing)
+static struct request *end_publishing(struct publishing *publishing)
 {
-    struct operation *operation = ((struct publisher *)publishing)->operation;
-    if (counts_receivers(operation)) {
-        struct reply_writer writer = {.out = &operation->answer.bytes,
-                                      .protocol = operation->protocol};
+    struct request *request = ((struct publisher *)publishing)->request;
+    if (counts_receivers(request)) {
+        struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
         reply_integer(&writer, (int64_t)publishing->count);
     }
     free(publishing);
-    operation_wake(operation, WAIT_SUBSCRIBERS);
-    return operation;
+    request_wake(request, WAIT_SUBSCRIBERS);
+    return request;
 }
 
 static void on_published(struct publishing *publishing)
@@ -63,42 +62,42 @@ static void on_published(struct publishing *publishing)
     client_asker.deliver(end_publishing(publishing));
 }
 
-static struct publishing *begin_publishing(struct operation *operation)
+static struct publishing *begin_publishing(struct request *request)
 {
     struct publisher *publisher = malloc(sizeof(*publisher));
     if (publisher == NULL) {
-        log_error(&operation->worker->node->log, "out of memory for messages: stopping");
+        log_error(&request->worker->node->log, "out of memory for messages: stopping");
         abort();
     }
-    *publisher = (struct publisher){.publishing = {.done = on_published}, .operation = operation};
-    operation_wake_any(operation);
-    operation_wait(operation, WAIT_SUBSCRIBERS);
+    *publisher = (struct publisher){.publishing = {.done = on_published}, .request = request};
+    request_wake_any(request);
+    request_wait(request, WAIT_SUBSCRIBERS);
     return &publisher->publishing;
 }
 
-static void publish_for(struct operation *operation)
+static void publish_for(struct request *request)
 {
-    struct publishing *publishing = begin_publishing(operation);
+    struct publishing *publishing = begin_publishing(request);
     struct message message;
     struct reader reader;
-    reader_init(&reader, buf_bytes(&operation->answer.messages));
+    reader_init(&reader, buf_bytes(&request->answer.messages));
     while (message_next(&reader, &message)) {
-        publish_message(operation->worker, &message, publishing);
+        publish_message(request->worker, &message, publishing);
     }
-    buf_deinit(&operation->answer.messages);
+    buf_deinit(&request->answer.messages);
     if (publishing->missing == 0) {
         on_published(publishing);
     }
 }
 
-static void give_up(struct operation *operation)
+static void give_up(struct request *request)
 {
-    operation_fail(operation,
-                   counts_receivers(operation)
-                       ? "CLUSTERDOWN this node has lost contact with the others: the message was "
-                         "not published"
-                       : "UNCERTAIN this node has lost contact with the others: the commands were "
-                         "executed, but their messages were not published");
+    request_fail(request,
+                 counts_receivers(request)
+                     ? "CLUSTERDOWN this node has lost contact with the others: the message was "
+                       "not published"
+                     : "UNCERTAIN this node has lost contact with the others: the commands were "
+                       "executed, but their messages were not published");
 }
 
 void publish_waiting(struct worker *worker, uint64_t now_ms)
@@ -106,8 +105,8 @@ void publish_waiting(struct worker *worker, uint64_t now_ms)
     const bool possible = publish_is_possible(worker);
     while (worker->waits.publishers != NULL &&
            (possible || now_ms >= worker->waits.publishers->deadline_ms)) {
-        struct operation *operation = worker->waits.publishers;
-        possible ? publish_for(operation) : give_up(operation);
+        struct request *request = worker->waits.publishers;
+        possible ? publish_for(request) : give_up(request);
     }
 }
 
@@ -162,18 +161,18 @@ static void publish(struct call *call, enum listen_kind kind)
         reply_integer(call->reply, (int64_t)deliver_here(worker, &message));
         return;
     }
-    struct operation *operation = async_operation_begin(call);
-    if (operation == NULL) {
+    struct request *request = async_request_begin(call);
+    if (request == NULL) {
         call_reply_no_memory(call);
         return;
     }
-    operation->command = call->command;
+    request->command = call->command;
     if (!at_once) {
         message_write(&worker->messages, &message);
-        messages_move(&worker->messages, 0, &operation->answer.messages);
+        messages_move(&worker->messages, 0, &request->answer.messages);
         return;
     }
-    struct publishing *publishing = begin_publishing(operation);
+    struct publishing *publishing = begin_publishing(request);
     publish_message(worker, &message, publishing);
     if (publishing->missing == 0) { /* the last subscriber has just left */
         (void)end_publishing(publishing);

@@ -9,7 +9,7 @@
 #include "node/pubsub/subscriptions.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/connection.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>
@@ -68,21 +68,21 @@ static void destroy(struct subscribe_request *request)
 /* All nodes know of the channels, or the client has waited for too long. */
 static void finish(struct worker *worker, struct pubsub_mail *mail)
 {
-    struct subscribe_request *request = (struct subscribe_request *)mail;
-    struct async_reply *pending = request->pending;
-    struct connection *connection = pending == NULL ? NULL : pending->operation->connection;
+    struct subscribe_request *subscription = (struct subscribe_request *)mail;
+    struct async_reply *pending = subscription->pending;
+    struct connection *connection = pending == NULL ? NULL : pending->request->connection;
     struct reader names;
-    reader_init(&names, buf_bytes(&request->names));
-    for (size_t i = 0; i < request->count; i++) {
+    reader_init(&names, buf_bytes(&subscription->names));
+    for (size_t i = 0; i < subscription->count; i++) {
         const struct bytes name = read_bytes32(&names, UINT32_MAX);
         struct reply_writer writer = {.out = pending == NULL ? NULL : &pending->bytes,
                                       .protocol =
                                           connection == NULL ? 2 : connection->session.protocol};
-        if (connection != NULL && !request->base.failed) {
-            add(connection, request->kind, name, &writer);
+        if (connection != NULL && !subscription->base.failed) {
+            add(connection, subscription->kind, name, &writer);
             continue;
         }
-        listening_end(worker->node, request->kind, name);
+        listening_end(worker->node, subscription->kind, name);
         if (connection != NULL) {
             reply_error(&writer, "CLUSTERDOWN this node has lost contact with the others: they do "
                                  "not know that it has a subscriber");
@@ -91,7 +91,7 @@ static void finish(struct worker *worker, struct pubsub_mail *mail)
     if (pending != NULL) {
         async_reply_finish(pending);
     }
-    destroy(request);
+    destroy(subscription);
 }
 
 /* True if the whole command can be answered with one error. */
@@ -123,24 +123,24 @@ static void subscribe(struct call *call, enum listen_kind kind)
     struct node *node = worker_node(call->worker);
     const struct bytes *names = call->argv + 1;
     const size_t count = call->argc - 1;
-    struct subscribe_request *request = refuse(call) ? NULL : calloc(1, sizeof(*request));
-    if (request == NULL) {
+    struct subscribe_request *subscription = refuse(call) ? NULL : calloc(1, sizeof(*subscription));
+    if (subscription == NULL) {
         if (call->reply->errors == 0) {
             call_reply_no_memory(call);
         }
         return;
     }
-    *request = (struct subscribe_request){
+    *subscription = (struct subscribe_request){
         .base = {.base = {.open = finish}, .worker = call->worker}, .kind = kind, .count = count};
     for (size_t i = 0; i < count; i++) {
-        write_bytes32(&request->names, names[i]);
+        write_bytes32(&subscription->names, names[i]);
     }
-    if (request->names.failed) {
-        destroy(request);
+    if (subscription->names.failed) {
+        destroy(subscription);
         call_reply_no_memory(call);
         return;
     }
-    if (listening_begin(node, kind, names, count, &request->base) ||
+    if (listening_begin(node, kind, names, count, &subscription->base) ||
         node_feature_level(node) < PUBSUB_LEVEL) {
         struct connection *connection =
             (void *)((char *)call->session - offsetof(struct connection, session));
@@ -148,15 +148,15 @@ static void subscribe(struct call *call, enum listen_kind kind)
             add(connection, kind, names[i], call->reply);
         }
         call->answer->count += (unsigned)count - 1;
-        destroy(request);
+        destroy(subscription);
         return;
     }
-    request->pending = async_reply_begin(call);
-    if (request->pending == NULL) {
+    subscription->pending = async_reply_begin(call);
+    if (subscription->pending == NULL) {
         call_reply_no_memory(call);
         return;
     }
-    request->pending->operation->answer.count = (unsigned)count;
+    subscription->pending->request->answer.count = (unsigned)count;
 }
 
 void subscribe_command(struct call *call)

@@ -20,8 +20,8 @@
  * the value is lawful.
  */
 int rdb_to_object(struct bytes dump, struct buf *out) TORC_MUST_USE;
-/* The other way round: `object` is what object_dump has written; a string is spent
- * (base/spend.h). Out of memory shows in out->failed. */
+/* The other way round: `object` is what object_dump has written; a string is consumed
+ * (base/consume.h). Out of memory shows in out->failed. */
 void rdb_from_object(struct bytes object, struct buf *out);
 
 #endif

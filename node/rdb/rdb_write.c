@@ -17,7 +17,7 @@ static void write_string(struct reader *in, struct buf *out)
     char scratch[INTEGER_TEXT_SIZE_MAX];
     const struct bytes string = dump_read_string(in, scratch);
     rdb_write_length(out, string.size);
-    buf_append_spent(out, string.data, string.size);
+    buf_append_consuming(out, string.data, string.size);
 }
 
 static uint32_t copy_count(struct reader *in, struct buf *out)

@@ -252,7 +252,7 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                         .worker = worker,
                         .may_defer = application->may_defer,
                         .applying = true,
-                        .may_spend = worker->is_helper};
+                        .may_consume = worker->is_helper};
     call.events = adapter->settles ? worker->events : NULL;
     if (command->first_key > 0) {
         call.hash = key_hash(argv[command->first_key]);
@@ -283,7 +283,7 @@ static bool each_command(struct argument_list *arguments, struct bytes effects,
     size_t used = 0;
     bool goes_on = true;
     while (goes_on && used < effects.size) {
-        struct request request;
+        struct parsed_request request;
         arguments->count = 0;
         goes_on = request_parse(&parser, text + used, effects.size - used, arguments, &request) ==
                   REQUEST_COMPLETE;

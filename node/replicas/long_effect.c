@@ -1,7 +1,7 @@
 #include "node/replicas/long_effect.h"
 
+#include "base/consume.h"
 #include "base/error.h"
-#include "base/spend.h"
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
@@ -31,7 +31,7 @@ static void apply_one(const struct long_effect *effect, struct worker *helper, c
     int64_t before = (int64_t)databases_memory(slot_keys(slot));
     /* While a large value is applied, others must not make room for it among the node's own keys.
      */
-    int64_t expected = op->payload.size < SPEND_SIZE_MIN ? 0 : (int64_t)op->payload.size;
+    int64_t expected = op->payload.size < CONSUME_SIZE_MIN ? 0 : (int64_t)op->payload.size;
     atomic_fetch_add_explicit(&helper->node->ledger.copied, expected, memory_order_relaxed);
     enum copy_verdict verdict =
         copy_receive(&slot->copy, &helper->adapter->copies, op, effect->sender, effect->generation,

@@ -199,9 +199,9 @@ void stream_receive(struct bus_connection *bus, bool *broken)
     /* An operation may be so large that it takes a while to arrive. Until then, tell the sender
      * again what it knows, so that it does not take this node for dead. */
     uint64_t now_ms = bus->position != before ? 0 : clock_monotonic_ms();
-    if (now_ms == 0 || now_ms >= bus->told_ms + SIGN_OF_LIFE_MS) {
+    if (now_ms == 0 || now_ms >= bus->reported_ms + SIGN_OF_LIFE_MS) {
         ack_encode(&bus->out, ACK_UP_TO, bus->position);
-        bus->told_ms = now_ms;
+        bus->reported_ms = now_ms;
         transport_want_send(&bus->transport);
     }
 }

@@ -8,8 +8,8 @@
 
 #include "node/core/worker.h"
 #include "node/requests/execute.h"
-#include "node/requests/operation.h"
 #include "node/requests/pause.h"
+#include "node/requests/request.h"
 
 /* What a request has to wait for before it is executed or forwarded. `is_first`: its client waits
  * for nothing before it. */
@@ -37,7 +37,7 @@ static inline bool lacks_slots(const struct worker *worker, const struct command
 }
 
 /* Executes a request that has just come, if nothing stands before it. Unless that returns EXECUTED,
- * the caller makes an operation of it. */
+ * the caller makes a `struct request` of it. */
 static inline __attribute__((always_inline)) enum executed
 execute_at_once(struct worker *worker, const struct execution *execution, bool is_first)
 {

@@ -34,42 +34,42 @@
 static const char unacknowledged[] = "UNCERTAIN the replicas did not acknowledge in time, or this "
                                      "node lost its lease; a write may or may not be kept";
 
-static void advance(struct operation *operation);
+static void advance(struct request *request);
 static void on_response(struct link_request *request, int result, const struct frame *frame);
-static void on_helper_done(struct operation *operation, enum long_result result);
+static void on_helper_done(struct request *request, enum long_result result);
 static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events);
 
 /* The request in the client's queue: this one, or the one that it is a part of. */
-static const struct operation *whole_of(const struct operation *operation)
+static const struct request *whole_of(const struct request *request)
 {
-    return operation->parent == NULL ? operation : operation->parent;
+    return request->parent == NULL ? request : request->parent;
 }
 
 /* True if its client waits for nothing before it. */
-static bool is_first(const struct operation *operation)
+static bool is_first(const struct request *request)
 {
-    const struct operation *whole = whole_of(operation);
+    const struct request *whole = whole_of(request);
     return whole->connection != NULL && whole->connection->first == whole;
 }
 
 /* Notes that the pause holds the request, or no longer. */
-static inline void set_paused(struct operation *operation, bool paused)
+static inline void set_paused(struct request *request, bool paused)
 {
-    if (TORC_LIKELY(paused == operation->paused)) {
+    if (TORC_LIKELY(paused == request->paused)) {
         return;
     }
-    struct connection *client = whole_of(operation)->connection;
-    operation->paused = paused;
+    struct connection *client = whole_of(request)->connection;
+    request->paused = paused;
     if (client != NULL) {
-        (paused ? pause_holds : pause_lets_go)(operation->worker->node, &client->session);
+        (paused ? pause_holds : pause_lets_go)(request->worker->node, &client->session);
     }
 }
 
 /* ---- the ends of steps ---- */
 
-static bool wait_for(struct operation *operation, enum wait_reason reason)
+static bool wait_for(struct request *request, enum wait_reason reason)
 {
-    operation_wait(operation, reason);
+    request_wait(request, reason);
     return false;
 }
 
@@ -87,48 +87,48 @@ static bool says_unexecuted(struct bytes reply)
 }
 
 /* It has its reply: `state` is STATE_EXECUTED or STATE_COMMITTED. */
-static inline bool replied(struct operation *operation, enum operation_state state)
+static inline bool replied(struct request *request, enum request_state state)
 {
-    struct buf *reply = &operation->answer.bytes;
-    if (TORC_UNLIKELY(operation->uncertain) && says_unexecuted(buf_bytes(reply))) {
+    struct buf *reply = &request->answer.bytes;
+    if (TORC_UNLIKELY(request->uncertain) && says_unexecuted(buf_bytes(reply))) {
         buf_reset(reply, 0);
         buf_append_text(reply, "-" UNANSWERED "\r\n");
     }
-    if (TORC_UNLIKELY(operation->blocked != NULL) && operation->state < STATE_EXECUTED) {
-        operation_renew_deadline(operation); /* for the replicas, as for any other request */
-        if (operation->connection != NULL) {
-            connection_unblock(operation->connection);
+    if (TORC_UNLIKELY(request->blocked != NULL) && request->state < STATE_EXECUTED) {
+        request_renew_deadline(request); /* for the replicas, as for any other request */
+        if (request->connection != NULL) {
+            connection_unblock(request->connection);
         }
     }
-    set_paused(operation, false);
-    operation_enter(operation, state);
+    set_paused(request, false);
+    request_enter(request, state);
     return true;
 }
 
-static bool fail(struct operation *operation, const char *error)
+static bool fail(struct request *request, const char *error)
 {
-    struct answer *answer = &operation->answer;
+    struct answer *answer = &request->answer;
     buf_reset(&answer->bytes, 0);
     buf_deinit(&answer->messages); /* what has sent them may not have taken effect */
     for (unsigned i = 0; i < answer->count; i++) {
         buf_append_format(&answer->bytes, "-%s\r\n", error);
     }
-    worker_count_errors(operation->worker, bytes_of(error), answer->count);
-    return replied(operation, STATE_COMMITTED);
+    worker_count_errors(request->worker, bytes_of(error), answer->count);
+    return replied(request, STATE_COMMITTED);
 }
 
 /* A write may have been made. The error has a code of its own, because clients repeat commands that
  * fail with TRYAGAIN or CLUSTERDOWN. */
-static bool fail_uncertain(struct operation *operation, const char *error)
+static bool fail_uncertain(struct request *request, const char *error)
 {
-    operation->uncertain = true;
-    return fail(operation, error);
+    request->uncertain = true;
+    return fail(request, error);
 }
 
-static bool fail_busy(struct operation *operation, const struct script_run *run)
+static bool fail_busy(struct request *request, const struct script_run *run)
 {
-    return fail(operation, atomic_load(&run->is_function) ? SCRIPT_BUSY("FUNCTION KILL")
-                                                          : SCRIPT_BUSY("SCRIPT KILL"));
+    return fail(request, atomic_load(&run->is_function) ? SCRIPT_BUSY("FUNCTION KILL")
+                                                        : SCRIPT_BUSY("SCRIPT KILL"));
 }
 
 /* True if a transaction has the slot, which this node leads. */
@@ -143,72 +143,72 @@ static bool is_locked(struct slot *slot)
 }
 
 /* Nobody has answered in time. */
-static bool give_up(struct operation *operation)
+static bool give_up(struct request *request)
 {
     char error[160];
-    if (operation->uncertain) {
-        return fail(operation, UNANSWERED);
+    if (request->uncertain) {
+        return fail(request, UNANSWERED);
     }
-    if (operation->slot == FRAME_NO_SLOT) {
-        return fail(operation, "CLUSTERDOWN a node that must answer this is not reachable");
+    if (request->slot == FRAME_NO_SLOT) {
+        return fail(request, "CLUSTERDOWN a node that must answer this is not reachable");
     }
-    if (is_locked(&operation->worker->node->slots[operation->slot])) {
+    if (is_locked(&request->worker->node->slots[request->slot])) {
         snprintf(error, sizeof(error),
                  "BUSY a script or a transaction still has slot %u; SCRIPT KILL ends a script",
-                 operation->slot);
+                 request->slot);
     } else {
         snprintf(error, sizeof(error), "CLUSTERDOWN the owner of slot %u is not reachable",
-                 operation->slot);
+                 request->slot);
     }
-    return fail(operation, error);
+    return fail(request, error);
 }
 
 /* Ends the wait of a blocking command without a value. */
-static bool end_empty(struct operation *operation)
+static bool end_empty(struct request *request)
 {
-    struct command_stats *stats = &operation->worker->command_stats;
-    struct reply_writer writer = {.out = &operation->answer.bytes, .protocol = operation->protocol};
-    if (operation->asker->nothing_came != NULL) {
-        operation->asker->nothing_came(operation);
+    struct command_stats *stats = &request->worker->command_stats;
+    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
+    if (request->asker->nothing_came != NULL) {
+        request->asker->nothing_came(request);
         return false;
     }
-    command_stats_called(stats, operation->command);
-    if (operation->blocked->reason == UNBLOCK_ERROR) {
+    command_stats_called(stats, request->command);
+    if (request->blocked->reason == UNBLOCK_ERROR) {
         reply_error(&writer, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
-        worker_count_errors(operation->worker, BYTES_LITERAL("UNBLOCKED "), 1);
-        command_stats_failed(stats, operation->command);
+        worker_count_errors(request->worker, BYTES_LITERAL("UNBLOCKED "), 1);
+        command_stats_failed(stats, request->command);
     } else {
         reply_null_array(&writer);
     }
-    return replied(operation, STATE_EXECUTED);
+    return replied(request, STATE_EXECUTED);
 }
 
 /* ---- STATE_READY: who executes it ---- */
 
-static bool send_to_peer(struct operation *operation, struct peer *peer)
+static bool send_to_peer(struct request *request, struct peer *peer)
 {
-    if (TORC_UNLIKELY(command_level(operation->command) >
-                      node_feature_level(operation->worker->node))) {
-        return fail(operation,
+    if (TORC_UNLIKELY(command_level(request->command) >
+                      node_feature_level(request->worker->node))) {
+        return fail(request,
                     "ERR this command can be used once all nodes of the cluster run this release");
     }
-    operation->link_request.done = on_response;
-    if (!forward_send(operation, peer)) {
-        return wait_for(operation, WAIT_LEADER);
+    request->link_request.done = on_response;
+    if (!forward_send(request, peer)) {
+        return wait_for(request, WAIT_LEADER);
     }
-    operation_wait(operation, WAIT_PEER);
+    request_wait(request, WAIT_PEER);
     return false;
 }
 
 /* Hands it to the coordinator of transactions, which also makes it wait in several slots. */
-static bool coordinate(struct operation *operation)
+static bool coordinate(struct request *request)
 {
-    operation_wait(operation, WAIT_TRANSACTION);
-    if (operation->worker->node->coordinate(operation)) {
+    request_wait(request, WAIT_TRANSACTION);
+    if (request->worker->node->coordinate(request)) {
         return false;
     }
-    operation_wake_any(operation);
-    return fail(operation, NO_MEMORY);
+    request_wake_any(request);
+    return fail(request, NO_MEMORY);
 }
 
 /* A script that has held the slot for so long that others are no longer to wait; NULL = none.
@@ -226,50 +226,50 @@ static const struct script_run *find_endless_script(const struct node *node, uin
 }
 
 /* This node is to execute it, but not its worker. */
-static bool hand_on(struct operation *operation)
+static bool hand_on(struct request *request)
 {
-    if (operation->crosses || (operation->command->flags & COMMAND_TOGETHER) != 0) {
-        return coordinate(operation);
+    if (request->crosses || (request->command->flags & COMMAND_TOGETHER) != 0) {
+        return coordinate(request);
     }
     const struct script_run *run =
-        command_is_node_wide(operation->command)
-            ? find_endless_script(operation->worker->node, FRAME_NO_SLOT, clock_monotonic_ms())
+        command_is_node_wide(request->command)
+            ? find_endless_script(request->worker->node, FRAME_NO_SLOT, clock_monotonic_ms())
             : NULL;
     if (run != NULL) {
-        return fail_busy(operation, run);
+        return fail_busy(request, run);
     }
-    if (operation->blocked != NULL) {
-        operation->blocked->again = true;
+    if (request->blocked != NULL) {
+        request->blocked->again = true;
     }
-    return !long_command_begin(operation, on_helper_done) && fail(operation, NO_MEMORY);
+    return !long_command_begin(request, on_helper_done) && fail(request, NO_MEMORY);
 }
 
-static enum executed execute(struct operation *operation)
+static enum executed execute(struct request *request)
 {
-    struct worker *worker = operation->worker;
-    struct execution execution = operation_execution(operation, operation_session(operation));
-    execution.tracked = operation->tracked;
-    execution.reads = operation_reads(operation);
-    if (operation->slot == FRAME_NO_SLOT) {
-        if ((operation->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) != 0) {
+    struct worker *worker = request->worker;
+    struct execution execution = request_execution(request, request_session(request));
+    execution.tracked = request->tracked;
+    execution.reads = request_reads(request);
+    if (request->slot == FRAME_NO_SLOT) {
+        if ((request->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) != 0) {
             return EXECUTE_BY_HELPER;
         }
-        execution.argv = operation_parse(operation, worker, &execution.argc);
+        execution.argv = request_arguments(request, worker, &execution.argc);
         return execute_local(worker, &execution);
     }
-    if (request_is_large(buf_size(&operation->request)) && operation->blocked == NULL) {
+    if (request_is_large(buf_size(&request->text)) && request->blocked == NULL) {
         return execute_place_large(worker, &execution); /* even parsing it may take long */
     }
-    execution.argv = operation_parse(operation, worker, &execution.argc);
-    execution.hash = key_hash(execution.argv[operation->command->first_key]);
-    return operation->blocked != NULL
-               ? execute_blocking(worker, &execution, &operation->blocked->execution)
+    execution.argv = request_arguments(request, worker, &execution.argc);
+    execution.hash = key_hash(execution.argv[request->command->first_key]);
+    return request->blocked != NULL
+               ? execute_blocking(worker, &execution, &request->blocked->execution)
                : execute_in_slot(worker, &execution);
 }
 
 static void start_timer(struct blocked *blocked, double seconds)
 {
-    struct ev_loop *loop = blocked->operation->worker->loop;
+    struct ev_loop *loop = blocked->request->worker->loop;
     ev_timer_stop(loop, &blocked->timer);
     ev_now_update(loop); /* the batch may have taken a while */
     ev_timer_init(&blocked->timer, on_timer, seconds, 0);
@@ -278,298 +278,295 @@ static void start_timer(struct blocked *blocked, double seconds)
 }
 
 /* It was executed here, found nothing, and stands in the queues of its slot. */
-static bool wait_for_value(struct operation *operation)
+static bool wait_for_value(struct request *request)
 {
-    const uint64_t until_ms = operation->blocked->until_ms;
+    const uint64_t until_ms = request->blocked->until_ms;
     if (until_ms != 0) {
         const uint64_t now_ms = clock_monotonic_ms();
-        start_timer(operation->blocked, until_ms > now_ms ? (double)(until_ms - now_ms) / 1000 : 0);
+        start_timer(request->blocked, until_ms > now_ms ? (double)(until_ms - now_ms) / 1000 : 0);
     }
-    return wait_for(operation, WAIT_VALUE);
+    return wait_for(request, WAIT_VALUE);
 }
 
 /* This node does not serve the slot now. */
-static bool find_leader(struct operation *operation)
+static bool find_leader(struct request *request)
 {
-    struct worker *worker = operation->worker;
+    struct worker *worker = request->worker;
     const struct view *view = worker_view(worker);
     uint16_t owners[COPIES_MAX];
-    if (view == NULL || view_owners(view, operation->slot, owners) == 0) {
+    if (view == NULL || view_owners(view, request->slot, owners) == 0) {
         /* The next leader will know whether a write was made; and a wait continues there. */
         const bool waits =
-            operation->uncertain || (operation->blocked != NULL && operation->blocked->again);
-        return waits ? wait_for(operation, WAIT_LEADER) : give_up(operation);
+            request->uncertain || (request->blocked != NULL && request->blocked->again);
+        return waits ? wait_for(request, WAIT_LEADER) : give_up(request);
     }
     const struct node_id *owner = &view->nodes[owners[0]].id;
     if (node_id_equal(owner, &worker->node->id)) {
-        const enum wait_reason reason = worker_is_behind(worker, operation->slot) ? WAIT_EARLIER
-                                        : is_locked(&worker->node->slots[operation->slot])
+        const enum wait_reason reason = worker_is_behind(worker, request->slot) ? WAIT_EARLIER
+                                        : is_locked(&worker->node->slots[request->slot])
                                             ? WAIT_SLOT
                                             : WAIT_LEADER;
-        return wait_for(operation, reason);
+        return wait_for(request, reason);
     }
-    if (asker_is_peer(operation->asker)) {
-        operation->asker->refuse(operation);
+    if (asker_is_peer(request->asker)) {
+        request->asker->refuse(request);
         return false;
     }
     struct peer *leader = peers_get(worker->node->peers, owner);
-    worker->routes[operation->slot].leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
+    worker->routes[request->slot].leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
     worker->knows_leaders = true;
-    return send_to_peer(operation, leader);
+    return send_to_peer(request, leader);
 }
 
-static bool try_here(struct operation *operation)
+static bool try_here(struct request *request)
 {
-    struct activity *activity = &operation->worker->activity;
-    const struct request_origin outer = activity_serve(activity, operation->origin);
-    const enum executed executed = execute(operation);
+    struct activity *activity = &request->worker->activity;
+    const struct request_origin outer = activity_serve(activity, request->origin);
+    const enum executed executed = execute(request);
     activity_serve(activity, outer);
     switch (executed) {
-    case EXECUTED: return replied(operation, STATE_EXECUTED);
-    case EXECUTE_BLOCKS: return wait_for_value(operation);
-    case EXECUTE_OVER_SLOTS: operation->crosses = true; return hand_on(operation);
-    case EXECUTE_BY_HELPER: return hand_on(operation);
-    case EXECUTE_LATER: return wait_for(operation, WAIT_SLOT);
+    case EXECUTED: return replied(request, STATE_EXECUTED);
+    case EXECUTE_BLOCKS: return wait_for_value(request);
+    case EXECUTE_OVER_SLOTS: request->crosses = true; return hand_on(request);
+    case EXECUTE_BY_HELPER: return hand_on(request);
+    case EXECUTE_LATER: return wait_for(request, WAIT_SLOT);
     case EXECUTE_ELSEWHERE: break;
     }
-    return find_leader(operation);
+    return find_leader(request);
 }
 
 /* It was admitted. */
-static bool route(struct operation *operation)
+static bool route(struct request *request)
 {
-    struct worker *worker = operation->worker;
-    operation->answer.guarded = false; /* an earlier attempt has left no reply that needs a lease */
-    if (TORC_UNLIKELY(operation->crosses) && operation->blocked != NULL) {
-        return coordinate(operation);
+    struct worker *worker = request->worker;
+    request->answer.guarded = false; /* an earlier attempt has left no reply that needs a lease */
+    if (TORC_UNLIKELY(request->crosses) && request->blocked != NULL) {
+        return coordinate(request);
     }
-    if (!asker_is_peer(operation->asker)) {
+    if (!asker_is_peer(request->asker)) {
         if (!worker_is_current(worker)) {
-            return wait_for(operation, WAIT_LEADER); /* the node leads no slot then, either */
+            return wait_for(request, WAIT_LEADER); /* the node leads no slot then, either */
         }
-        if (operation->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {
-            return give_up(operation); /* outdated users have permitted it */
+        if (request->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {
+            return give_up(request); /* outdated users have permitted it */
         }
-        const uint16_t peer = operation->slot == FRAME_NO_SLOT
-                                  ? operation->target
-                                  : worker_known_leader(worker, operation->slot);
+        const uint16_t peer = request->slot == FRAME_NO_SLOT
+                                  ? request->target
+                                  : worker_known_leader(worker, request->slot);
         if (peer != PEER_NONE) {
-            return send_to_peer(operation, peers_at(worker->node->peers, peer));
+            return send_to_peer(request, peers_at(worker->node->peers, peer));
         }
     }
-    if (lacks_slots(worker, operation->command)) {
-        return wait_for(operation, WAIT_LEADER);
+    if (lacks_slots(worker, request->command)) {
+        return wait_for(request, WAIT_LEADER);
     }
     /* Execute nothing here while earlier requests for the slot are in flight to its old leader. */
-    return worker_is_behind(worker, operation->slot) ? find_leader(operation) : try_here(operation);
+    return worker_is_behind(worker, request->slot) ? find_leader(request) : try_here(request);
 }
 
 /* True if it has replied with MOVED to a blocking command on the direct port. */
-static bool redirect_blocked(struct operation *operation)
+static bool redirect_blocked(struct request *request)
 {
-    const struct connection *client = operation->connection;
-    struct slot *slot = &operation->worker->node->slots[operation->slot];
-    if (client == NULL || client->session.access != ACCESS_DIRECT || operation->uncertain ||
+    const struct connection *client = request->connection;
+    struct slot *slot = &request->worker->node->slots[request->slot];
+    if (client == NULL || client->session.access != ACCESS_DIRECT || request->uncertain ||
         !slot_try_lock(slot)) {
         return false;
     }
     const bool served = slot_serves(slot);
     slot_unlock(slot);
-    struct reply_writer writer = {.out = &operation->answer.bytes, .protocol = operation->protocol};
-    return !served &&
-           redirect_moved(operation->worker, operation->slot, client->session.tls, &writer);
+    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
+    return !served && redirect_moved(request->worker, request->slot, client->session.tls, &writer);
 }
 
-static bool hold(struct operation *operation, enum wait_reason reason)
+static bool hold(struct request *request, enum wait_reason reason)
 {
     /* The pause does not count, nor for a read that has to wait behind a write. */
-    struct worker *worker = operation->worker;
-    const uint64_t paused_ms = operation->blocked != NULL ? 0 : pause_left_ms(worker->node, true);
+    struct worker *worker = request->worker;
+    const uint64_t paused_ms = request->blocked != NULL ? 0 : pause_left_ms(worker->node, true);
     if (paused_ms > 0) {
-        operation->deadline_ms = clock_monotonic_ms() + paused_ms + operation_timeout_ms(worker);
+        request->deadline_ms = clock_monotonic_ms() + paused_ms + request_timeout_ms(worker);
     }
-    set_paused(operation, paused_ms > 0 && reason == WAIT_PAUSE);
-    return wait_for(operation, reason);
+    set_paused(request, paused_ms > 0 && reason == WAIT_PAUSE);
+    return wait_for(request, reason);
 }
 
-static inline bool step_ready(struct operation *operation)
+static inline bool step_ready(struct request *request)
 {
-    struct worker *worker = operation->worker;
-    const struct blocked *blocked = operation->blocked;
-    if (TORC_UNLIKELY(operation->gaps > 0 || operation->deferred)) {
-        return wait_for(operation, operation->gaps > 0 ? WAIT_ARGUMENTS : WAIT_ORDER);
+    struct worker *worker = request->worker;
+    const struct blocked *blocked = request->blocked;
+    if (TORC_UNLIKELY(request->gaps > 0 || request->deferred)) {
+        return wait_for(request, request->gaps > 0 ? WAIT_ARGUMENTS : WAIT_ORDER);
     }
-    if (TORC_UNLIKELY(operation->request.failed)) {
-        return fail(operation, NO_MEMORY);
+    if (TORC_UNLIKELY(request->text.failed)) {
+        return fail(request, NO_MEMORY);
     }
     if (TORC_UNLIKELY(blocked != NULL)) {
         if (!blocked->gone && blocked->reason != UNBLOCK_NONE) {
-            return end_empty(operation);
+            return end_empty(request);
         }
-        if (blocked->gone || redirect_blocked(operation)) {
-            return replied(operation, STATE_EXECUTED);
+        if (blocked->gone || redirect_blocked(request)) {
+            return replied(request, STATE_EXECUTED);
         }
     }
-    enum wait_reason reason =
-        admit(worker, operation->command, operation->slot, is_first(operation));
-    if (reason == WAIT_NOTHING && operation->slot != FRAME_NO_SLOT &&
-        worker->routes[operation->slot].recalled) {
+    enum wait_reason reason = admit(worker, request->command, request->slot, is_first(request));
+    if (reason == WAIT_NOTHING && request->slot != FRAME_NO_SLOT &&
+        worker->routes[request->slot].recalled) {
         reason = WAIT_EARLIER;
     }
     if (TORC_UNLIKELY(reason != WAIT_NOTHING)) {
-        return hold(operation, reason);
+        return hold(request, reason);
     }
-    set_paused(operation, false);
-    return route(operation);
+    set_paused(request, false);
+    return route(request);
 }
 
 /* ---- STATE_EXECUTED: may the reply leave? ---- */
 
-static inline bool commit(struct operation *operation, enum ack_state acks)
+static inline bool commit(struct request *request, enum ack_state acks)
 {
     assert(acks != ACKS_PENDING);
     if (TORC_UNLIKELY(acks == ACKS_FAILED)) {
-        return fail_uncertain(operation, unacknowledged);
+        return fail_uncertain(request, unacknowledged);
     }
-    operation_enter(operation, STATE_COMMITTED);
+    request_enter(request, STATE_COMMITTED);
     return true;
 }
 
-static inline bool step_executed(struct operation *operation)
+static inline bool step_executed(struct request *request)
 {
-    if (TORC_UNLIKELY(answer_is_incomplete(&operation->answer))) {
-        return fail_uncertain(operation, "UNCERTAIN a node had no memory for the reply; a write "
-                                         "may or may not have been made");
+    if (TORC_UNLIKELY(answer_is_incomplete(&request->answer))) {
+        return fail_uncertain(request, "UNCERTAIN a node had no memory for the reply; a write "
+                                       "may or may not have been made");
     }
-    const enum ack_state acks = answer_state(&operation->answer, operation->worker, true);
+    const enum ack_state acks = answer_state(&request->answer, request->worker, true);
     if (acks != ACKS_PENDING) {
-        return commit(operation, acks);
+        return commit(request, acks);
     }
-    operation->heard = ack_set_heard(&operation->answer.acks);
-    operation_wait(operation, WAIT_REPLICAS);
+    request->heard = ack_set_heard(&request->answer.acks);
+    request_wait(request, WAIT_REPLICAS);
     return false;
 }
 
 /* ---- the machine ---- */
 
-static void advance(struct operation *operation)
+static void advance(struct request *request)
 {
-    assert(operation->wait == WAIT_NOTHING);
-    if (operation->state == STATE_READY && !step_ready(operation)) {
+    assert(request->wait == WAIT_NOTHING);
+    if (request->state == STATE_READY && !step_ready(request)) {
         return;
     }
-    if (operation->state == STATE_EXECUTED && !step_executed(operation)) {
+    if (request->state == STATE_EXECUTED && !step_executed(request)) {
         return;
     }
-    assert(operation->state == STATE_COMMITTED);
-    operation->asker->deliver(operation);
+    assert(request->state == STATE_COMMITTED);
+    request->asker->deliver(request);
 }
 
 /* An event has led to a step, which returned `goes_on`. */
-static inline void advance_if(struct operation *operation, bool goes_on)
+static inline void advance_if(struct request *request, bool goes_on)
 {
     if (goes_on) {
-        advance(operation);
+        advance(request);
     }
 }
 
-void operation_start(struct operation *operation)
+void request_start(struct request *request)
 {
-    operation_wake_any(operation);
-    operation_enter(operation, STATE_READY);
-    advance(operation);
+    request_wake_any(request);
+    request_enter(request, STATE_READY);
+    advance(request);
 }
 
-void operation_finish(struct operation *operation)
+void request_finish(struct request *request)
 {
-    operation_wake_any(operation);
-    advance_if(operation, replied(operation, STATE_EXECUTED));
+    request_wake_any(request);
+    advance_if(request, replied(request, STATE_EXECUTED));
 }
 
-void operation_finish_untracked(struct operation *operation)
+void request_finish_untracked(struct request *request)
 {
-    if (asker_is_peer(operation->asker)) {
-        operation->tracked = false; /* so the response says, and the peer tells its client */
-    } else if (TORC_UNLIKELY(operation->tracked) && operation->slot != FRAME_NO_SLOT) {
-        forward_settle_read(operation, false);
+    if (asker_is_peer(request->asker)) {
+        request->tracked = false; /* so the response says, and the peer tells its client */
+    } else if (TORC_UNLIKELY(request->tracked) && request->slot != FRAME_NO_SLOT) {
+        forward_settle_read(request, false);
     }
-    operation_finish(operation);
+    request_finish(request);
 }
 
-void operation_fail(struct operation *operation, const char *error)
+void request_fail(struct request *request, const char *error)
 {
-    operation_wake_any(operation);
-    advance_if(operation, fail(operation, error));
+    request_wake_any(request);
+    advance_if(request, fail(request, error));
 }
 
 /* ---- STATE_UNDER_WAY: it comes back ---- */
 
 /* It was not executed, and is tried again in the order in which requests began. */
-static bool recall(struct operation *operation)
+static bool recall(struct request *request)
 {
-    if (operation->blocked == NULL && operation->slot != FRAME_NO_SLOT) {
-        struct slot_route *route = &operation->worker->routes[operation->slot];
+    if (request->blocked == NULL && request->slot != FRAME_NO_SLOT) {
+        struct slot_route *route = &request->worker->routes[request->slot];
         route->recalled = route->sent > 0;
     }
-    return wait_for(operation, WAIT_LEADER);
+    return wait_for(request, WAIT_LEADER);
 }
 
 /* The slot's leader says that a blocking command has found nothing, and no longer waits there. */
-static bool nothing_came(struct operation *operation)
+static bool nothing_came(struct request *request)
 {
-    const struct blocked *blocked = operation->blocked;
-    operation->uncertain = false;
-    operation_forget_name(operation);
+    const struct blocked *blocked = request->blocked;
+    request->uncertain = false;
+    request_forget_name(request);
     if (blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms() && !blocked->gone) {
-        return end_empty(operation);
+        return end_empty(request);
     }
-    operation_enter(operation, STATE_READY);
+    request_enter(request, STATE_READY);
     return true;
 }
 
 /* No reply has come. `unknown`: the peer may have executed it all the same. */
-static bool send_again(struct operation *operation, bool unknown)
+static bool send_again(struct request *request, bool unknown)
 {
     const bool readonly =
-        (operation->command->flags & COMMAND_WRITE) == 0 && !operation->asker->at_most_once;
+        (request->command->flags & COMMAND_WRITE) == 0 && !request->asker->at_most_once;
     const uint64_t now_ms = clock_monotonic_ms();
-    operation->uncertain = operation->uncertain || (unknown && !readonly);
+    request->uncertain = request->uncertain || (unknown && !readonly);
     const bool may_repeat =
-        operation->write_name.id != 0 && now_ms < operation->named_ms + OPERATION_REPEAT_LIMIT_MS;
-    return now_ms >= operation->deadline_ms || (operation->uncertain && !may_repeat)
-               ? give_up(operation)
-               : recall(operation);
+        request->write_name.id != 0 && now_ms < request->named_ms + REQUEST_REPEAT_LIMIT_MS;
+    return now_ms >= request->deadline_ms || (request->uncertain && !may_repeat) ? give_up(request)
+                                                                                 : recall(request);
 }
 
-static inline bool take_response(struct operation *operation, int result, const struct frame *frame)
+static inline bool take_response(struct request *request, int result, const struct frame *frame)
 {
     const int status = result == TORC_OK ? frame->flags & ~RESPONSE_WITH_READS : -1;
     if (TORC_LIKELY(status == RESPONSE_DONE) || status == RESPONSE_NOTED ||
         status == RESPONSE_CROSSED) {
-        return forward_take_reply(operation, frame, status == RESPONSE_NOTED)
-                   ? replied(operation, STATE_EXECUTED)
-                   : fail(operation, "UNCERTAIN the response of another node is malformed");
+        return forward_take_reply(request, frame, status == RESPONSE_NOTED)
+                   ? replied(request, STATE_EXECUTED)
+                   : fail(request, "UNCERTAIN the response of another node is malformed");
     }
-    if (status == RESPONSE_NOTHING && operation->blocked != NULL) {
-        return nothing_came(operation);
+    if (status == RESPONSE_NOTHING && request->blocked != NULL) {
+        return nothing_came(request);
     }
-    if (link_crashed_peer(operation->worker->links->by_peer[operation->target_sent],
-                          &operation->link_request)) {
-        operation->uncertain = false; /* the asker must see this error, and not try again */
-        return fail(operation, CRASHED_ERROR);
+    if (link_crashed_peer(request->worker->links->by_peer[request->target_sent],
+                          &request->link_request)) {
+        request->uncertain = false; /* the asker must see this error, and not try again */
+        return fail(request, CRASHED_ERROR);
     }
-    return send_again(operation, result == TORC_ETIMEOUT || result == TORC_ECLOSED ||
-                                     status == RESPONSE_UNCERTAIN);
+    return send_again(request, result == TORC_ETIMEOUT || result == TORC_ECLOSED ||
+                                   status == RESPONSE_UNCERTAIN);
 }
 
-static void on_response(struct link_request *request, int result, const struct frame *frame)
+static void on_response(struct link_request *sent, int result, const struct frame *frame)
 {
-    struct operation *operation = operation_of_link_request(request);
-    if (operation->blocked == NULL) {
-        operation->deadline_ms = request->deadline_ms; /* later if the request was large */
+    struct request *request = request_of_link_request(sent);
+    if (request->blocked == NULL) {
+        request->deadline_ms = sent->deadline_ms; /* later if the request was large */
     }
-    operation_wake(operation, WAIT_PEER);
-    advance_if(operation, take_response(operation, result, frame));
+    request_wake(request, WAIT_PEER);
+    advance_if(request, take_response(request, result, frame));
 }
 
 static bool is_null(struct bytes reply)
@@ -577,53 +574,53 @@ static bool is_null(struct bytes reply)
     return reply.size > 1 && (*reply.data == '_' || (*reply.data == '*' && reply.data[1] == '-'));
 }
 
-void operation_returned(struct operation *operation, bool executed)
+void request_returned(struct request *request, bool executed)
 {
-    assert(operation->state == STATE_UNDER_WAY);
-    operation_wake_any(operation);
-    if (operation->blocked != NULL && executed && is_null(buf_bytes(&operation->answer.bytes))) {
+    assert(request->state == STATE_UNDER_WAY);
+    request_wake_any(request);
+    if (request->blocked != NULL && executed && is_null(buf_bytes(&request->answer.bytes))) {
         /* What it had found was gone when the helper came to it. */
-        answer_reset(&operation->answer, 0);
-        operation->answer.count = 1;
-        advance_if(operation, nothing_came(operation));
+        answer_reset(&request->answer, 0);
+        request->answer.count = 1;
+        advance_if(request, nothing_came(request));
         return;
     }
-    if (operation->blocked == NULL) {
-        operation_renew_deadline(operation);
+    if (request->blocked == NULL) {
+        request_renew_deadline(request);
     }
-    executed ? operation_finish_untracked(operation) : advance_if(operation, recall(operation));
+    executed ? request_finish_untracked(request) : advance_if(request, recall(request));
 }
 
-static void on_helper_done(struct operation *operation, enum long_result result)
+static void on_helper_done(struct request *request, enum long_result result)
 {
     if (result != LONG_REFUSED) {
-        operation_returned(operation, result == LONG_EXECUTED);
+        request_returned(request, result == LONG_EXECUTED);
         return;
     }
-    const struct script_run *runs = operation->worker->node->script_runs;
+    const struct script_run *runs = request->worker->node->script_runs;
     const struct script_run *run =
         script_runs_long(runs, HELPERS, SCRIPT_ANYWHERE, clock_monotonic_ms(), 1);
-    advance_if(operation, fail_busy(operation, run == NULL ? runs : run));
+    advance_if(request, fail_busy(request, run == NULL ? runs : run));
 }
 
 /* True if the request was sent to a node that no longer leads its slot. */
-static bool is_misplaced(void *context, const struct link_request *request)
+static bool is_misplaced(void *context, const struct link_request *sent)
 {
     struct worker *worker = context;
-    const struct operation *operation = operation_of_link_request(request);
+    const struct request *request = request_of_link_request(sent);
     uint16_t owners[COPIES_MAX];
     const struct view *view = worker->view;
-    if (request->done != on_response) {
-        return false; /* not an operation: see remote_reads.c */
+    if (sent->done != on_response) {
+        return false; /* a PING: see remote_reads.c */
     }
-    if (operation->slot == FRAME_NO_SLOT || view_owners(view, operation->slot, owners) == 0) {
+    if (request->slot == FRAME_NO_SLOT || view_owners(view, request->slot, owners) == 0) {
         return false;
     }
-    const struct peer *peer = peers_at(worker->node->peers, operation->target_sent);
+    const struct peer *peer = peers_at(worker->node->peers, request->target_sent);
     return !node_id_equal(&view->nodes[owners[0]].id, &peer->id);
 }
 
-void operations_follow_view(struct worker *worker)
+void requests_follow_view(struct worker *worker)
 {
     if (worker->view != NULL) {
         links_give_up(worker->links, is_misplaced, worker);
@@ -632,25 +629,25 @@ void operations_follow_view(struct worker *worker)
 
 /* ---- the wait of a blocking command ends ---- */
 
-static void end_wait_for_value(struct operation *operation)
+static void end_wait_for_value(struct request *request)
 {
-    operation->blocked->waiting = false;
-    ev_timer_stop(operation->worker->loop, &operation->blocked->timer);
-    operation_wake(operation, WAIT_VALUE);
+    request->blocked->waiting = false;
+    ev_timer_stop(request->worker->loop, &request->blocked->timer);
+    request_wake(request, WAIT_VALUE);
 }
 
 /* Takes it out of its queues, and ends it. If it is in none, another worker has served it or taken
  * it out, and will post it. */
-static void take_back(struct operation *operation)
+static void take_back(struct request *request)
 {
-    struct blocked *blocked = operation->blocked;
+    struct blocked *blocked = request->blocked;
     const enum taken_back taken = blocking_take_back(blocked);
     if (taken == TAKE_BACK_LATER) {
         start_timer(blocked, TRY_AGAIN_SECONDS);
     } else if (taken == TAKEN_BACK) {
-        end_wait_for_value(operation);
+        end_wait_for_value(request);
         blocked_forget_call(blocked);
-        blocked->gone ? operation_destroy(operation) : advance_if(operation, end_empty(operation));
+        blocked->gone ? request_destroy(request) : advance_if(request, end_empty(request));
     }
 }
 
@@ -658,33 +655,33 @@ static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
 {
     (void)loop;
     (void)events;
-    take_back(((struct blocked *)watcher->data)->operation);
+    take_back(((struct blocked *)watcher->data)->request);
 }
 
 /* Fetches it from where it waits. From anywhere else it comes soon, and then ends in step_ready. */
-static void interrupt(struct operation *operation)
+static void interrupt(struct request *request)
 {
-    if (operation->wait == WAIT_VALUE) {
-        take_back(operation);
-    } else if (operation->wait == WAIT_PEER) {
-        link_cancel(links_get(operation->worker->links, operation->target_sent),
-                    &operation->link_request);
-    } else if (operation->wait == WAIT_CHILDREN) {
-        operation->blocked->recall(operation);
+    if (request->wait == WAIT_VALUE) {
+        take_back(request);
+    } else if (request->wait == WAIT_PEER) {
+        link_cancel(links_get(request->worker->links, request->target_sent),
+                    &request->link_request);
+    } else if (request->wait == WAIT_CHILDREN) {
+        request->blocked->recall(request);
     }
 }
 
-void blocking_abandon(struct operation *operation)
+void blocking_abandon(struct request *request)
 {
-    operation->blocked->gone = true;
-    interrupt(operation);
+    request->blocked->gone = true;
+    interrupt(request);
 }
 
-void blocking_end_early(struct operation *operation, enum unblock_reason reason)
+void blocking_end_early(struct request *request, enum unblock_reason reason)
 {
-    if (operation->state < STATE_EXECUTED && operation->blocked->reason == UNBLOCK_NONE) {
-        operation->blocked->reason = reason;
-        interrupt(operation);
+    if (request->state < STATE_EXECUTED && request->blocked->reason == UNBLOCK_NONE) {
+        request->blocked->reason = reason;
+        interrupt(request);
     }
 }
 
@@ -693,34 +690,34 @@ void blocking_collect(struct worker *worker)
     struct mail *mail = mailbox_take(&worker->posted);
     while (mail != NULL) {
         struct blocked *blocked = (void *)((char *)mail - offsetof(struct blocked, mail));
-        struct operation *operation = blocked->operation;
+        struct request *request = blocked->request;
         mail = mail->next;
-        assert(operation->worker == worker);
-        end_wait_for_value(operation);
+        assert(request->worker == worker);
+        end_wait_for_value(request);
         if (blocked->superseded) {
-            operation->asker->drop(operation); /* its request id is no longer in use */
+            request->asker->drop(request); /* its request id is no longer in use */
         } else if (!blocked->served) {
             blocked_forget_call(blocked);
-            operation_start(operation);
+            request_start(request);
         } else {
-            answer_deinit(&operation->answer);
-            answer_move(&operation->answer, &blocked->answer);
-            operation->answer.count = 1;
-            operation_finish_untracked(operation);
+            answer_deinit(&request->answer);
+            answer_move(&request->answer, &blocked->answer);
+            request->answer.count = 1;
+            request_finish_untracked(request);
         }
     }
 }
 
 /* ---- acknowledgements come, or not ---- */
 
-void operations_check_acks(struct worker *worker)
+void requests_check_acks(struct worker *worker)
 {
-    struct operation *next;
-    for (struct operation *at = worker->waits.unacknowledged; at != NULL; at = next) {
+    struct request *next;
+    for (struct request *at = worker->waits.unacknowledged; at != NULL; at = next) {
         next = at->wait_next; /* delivering one never removes another from this list */
         const enum ack_state acks = answer_state(&at->answer, worker, true);
         if (acks != ACKS_PENDING) {
-            operation_wake(at, WAIT_REPLICAS);
+            request_wake(at, WAIT_REPLICAS);
             advance_if(at, commit(at, acks));
         }
     }
@@ -728,7 +725,7 @@ void operations_check_acks(struct worker *worker)
 
 /* True if its time is over. The time counts from when the replicas were last heard of: what they
  * have to acknowledge may be large. */
-static bool is_overdue(struct operation *waiting, uint64_t now_ms)
+static bool is_overdue(struct request *waiting, uint64_t now_ms)
 {
     if (waiting->deadline_ms > now_ms) {
         return false;
@@ -739,19 +736,19 @@ static bool is_overdue(struct operation *waiting, uint64_t now_ms)
         return true;
     }
     waiting->heard = heard;
-    waiting->deadline_ms = now_ms + operation_timeout_ms(waiting->worker);
+    waiting->deadline_ms = now_ms + request_timeout_ms(waiting->worker);
     return false;
 }
 
 static void expire_unacknowledged(struct worker *worker, uint64_t now_ms)
 {
-    struct operation *next;
-    for (struct operation *at = worker->waits.unacknowledged; at != NULL; at = next) {
+    struct request *next;
+    for (struct request *at = worker->waits.unacknowledged; at != NULL; at = next) {
         next = at->wait_next;
         if (!is_overdue(at, now_ms)) {
             continue;
         }
-        operation_wake(at, WAIT_REPLICAS);
+        request_wake(at, WAIT_REPLICAS);
         if (at->times_out_as_zero) {
             buf_reset(&at->answer.bytes, 0);
             buf_append_text(&at->answer.bytes, ":0\r\n");
@@ -763,22 +760,22 @@ static void expire_unacknowledged(struct worker *worker, uint64_t now_ms)
 /* ---- held requests are tried again ---- */
 
 /* Sorts a list that is linked by wait_next alone, by the order in which its requests began. */
-static struct operation *sort_by_sequence(struct operation *list)
+static struct request *sort_by_sequence(struct request *list)
 {
     if (list == NULL || list->wait_next == NULL) {
         return list;
     }
-    struct operation *halves[2] = {NULL, NULL};
+    struct request *halves[2] = {NULL, NULL};
     for (size_t i = 0; list != NULL; i++) {
-        struct operation *next = list->wait_next;
+        struct request *next = list->wait_next;
         list->wait_next = halves[i % 2];
         halves[i % 2] = list;
         list = next;
     }
     halves[0] = sort_by_sequence(halves[0]);
     halves[1] = sort_by_sequence(halves[1]);
-    struct operation *sorted = NULL;
-    struct operation **end = &sorted;
+    struct request *sorted = NULL;
+    struct request **end = &sorted;
     while (halves[0] != NULL || halves[1] != NULL) {
         bool second =
             halves[0] == NULL || (halves[1] != NULL && halves[1]->sequence < halves[0]->sequence);
@@ -790,12 +787,12 @@ static struct operation *sort_by_sequence(struct operation *list)
 }
 
 /* Wakes all held requests. Returns them in the order in which they began, linked by wait_next. */
-static struct operation *wake_held(struct wait_lists *waits)
+static struct request *wake_held(struct wait_lists *waits)
 {
-    struct operation *all = NULL;
-    for (struct operation **end = &all; waits->held != NULL; end = &(*end)->wait_next) {
+    struct request *all = NULL;
+    for (struct request **end = &all; waits->held != NULL; end = &(*end)->wait_next) {
         *end = waits->held;
-        operation_wake_any(*end);
+        request_wake_any(*end);
     }
     all = waits->held_unsorted ? sort_by_sequence(all) : all;
     waits->held_unsorted = false;
@@ -804,35 +801,34 @@ static struct operation *wake_held(struct wait_lists *waits)
 
 /* True if a transaction has had the slot for as long as clients wait for scripts. It may be that of
  * a script at another node. */
-static bool waits_too_long(const struct operation *operation, uint64_t now_ms)
+static bool waits_too_long(const struct request *request, uint64_t now_ms)
 {
-    struct node *node = operation->worker->node;
+    struct node *node = request->worker->node;
     const uint64_t limit_ms =
         atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
-    return limit_ms > 0 && operation->slot != FRAME_NO_SLOT && operation->blocked == NULL &&
-           !operation->uncertain &&
-           now_ms + operation_timeout_ms(operation->worker) >= operation->deadline_ms + limit_ms &&
-           is_locked(&node->slots[operation->slot]);
+    return limit_ms > 0 && request->slot != FRAME_NO_SLOT && request->blocked == NULL &&
+           !request->uncertain &&
+           now_ms + request_timeout_ms(request->worker) >= request->deadline_ms + limit_ms &&
+           is_locked(&node->slots[request->slot]);
 }
 
 /* Fails a held request if it has waited long enough. */
-static bool check_deadline(struct operation *operation, uint64_t now_ms)
+static bool check_deadline(struct request *request, uint64_t now_ms)
 {
-    const struct node *node = operation->worker->node;
-    if (operation->slot != FRAME_NO_SLOT) {
-        const struct slot *slot = &node->slots[operation->slot];
-        if (operation->blocked == NULL && (slot_is_busy(slot) || long_hold_is_marked(slot))) {
+    const struct node *node = request->worker->node;
+    if (request->slot != FRAME_NO_SLOT) {
+        const struct slot *slot = &node->slots[request->slot];
+        if (request->blocked == NULL && (slot_is_busy(slot) || long_hold_is_marked(slot))) {
             /* Its time counts from when the long command ends. */
-            operation->deadline_ms = now_ms + operation_timeout_ms(operation->worker);
+            request->deadline_ms = now_ms + request_timeout_ms(request->worker);
         }
-        const struct script_run *run = find_endless_script(node, operation->slot, now_ms);
+        const struct script_run *run = find_endless_script(node, request->slot, now_ms);
         if (TORC_UNLIKELY(run != NULL)) {
-            return fail_busy(operation, run);
+            return fail_busy(request, run);
         }
     }
-    return operation->deadline_ms <= now_ms || waits_too_long(operation, now_ms)
-               ? give_up(operation)
-               : true;
+    return request->deadline_ms <= now_ms || waits_too_long(request, now_ms) ? give_up(request)
+                                                                             : true;
 }
 
 /* Gives up long commands that wait for a helper while scripts do not end. */
@@ -846,11 +842,11 @@ static void refuse_waiting_tasks(struct worker *worker, uint64_t now_ms)
     }
 }
 
-void operations_tick(struct worker *worker, uint64_t now_ms)
+void requests_tick(struct worker *worker, uint64_t now_ms)
 {
     refuse_waiting_tasks(worker, now_ms);
-    struct operation *next;
-    for (struct operation *at = wake_held(&worker->waits); at != NULL; at = next) {
+    struct request *next;
+    for (struct request *at = wake_held(&worker->waits); at != NULL; at = next) {
         next = at->wait_next;
         /* If it is held again, later ones for the same slot are held behind it. */
         advance_if(at, check_deadline(at, now_ms));
@@ -858,13 +854,13 @@ void operations_tick(struct worker *worker, uint64_t now_ms)
     expire_unacknowledged(worker, now_ms);
 }
 
-void operations_abandon(struct worker *worker)
+void requests_abandon(struct worker *worker)
 {
     /* When a part fails, the whole may begin to wait for replicas. */
     while (worker->waits.held != NULL) {
-        operation_fail(worker->waits.held, OPERATION_STOPPING);
+        request_fail(worker->waits.held, REQUEST_STOPPING);
     }
     while (worker->waits.unacknowledged != NULL) {
-        operation_fail(worker->waits.unacknowledged, unacknowledged);
+        request_fail(worker->waits.unacknowledged, unacknowledged);
     }
 }

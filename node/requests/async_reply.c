@@ -5,53 +5,53 @@
 #include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 
 #include <stddef.h>
 #include <stdlib.h>
 
-struct operation *async_operation_begin(struct call *call)
+struct request *async_request_begin(struct call *call)
 {
     struct worker *worker = call->worker;
     if (call->sequel == NULL) {
         return NULL;
     }
-    struct operation *operation = operation_create(worker, &client_asker);
-    if (operation != NULL) {
-        operation->protocol = call->reply->protocol;
+    struct request *request = request_create(worker, &client_asker);
+    if (request != NULL) {
+        request->protocol = call->reply->protocol;
         call->outcome = CALL_REPLIES_LATER;
-        call->sequel->operation = operation;
+        call->sequel->request = request;
     }
-    return operation;
+    return request;
 }
 
 struct async_reply *async_reply_begin(struct call *call)
 {
     struct async_reply *pending = calloc(1, sizeof(*pending));
-    struct operation *operation = pending == NULL ? NULL : async_operation_begin(call);
-    if (operation == NULL) {
+    struct request *request = pending == NULL ? NULL : async_request_begin(call);
+    if (request == NULL) {
         free(pending);
         return NULL;
     }
-    operation_wait(operation, WAIT_NODE);
+    request_wait(request, WAIT_NODE);
     pending->worker = call->worker;
-    pending->operation = operation;
+    pending->request = request;
     return pending;
 }
 
-void async_reply_push(struct connection *connection, struct operation *operation)
+void async_reply_push(struct connection *connection, struct request *request)
 {
-    operation->silent = connection->session.reply_mode != REPLY_ON;
-    if (operation->wait == WAIT_NODE) {
-        connection->blocked = operation;
+    request->silent = connection->session.reply_mode != REPLY_ON;
+    if (request->wait == WAIT_NODE) {
+        connection->blocked = request;
         connection->session.halted = true;
     }
-    replies_push(connection, operation);
-    if (operation->state == STATE_NEW) {
-        operation_finish(operation); /* it waits only for replicas, or for its turn to publish */
-    } else if (operation->state == STATE_COMMITTED) {
-        client_asker.deliver(operation); /* its message has left */
+    replies_push(connection, request);
+    if (request->state == STATE_NEW) {
+        request_finish(request); /* it waits only for replicas, or for its turn to publish */
+    } else if (request->state == STATE_COMMITTED) {
+        client_asker.deliver(request); /* its message has left */
     }
 }
 
@@ -64,14 +64,14 @@ void async_reply_give(struct async_reply *pending)
 
 void async_reply_finish(struct async_reply *pending)
 {
-    struct operation *operation = pending->operation;
-    buf_deinit(&operation->answer.bytes);
-    operation->answer.bytes = pending->bytes;
+    struct request *request = pending->request;
+    buf_deinit(&request->answer.bytes);
+    request->answer.bytes = pending->bytes;
     free(pending);
-    if (operation->connection != NULL) {
-        connection_unblock(operation->connection);
+    if (request->connection != NULL) {
+        connection_unblock(request->connection);
     }
-    operation_finish(operation);
+    request_finish(request);
 }
 
 void async_replies_collect(struct worker *worker)

@@ -14,15 +14,15 @@
 
 struct call;
 struct connection;
-struct operation;
+struct request;
 struct worker;
 
 /* Belongs to whoever is to give the reply. */
 struct async_reply {
-    struct mail mail;            /* on its way back to the worker */
-    struct worker *worker;       /* constant */
-    struct operation *operation; /* the worker's */
-    struct buf bytes;            /* one reply, as RESP */
+    struct mail mail;        /* on its way back to the worker */
+    struct worker *worker;   /* constant */
+    struct request *request; /* the worker's */
+    struct buf bytes;        /* one reply, as RESP */
 };
 
 /* The handler's worker. The handler writes no reply itself. NULL: it must, because there is no
@@ -34,12 +34,12 @@ void async_reply_give(struct async_reply *pending);
 /* Instead of async_reply_give, if the client's own worker gives the reply. */
 void async_reply_finish(struct async_reply *pending);
 
-/* The same for a reply that the handler's own worker gives later, by operation_finish, while the
+/* The same for a reply that the handler's own worker gives later, by request_finish, while the
  * client's next requests are carried out. NULL as above. */
-struct operation *async_operation_begin(struct call *call);
+struct request *async_request_begin(struct call *call);
 
 /* After a handler has called async_reply_begin: the reply takes its place in the client's queue. */
-void async_reply_push(struct connection *connection, struct operation *operation);
+void async_reply_push(struct connection *connection, struct request *request);
 /* Of the worker: sends what was given. */
 void async_replies_collect(struct worker *worker);
 

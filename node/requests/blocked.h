@@ -1,4 +1,4 @@
-/* What an operation has in addition if it is a blocking command: see blocking.h. */
+/* What a request has in addition if it is a blocking command: see blocking.h. */
 #ifndef TORC_NODE_REQUESTS_BLOCKED_H
 #define TORC_NODE_REQUESTS_BLOCKED_H
 
@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-struct operation;
+struct request;
 
 enum unblock_reason { UNBLOCK_NONE, UNBLOCK_TIMEOUT, UNBLOCK_ERROR };
 
@@ -21,13 +21,13 @@ struct blocked {
     struct value_waiter execution;
 
     /* constant */
-    struct operation *operation;
+    struct request *request;
     uint64_t until_ms; /* monotonic; 0 = for ever */
     bool again;        /* it has waited or was sent before, so a copy may be queued */
 
-    /* slot lock while queued; then the worker that took it out; then the operation's worker */
+    /* slot lock while queued; then the worker that took it out; then the request's worker */
     const struct command *command;
-    struct bytes *argv; /* owned; the items borrow from the operation's request */
+    struct bytes *argv; /* owned; the items borrow from the request's text */
     size_t argc;
     enum object_type type;
     bool if_gone; /* see struct call_wait */
@@ -37,10 +37,10 @@ struct blocked {
     struct blocked *next; /* in a list of those taken out together */
     struct mail mail;     /* for worker->posted */
 
-    /* the operation's worker */
-    bool waiting;                                /* queued or posted */
-    void (*recall)(struct operation *operation); /* ends a wait in several slots */
-    bool gone;                                   /* nobody wants the reply any more */
+    /* the request's worker */
+    bool waiting;                            /* queued or posted */
+    void (*recall)(struct request *request); /* ends a wait in several slots */
+    bool gone;                               /* nobody wants the reply any more */
     enum unblock_reason reason;
     ev_timer timer;
 };

@@ -8,7 +8,7 @@
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/store/databases.h"
 #include "node/store/list.h"
 #include "node/store/zset.h"
@@ -25,46 +25,46 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
 
 /* ---- life ---- */
 
-static int attach(struct operation *operation, uint64_t since_ms, uint64_t until_ms)
+static int attach(struct request *request, uint64_t since_ms, uint64_t until_ms)
 {
     struct blocked *blocked = calloc(1, sizeof(*blocked));
     if (blocked == NULL) {
         return TORC_ENOMEM;
     }
-    blocked->operation = operation;
+    blocked->request = request;
     blocked->execution.begin = begin;
     blocked->until_ms = until_ms;
     blocked->waiter.since_ms = since_ms;
-    operation->blocked = blocked;
+    request->blocked = blocked;
     /* It may be held for as long as it may wait: a slot that no node serves has no values. */
-    operation->deadline_ms =
-        until_ms == 0 ? UINT64_MAX : until_ms + operation->worker->node->config.proxy_timeout_ms;
+    request->deadline_ms =
+        until_ms == 0 ? UINT64_MAX : until_ms + request->worker->node->config.proxy_timeout_ms;
     return TORC_OK;
 }
 
-int blocking_of_client(struct operation *operation, const struct bytes *argv, size_t argc)
+int blocking_of_client(struct request *request, const struct bytes *argv, size_t argc)
 {
     uint64_t now_ms = clock_monotonic_ms();
     uint64_t timeout_ms = 0;
     const char *wrong =
-        timeout_of(operation->command, argv, argc, operation->worker->now_wall_ms, &timeout_ms);
-    return attach(operation, now_ms, timeout_ms == 0 && wrong == NULL ? 0 : now_ms + timeout_ms);
+        timeout_of(request->command, argv, argc, request->worker->now_wall_ms, &timeout_ms);
+    return attach(request, now_ms, timeout_ms == 0 && wrong == NULL ? 0 : now_ms + timeout_ms);
 }
 
-int blocking_of_peer(struct operation *operation, const struct wait_terms *terms)
+int blocking_of_peer(struct request *request, const struct wait_terms *terms)
 {
     uint64_t now_ms = clock_monotonic_ms();
     uint64_t since_ms = now_ms > terms->waited_ms ? now_ms - terms->waited_ms : 0;
-    int result = attach(operation, since_ms, now_ms + terms->limit_ms);
+    int result = attach(request, since_ms, now_ms + terms->limit_ms);
     if (result == TORC_OK) {
-        operation->blocked->again = terms->waited_ms > 0;
+        request->blocked->again = terms->waited_ms > 0;
     }
     return result;
 }
 
-int blocking_of_part(struct operation *operation, uint64_t since_ms, uint64_t until_ms)
+int blocking_of_part(struct request *request, uint64_t since_ms, uint64_t until_ms)
 {
-    return attach(operation, since_ms, until_ms);
+    return attach(request, since_ms, until_ms);
 }
 
 /* Counts a waiter who is also told when the value goes, in each of its queues. */
@@ -83,14 +83,14 @@ static void leave_queues(struct slot *slot, struct blocked *blocked)
     if (slot->waiters == NULL) {
         slot->listened &= (uint8_t)~LISTENS_WAITERS;
     }
-    atomic_fetch_sub_explicit(&blocked->operation->worker->node->waiting_commands, 1,
+    atomic_fetch_sub_explicit(&blocked->request->worker->node->waiting_commands, 1,
                               memory_order_relaxed);
 }
 
 enum taken_back blocking_take_back(struct blocked *blocked)
 {
-    const struct operation *operation = blocked->operation;
-    struct slot *slot = &operation->worker->node->slots[operation->slot];
+    const struct request *request = blocked->request;
+    struct slot *slot = &request->worker->node->slots[request->slot];
     if (!slot_try_lock(slot)) {
         return TAKE_BACK_LATER;
     }
@@ -102,28 +102,27 @@ enum taken_back blocking_take_back(struct blocked *blocked)
     return queued ? TAKEN_BACK : TAKEN_BY_OTHERS;
 }
 
-void blocking_hand_over(struct operation *operation, void *context,
-                        void (*end_wait)(struct operation *operation))
+void blocking_hand_over(struct request *request, void *context,
+                        void (*end_wait)(struct request *request))
 {
-    operation->context = context;
-    operation->blocked->recall = end_wait;
-    operation_wake_any(operation);
-    operation_wait(operation, WAIT_CHILDREN);
+    request->context = context;
+    request->blocked->recall = end_wait;
+    request_wake_any(request);
+    request_wait(request, WAIT_CHILDREN);
 }
 
-void blocking_hand_back(struct operation *operation)
+void blocking_hand_back(struct request *request)
 {
-    operation->context = NULL;
-    operation->blocked->recall = NULL;
-    operation_wake(operation, WAIT_CHILDREN);
+    request->context = NULL;
+    request->blocked->recall = NULL;
+    request_wake(request, WAIT_CHILDREN);
 }
 
 /* ---- waiting at another node ---- */
 
-struct wait_terms blocking_terms(const struct operation *operation, uint64_t now_ms,
-                                 uint64_t *due_ms)
+struct wait_terms blocking_terms(const struct request *request, uint64_t now_ms, uint64_t *due_ms)
 {
-    const struct blocked *blocked = operation->blocked;
+    const struct blocked *blocked = request->blocked;
     struct wait_terms terms = {.limit_ms = BLOCKING_TURN_MS,
                                .waited_ms = now_ms - blocked->waiter.since_ms};
     if (blocked->until_ms != 0 && blocked->until_ms < now_ms + BLOCKING_TURN_MS) {
@@ -133,7 +132,7 @@ struct wait_terms blocking_terms(const struct operation *operation, uint64_t now
     if (blocked->again && terms.waited_ms == 0) {
         terms.waited_ms = 1; /* 0 says that it comes for the first time */
     }
-    *due_ms = now_ms + terms.limit_ms + operation->worker->node->config.proxy_timeout_ms;
+    *due_ms = now_ms + terms.limit_ms + request->worker->node->config.proxy_timeout_ms;
     return terms;
 }
 
@@ -144,12 +143,12 @@ static bool same_name(const struct write_name *a, const struct write_name *b)
     return a->id != 0 && a->id == b->id && a->origin == b->origin;
 }
 
-/* Posts operations to the workers that own them. `self`: the calling worker, if any. */
+/* Posts requests to the workers that own them. `self`: the calling worker, if any. */
 static void post(struct blocked *list, const struct worker *self)
 {
     while (list != NULL) {
         struct blocked *blocked = list;
-        struct worker *worker = blocked->operation->worker;
+        struct worker *worker = blocked->request->worker;
         list = blocked->next;
         mailbox_post(&worker->posted, &blocked->mail);
         if (worker != self) {
@@ -163,13 +162,12 @@ static void post(struct blocked *list, const struct worker *self)
 static void put_out_namesake(struct slot *slot, const struct blocked *blocked,
                              const struct bytes *keys)
 {
-    const struct write_name *name = &blocked->operation->write_name;
+    const struct write_name *name = &blocked->request->write_name;
     struct waiter_place *place =
-        waiters_first(slot->waiters, blocked->operation->database, keys[0], key_hash(keys[0]));
+        waiters_first(slot->waiters, blocked->request->database, keys[0], key_hash(keys[0]));
     while (place != NULL) {
         struct blocked *other = (struct blocked *)place->waiter;
-        if (asker_is_peer(other->operation->asker) &&
-            same_name(&other->operation->write_name, name)) {
+        if (asker_is_peer(other->request->asker) && same_name(&other->request->write_name, name)) {
             leave_queues(slot, other);
             other->served = false;
             other->next = NULL;
@@ -188,19 +186,19 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
     struct blocked *blocked =
         (struct blocked *)(void *)((char *)waiter - offsetof(struct blocked, execution));
     const struct bytes *keys = execution->argv + wait->first;
-    if (asker_is_peer(blocked->operation->asker) && blocked->again) {
+    if (asker_is_peer(blocked->request->asker) && blocked->again) {
         put_out_namesake(slot, blocked, keys);
     }
     struct bytes *argv = malloc(execution->argc * sizeof(*argv));
     if (argv == NULL) {
         return TORC_ENOMEM;
     }
-    if (waiters_add(&slot->waiters, &blocked->waiter, blocked->operation->database, keys,
+    if (waiters_add(&slot->waiters, &blocked->waiter, blocked->request->database, keys,
                     wait->count) != TORC_OK) {
         free(argv);
         return TORC_ENOMEM;
     }
-    atomic_fetch_add_explicit(&blocked->operation->worker->node->waiting_commands, 1,
+    atomic_fetch_add_explicit(&blocked->request->worker->node->waiting_commands, 1,
                               memory_order_relaxed);
     memcpy(argv, execution->argv, execution->argc * sizeof(*argv));
     free(blocked->argv);
@@ -220,7 +218,7 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
 /* Executes a waiting command. True if it has its reply now. */
 static bool serve(struct worker *worker, struct slot *slot, struct blocked *blocked)
 {
-    struct execution execution = operation_execution(blocked->operation, &worker->peer_session);
+    struct execution execution = request_execution(blocked->request, &worker->peer_session);
     execution.command = blocked->command;
     execution.argv = blocked->argv;
     execution.argc = blocked->argc;
@@ -366,7 +364,7 @@ static struct blocked **serve_keys_of(struct worker *worker, struct slot *slot,
     const size_t keys_end = command_keys_end(command, argv, blocked->argc);
     for (size_t i = (size_t)command->first_key; i < keys_end && slot->waiters != NULL;
          i = command_key_next(command, i)) {
-        end = serve_key(worker, slot, blocked->operation->database, argv[i], end);
+        end = serve_key(worker, slot, blocked->request->database, argv[i], end);
     }
     return end;
 }

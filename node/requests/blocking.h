@@ -1,13 +1,13 @@
 /*
- * Commands that wait for values, such as BLPOP. While it waits, such a command is an operation that
+ * Commands that wait for values, such as BLPOP. While it waits, such a command is a request that
  * holds no lock and no thread. It stands in the queues of its slot (see waiters.h). The worker that
  * creates a value there executes the command under the same lock, before anybody else sees the
- * value, and hands the reply to the worker that owns the operation.
+ * value, and hands the reply to the worker that owns the request.
  *
  *      IDLE ──► QUEUED ──► POSTED ──► IDLE        by worker: the owner, whoever serves, the owner
  *       │ ▲        │
  *       ▼ └────────┘ taken back: timeout, the client is gone, CLIENT UNBLOCK
- *      sent to the node that leads the slot, where it waits as this peer's operation for at most
+ *      sent to the node that leads the slot, where it waits as this peer's request for at most
  *      BLOCKING_TURN_MS; then it is sent again under a new name, since names do not last longer
  *
  * A command that only reads takes no value: it tells the client's node of one, which then fetches
@@ -30,29 +30,27 @@
 #include <stdint.h>
 
 struct key_listener;
-struct operation;
+struct request;
 struct worker;
 
-/* ---- called by the operation's worker; its wait begins and ends in advance.c ---- */
+/* ---- called by the request's worker; its wait begins and ends in advance.c ---- */
 
-/* Makes a client's operation wait as long as its timeout says. An invalid timeout does not matter
+/* Makes a client's request wait as long as its timeout says. An invalid timeout does not matter
  * here: the command is refused when it is executed. 0 or TORC_ENOMEM. */
-int blocking_of_client(struct operation *operation, const struct bytes *argv,
+int blocking_of_client(struct request *request, const struct bytes *argv,
                        size_t argc) TORC_MUST_USE;
-/* The same for an operation of a peer. */
-int blocking_of_peer(struct operation *operation, const struct wait_terms *terms) TORC_MUST_USE;
+/* The same for a request of a peer. */
+int blocking_of_peer(struct request *request, const struct wait_terms *terms) TORC_MUST_USE;
 /* The same for a part of a command that waits in several slots. */
-int blocking_of_part(struct operation *operation, uint64_t since_ms,
-                     uint64_t until_ms) TORC_MUST_USE;
+int blocking_of_part(struct request *request, uint64_t since_ms, uint64_t until_ms) TORC_MUST_USE;
 
 /* The terms to send along with it; *due_ms is the time by which the response must be there. */
-struct wait_terms blocking_terms(const struct operation *operation, uint64_t now_ms,
-                                 uint64_t *due_ms);
-/* Leaves the operation to `context`, which waits elsewhere in its place, until
+struct wait_terms blocking_terms(const struct request *request, uint64_t now_ms, uint64_t *due_ms);
+/* Leaves the request to `context`, which waits elsewhere in its place, until
  * blocking_hand_back. `end_wait` is called if that wait is to end early. */
-void blocking_hand_over(struct operation *operation, void *context,
-                        void (*end_wait)(struct operation *operation));
-void blocking_hand_back(struct operation *operation);
+void blocking_hand_over(struct request *request, void *context,
+                        void (*end_wait)(struct request *request));
+void blocking_hand_back(struct request *request);
 
 enum taken_back {
     TAKEN_BACK,

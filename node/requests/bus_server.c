@@ -22,9 +22,9 @@
 #include "node/requests/bus_greeting.h"
 #include "node/requests/execute.h"
 #include "node/requests/long_command.h"
-#include "node/requests/operation.h"
 #include "node/requests/peer_intake.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "ring/slot.h"
 
 #include <stdlib.h>
@@ -69,8 +69,8 @@ void bus_connection_close(struct bus_connection *bus)
     peer_intake_end(bus);
     filters_ended(worker->node, &bus->session);
     worker->bus_held -= bus->held;
-    for (struct operation *at = bus->first; at != NULL;) {
-        struct operation *next = at->next;
+    for (struct request *at = bus->first; at != NULL;) {
+        struct request *next = at->next;
         at->bus = NULL; /* it is freed when it finishes */
         if (at->blocked != NULL) {
             blocking_abandon(at);
@@ -130,7 +130,7 @@ bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, u
     if (bus == NULL) {
         return false;
     }
-    struct frame frame = {.kind = FRAME_TOLD, .slot = FRAME_NO_SLOT, .payload = {NULL, 0}};
+    struct frame frame = {.kind = FRAME_INVALIDATE, .slot = FRAME_NO_SLOT, .payload = {NULL, 0}};
     if (key != NULL) {
         frame.slot = slot_of_key(*key);
         frame.payload = *key;
@@ -138,7 +138,7 @@ bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, u
     }
     frame_encode(&bus->out, &frame);
     transport_want_send(&bus->transport);
-    if (buf_size(&bus->out) > CONNECTION_TOLD_MAX + BUS_OUTPUT_PAUSE) {
+    if (buf_size(&bus->out) > CONNECTION_INVALIDATIONS_MAX + BUS_OUTPUT_PAUSE) {
         transport_abort(
             &bus->transport); /* it does not read; now it knows that it has missed some */
     }
@@ -164,56 +164,56 @@ static void refuse_slot(struct bus_connection *bus, uint16_t slot, uint64_t id)
 }
 
 /* The peer may be gone. */
-static void destroy(struct operation *operation)
+static void destroy(struct request *request)
 {
-    if (operation->bus != NULL) {
-        LIST_REMOVE(operation->bus->first, operation, next, previous);
+    if (request->bus != NULL) {
+        LIST_REMOVE(request->bus->first, request, next, previous);
     }
-    operation_destroy(operation);
+    request_destroy(request);
 }
 
-static void deliver(struct operation *operation)
+static void deliver(struct request *request)
 {
-    pass_messages_on(operation->worker, &operation->answer);
-    if (operation->bus != NULL) {
-        const bool with_reads = TORC_UNLIKELY(operation->reads.complete) && !operation->uncertain &&
-                                node_feature_level(operation->worker->node) >= LEVEL_READ_KEYS &&
-                                read_keys_encode(&operation->reads, &operation->answer.bytes);
-        const unsigned status = operation->uncertain ? RESPONSE_UNCERTAIN
-                                : operation->tracked ? RESPONSE_NOTED
-                                : operation->crosses ? RESPONSE_CROSSED
-                                                     : RESPONSE_DONE;
-        respond(operation->bus, operation->peer_request_id,
-                status | (with_reads ? RESPONSE_WITH_READS : 0), &operation->answer);
+    pass_messages_on(request->worker, &request->answer);
+    if (request->bus != NULL) {
+        const bool with_reads = TORC_UNLIKELY(request->reads.complete) && !request->uncertain &&
+                                node_feature_level(request->worker->node) >= LEVEL_READ_KEYS &&
+                                read_keys_encode(&request->reads, &request->answer.bytes);
+        const unsigned status = request->uncertain ? RESPONSE_UNCERTAIN
+                                : request->tracked ? RESPONSE_NOTED
+                                : request->crosses ? RESPONSE_CROSSED
+                                                   : RESPONSE_DONE;
+        respond(request->bus, request->peer_request_id,
+                status | (with_reads ? RESPONSE_WITH_READS : 0), &request->answer);
     }
-    destroy(operation);
+    destroy(request);
 }
 
-static struct session *session_of(const struct operation *operation)
+static struct session *session_of(const struct request *request)
 {
-    return operation->tracked && operation->bus != NULL ? &operation->bus->session : NULL;
+    return request->tracked && request->bus != NULL ? &request->bus->session : NULL;
 }
 
-static void refuse_operation(struct operation *operation)
+static void refuse_request(struct request *request)
 {
-    if (operation->bus != NULL) {
-        refuse_slot(operation->bus, operation->slot, operation->peer_request_id);
+    if (request->bus != NULL) {
+        refuse_slot(request->bus, request->slot, request->peer_request_id);
     }
-    destroy(operation);
+    destroy(request);
 }
 
-static void nothing_came(struct operation *operation)
+static void nothing_came(struct request *request)
 {
-    if (operation->bus != NULL) {
-        bus_respond(operation->bus, operation->peer_request_id, RESPONSE_NOTHING,
+    if (request->bus != NULL) {
+        bus_respond(request->bus, request->peer_request_id, RESPONSE_NOTHING,
                     (struct bytes){NULL, 0});
     }
-    destroy(operation);
+    destroy(request);
 }
 
 static const struct asker peer_asker = {.deliver = deliver,
                                         .session = session_of,
-                                        .refuse = refuse_operation,
+                                        .refuse = refuse_request,
                                         .nothing_came = nothing_came,
                                         .drop = destroy};
 
@@ -264,51 +264,51 @@ static bool on_sent(void *context, ssize_t size)
 /* ---- requests ---- */
 
 /* NULL after replying that there is no memory. */
-static struct operation *add_operation(struct bus_connection *bus, const struct frame *frame,
-                                       const struct execution *execution)
+static struct request *add_request(struct bus_connection *bus, const struct frame *frame,
+                                   const struct execution *execution)
 {
-    struct operation *operation = operation_create(bus->worker, &peer_asker);
-    if (operation == NULL) {
+    struct request *request = request_create(bus->worker, &peer_asker);
+    if (request == NULL) {
         bus_respond(bus, frame->id, RESPONSE_DONE, BYTES_LITERAL("-ERR out of memory\r\n"));
         return NULL;
     }
-    operation->bus = bus;
-    operation->peer_request_id = frame->id;
-    operation->command = execution->command;
-    operation->slot = frame->slot;
-    operation->database = execution->database;
-    operation->protocol = execution->protocol;
-    operation->tracked = execution->tracked;
-    operation->writer = execution->writer;
+    request->bus = bus;
+    request->peer_request_id = frame->id;
+    request->command = execution->command;
+    request->slot = frame->slot;
+    request->database = execution->database;
+    request->protocol = execution->protocol;
+    request->tracked = execution->tracked;
+    request->writer = execution->writer;
     if (execution->write_name != NULL) {
-        operation->write_name = *execution->write_name;
+        request->write_name = *execution->write_name;
     }
-    LIST_PREPEND(bus->first, operation, next, previous);
-    return operation;
+    LIST_PREPEND(bus->first, request, next, previous);
+    return request;
 }
 
 /* `answer`: the result, if the request was executed; NULL if it was not. */
 static void hold_request(struct bus_connection *bus, const struct frame *frame,
                          const struct execution *execution, struct answer *answer)
 {
-    struct operation *operation = add_operation(bus, frame, execution);
-    if (operation == NULL) {
+    struct request *request = add_request(bus, frame, execution);
+    if (request == NULL) {
         return;
     }
     if (answer != NULL) {
-        answer_move(&operation->answer, answer);
-        operation->answer.count = 1;
-        operation_finish(operation);
+        answer_move(&request->answer, answer);
+        request->answer.count = 1;
+        request_finish(request);
     } else {
         if (frame->whole != NULL) {
-            frame_take_payload(frame, &operation->request);
+            frame_take_payload(frame, &request->text);
         } else {
-            buf_append_spent(&operation->request, frame->payload.data, frame->payload.size);
+            buf_append_consuming(&request->text, frame->payload.data, frame->payload.size);
         }
-        if (frame->payload.size >= INTAKE_SIZE_MIN) { /* the operation has the request now */
-            operation->intake = ledger_split(&bus->intake, frame->payload.size);
+        if (frame->payload.size >= INTAKE_SIZE_MIN) { /* the request has the payload now */
+            request->intake = ledger_split(&bus->intake, frame->payload.size);
         }
-        operation_start(operation);
+        request_start(request);
     }
 }
 
@@ -316,16 +316,16 @@ static void hold_request(struct bus_connection *bus, const struct frame *frame,
 static void begin_blocking(struct bus_connection *bus, const struct frame *frame,
                            const struct execution *execution, const struct wait_terms *terms)
 {
-    struct operation *operation = add_operation(bus, frame, execution);
-    if (operation == NULL) {
+    struct request *request = add_request(bus, frame, execution);
+    if (request == NULL) {
         return;
     }
-    buf_append(&operation->request, frame->payload.data, frame->payload.size);
-    if (operation->request.failed || blocking_of_peer(operation, terms) != TORC_OK) {
-        operation_fail(operation, "ERR out of memory");
+    buf_append(&request->text, frame->payload.data, frame->payload.size);
+    if (request->text.failed || blocking_of_peer(request, terms) != TORC_OK) {
+        request_fail(request, "ERR out of memory");
         return;
     }
-    operation_start(operation);
+    request_start(request);
 }
 
 /* True if an earlier request for the slot was refused, and this one must be too. */
@@ -344,7 +344,7 @@ static bool follows_a_refused(struct bus_connection *bus, const struct frame *fr
 /* Ends the wait of a blocking command, if it still waits. */
 static void cancel_request(struct bus_connection *bus, uint64_t id)
 {
-    struct operation *at = bus->first;
+    struct request *at = bus->first;
     while (at != NULL && at->peer_request_id != id) {
         at = at->next;
     }
@@ -402,7 +402,7 @@ static bool is_tracked(struct bus_connection *bus, const struct frame *frame,
            listeners_note_for_peer(bus->worker->node, &bus->session);
 }
 
-/* Replies if the request was executed and acknowledged. Otherwise makes an operation of it. */
+/* Replies if the request was executed and acknowledged. Otherwise it waits. */
 static void answer_request(struct bus_connection *bus, const struct frame *frame,
                            const struct execution *execution, bool executed)
 {
@@ -423,7 +423,7 @@ static bool try_at_once(struct worker *worker, const struct frame *frame,
 {
     const struct command *command = execution->command;
     if (TORC_UNLIKELY(execution->tracked) && command_hides_reads(command)) {
-        return false; /* an operation collects the keys that it reads */
+        return false; /* a `struct request` collects the keys that it reads */
     }
     if (command->first_key > 0) {
         if (request_is_large(frame->payload.size)) {
@@ -696,25 +696,27 @@ static const struct transport_owner bus_owner = {.room = find_room,
 
 /* True if the request waits for a long command, or for replicas that may be receiving something
  * large. This node itself notices if they are silent. */
-static bool takes_long(const struct operation *operation)
+static bool takes_long(const struct request *request)
 {
-    const struct node *node = operation->worker->node;
-    if (operation->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[operation->slot])) {
+    const struct node *node = request->worker->node;
+    if (request->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[request->slot])) {
         return true; /* a helper may be writing its answer, so that must not be read */
     }
-    return operation->answer.acks.count > 0 || long_hold_is_marked(&node->slots[operation->slot]);
+    return request->answer.acks.count > 0 || long_hold_is_marked(&node->slots[request->slot]);
 }
 
 /* Tells the peer which of its requests take long, so that it goes on waiting. */
 static void tell_of_long_requests(struct bus_connection *bus, uint64_t now_ms)
 {
-    if (now_ms < bus->told_ms + WORKING_PERIOD_MS || node_feature_level(bus->worker->node) < 1) {
+    if (now_ms < bus->reported_ms + WORKING_PERIOD_MS ||
+        node_feature_level(bus->worker->node) < 1) {
         return;
     }
-    const uint64_t old = bus->told_sequence; /* most others are answered before they are told of */
-    bus->told_ms = now_ms;
-    bus->told_sequence = bus->worker->last_sequence;
-    for (const struct operation *at = bus->first; at != NULL; at = at->next) {
+    const uint64_t old =
+        bus->reported_sequence; /* most others are answered before they are told of */
+    bus->reported_ms = now_ms;
+    bus->reported_sequence = bus->worker->last_sequence;
+    for (const struct request *at = bus->first; at != NULL; at = at->next) {
         if (at->sequence <= old && takes_long(at)) {
             struct frame frame = {
                 .kind = FRAME_WORKING, .slot = FRAME_NO_SLOT, .id = at->peer_request_id};

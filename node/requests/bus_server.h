@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct operation;
+struct request;
 struct worker;
 
 /* Takes over a socket and its codec, which may be NULL; or with -1 the codec of a channel. */

@@ -90,7 +90,7 @@ static size_t parse_requests(struct client_input *input, struct prepared *batch,
     size_t count = 0;
     limit = request_is_large(input->size) ? 1 : limit;
     while (count < limit && !input->ended) {
-        struct request *request = &batch[count].request;
+        struct parsed_request *request = &batch[count].request;
         enum request_status status =
             request_parse(&connection->parser, input->data + input->used, input->size - input->used,
                           &connection->worker->arguments, request);

@@ -66,21 +66,21 @@ void connection_open(struct worker *worker, int fd, enum session_access access,
     transport_set_codec(&connection->transport, tunnel_codec(tunnel));
 }
 
-static void forget_operations(struct connection *connection)
+static void forget_requests(struct connection *connection)
 {
-    struct operation *operation = connection->first;
-    while (operation != NULL) {
-        struct operation *next = operation->next;
-        operation->connection = NULL; /* it is freed when it finishes */
-        operation->deferred = false;
-        if (operation->state == STATE_COMMITTED) {
-            client_asker.deliver(operation); /* its messages still leave */
-        } else if (operation->wait == WAIT_ORDER) {
-            operation_destroy(operation);
-        } else if (operation->blocked != NULL) {
-            blocking_abandon(operation);
+    struct request *request = connection->first;
+    while (request != NULL) {
+        struct request *next = request->next;
+        request->connection = NULL; /* it is freed when it finishes */
+        request->deferred = false;
+        if (request->state == STATE_COMMITTED) {
+            client_asker.deliver(request); /* its messages still leave */
+        } else if (request->wait == WAIT_ORDER) {
+            request_destroy(request);
+        } else if (request->blocked != NULL) {
+            blocking_abandon(request);
         }
-        operation = next;
+        request = next;
     }
 }
 
@@ -111,7 +111,7 @@ void connection_close(struct connection *connection)
     leave_turns(connection);
     order_forget(connection);
     replies_forget_pushes(connection);
-    forget_operations(connection);
+    forget_requests(connection);
     LIST_REMOVE(worker->connections, connection, next, previous);
     request_parser_deinit(&connection->parser);
     deferred_free_buffer(worker, &connection->in);
@@ -189,7 +189,7 @@ static bool on_sent(void *context, ssize_t size)
     }
     if (size > 0) {
         connection_count_sent(connection, (size_t)size);
-        buf_consume_spent(out, (size_t)size);
+        buf_consume_releasing(out, (size_t)size);
     }
     if (TORC_UNLIKELY(size < 0 || connection->gone)) {
         if (!outlive_socket(connection)) {

@@ -3,7 +3,7 @@
  * and replies.h keeps their replies in order. One thread: its worker.
  *
  *      socket ─► in ─► batch of requests ─► executed ─► chunk ─┬─► out ─► socket
- *                                   └─► operations, in order ──┘
+ *                                   └─► requests, in order ──┘
  */
 #ifndef TORC_NODE_REQUESTS_CONNECTION_H
 #define TORC_NODE_REQUESTS_CONNECTION_H
@@ -21,7 +21,7 @@
 #define CONNECTION_KEPT_BYTES 8192 /* of buffer that an idle connection keeps between bursts */
 
 struct large_copy;
-struct operation;
+struct request;
 
 /* A request of more than a megabyte, while it is read: see large_request.h. */
 struct large_request {
@@ -41,7 +41,7 @@ struct order {
     bool fenced;             /* the last request is a fence */
     bool stalled;            /* the next request waits in the input until the queue is empty */
     bool listed;             /* in waits.deferring */
-    uint32_t deferred_count; /* of the operations in the queue */
+    uint32_t deferred_count; /* of the requests in the queue */
     uint8_t *deferred_slots; /* a bit for the slot of each; may be NULL without any */
     struct connection *next, *previous;
 };
@@ -53,9 +53,9 @@ struct connection {
     struct buf in;  /* unread requests; empty, without memory, while the client is idle */
     struct buf out; /* replies ready to be sent */
     struct bytes large_request; /* in `in`: the one being executed, if it is large; size 0 = none */
-    struct operation *first, *last; /* replies that are awaited, in order */
-    struct operation *unfinished;   /* the first of them that is not complete; NULL = none */
-    struct operation *blocked;      /* the last of them, if it is a blocking command that waits */
+    struct request *first, *last; /* replies that are awaited, in order */
+    struct request *unfinished;   /* the first of them that is not complete; NULL = none */
+    struct request *blocked;      /* the last of them, if it is a blocking command that waits */
     struct order order;
     size_t pending_count;
     size_t reply_size; /* recent average; estimates the size of the pending replies */
@@ -76,8 +76,8 @@ struct connection {
     uint64_t unread_most;                             /* since it has last read everything */
     uint64_t over_soft_since_ms; /* above its soft output limit; monotonic clock; 0 = it is not */
     struct connection *id_next;  /* see client_index.h */
-    uint64_t told_all_at;        /* where in the output the last "everything has changed" ended; see
-                                    invalidation.c */
+    uint64_t invalidated_all_at; /* where in the output the last "everything has changed" ended; see
+                             invalidation.c */
     struct session session;
 };
 

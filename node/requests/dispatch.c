@@ -21,10 +21,10 @@
 #include "node/requests/large_route.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
-#include "node/requests/operation.h"
 #include "node/requests/order.h"
 #include "node/requests/redirect.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/resp/request_text.h"
 #include "ring/slot.h"
 
@@ -66,46 +66,46 @@ static bool is_node_wide(enum command_route route)
     return route != ROUTE_LOCAL && route != ROUTE_SLOT && !route_is_split(route);
 }
 
-/* Creates an operation, still without its request. NULL if there is no memory. */
-static struct operation *make_empty_operation(struct connection *connection,
-                                              const struct execution *execution)
+/* Creates a request, still without its text. NULL if there is no memory. */
+static struct request *make_empty_request(struct connection *connection,
+                                          const struct execution *execution)
 {
-    struct operation *operation = operation_create(
+    struct request *request = request_create(
         connection->worker, execution->asker != NULL ? execution->asker : &client_asker);
-    if (operation != NULL) {
-        operation->command = execution->command;
-        operation->slot = execution->slot;
-        operation->database = execution->database;
-        operation->protocol = execution->protocol;
-        operation->silent = connection->session.reply_mode != REPLY_ON;
-        operation->tracked = execution->tracked;
-        operation->rank = execution->rank;
-        operation->deferred = execution->deferred;
-        operation->writer = session_writer(&connection->session);
+    if (request != NULL) {
+        request->command = execution->command;
+        request->slot = execution->slot;
+        request->database = execution->database;
+        request->protocol = execution->protocol;
+        request->silent = connection->session.reply_mode != REPLY_ON;
+        request->tracked = execution->tracked;
+        request->rank = execution->rank;
+        request->deferred = execution->deferred;
+        request->writer = session_writer(&connection->session);
         if (execution->write_name != NULL) {
-            operation_set_name(operation, execution->write_name, execution->write_name_age_ms);
+            request_set_name(request, execution->write_name, execution->write_name_age_ms);
         }
     }
-    return operation;
+    return request;
 }
 
-/* Creates an operation for a request that cannot be answered now. NULL if there is no memory. */
-static struct operation *make_operation(struct connection *connection,
-                                        const struct execution *execution)
+/* Creates a request for a command that cannot be answered now. NULL if there is no memory. */
+static struct request *make_request(struct connection *connection,
+                                    const struct execution *execution)
 {
-    struct operation *operation = make_empty_operation(connection, execution);
-    if (operation == NULL) {
+    struct request *request = make_empty_request(connection, execution);
+    if (request == NULL) {
         return NULL;
     }
     if (TORC_UNLIKELY(connection->large_request.size > 0 && execution->write_name == NULL &&
                       !execution->is_rewritten)) {
-        connection_take_request(connection, &operation->request);
+        connection_take_request(connection, &request->text);
     } else if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
-        large_copy_write(connection, operation, execution->argc, execution->argv);
+        large_copy_write(connection, request, execution->argc, execution->argv);
     } else {
-        request_append(&operation->request, execution->argc, execution->argv);
+        request_append(&request->text, execution->argc, execution->argv);
     }
-    return operation;
+    return request;
 }
 
 /* Counts a refusal whose error begins at `before` in the worker's chunk. */
@@ -133,25 +133,25 @@ static void refuse_without_memory(struct connection *connection, const struct ex
 /* For a command on all nodes, or on keys that are split by slot. */
 static void carry_out_in_parts(struct connection *connection, const struct execution *execution)
 {
-    struct operation *operation = make_empty_operation(connection, execution);
-    if (operation == NULL) {
+    struct request *request = make_empty_request(connection, execution);
+    if (request == NULL) {
         refuse_without_memory(connection, execution);
         return;
     }
-    operation->slot = FRAME_NO_SLOT;
+    request->slot = FRAME_NO_SLOT;
     if (execution->asker != NULL) { /* it needs the reply, and may want to know what was asked */
-        request_append(&operation->request, execution->argc, execution->argv);
+        request_append(&request->text, execution->argc, execution->argv);
     }
-    replies_push(connection, operation);
-    operation_wait(operation, WAIT_CHILDREN);
-    route_is_split(execution->command->route) ? gather_keys(operation, execution)
-                                              : gather_nodes(operation, execution);
+    replies_push(connection, request);
+    request_wait(request, WAIT_CHILDREN);
+    route_is_split(execution->command->route) ? gather_keys(request, execution)
+                                              : gather_nodes(request, execution);
 }
 
-/* Begins an operation, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also
+/* Begins a request, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also
  * if earlier requests for the slot are waiting. */
-static void begin_operation(struct connection *connection, const struct execution *execution,
-                            enum executed why)
+static void begin_request(struct connection *connection, const struct execution *execution,
+                          enum executed why)
 {
     struct worker *worker = connection->worker;
     struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = execution->protocol};
@@ -161,40 +161,40 @@ static void begin_operation(struct connection *connection, const struct executio
         refused_at(connection, execution->command, before);
         return;
     }
-    struct operation *operation = make_operation(connection, execution);
-    if (operation == NULL) {
+    struct request *request = make_request(connection, execution);
+    if (request == NULL) {
         refuse_without_memory(connection, execution);
         return;
     }
     if (TORC_UNLIKELY(connection->large.intake.bytes > 0)) { /* it has the request now */
-        operation->intake = connection->large.intake;
+        request->intake = connection->large.intake;
         connection->large.intake = (struct reservation){0};
     }
-    replies_push(connection, operation);
-    if (TORC_UNLIKELY(request_is_large(buf_size(&operation->request)))) {
+    replies_push(connection, request);
+    if (TORC_UNLIKELY(request_is_large(buf_size(&request->text)))) {
         order_fence(connection,
                     FRAME_NO_SLOT); /* it leaves in parts: what follows would overtake it */
     }
-    operation_start(operation);
+    request_start(request);
 }
 
 static void begin_blocking(struct connection *connection, const struct execution *execution,
                            bool crosses)
 {
-    struct operation *operation = make_operation(connection, execution);
-    if (operation == NULL ||
-        blocking_of_client(operation, execution->argv, execution->argc) != TORC_OK) {
-        if (operation != NULL) {
-            operation_destroy(operation);
+    struct request *request = make_request(connection, execution);
+    if (request == NULL ||
+        blocking_of_client(request, execution->argv, execution->argc) != TORC_OK) {
+        if (request != NULL) {
+            request_destroy(request);
         }
         refuse_without_memory(connection, execution);
         return;
     }
-    operation->crosses = crosses;
-    connection->blocked = operation;
+    request->crosses = crosses;
+    connection->blocked = request;
     connection->session.halted = true;
-    replies_push(connection, operation);
-    operation_start(operation);
+    replies_push(connection, request);
+    request_start(request);
     if (connection->blocked != NULL) {
         atomic_store(&connection->session.blocking, SESSION_BLOCKED);
         atomic_fetch_add_explicit(&connection->worker->node->blocked_clients, 1,
@@ -312,10 +312,10 @@ static bool echoes_much(const struct connection *connection, const struct execut
 static void carry_out_large(struct connection *connection, const struct execution *execution,
                             struct rewrite *rewrite)
 {
-    struct operation *operation = make_empty_operation(connection, execution);
-    if (operation == NULL || !large_route_begin(connection, operation, rewrite)) {
-        if (operation != NULL) {
-            operation_destroy(operation);
+    struct request *request = make_empty_request(connection, execution);
+    if (request == NULL || !large_route_begin(connection, request, rewrite)) {
+        if (request != NULL) {
+            request_destroy(request);
         }
         if (rewrite != NULL) {
             rewrite->release(rewrite);
@@ -348,9 +348,9 @@ static void carry_out_here(struct connection *connection, struct execution *exec
             : execute_for_client(connection->worker, execution, &sequel);
     if (outcome == CALL_TAKES_LONG) {
         execution->slot = FRAME_NO_SLOT;
-        begin_operation(connection, execution, EXECUTE_BY_HELPER);
+        begin_request(connection, execution, EXECUTE_BY_HELPER);
     } else if (outcome == CALL_REPLIES_LATER) {
-        async_reply_push(connection, sequel.operation);
+        async_reply_push(connection, sequel.request);
     } else if (outcome == CALL_REWRITTEN) {
         carry_out_rewrite(connection, execution, sequel.rewrite);
     }
@@ -361,7 +361,7 @@ static void carry_out_blocking(struct connection *connection, struct execution *
 {
     if ((execution->command->flags & COMMAND_LONG) != 0) {
         execution->slot = FRAME_NO_SLOT;
-        begin_operation(connection, execution, EXECUTE_BY_HELPER);
+        begin_request(connection, execution, EXECUTE_BY_HELPER);
     } else if (execution->command->route == ROUTE_LOCAL) {
         carry_out_here(connection, execution);
     } else {
@@ -416,7 +416,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         executed = execute_at_once(worker, execution, connection->first == NULL);
     }
     if (executed != EXECUTED) {
-        begin_operation(connection, execution, executed);
+        begin_request(connection, execution, executed);
     } else if (worker->chunk.acks.count != 0 && execution->rank != RANK_READ) {
         order_note_executed(&connection->order, (struct place){execution->rank, execution->slot});
     }
@@ -550,7 +550,7 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
         execution.tracked = filtered == FILTER_NOTE_READS;
     }
     const size_t before = buf_size(&chunk->bytes);
-    const struct operation *last = connection->last;
+    const struct request *last = connection->last;
     if (session->reply_mode == REPLY_SKIP_NEXT) {
         session->reply_mode = REPLY_SKIP_THIS;
     }

@@ -426,7 +426,7 @@ static void lend_request(struct call *call, struct large_value *large)
     const struct bytes last = call->argv[call->argc - 1];
     large->request = (struct bytes){first, (size_t)(last.data - first) + last.size};
     call->large = large;
-    call->may_spend = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
+    call->may_consume = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
 }
 
 /* Notes in the slot what the call has changed. */
@@ -476,7 +476,7 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
         call->events = NULL;              /* they follow when the transaction is decided */
         call->log.buffer = &worker->key_log;
         call->may_defer = !worker->is_helper;
-        call->may_spend = worker->is_helper; /* a step is never repeated */
+        call->may_consume = worker->is_helper; /* a step is never repeated */
         break;
     case RUN_REPLICA:
         call->effects = NULL;
@@ -730,7 +730,7 @@ enum call_outcome execute_for_client(struct worker *worker, const struct executi
                         .worker = worker,
                         .database = execution->database,
                         .may_defer = !worker->is_helper && (flags & COMMAND_BATCH) == 0,
-                        .may_spend = worker->is_helper && (flags & COMMAND_ECHOES) != 0,
+                        .may_consume = worker->is_helper && (flags & COMMAND_ECHOES) != 0,
                         .answer = execution->answer,
                         .sequel = sequel};
     if (command_is_node_wide(execution->command)) {

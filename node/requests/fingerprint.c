@@ -1,6 +1,6 @@
 #include "node/requests/fingerprint.h"
 
-#include "base/spend.h"
+#include "base/consume.h"
 #include "node/os/clock.h"
 
 #include <xxhash.h>
@@ -9,7 +9,7 @@
 #define ARGUMENTS_MAX 1024 /* hashing must not hold a worker up */
 #define ARGUMENT_SIZE_MAX 4096
 
-static_assert(ARGUMENT_SIZE_MAX < SPEND_SIZE_MIN, "a command may consume a large argument");
+static_assert(ARGUMENT_SIZE_MAX < CONSUME_SIZE_MIN, "a command may consume a large argument");
 
 static uint64_t hash_number(uint64_t hash, uint64_t number)
 {

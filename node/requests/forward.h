@@ -6,7 +6,7 @@
 #define TORC_NODE_REQUESTS_FORWARD_H
 
 #include "base/attributes.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,27 +16,27 @@ struct peer;
 
 /* For how long a write is sent again under its name. After that, the node that executed it may have
  * forgotten the outcome. */
-#define OPERATION_REPEAT_LIMIT_MS 60000
+#define REQUEST_REPEAT_LIMIT_MS 60000
 
 /* For a write that its client has named and first sent `age_ms` ago. Call it before
- * operation_start. */
-void operation_set_name(struct operation *operation, const struct write_name *write_name,
-                        uint64_t age_ms);
+ * request_start. */
+void request_set_name(struct request *request, const struct write_name *write_name,
+                      uint64_t age_ms);
 
 /* Sends the request; link_request.done is called with the response. False: the peer, which may be
  * NULL, cannot be asked now. */
-bool forward_send(struct operation *operation, struct peer *peer) TORC_MUST_USE;
+bool forward_send(struct request *request, struct peer *peer) TORC_MUST_USE;
 /* Makes the response of a peer that has executed it its answer. `noted`: the peer tracks what it
  * has read. False: the response is malformed. */
-bool forward_take_reply(struct operation *operation, const struct frame *frame,
+bool forward_take_reply(struct request *request, const struct frame *frame,
                         bool noted) TORC_MUST_USE;
 /* A tracked read was executed elsewhere than on this worker. Unless it was `noted` there, its
  * client must not cache it. */
-void forward_settle_read(struct operation *operation, bool noted);
+void forward_settle_read(struct request *request, bool noted);
 
-static inline struct operation *operation_of_link_request(const struct link_request *request)
+static inline struct request *request_of_link_request(const struct link_request *sent)
 {
-    return (struct operation *)((uintptr_t)request - offsetof(struct operation, link_request));
+    return (struct request *)((uintptr_t)sent - offsetof(struct request, link_request));
 }
 
 #endif

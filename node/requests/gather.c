@@ -13,8 +13,8 @@
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/large_copy.h"
 #include "node/requests/offload.h"
-#include "node/requests/operation.h"
 #include "node/requests/reply_merge.h"
+#include "node/requests/request.h"
 #include "node/requests/scan_merge.h"
 #include "node/resp/request_text.h"
 #include "ring/slot.h"
@@ -27,7 +27,7 @@
 struct gather {
     struct offload work; /* merges large replies, or waits for the next turn; must be first */
     struct join join;
-    struct operation *request;
+    struct request *request;
     struct part_replies parts;
     size_t reply_bytes; /* of all parts */
     bool failed;        /* the reply of a part is an error */
@@ -56,7 +56,7 @@ static void gather_destroy(struct gather *gather)
 
 static void merge(struct gather *gather)
 {
-    struct operation *request = gather->request;
+    struct request *request = gather->request;
     struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
     reply_merge(&gather->parts, &writer);
 }
@@ -76,9 +76,9 @@ static void merge_on_helper(struct offload *work, struct worker *helper, bool st
 
 static void finish(struct offload *work)
 {
-    struct operation *request = ((struct gather *)work)->request;
+    struct request *request = ((struct gather *)work)->request;
     gather_destroy((struct gather *)work);
-    operation_finish(request);
+    request_finish(request);
 }
 
 static void take_turn(struct task *task)
@@ -100,7 +100,7 @@ static void all_replied(void *owner)
                (route == ROUTE_SPLIT_ARRAY || route == ROUTE_ALL_CONCAT) &&
                helpers_are_free(worker->node->helpers)) {
         gather->work =
-            (struct offload){.operation = gather->request, .run = merge_on_helper, .done = finish};
+            (struct offload){.request = gather->request, .run = merge_on_helper, .done = finish};
         offload(&gather->work, WAIT_MERGE);
     } else {
         merge(gather);
@@ -118,7 +118,7 @@ static void keep_reply(struct gather *gather, size_t index, struct buf *reply)
     buf_init(reply);
 }
 
-static void take_reply(void *owner, struct operation *child)
+static void take_reply(void *owner, struct request *child)
 {
     keep_reply(owner, child->part, &child->answer.bytes);
 }
@@ -126,7 +126,7 @@ static void take_reply(void *owner, struct operation *child)
 /* ---- parts ---- */
 
 /* NULL without memory. */
-static struct gather *gather_create(struct operation *request, size_t part_count)
+static struct gather *gather_create(struct request *request, size_t part_count)
 {
     struct gather *gather = malloc(sizeof(*gather));
     struct buf *items = calloc(part_count, sizeof(*items));
@@ -148,10 +148,10 @@ static struct gather *gather_create(struct operation *request, size_t part_count
 }
 
 /* A child without its request. NULL: there is no memory, and the part's reply stays empty. */
-static struct operation *add_child(struct gather *gather, size_t index, uint16_t slot)
+static struct request *add_child(struct gather *gather, size_t index, uint16_t slot)
 {
-    const struct operation *request = gather->request;
-    struct operation *child = join_add(&gather->join, index);
+    const struct request *request = gather->request;
+    struct request *child = join_add(&gather->join, index);
     if (child == NULL) {
         gather->failed = true;
         return NULL;
@@ -170,12 +170,12 @@ static struct operation *add_child(struct gather *gather, size_t index, uint16_t
 static void start_child(struct gather *gather, const struct execution *part, size_t index,
                         uint16_t target)
 {
-    struct operation *child = add_child(gather, index, part->slot);
+    struct request *child = add_child(gather, index, part->slot);
     if (child != NULL) {
         child->target = target;
         child->command = part->command;
         large_copy_write(gather->request->connection, child, part->argc, part->argv);
-        operation_start(child);
+        request_start(child);
     }
 }
 
@@ -200,7 +200,7 @@ static void begin_part(struct gather *gather, struct execution part, size_t inde
 /* ---- by slot ---- */
 
 /* Begins to split the command. NULL without memory. Call end_split in any case. */
-static struct gather *begin_split(struct split *split, struct operation *request,
+static struct gather *begin_split(struct split *split, struct request *request,
                                   const struct bytes *argv, size_t argc)
 {
     return split_init(split, request->command, argv, argc)
@@ -218,7 +218,7 @@ static void end_split(struct split *split, struct gather *gather)
     split_deinit(split);
 }
 
-void gather_keys(struct operation *request, const struct execution *execution)
+void gather_keys(struct request *request, const struct execution *execution)
 {
     struct split split;
     struct gather *gather = begin_split(&split, request, execution->argv, execution->argc);
@@ -231,10 +231,10 @@ void gather_keys(struct operation *request, const struct execution *execution)
         begin_part(gather, part, i);
     }
     end_split(&split, gather);
-    gather == NULL ? operation_fail(request, "ERR out of memory") : join_wait(&gather->join);
+    gather == NULL ? request_fail(request, "ERR out of memory") : join_wait(&gather->join);
 }
 
-struct gather *gather_split(struct operation *request, const struct bytes *argv, size_t argc)
+struct gather *gather_split(struct request *request, const struct bytes *argv, size_t argc)
 {
     struct split split;
     struct gather *gather = begin_split(&split, request, argv, argc);
@@ -256,28 +256,28 @@ struct gather *gather_split(struct operation *request, const struct bytes *argv,
 
 void gather_in_turns(struct gather *gather)
 {
-    struct operation *request = gather->request;
+    struct request *request = gather->request;
     if (atomic_load(&request->worker->node->stopping)) {
         gather_destroy(gather);
-        operation_fail(request, OPERATION_STOPPING);
+        request_fail(request, REQUEST_STOPPING);
         return;
     }
-    operation_wake_any(request);
-    operation_wait(request, WAIT_CHILDREN);
-    operation_renew_deadline(request);
+    request_wake_any(request);
+    request_wait(request, WAIT_CHILDREN);
+    request_renew_deadline(request);
     for (size_t bytes = 0; bytes < TURN_BYTES && gather->started < gather->parts.count;) {
         const size_t index = gather->started++;
         struct buf *text = &gather->parts.items[index];
-        struct operation *child = add_child(gather, index, gather->slots[index]);
+        struct request *child = add_child(gather, index, gather->slots[index]);
         bytes += buf_size(text);
         if (child == NULL) {
             buf_deinit(text);
             break;
         }
-        buf_deinit(&child->request);
-        child->request = *text;
+        buf_deinit(&child->text);
+        child->text = *text;
         buf_init(text);
-        operation_start(child);
+        request_start(child);
     }
     join_wait(&gather->join);
 }
@@ -319,7 +319,7 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
     }
 }
 
-void gather_nodes(struct operation *request, const struct execution *execution)
+void gather_nodes(struct request *request, const struct execution *execution)
 {
     struct worker *worker = request->worker;
     struct execution part = *execution;
@@ -328,7 +328,7 @@ void gather_nodes(struct operation *request, const struct execution *execution)
     /* Nodes are asked with torc.scan, whose reply says how far they got. */
     if (execution->command->route == ROUTE_ALL_SCAN &&
         !scan_request_build(&scan, worker->node->commands, execution, &part, &writer)) {
-        operation_finish(request);
+        request_finish(request);
         return;
     }
     part.slot = FRAME_NO_SLOT;
@@ -339,7 +339,7 @@ void gather_nodes(struct operation *request, const struct execution *execution)
         begin_parts_by_node(gather, &part, view);
     }
     view_release(view);
-    gather == NULL ? operation_fail(request, "ERR out of memory") : join_wait(&gather->join);
+    gather == NULL ? request_fail(request, "ERR out of memory") : join_wait(&gather->join);
 }
 
 void notify_other_nodes(struct worker *worker, const struct bytes *argv, size_t argc)
@@ -350,13 +350,13 @@ void notify_other_nodes(struct worker *worker, const struct bytes *argv, size_t 
     struct join join = {.worker = worker};
     struct recipients others = {
         .node = worker->node, .view = view_retain(worker->view), .scope = TO_OTHERS_UP};
-    struct operation *child;
+    struct request *child;
     while (recipients_next(&others) && (child = join_add(&join, 0)) != NULL) {
         child->command = command_find(worker->node->commands, argv[0]);
         child->target = others.peer->index;
         child->protocol = 2;
-        request_append(&child->request, argc, argv);
-        operation_start(child);
+        request_append(&child->text, argc, argv);
+        request_start(child);
     }
     view_release(others.view);
     join_cancel(&join); /* the children go on without a parent */

@@ -1,6 +1,6 @@
 /*
  * Commands over several slots or all nodes. Each part is executed here at once, or is a child of a
- * join (join.h). Their replies are merged into that of the request (reply_merge.h), an operation
+ * join (join.h). Their replies are merged into that of the request (reply_merge.h), a request
  * that stands in its client's queue. One thread: the request's worker.
  */
 #ifndef TORC_NODE_REQUESTS_GATHER_H
@@ -13,16 +13,16 @@
 
 struct execution;
 struct gather;
-struct operation;
+struct request;
 struct worker;
 
 /* Splits the command by the slots of its keys (ROUTE_SPLIT_...), and later finishes `request`. */
-void gather_keys(struct operation *request, const struct execution *execution);
+void gather_keys(struct request *request, const struct execution *execution);
 /* The same for a command that goes to every node that is up (ROUTE_ALL_...). */
-void gather_nodes(struct operation *request, const struct execution *execution);
+void gather_nodes(struct request *request, const struct execution *execution);
 
 /* gather_keys for very many keys, in two steps. A helper writes the parts; NULL without memory. */
-struct gather *gather_split(struct operation *request, const struct bytes *argv,
+struct gather *gather_split(struct request *request, const struct bytes *argv,
                             size_t argc) TORC_MUST_USE;
 /* Then the worker starts a few of them in each round of its loop. Takes the gather over. */
 void gather_in_turns(struct gather *gather);

@@ -5,7 +5,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/blocking.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 
 #include <assert.h>
 
@@ -17,11 +17,11 @@ static void finish_if_complete(struct join *join)
     }
 }
 
-static void deliver(struct operation *child)
+static void deliver(struct request *child)
 {
     struct join *join = child->join;
     if (join == NULL) { /* it was cancelled */
-        operation_destroy(child);
+        request_destroy(child);
         return;
     }
     assert(child->worker == join->worker);
@@ -29,26 +29,26 @@ static void deliver(struct operation *child)
     if (join->take_reply != NULL) {
         join->take_reply(join->owner, child);
     }
-    operation_destroy(child);
+    request_destroy(child);
     finish_if_complete(join);
 }
 
 /* A tracked read is noted for the client of the parent. */
-static struct session *session_of(const struct operation *child)
+static struct session *session_of(const struct request *child)
 {
-    return child->tracked ? operation_session(child->parent) : NULL;
+    return child->tracked ? request_session(child->parent) : NULL;
 }
 
 static const struct asker child_asker = {.deliver = deliver, .session = session_of};
 static const struct asker at_most_once_asker = {
     .deliver = deliver, .session = session_of, .at_most_once = true};
 
-struct operation *join_add(struct join *join, size_t index)
+struct request *join_add(struct join *join, size_t index)
 {
     assert(!join->worker->is_helper);
     assert(!join->waiting);
-    struct operation *child =
-        operation_create(join->worker, join->at_most_once ? &at_most_once_asker : &child_asker);
+    struct request *child =
+        request_create(join->worker, join->at_most_once ? &at_most_once_asker : &child_asker);
     if (child != NULL) {
         child->join = join;
         child->part = index;
@@ -70,7 +70,7 @@ void join_cancel(struct join *join)
     join->waiting = false;
     join->has_result = false;
     while (join->children != NULL) {
-        struct operation *child = join->children;
+        struct request *child = join->children;
         assert(child->parent == NULL); /* it would outlive that */
         LIST_REMOVE(join->children, child, next, previous);
         child->join = NULL;
@@ -85,7 +85,7 @@ void join_move(struct join *from, struct join *to)
     assert(!from->waiting);
     assert(from->worker == to->worker);
     while (from->children != NULL) {
-        struct operation *child = from->children;
+        struct request *child = from->children;
         LIST_REMOVE(from->children, child, next, previous);
         LIST_APPEND(to->children, child, next, previous);
         child->join = to;

@@ -1,11 +1,11 @@
 /*
  * Children, and the parent that waits for them: the parts of a command on many keys or on all
  * nodes, the RPCs of a transaction, the waits of a blocking command in its slots. Each child is an
- * operation. One thread: the worker.
+ * request. One thread: the worker.
  *
- *      join_add, operation_start ... ──► join_wait ──► take_reply ... ──► done
+ *      join_add, request_start ... ──► join_wait ──► take_reply ... ──► done
  *
- * A child may reply before operation_start returns, but `done` never comes before join_wait. After
+ * A child may reply before request_start returns, but `done` never comes before join_wait. After
  * `done` the join is empty, and may be used again.
  */
 #ifndef TORC_NODE_REQUESTS_JOIN_H
@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct operation;
+struct request;
 struct worker;
 
 struct join {
@@ -22,19 +22,19 @@ struct join {
     struct worker *worker;
     void *owner; /* for the callbacks */
     /* A child has its reply, whose buffer may be taken. Must not free the join. NULL: ignore it. */
-    void (*take_reply)(void *owner, struct operation *child);
+    void (*take_reply)(void *owner, struct request *child);
     /* All children have replied, or `has_result` is set. May free the join. */
     void (*done)(void *owner);
     bool at_most_once; /* see struct asker */
     bool has_result;   /* the parent needs no more replies: the other children are cancelled */
 
-    struct operation *children; /* without a reply yet; the parent may read it */
-    bool waiting;               /* between join_wait and `done` */
+    struct request *children; /* without a reply yet; the parent may read it */
+    bool waiting;             /* between join_wait and `done` */
 };
 
 /* Creates a child, with `index` as its `part`. The caller gives it a request and starts it, or
  * fails it. NULL without memory. */
-struct operation *join_add(struct join *join, size_t index);
+struct request *join_add(struct join *join, size_t index);
 /* All children are started. Calls `done`, now or later. A parent that polls `children` needs
  * neither. */
 void join_wait(struct join *join);

@@ -1,14 +1,14 @@
 #include "node/requests/large_copy.h"
 
+#include "base/consume.h"
 #include "base/error.h"
-#include "base/spend.h"
 #include "node/core/helpers.h"
 #include "node/memory/deferred_free.h"
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/connection.h"
-#include "node/requests/operation.h"
 #include "node/requests/order.h"
+#include "node/requests/request.h"
 #include "node/requests/rewrite.h"
 #include "node/resp/request_text.h"
 
@@ -16,7 +16,7 @@
 #include <string.h>
 
 struct gap {
-    struct operation *operation;
+    struct request *request;
     char *to;
     struct bytes from;
 };
@@ -30,33 +30,33 @@ struct large_copy {
 };
 
 /* False: there is nothing to leave to a helper, or no memory for that. */
-static bool reserve(struct connection *connection, struct operation *operation, size_t argc,
+static bool reserve(struct connection *connection, struct request *request, size_t argc,
                     const struct bytes *argv)
 {
-    struct worker *worker = operation->worker;
+    struct worker *worker = request->worker;
     size_t size = REPLY_FRAMING_MAX;
     size_t gaps = 0;
     for (size_t i = 0; i < argc; i++) {
         size += REPLY_FRAMING_MAX + argv[i].size;
         gaps += argv[i].size >= LARGE_COPY_SIZE_MIN;
     }
-    if (gaps == 0 || (operation->command->flags & COMMAND_BLOCKING) != 0 ||
+    if (gaps == 0 || (request->command->flags & COMMAND_BLOCKING) != 0 ||
         !helpers_are_free(worker->node->helpers)) {
         return false;
     }
     if (connection->large_copy == NULL) {
         connection->large_copy = calloc(1, sizeof(*connection->large_copy));
     }
-    return connection->large_copy != NULL && buf_reserve(&operation->request, size) == TORC_OK &&
+    return connection->large_copy != NULL && buf_reserve(&request->text, size) == TORC_OK &&
            buf_reserve(&connection->large_copy->gaps, gaps * sizeof(struct gap)) == TORC_OK;
 }
 
-void large_copy_write(struct connection *connection, struct operation *operation, size_t argc,
+void large_copy_write(struct connection *connection, struct request *request, size_t argc,
                       const struct bytes *argv)
 {
-    struct buf *out = &operation->request;
+    struct buf *out = &request->text;
     struct reply_writer writer = {.out = out, .protocol = 2};
-    if (!reserve(connection, operation, argc, argv)) {
+    if (!reserve(connection, request, argc, argv)) {
         request_append(out, argc, argv);
         return;
     }
@@ -67,11 +67,11 @@ void large_copy_write(struct connection *connection, struct operation *operation
             continue;
         }
         buf_append_format(out, "$%zu\r\n", argv[i].size);
-        const struct gap gap = {operation, buf_tail(out), argv[i]};
+        const struct gap gap = {request, buf_tail(out), argv[i]};
         buf_append(&connection->large_copy->gaps, &gap, sizeof(gap));
         buf_commit(out, argv[i].size);
         buf_append_text(out, "\r\n");
-        operation->gaps++;
+        request->gaps++;
     }
 }
 
@@ -83,7 +83,7 @@ static const struct gap *gaps_of(const struct large_copy *copy, size_t *count)
 
 /* True if the source of the first gap is not needed afterwards. A key may fill two gaps, and the
  * text of a script may belong to the cache. */
-static bool may_spend(const struct large_copy *copy, const struct gap *gaps, size_t count)
+static bool may_consume(const struct large_copy *copy, const struct gap *gaps, size_t count)
 {
     for (size_t i = 1; i < count; i++) {
         if (gaps[i].from.data == gaps->from.data) {
@@ -101,8 +101,8 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     size_t count;
     const struct gap *gaps = gaps_of(copy, &count);
     for (size_t i = 0; i < count && !stopping; i++) {
-        if (may_spend(copy, gaps + i, count - i)) {
-            bytes_spend(gaps[i].to, gaps[i].from.data, gaps[i].from.size);
+        if (may_consume(copy, gaps + i, count - i)) {
+            bytes_consume(gaps[i].to, gaps[i].from.data, gaps[i].from.size);
         } else {
             memcpy(gaps[i].to, gaps[i].from.data, gaps[i].from.size);
         }
@@ -120,17 +120,17 @@ static void done(struct task *task)
     const struct gap *gaps = gaps_of(copy, &count);
     deferred_free_buffer(worker, &copy->request);
     for (size_t i = 0; i < count; i++) {
-        struct operation *operation = gaps[i].operation;
-        if (--operation->gaps > 0) {
+        struct request *request = gaps[i].request;
+        if (--request->gaps > 0) {
             continue;
         }
         if (atomic_load(&worker->node->stopping)) {
-            operation_fail(operation, OPERATION_STOPPING);
+            request_fail(request, REQUEST_STOPPING);
         } else {
-            operation_renew_deadline(operation);
-            ledger_adopt(worker->node, &operation->intake, ACCOUNT_CLIENT_REQUESTS,
-                         buf_size(&operation->request));
-            operation_start(operation);
+            request_renew_deadline(request);
+            ledger_adopt(worker->node, &request->intake, ACCOUNT_CLIENT_REQUESTS,
+                         buf_size(&request->text));
+            request_start(request);
         }
     }
     buf_deinit(&copy->gaps);

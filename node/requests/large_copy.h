@@ -1,6 +1,6 @@
 /*
  * Some requests are rewritten before they are executed: EVAL, EXEC, MSET over several slots. The
- * worker leaves gaps for their huge arguments, and a helper fills those. The operations start
+ * worker leaves gaps for their huge arguments, and a helper fills those. The requests start
  * afterwards; until then the client's next requests wait.
  */
 #ifndef TORC_NODE_REQUESTS_LARGE_COPY_H
@@ -12,11 +12,11 @@
 
 struct connection;
 struct rewrite;
-struct operation;
+struct request;
 
-/* Writes operation->request. Huge arguments must lie in the client's large request, or belong to
+/* Writes request->text. Huge arguments must lie in the client's large request, or belong to
  * the `rewrite` under way. */
-void large_copy_write(struct connection *connection, struct operation *operation, size_t argc,
+void large_copy_write(struct connection *connection, struct request *request, size_t argc,
                       const struct bytes *argv);
 /* Call after a large request or a `rewrite` (else NULL) was carried out. Releases the `rewrite`,
  * now or later. If there are gaps, takes the large request from the connection. */

@@ -8,9 +8,9 @@
 #include "node/requests/gather.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/offload.h"
-#include "node/requests/operation.h"
 #include "node/requests/order.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/requests/rewrite.h"
 #include "node/resp/request_text.h"
 #include "ring/slot.h"
@@ -23,7 +23,7 @@
 struct large_route {
     struct offload work;
     bool may_cross;        /* its keys may be in several slots */
-    const char *error;     /* NULL: the operation can start */
+    const char *error;     /* NULL: the request can start */
     struct gather *gather; /* the parts, if the command is split by slot */
     /* The owners of the arguments: */
     struct buf request;
@@ -45,12 +45,12 @@ struct bytes together_name(const struct command *command)
                                                             : "torc.all.read");
 }
 
-/* Writes the operation's request; for several slots, wrapped in the command that spans them. */
-static void write_request(struct operation *operation, const struct bytes *argv, size_t argc,
+/* Writes the request's text; for several slots, wrapped in the command that spans them. */
+static void write_request(struct request *request, const struct bytes *argv, size_t argc,
                           bool together)
 {
-    const struct command *command = operation->command;
-    struct reply_writer writer = {.out = &operation->request, .protocol = 2};
+    const struct command *command = request->command;
+    struct reply_writer writer = {.out = &request->text, .protocol = 2};
     const size_t wrapping = together ? argv[command->first_key].size : 0;
     /* Growing would copy it. A failure stays noted. */
     (void)!buf_reserve(writer.out,
@@ -59,8 +59,7 @@ static void write_request(struct operation *operation, const struct bytes *argv,
     if (together) {
         reply_bulk(&writer, together_name(command));
         reply_bulk(&writer, argv[command->first_key]);
-        operation->command =
-            command_find(operation->worker->node->commands, together_name(command));
+        request->command = command_find(request->worker->node->commands, together_name(command));
     }
     for (size_t i = 0; i < argc; i++) {
         reply_bulk(&writer, argv[i]);
@@ -70,18 +69,18 @@ static void write_request(struct operation *operation, const struct bytes *argv,
 /* Returns an error, or NULL. */
 static const char *route(struct large_route *self, struct worker *helper)
 {
-    struct operation *operation = self->work.operation;
-    const struct command *command = operation->command;
+    struct request *request = self->work.request;
+    const struct command *command = request->command;
     const struct rewrite *rewrite = self->rewrite;
     const struct bytes *argv = rewrite != NULL ? rewrite->argv : self->arguments.items;
     const size_t argc = rewrite != NULL ? rewrite->argc : self->arguments.count;
     const bool has_keys = command->first_key > 0;
-    operation->slot = has_keys ? slot_of_key(argv[command->first_key]) : FRAME_NO_SLOT;
+    request->slot = has_keys ? slot_of_key(argv[command->first_key]) : FRAME_NO_SLOT;
     const bool crosses = has_keys && ((rewrite != NULL && rewrite->any_slot) ||
-                                      !keys_in_one_slot(command, argv, argc, operation->slot));
+                                      !keys_in_one_slot(command, argv, argc, request->slot));
     if (!crosses && rewrite == NULL) {
-        buf_deinit(&operation->request);
-        operation->request = self->request;
+        buf_deinit(&request->text);
+        request->text = self->request;
         buf_init(&self->request);
         return NULL;
     }
@@ -92,18 +91,18 @@ static const char *route(struct large_route *self, struct worker *helper)
         return HEADROOM_ERROR;
     }
     if (crosses && route_is_split(command->route)) {
-        self->gather = gather_split(operation, argv, argc);
+        self->gather = gather_split(request, argv, argc);
         return self->gather != NULL ? NULL : NO_MEMORY;
     }
-    write_request(operation, argv, argc, crosses);
-    return operation->request.failed ? NO_MEMORY : NULL;
+    write_request(request, argv, argc, crosses);
+    return request->text.failed ? NO_MEMORY : NULL;
 }
 
 static void run(struct offload *work, struct worker *helper, bool stopping)
 {
     struct large_route *self = (struct large_route *)work;
     struct rewrite *rewrite = self->rewrite;
-    self->error = stopping                                        ? OPERATION_STOPPING
+    self->error = stopping                                        ? REQUEST_STOPPING
                   : rewrite == NULL || rewrite->complete(rewrite) ? route(self, helper)
                                                                   : NO_MEMORY;
     if (rewrite != NULL) {
@@ -115,25 +114,25 @@ static void run(struct offload *work, struct worker *helper, bool stopping)
 
 static void done(struct offload *work)
 {
-    struct operation *operation = work->operation;
+    struct request *request = work->request;
     const char *error = ((struct large_route *)work)->error;
     struct gather *gather = ((struct large_route *)work)->gather;
-    struct worker *worker = operation->worker;
+    struct worker *worker = request->worker;
     free(work);
     if (gather != NULL) {
         gather_in_turns(gather);
     } else if (atomic_load(&worker->node->stopping)) {
-        operation_fail(operation, OPERATION_STOPPING);
+        request_fail(request, REQUEST_STOPPING);
     } else if (error != NULL) {
-        operation_fail(operation, error);
+        request_fail(request, error);
     } else {
-        ledger_adopt(worker->node, &operation->intake, ACCOUNT_CLIENT_REQUESTS,
-                     buf_size(&operation->request));
-        operation_start(operation);
+        ledger_adopt(worker->node, &request->intake, ACCOUNT_CLIENT_REQUESTS,
+                     buf_size(&request->text));
+        request_start(request);
     }
 }
 
-bool large_route_begin(struct connection *connection, struct operation *operation,
+bool large_route_begin(struct connection *connection, struct request *request,
                        struct rewrite *rewrite)
 {
     struct worker *worker = connection->worker;
@@ -141,17 +140,17 @@ bool large_route_begin(struct connection *connection, struct operation *operatio
     if (self == NULL) {
         return false;
     }
-    *self = (struct large_route){.work = {.operation = operation, .run = run, .done = done},
+    *self = (struct large_route){.work = {.request = request, .run = run, .done = done},
                                  .may_cross = connection->session.access == ACCESS_ANY,
                                  .rewrite = rewrite};
     if (connection->large_request.size > 0) {
         connection_take_request(connection, &self->request);
         self->arguments = worker->arguments; /* a large request has a batch of its own */
         argument_list_init(&worker->arguments);
-        operation->intake = connection->large.intake;
+        request->intake = connection->large.intake;
         connection->large.intake = (struct reservation){0};
     }
-    replies_push(connection, operation);
+    replies_push(connection, request);
     order_fence(connection, FRAME_NO_SLOT);
     offload(&self->work, WAIT_ARGUMENTS);
     return true;

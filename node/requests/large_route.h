@@ -14,15 +14,15 @@
 struct command;
 struct connection;
 struct rewrite;
-struct operation;
+struct request;
 struct worker;
 
 /* True if the request under way is to take this way. `count`: of its arguments that need work. */
 bool large_route_is_due(const struct worker *worker, size_t count);
-/* Queues an operation that has no request yet, and starts it later. Its request is `rewrite`, or
+/* Queues a request that has no text yet, and starts it later. Its text is `rewrite`, or
  * else the client's large request. Takes all three over, and the worker's arguments. False: there
  * is no memory, and nothing was taken. */
-bool large_route_begin(struct connection *connection, struct operation *operation,
+bool large_route_begin(struct connection *connection, struct request *request,
                        struct rewrite *rewrite) TORC_MUST_USE;
 
 /* The command that executes this one on keys of several slots: see transactions/coordinator.h. */

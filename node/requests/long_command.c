@@ -5,7 +5,7 @@
 #include "node/os/clock.h"
 #include "node/requests/execute.h"
 #include "node/requests/offload.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 
 struct long_command {
     struct offload work;
-    void (*done)(struct operation *operation, enum long_result result);
+    void (*done)(struct request *request, enum long_result result);
     struct session session; /* what the handler may ask of it: the client may go meanwhile */
     enum executed executed;
 };
@@ -42,33 +42,33 @@ static bool outlast_scripts(struct worker *helper)
 static void execute(struct long_command *command, struct worker *helper)
 {
     struct task *task = &command->work.task;
-    struct operation *operation = command->work.operation;
+    struct request *request = command->work.request;
     size_t argc = 0;
-    const struct bytes *argv = operation_parse(operation, helper, &argc);
+    const struct bytes *argv = request_arguments(request, helper, &argc);
     if (argv == NULL) {
-        buf_append_text(&operation->answer.bytes, "-" OPERATION_UNREADABLE "\r\n");
+        buf_append_text(&request->answer.bytes, "-" REQUEST_UNREADABLE "\r\n");
         command->executed = EXECUTED;
         return;
     }
-    struct execution execution = operation_execution(operation, &command->session);
+    struct execution execution = request_execution(request, &command->session);
     execution.argv = argv;
     execution.argc = argc;
-    execution.intake = &operation->intake;
-    execution.reads = operation_reads(operation);
+    execution.intake = &request->intake;
+    execution.reads = request_reads(request);
     if (task->waits && !outlast_scripts(helper)) {
         task->refused = true;
         return;
     }
-    if (operation->slot == FRAME_NO_SLOT) {
+    if (request->slot == FRAME_NO_SLOT) {
         command->executed = execute_local(helper, &execution);
         return;
     }
-    execution.hash = key_hash(argv[operation->command->first_key]);
+    execution.hash = key_hash(argv[request->command->first_key]);
     command->executed = execute_long(helper, &execution);
     if (command->executed == EXECUTE_OVER_SLOTS) { /* it begins again, at the coordinator */
-        operation->crosses = true;
-        answer_reset(&operation->answer, 0);
-        operation->answer.count = 1;
+        request->crosses = true;
+        answer_reset(&request->answer, 0);
+        request->answer.count = 1;
     }
 }
 
@@ -82,23 +82,23 @@ static void run(struct offload *work, struct worker *helper, bool stopping)
 static void end(struct offload *work)
 {
     struct long_command *command = (struct long_command *)work;
-    command->done(work->operation, work->task.refused              ? LONG_REFUSED
-                                   : command->executed == EXECUTED ? LONG_EXECUTED
-                                                                   : LONG_UNEXECUTED);
+    command->done(work->request, work->task.refused              ? LONG_REFUSED
+                                 : command->executed == EXECUTED ? LONG_EXECUTED
+                                                                 : LONG_UNEXECUTED);
     free(command);
 }
 
-bool long_command_begin(struct operation *operation,
-                        void (*done)(struct operation *operation, enum long_result result))
+bool long_command_begin(struct request *request,
+                        void (*done)(struct request *request, enum long_result result))
 {
-    const unsigned flags = operation->command->flags;
-    const bool has_slot = operation->slot != FRAME_NO_SLOT;
+    const unsigned flags = request->command->flags;
+    const bool has_slot = request->slot != FRAME_NO_SLOT;
     struct long_command *command = calloc(1, sizeof(*command));
     if (command == NULL) {
         return false;
     }
-    const struct session *asker = operation_session(operation);
-    if (asker != &operation->worker->peer_session) {
+    const struct session *asker = request_session(request);
+    if (asker != &request->worker->peer_session) {
         command->session.access = asker->access;
         command->session.readonly = asker->readonly;
         command->session.no_touch = asker->no_touch;
@@ -112,7 +112,7 @@ bool long_command_begin(struct operation *operation,
         .task = {.waits = !has_slot && (flags & (COMMAND_LONG | COMMAND_ECHOES)) == 0,
                  .endless = !has_slot || (flags & COMMAND_BATCH) != 0,
                  .refusable = true},
-        .operation = operation,
+        .request = request,
         .run = run,
         .done = end};
     offload(&command->work, WAIT_HELPER);

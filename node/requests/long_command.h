@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct operation;
+struct request;
 
 static inline bool request_is_large(size_t size)
 {
@@ -27,9 +27,9 @@ enum long_result {
     LONG_REFUSED, /* a script has occupied the helpers for so long that others no longer wait */
 };
 
-/* Has a helper execute the operation; `done` follows. False: there is no memory, and nothing was
+/* Has a helper execute the request; `done` follows. False: there is no memory, and nothing was
  * done. */
-bool long_command_begin(struct operation *operation,
-                        void (*done)(struct operation *operation, enum long_result result));
+bool long_command_begin(struct request *request,
+                        void (*done)(struct request *request, enum long_result result));
 
 #endif

@@ -49,7 +49,7 @@ void named_write_unwrap(const struct command_table *commands, struct prepared *p
     struct write_name write_name;
     uint64_t age_ms;
     if (prepared->request.count <= NAMED_WRITE_ARGUMENTS ||
-        !read_name(prepared->argv, &write_name, &age_ms) || age_ms > OPERATION_REPEAT_LIMIT_MS) {
+        !read_name(prepared->argv, &write_name, &age_ms) || age_ms > REQUEST_REPEAT_LIMIT_MS) {
         return;
     }
     const struct command *command = command_find(commands, prepared->argv[NAMED_WRITE_ARGUMENTS]);
@@ -85,11 +85,11 @@ void torc_once_command(struct call *call)
                     "above 0, settled up to the id, and an age in milliseconds");
         return;
     }
-    if (age_ms > OPERATION_REPEAT_LIMIT_MS) {
+    if (age_ms > REQUEST_REPEAT_LIMIT_MS) {
         reply_error(call->reply,
                     "UNCERTAIN the write was first sent more than %d s ago, what "
                     "became of it may be forgotten",
-                    OPERATION_REPEAT_LIMIT_MS / 1000);
+                    REQUEST_REPEAT_LIMIT_MS / 1000);
         return;
     }
     const struct bytes name = argv[NAMED_WRITE_ARGUMENTS];

@@ -8,14 +8,14 @@
 #define TORC_NODE_REQUESTS_OFFLOAD_H
 
 #include "node/core/helpers.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 
 #include <stdbool.h>
 
 /* The first member of a struct that has what the work needs. */
 struct offload {
     struct task task; /* its flags may be set */
-    struct operation *operation;
+    struct request *request;
     /* `stopping`: the node ends; do not begin what takes long. */
     void (*run)(struct offload *work, struct worker *helper, bool stopping);
     /* The request waits for nothing, and its time begins anew. Takes both over. */

@@ -183,12 +183,12 @@ static void mark_deferred(struct order *order, uint16_t slot)
     }
 }
 
-void order_defer(struct connection *connection, const struct operation *operation)
+void order_defer(struct connection *connection, const struct request *request)
 {
     if (connection->order.deferred_count == 0) {
         want_release(connection); /* `data` may name writes that are done */
     }
-    mark_deferred(&connection->order, operation->slot);
+    mark_deferred(&connection->order, request->slot);
 }
 
 void order_note_progress(struct connection *connection)
@@ -204,15 +204,15 @@ void order_note_progress(struct connection *connection)
 
 /* Goes through the queue, and notes anew what is unfinished. Returns the deferred requests whose
  * turn has come, in order, linked by `previous`. */
-static struct operation *find_due(struct connection *connection)
+static struct request *find_due(struct connection *connection)
 {
     struct order *order = &connection->order;
-    struct operation *due = NULL;
-    struct operation **end = &due;
+    struct request *due = NULL;
+    struct request **end = &due;
     memset(order->deferred_slots, 0, SLOT_COUNT / 8);
     order->deferred_count = 0;
     order->data = SLOTS_NONE;
-    for (struct operation *at = connection->unfinished; at != NULL; at = at->next) {
+    for (struct request *at = connection->unfinished; at != NULL; at = at->next) {
         if (at->deferred) {
             /* One that is not in WAIT_ORDER yet is still being written, and nothing follows it. */
             const bool is_written = at->wait == WAIT_ORDER;
@@ -245,11 +245,11 @@ void order_release(struct worker *worker)
         struct connection *connection = worker->waits.deferring;
         leave_list(connection);
         assert(connection->order.deferred_count > 0 && connection->order.chunk_data == SLOTS_NONE);
-        struct operation *next;
-        for (struct operation *at = find_due(connection); at != NULL; at = next) {
+        struct request *next;
+        for (struct request *at = find_due(connection); at != NULL; at = next) {
             next = at->previous;
-            operation_renew_deadline(at);
-            operation_start(at);
+            request_renew_deadline(at);
+            request_start(at);
         }
     }
 }

@@ -5,7 +5,7 @@
  * Requests for one slot keep their order on their way (admit.h), and messages leave after all that
  * came before them (replies.h). That leaves two things to do here. A write that refers to data is
  * *deferred* until earlier data in other slots is written; so is what follows it in its slot. It
- * waits as an operation, and others pass it. A fence *stalls* the connection: it stays in the input
+ * waits in the queue, and others pass it. A fence *stalls* the connection: it stays in the input
  * until all before it is done, and what follows stays there until the fence is done.
  *
  * Fences whose keys are in one slot need not wait for what is in that slot alone, since the slot
@@ -16,8 +16,8 @@
 
 #include "node/core/filter.h"
 #include "node/requests/connection.h"
-#include "node/requests/operation.h"
 #include "node/requests/prepared.h"
+#include "node/requests/request.h"
 #include "ring/slot.h"
 
 #include <stdbool.h>
@@ -76,20 +76,20 @@ static inline void order_note_executed(struct order *order, struct place place)
 }
 
 /* Call order_note_queued. */
-void order_defer(struct connection *connection, const struct operation *operation);
+void order_defer(struct connection *connection, const struct request *request);
 
-/* A request has become an operation in the connection's queue. */
-static inline void order_note_queued(struct connection *connection, struct operation *operation)
+/* A request has joined the connection's queue. */
+static inline void order_note_queued(struct connection *connection, struct request *request)
 {
     struct order *order = &connection->order;
-    const uint16_t slots = slots_of(operation->slot);
+    const uint16_t slots = slots_of(request->slot);
     order->unfinished = slots_union(order->unfinished, slots);
-    if (operation->rank == RANK_DATA) {
-        operation->data_slots = slots;
+    if (request->rank == RANK_DATA) {
+        request->data_slots = slots;
         order->data = slots_union(order->data, slots);
     }
-    if (TORC_UNLIKELY(operation->deferred)) {
-        order_defer(connection, operation);
+    if (TORC_UNLIKELY(request->deferred)) {
+        order_defer(connection, request);
     }
 }
 

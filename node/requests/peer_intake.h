@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 struct bus_connection;
-struct operation;
+struct request;
 
 /* True if there is room for what is to be read next. Otherwise ask again at the next tick. */
 bool peer_intake_may_read(struct bus_connection *bus) TORC_MUST_USE;

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 struct prepared {
-    struct request request;
+    struct parsed_request request;
     const struct command *command; /* NULL = unknown command */
     const struct bytes *argv;
     uint64_t hash; /* of the first key */

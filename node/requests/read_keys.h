@@ -1,7 +1,7 @@
 /*
- * The keys that an operation has read for a client that caches them (tracking.h), on their way to
+ * The keys that a request has read for a client that caches them (tracking.h), on their way to
  * the client's worker: from another node, a helper, or a transaction over several slots. The
- * arguments of a script or a transaction do not show them. Belongs to the operation.
+ * arguments of a script or a transaction do not show them. Belongs to the request.
  */
 #ifndef TORC_NODE_REQUESTS_READ_KEYS_H
 #define TORC_NODE_REQUESTS_READ_KEYS_H

@@ -6,8 +6,8 @@
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/connection.h"
-#include "node/requests/operation.h"
 #include "node/requests/order.h"
+#include "node/requests/request.h"
 
 #include <stdlib.h>
 
@@ -17,26 +17,25 @@
 /* ---- clients as askers ---- */
 
 /* The reply is complete, and so are all before it. True: it waits for its messages. */
-static bool await_messages(struct operation *operation)
+static bool await_messages(struct request *request)
 {
-    if (TORC_UNLIKELY(buf_size(&operation->answer.messages) > 0) &&
-        operation->wait == WAIT_NOTHING) {
-        operation->asker = &client_asker;
-        operation_renew_deadline(operation);
-        operation_wait(operation, WAIT_PUBLISH);
+    if (TORC_UNLIKELY(buf_size(&request->answer.messages) > 0) && request->wait == WAIT_NOTHING) {
+        request->asker = &client_asker;
+        request_renew_deadline(request);
+        request_wait(request, WAIT_PUBLISH);
     }
-    return operation->wait != WAIT_NOTHING;
+    return request->wait != WAIT_NOTHING;
 }
 
-static void deliver(struct operation *operation)
+static void deliver(struct request *request)
 {
-    if (TORC_UNLIKELY(operation->silent)) {
-        buf_reset(&operation->answer.bytes, 0);
+    if (TORC_UNLIKELY(request->silent)) {
+        buf_reset(&request->answer.bytes, 0);
     }
-    if (operation->connection != NULL) {
-        replies_advance(operation->connection);
-    } else if (!await_messages(operation)) {
-        operation_destroy(operation);
+    if (request->connection != NULL) {
+        replies_advance(request->connection);
+    } else if (!await_messages(request)) {
+        request_destroy(request);
     }
 }
 
@@ -44,28 +43,28 @@ const struct asker client_asker = {.deliver = deliver};
 
 void replies_publish_unasked(struct worker *worker, struct buf *messages)
 {
-    struct operation *operation = operation_create(worker, &client_asker);
-    if (operation == NULL) {
+    struct request *request = request_create(worker, &client_asker);
+    if (request == NULL) {
         log_error(&worker->node->log, "out of memory for messages: stopping");
         abort();
     }
-    messages_move(messages, 0, &operation->answer.messages);
-    operation_finish(operation);
+    messages_move(messages, 0, &request->answer.messages);
+    request_finish(request);
 }
 
 /* ---- the queue ---- */
 
-static void append_operation(struct connection *connection, struct operation *operation)
+static void append_request(struct connection *connection, struct request *request)
 {
-    operation->connection = connection;
+    request->connection = connection;
     if (connection->last != NULL) {
-        connection->last->next = operation;
+        connection->last->next = request;
     } else {
-        connection->first = operation;
+        connection->first = request;
     }
-    connection->last = operation;
+    connection->last = request;
     if (connection->unfinished == NULL) {
-        connection->unfinished = operation;
+        connection->unfinished = request;
     }
     connection->pending_count++;
 }
@@ -101,29 +100,29 @@ static void seal_chunk(struct connection *connection)
         answer_reset(chunk, SIZE_MAX); /* for instance if the client wants no replies */
         return;
     }
-    struct operation *last = connection->last;
+    struct request *last = connection->last;
     if (last == NULL && is_plain && answer_state(chunk, worker, false) == ACKS_DONE) {
         take_chunk(connection);
         return;
     }
-    /* Short replies between forwarded ones need no operation. Longer ones must count as pending. */
+    /* Short replies between forwarded ones need no request. Longer ones must count as pending. */
     if (last != NULL && is_plain &&
-        buf_size(&last->following) + buf_size(&chunk->bytes) <= OPERATION_BUFFER_KEPT &&
+        buf_size(&last->following) + buf_size(&chunk->bytes) <= REQUEST_BUFFER_KEPT &&
         answer_state(chunk, worker, false) == ACKS_DONE) {
         append_output(&last->following, &chunk->bytes);
         answer_reset(chunk, CHUNK_KEPT);
         return;
     }
-    struct operation *operation = operation_create(worker, &client_asker);
-    if (operation == NULL) {
+    struct request *request = request_create(worker, &client_asker);
+    if (request == NULL) {
         connection->out.failed = true; /* replies would be missing: close the connection */
         answer_reset(chunk, 0);
         return;
     }
-    answer_move(&operation->answer, chunk);
-    operation->data_slots = connection->order.chunk_data;
-    append_operation(connection, operation);
-    operation_finish(operation);
+    answer_move(&request->answer, chunk);
+    request->data_slots = connection->order.chunk_data;
+    append_request(connection, request);
+    request_finish(request);
 }
 
 void replies_seal(struct connection *connection)
@@ -137,13 +136,13 @@ void replies_seal(struct connection *connection)
     }
 }
 
-void replies_push(struct connection *connection, struct operation *operation)
+void replies_push(struct connection *connection, struct request *request)
 {
     /* The request was counted as part of the chunk, but its reply is not in there. */
     connection->worker->chunk.count--;
     replies_seal(connection);
-    append_operation(connection, operation);
-    order_note_queued(connection, operation);
+    append_request(connection, request);
+    order_note_queued(connection, request);
 }
 
 bool replies_may_publish(const struct connection *connection)
@@ -154,9 +153,9 @@ bool replies_may_publish(const struct connection *connection)
 }
 
 /* The last awaited reply, not counting that of a blocked command. NULL if there is none. */
-static struct operation *last_before_blocked(const struct connection *connection)
+static struct request *last_before_blocked(const struct connection *connection)
 {
-    struct operation *last = connection->first;
+    struct request *last = connection->first;
     if (connection->blocked == NULL || last == NULL) {
         return connection->last;
     }
@@ -171,7 +170,7 @@ static struct operation *last_before_blocked(const struct connection *connection
 
 void replies_tell(struct connection *connection, struct buf *message)
 {
-    struct operation *last = last_before_blocked(connection);
+    struct request *last = last_before_blocked(connection);
     append_output(last == NULL ? &connection->out : &last->following, message);
     buf_deinit(message);
     connection_want_flush(connection);
@@ -217,10 +216,10 @@ void replies_advance(struct connection *connection)
         connection->unfinished = connection->unfinished->next;
     }
     while (connection->first != connection->unfinished && connection->first->wait == WAIT_NOTHING) {
-        struct operation *operation = connection->first;
-        struct buf *reply = &operation->answer.bytes;
-        connection->first = operation->next;
-        operation_prefetch(operation->next);
+        struct request *request = connection->first;
+        struct buf *reply = &request->answer.bytes;
+        connection->first = request->next;
+        request_prefetch(request->next);
         if (connection->first == NULL) {
             connection->last = NULL;
         }
@@ -233,8 +232,8 @@ void replies_advance(struct connection *connection)
         } else {
             append_output(out, reply);
         }
-        append_output(out, &operation->following);
-        operation_destroy(operation);
+        append_output(out, &request->following);
+        request_destroy(request);
     }
     if (connection->first == NULL || TORC_UNLIKELY(connection->order.deferred_count > 0)) {
         order_note_progress(connection);

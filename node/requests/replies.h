@@ -1,10 +1,10 @@
 /*
  * Keeps the replies to one client in the order of its requests. Replies that a batch can give at
- * once are collected in the worker's chunk. A reply that must wait is an operation in the
+ * once are collected in the worker's chunk. A reply that must wait is a request in the
  * connection's queue, and everything after it waits there too.
  *
  * A client's messages leave in the same order. When a reply and all before it are complete, its
- * operation joins worker->waits.publishers (pubsub/publish.h). The reply leaves once the
+ * request joins worker->waits.publishers (pubsub/publish.h). The reply leaves once the
  * subscribers' nodes have the messages. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_REPLIES_H
@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 struct connection;
-struct operation;
+struct request;
 struct worker;
 
 extern const struct asker client_asker;
@@ -27,8 +27,8 @@ extern const struct asker client_asker;
 
 /* Ends the present chunk: what follows on this connection is queued behind it. */
 void replies_seal(struct connection *connection);
-/* Seals the chunk, then queues an operation whose reply comes next. */
-void replies_push(struct connection *connection, struct operation *operation);
+/* Seals the chunk, then queues a request whose reply comes next. */
+void replies_push(struct connection *connection, struct request *request);
 /* True if a message of the request under way would overtake none, if it were published now. */
 bool replies_may_publish(const struct connection *connection);
 /* Takes the messages, and has them published although no client of this node waits for that. */

@@ -53,7 +53,7 @@ static void merge_by_key(const struct part_replies *parts, struct reply_writer *
     for (size_t i = 0; i < parts->key_count; i++) {
         struct buf *part = &parts->items[parts->part_of[i]];
         const size_t size = element_size(buf_bytes(part));
-        buf_append_spent(writer->out, buf_head(part), size);
+        buf_append_consuming(writer->out, buf_head(part), size);
         buf_consume(part, size);
     }
 }

@@ -21,7 +21,7 @@ struct rewrite {
     size_t argc;
     const struct asker *asker; /* who gets the reply first; NULL = the client */
     bool any_slot;             /* it contains a command with COMMAND_ANY_SLOT */
-    bool owns_arguments;       /* nobody else has their bytes, so copying may spend them */
+    bool owns_arguments;       /* nobody else has their bytes, so copying may consume them */
     /* Not NULL if it has so many arguments that a helper has to fill them in: see large_route.h.
      * False: there is no memory. */
     bool (*complete)(struct rewrite *rewrite);

@@ -13,7 +13,7 @@
 
 static void reply_argument(struct call *call)
 {
-    (call->may_spend ? reply_bulk_spent : reply_bulk)(call->reply, call->argv[1]);
+    (call->may_consume ? reply_bulk_consuming : reply_bulk)(call->reply, call->argv[1]);
 }
 
 void ping_command(struct call *call)

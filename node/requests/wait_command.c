@@ -8,7 +8,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/async_reply.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/number.h"
 
 /* The smallest number of replicas among the slots that this node leads. */
@@ -79,16 +79,16 @@ void wait_command(struct call *call)
         reply_integer(call->reply, count_replicas(worker->node));
         return;
     }
-    struct operation *operation = async_operation_begin(call);
-    if (operation == NULL) {
+    struct request *request = async_request_begin(call);
+    if (request == NULL) {
         call_reply_no_memory(call);
         return;
     }
-    struct reply_writer writer = {.out = &operation->answer.bytes, .protocol = operation->protocol};
+    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
     reply_integer(&writer, count_replicas(worker->node));
-    collect_streams(worker, &operation->answer.acks);
-    operation->command = call->command;
-    operation->times_out_as_zero = true;
-    operation->deadline_ms =
+    collect_streams(worker, &request->answer.acks);
+    request->command = call->command;
+    request->times_out_as_zero = true;
+    request->deadline_ms =
         timeout_ms == 0 ? UINT64_MAX : clock_monotonic_ms() + (uint64_t)timeout_ms;
 }

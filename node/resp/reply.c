@@ -1,6 +1,6 @@
 #include "node/resp/reply.h"
 
-#include "base/spend.h"
+#include "base/consume.h"
 #include "node/resp/number.h"
 
 #include <assert.h>
@@ -144,14 +144,14 @@ void reply_bulk(struct reply_writer *writer, struct bytes bytes)
     buf_commit(writer->out, (size_t)(at - start));
 }
 
-void reply_bulk_spent(struct reply_writer *writer, struct bytes bytes)
+void reply_bulk_consuming(struct reply_writer *writer, struct bytes bytes)
 {
     char *start = make_room(writer->out, LINE_SIZE_MAX + bytes.size + 2);
     if (start == NULL) {
         return;
     }
     char *at = put_number_line(start, '$', bytes.size);
-    bytes_spend(at, bytes.data, bytes.size);
+    bytes_consume(at, bytes.data, bytes.size);
     buf_commit(writer->out, (size_t)(put_line_end(at + bytes.size) - start));
 }
 

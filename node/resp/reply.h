@@ -26,8 +26,8 @@ void reply_ok(struct reply_writer *writer);
 void reply_error(struct reply_writer *writer, const char *format, ...) TORC_PRINTF(2, 3);
 void reply_integer(struct reply_writer *writer, int64_t value);
 void reply_bulk(struct reply_writer *writer, struct bytes bytes);
-/* The same for bytes that nobody needs afterwards: see base/spend.h. */
-void reply_bulk_spent(struct reply_writer *writer, struct bytes bytes);
+/* The same for bytes that nobody needs afterwards: see base/consume.h. */
+void reply_bulk_consuming(struct reply_writer *writer, struct bytes bytes);
 void reply_bulk_text(struct reply_writer *writer, const char *text);
 void reply_bulk_integer(struct reply_writer *writer, int64_t value); /* decimal text as a bulk */
 void reply_bulk_format(struct reply_writer *writer, const char *format, ...) TORC_PRINTF(2, 3);

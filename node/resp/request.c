@@ -135,19 +135,19 @@ uint64_t request_parser_guess_rest(const struct request_parser *parser)
     return 4 * (parser->offset / parser->parsed.count) * (uint64_t)(parser->arguments_left - 1);
 }
 
-static enum request_status fail(struct request *out, const char *error)
+static enum request_status fail(struct parsed_request *out, const char *error)
 {
     out->error = error;
     return REQUEST_ERROR;
 }
 
-static enum request_status more(struct request *out, size_t wanted)
+static enum request_status more(struct parsed_request *out, size_t wanted)
 {
     out->wanted = wanted;
     return REQUEST_MORE;
 }
 
-static enum request_status empty(struct request_parser *parser, struct request *out,
+static enum request_status empty(struct request_parser *parser, struct parsed_request *out,
                                  size_t consumed)
 {
     request_parser_restart(parser);
@@ -196,7 +196,7 @@ static bool is_http_request_line(const char *line, size_t size)
 }
 
 static enum request_status parse_inline(struct request_parser *parser, char *input, size_t size,
-                                        struct argument_list *list, struct request *out)
+                                        struct argument_list *list, struct parsed_request *out)
 {
     if (input[0] == TLS_HANDSHAKE) {
         return fail(out, "Protocol error: this port speaks RESP without TLS");
@@ -260,7 +260,7 @@ static enum request_status parse_length_line(struct request_parser *parser, cons
 }
 
 static enum request_status parse_array_line(struct request_parser *parser, const char *input,
-                                            size_t size, struct request *out)
+                                            size_t size, struct parsed_request *out)
 {
     int64_t length = 0;
     bool too_long = false;
@@ -284,7 +284,7 @@ static enum request_status parse_array_line(struct request_parser *parser, const
 }
 
 static enum request_status parse_bulk_line(struct request_parser *parser, const char *input,
-                                           size_t size, struct request *out)
+                                           size_t size, struct parsed_request *out)
 {
     size_t start = parser->offset;
     int64_t length = 0;
@@ -315,7 +315,7 @@ static enum request_status parse_bulk_line(struct request_parser *parser, const 
 
 /* Hands out the arguments of the request that has just been completed. */
 static enum request_status finish_array(struct request_parser *parser, struct argument_list *list,
-                                        struct request *out)
+                                        struct parsed_request *out)
 {
     const struct argument_list parsed = parser->parsed;
     out->first = list->count;
@@ -337,7 +337,8 @@ static enum request_status finish_array(struct request_parser *parser, struct ar
 /* The way for everything the fast path leaves: it keeps its place in the parser after each line and
  * each bulk. */
 static enum request_status parse_array(struct request_parser *parser, const char *input,
-                                       size_t size, struct argument_list *list, struct request *out)
+                                       size_t size, struct argument_list *list,
+                                       struct parsed_request *out)
 {
     if (parser->arguments_left == 0) {
         enum request_status status = parse_array_line(parser, input, size, out);
@@ -433,8 +434,9 @@ size_t request_peek(struct bytes input, struct bytes *argv, size_t limit)
 
 /* A complete array request at the start of the input, at full speed. False, with nothing changed,
  * when it is anything else: incomplete, malformed, empty, over a limit, or no memory. */
-static inline __attribute__((always_inline)) bool
-parse_array_fast(const char *input, size_t size, struct argument_list *list, struct request *out)
+static inline __attribute__((always_inline)) bool parse_array_fast(const char *input, size_t size,
+                                                                   struct argument_list *list,
+                                                                   struct parsed_request *out)
 {
     if (size < ARRAY_LINE_SIZE_MIN + ARGUMENT_SIZE_MIN) {
         return false;
@@ -461,9 +463,9 @@ parse_array_fast(const char *input, size_t size, struct argument_list *list, str
 }
 
 enum request_status request_parse(struct request_parser *parser, char *input, size_t size,
-                                  struct argument_list *list, struct request *out)
+                                  struct argument_list *list, struct parsed_request *out)
 {
-    *out = (struct request){0};
+    *out = (struct parsed_request){0};
     if (TORC_UNLIKELY(size == 0)) {
         return more(out, 1);
     }
@@ -481,7 +483,7 @@ enum request_status request_parse(struct request_parser *parser, char *input, si
 
 bool request_parse_whole(char *input, size_t size, struct argument_list *list)
 {
-    struct request request;
+    struct parsed_request request;
     list->count = 0;
     if (TORC_LIKELY(size > 0 && *input == '*' && parse_array_fast(input, size, list, &request))) {
         return request.consumed == size;

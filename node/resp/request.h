@@ -44,7 +44,7 @@ enum request_status {
     REQUEST_NO_MEMORY, /* close; only request_parser_deinit may follow */
 };
 
-struct request {
+struct parsed_request {
     size_t first;    /* index in the argument list */
     size_t count;    /* number of arguments, with the command's name; >= 1 */
     size_t consumed; /* bytes of input that this request took */
@@ -78,7 +78,8 @@ void request_parser_deinit(struct request_parser *parser);
  * quoting. Quotes are removed in place, so `input` must be writable.
  */
 enum request_status request_parse(struct request_parser *parser, char *input, size_t size,
-                                  struct argument_list *list, struct request *out) TORC_MUST_USE;
+                                  struct argument_list *list,
+                                  struct parsed_request *out) TORC_MUST_USE;
 
 /* Replaces the list by the arguments of `input`. False if that is not exactly one request, or if
  * there is no memory. */

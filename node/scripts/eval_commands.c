@@ -24,8 +24,8 @@
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
 #include "node/requests/large_route.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/requests/rewrite.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
@@ -136,49 +136,49 @@ static void begin_in_slot(struct call *call, const struct script_request *reques
 
 static const struct asker local_asker;
 
-/* The operation goes on as this command of a script; argv is NULL without memory. */
-static void become(struct operation *operation, size_t argc, const struct bytes *argv)
+/* The request goes on as this command of a script; argv is NULL without memory. */
+static void become(struct request *request, size_t argc, const struct bytes *argv)
 {
-    struct buf request = {0};
+    struct buf text = {0};
     bool failed = argv == NULL;
     if (!failed) {
-        request_append(&request, argc, argv);
-        failed = request.failed;
-        operation->command = command_find(operation->worker->node->commands, argv[0]);
-        operation->slot =
-            operation->command->first_key == 0 ? FRAME_NO_SLOT : slot_of_key(argv[KEYS_AT]);
+        request_append(&text, argc, argv);
+        failed = text.failed;
+        request->command = command_find(request->worker->node->commands, argv[0]);
+        request->slot =
+            request->command->first_key == 0 ? FRAME_NO_SLOT : slot_of_key(argv[KEYS_AT]);
     }
-    buf_deinit(&operation->request);
-    operation->request = request;
-    buf_reset(&operation->answer.bytes, 0);
-    operation->asker = operation->slot == FRAME_NO_SLOT ? &local_asker : &client_asker;
-    operation->state = STATE_NEW;
-    failed ? operation_fail(operation, "ERR out of memory") : operation_start(operation);
+    buf_deinit(&request->text);
+    request->text = text;
+    buf_reset(&request->answer.bytes, 0);
+    request->asker = request->slot == FRAME_NO_SLOT ? &local_asker : &client_asker;
+    request->state = STATE_NEW;
+    failed ? request_fail(request, "ERR out of memory") : request_start(request);
 }
 
 /* A helper has executed a script without keys. If it wanted one, it begins again in its slot. */
-static void deliver_local(struct operation *operation)
+static void deliver_local(struct request *request)
 {
-    const struct bytes wanted = buf_bytes(&operation->answer.bytes);
-    if (wanted.size == 0 || *wanted.data != WANTS_KEY || operation->connection == NULL) {
-        client_asker.deliver(operation);
+    const struct bytes wanted = buf_bytes(&request->answer.bytes);
+    if (wanted.size == 0 || *wanted.data != WANTS_KEY || request->connection == NULL) {
+        client_asker.deliver(request);
         return;
     }
     size_t argc = 0;
-    const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
-    const struct script_request request = {.is_function =
-                                               bytes_equal(argv[0], bytes_of("torc.fcall.local")),
-                                           .readonly = bytes_equal(argv[2], bytes_of("1"))};
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
+    const struct script_request script = {.is_function =
+                                              bytes_equal(argv[0], bytes_of("torc.fcall.local")),
+                                          .readonly = bytes_equal(argv[2], bytes_of("1"))};
     struct bytes *next = malloc((argc + 1) * sizeof(*next));
     if (next != NULL) {
-        next[0] = bytes_of(name_of_row(&request));
+        next[0] = bytes_of(name_of_row(&script));
         next[1] = argv[1];
         next[2] = bytes_of("0");
         next[3] = bytes_of("1");
         next[KEYS_AT] = (struct bytes){wanted.data + 1, wanted.size - 1};
         memcpy(next + KEYS_AT + 1, argv + KEYS_AT, (argc - KEYS_AT) * sizeof(*next));
     }
-    become(operation, argc + 1, next);
+    become(request, argc + 1, next);
     free(next);
 }
 
@@ -356,35 +356,34 @@ void fcall_ro_command(struct call *call)
 
 /* ---- by SHA-1 ---- */
 
-/* Another node has returned the text, or nobody has: the same operation becomes the execution of
+/* Another node has returned the text, or nobody has: the same request becomes the execution of
  * the script. Its request is "torc.script.find sha readonly count key ... argument ...". */
-static void deliver_text(struct operation *operation)
+static void deliver_text(struct request *request)
 {
-    struct worker *worker = operation->worker;
-    struct reply_writer reply = {.out = &operation->answer.bytes, .protocol = operation->protocol};
+    struct worker *worker = request->worker;
+    struct reply_writer reply = {.out = &request->answer.bytes, .protocol = request->protocol};
     char sha[SHA1_TEXT_SIZE];
     size_t argc = 0;
     struct bytes text;
-    if (operation->connection == NULL ||
-        !reply_read_bulk(buf_bytes(&operation->answer.bytes), &text)) {
-        buf_reset(&operation->answer.bytes, 0);
+    if (request->connection == NULL || !reply_read_bulk(buf_bytes(&request->answer.bytes), &text)) {
+        buf_reset(&request->answer.bytes, 0);
         reply_error(&reply, UNKNOWN_SCRIPT);
-        client_asker.deliver(operation);
+        client_asker.deliver(request);
         return;
     }
     sha1_text(text, sha);
     known_scripts_add(worker, text, sha, true);
-    const struct bytes *argv = operation_parse(operation, worker, &argc);
-    const struct script_request request = {.readonly = bytes_equal(argv[2], bytes_of("1"))};
+    const struct bytes *argv = request_arguments(request, worker, &argc);
+    const struct script_request script = {.readonly = bytes_equal(argv[2], bytes_of("1"))};
     const bool has_keys = !bytes_equal(argv[3], bytes_of("0"));
     struct bytes *next = malloc((argc + 1) * sizeof(*next));
     if (next != NULL) {
-        next[0] = bytes_of(has_keys ? name_of_row(&request) : "torc.eval.local");
+        next[0] = bytes_of(has_keys ? name_of_row(&script) : "torc.eval.local");
         next[1] = text;
         next[2] = argv[has_keys ? 3 : 2];
         memcpy(next + 3, argv + 3, (argc - 3) * sizeof(*next));
     }
-    become(operation, argc, next);
+    become(request, argc, next);
     free(next);
 }
 

@@ -10,8 +10,8 @@
 #include "node/rdb/rdb_functions.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/requests/rewrite.h"
 #include "node/resp/glob.h"
 #include "node/scripts/function_change.h"
@@ -248,24 +248,24 @@ static void write_stats(struct reply_writer *reply, const struct library_set *se
     reply_integer(reply, (int64_t)set->function_count);
 }
 
-static void deliver_stats(struct operation *operation)
+static void deliver_stats(struct request *request)
 {
-    struct buf found = operation->answer.bytes;
+    struct buf found = request->answer.bytes;
     struct bytes running;
-    const struct library_set *set = script_worker_libraries(operation->worker);
+    const struct library_set *set = script_worker_libraries(request->worker);
     if (!reply_read_bulk(buf_bytes(&found), &running)) {
         running.data = NULL;
     }
-    buf_init(&operation->answer.bytes);
-    struct reply_writer reply = {.out = &operation->answer.bytes, .protocol = operation->protocol};
+    buf_init(&request->answer.bytes);
+    struct reply_writer reply = {.out = &request->answer.bytes, .protocol = request->protocol};
     if (set == NULL) {
         reply_error(&reply, "ERR out of memory");
     } else {
         write_stats(&reply, set, running);
     }
     buf_deinit(&found);
-    operation->asker = &client_asker;
-    operation->asker->deliver(operation);
+    request->asker = &client_asker;
+    request->asker->deliver(request);
 }
 
 static const struct asker stats_asker = {.deliver = deliver_stats};

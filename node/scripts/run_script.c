@@ -579,7 +579,7 @@ enum script_result script_run(struct call *call, const struct script_request *re
     struct headroom *room = &call->worker->headroom;
     const bool could_undo = room->can_undo;
     room->can_undo = true;
-    call->may_spend = false; /* its commands get Lua's strings */
+    call->may_consume = false; /* its commands get Lua's strings */
     const enum script_result result = run_as(&access, call, request, key);
     room->can_undo = could_undo;
     script_access_deinit(&access);

@@ -1,6 +1,6 @@
 #include "node/store/object.h"
 
-#include "base/spend.h"
+#include "base/consume.h"
 #include "node/store/allocate.h"
 #include "node/store/freeing.h"
 #include "node/store/integer.h"
@@ -196,12 +196,12 @@ void object_truncate(struct object *object, size_t size)
 /* realloc would hold a large value twice while it copies. */
 static struct object *relocate(struct object *object, size_t used, size_t size)
 {
-    if (used < SPEND_SIZE_MIN) {
+    if (used < CONSUME_SIZE_MIN) {
         return store_reallocate(object, size);
     }
     struct object *moved = store_allocate(size);
     if (moved != NULL) {
-        bytes_spend(moved, object, used);
+        bytes_consume(moved, object, used);
         store_release(object);
     }
     return moved;

@@ -1,6 +1,6 @@
 #include "node/store/remains.h"
 
-#include "base/spend.h"
+#include "base/consume.h"
 #include "node/store/freeing.h"
 #include "node/store/keyspace.h"
 
@@ -44,7 +44,7 @@ static struct remains *remains_create(struct object *object, size_t objects, siz
     if (remains != NULL) {
         remains->bytes = bytes + store_allocated_size(remains);
         remains->object = object;
-        remains->spent = 0;
+        remains->released = 0;
         remains->objects = objects;
         table_init(&remains->table);
     }
@@ -112,14 +112,14 @@ static bool free_some(struct remains *remains, struct freeing *freeing)
         return object_free_some(object, freeing);
     }
     const size_t size = object_value(object).size;
-    if (size >= BLOCK_HUGE && (size - remains->spent) / FREEING_PAGE_SIZE > freeing->budget) {
+    if (size >= BLOCK_HUGE && (size - remains->released) / FREEING_PAGE_SIZE > freeing->budget) {
         freeing->bytes = freeing->budget * FREEING_PAGE_SIZE;
-        block_spend(object_value_data(object), remains->spent, freeing->bytes);
-        remains->spent += freeing->bytes;
+        block_consume(object_value_data(object), remains->released, freeing->bytes);
+        remains->released += freeing->bytes;
         return true;
     }
     freeing_release(freeing, object);
-    freeing->bytes -= remains->spent;
+    freeing->bytes -= remains->released;
     return false;
 }
 

@@ -21,7 +21,7 @@ struct store;
 struct remains {
     struct remains *next;
     size_t bytes;          /* still to be freed, with this struct */
-    size_t spent;          /* bytes of a huge text whose pages have been given back */
+    size_t released;       /* bytes of a huge text whose pages have been given back */
     size_t objects;        /* 1, or those of the table */
     struct object *object; /* NULL: `table` is to be freed */
     struct table table;

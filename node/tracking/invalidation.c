@@ -123,7 +123,7 @@ void posting_send(struct posting *posting)
 static void check_room(struct connection *connection)
 {
     struct worker *worker = connection->worker;
-    if (buf_size(&connection->out) > CONNECTION_TOLD_MAX &&
+    if (buf_size(&connection->out) > CONNECTION_INVALIDATIONS_MAX &&
         !atomic_exchange(&connection->session.kill_wanted, true)) {
         log_warning(&worker->node->log,
                     "%s does not read its invalidation messages: closing the connection",
@@ -140,10 +140,10 @@ static uint64_t appended(const struct connection *connection)
 
 /* True if the last thing in the output is the same message, "everything has changed", not sent
  * yet. */
-static bool is_told_already(const struct connection *connection)
+static bool all_is_invalidated(const struct connection *connection)
 {
     return connection->first == NULL && buf_size(&connection->out) > 0 &&
-           appended(connection) == connection->told_all_at;
+           appended(connection) == connection->invalidated_all_at;
 }
 
 static void tell_change(struct connection *connection, struct invalidation *message,
@@ -154,7 +154,7 @@ static void tell_change(struct connection *connection, struct invalidation *mess
     struct buf text = {0};
     struct reply_writer writer = {.out = &text, .protocol = session->protocol};
     bool all = message->kind == KIND_ALL;
-    if (all && is_told_already(connection)) {
+    if (all && all_is_invalidated(connection)) {
         return;
     }
     if (session->protocol == 3) {
@@ -175,7 +175,7 @@ static void tell_change(struct connection *connection, struct invalidation *mess
     }
     replies_tell(connection, &text);
     if (all && connection->first == NULL) {
-        connection->told_all_at = appended(connection);
+        connection->invalidated_all_at = appended(connection);
     }
     check_room(connection);
 }

@@ -205,7 +205,7 @@ static struct remote_changes *changes_create(struct worker *worker)
     changes->worker = worker;
     changes->links =
         (struct links){.trunks = {.node = worker->node, .transports = &worker->transports},
-                       .told = on_invalidation,
+                       .invalidate = on_invalidation,
                        .lost = on_lost,
                        .context = changes};
     broadcast_follow_view(changes->sources, worker->view, TO_OTHERS_UP);

@@ -3,7 +3,8 @@
  * (CLIENT TRACKING ... BCAST). The worker broadcasts the prefixes to the nodes that are up, over
  * links of its own, and passes their invalidations on. See tracking.h.
  *
- *      client ◄─ worker ◄─ FRAME_TOLD ◄─ every other node: any key that has one of the prefixes
+ *      client ◄─ worker ◄─ FRAME_INVALIDATE ◄─ every other node: any key that has one of the
+ * prefixes
  *
  * Changes may go unheard when a link breaks, when its peer is silent, and until a node that has
  * come up is asked. The worker then invalidates all keys. One thread: the worker.

@@ -4,7 +4,7 @@
 #include "node/core/peers.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/tracking/tracking.h"
 #include "ring/slot.h"
 
@@ -77,47 +77,46 @@ static struct remote_reads_peer *peer_reads_of(struct worker *worker, uint16_t p
     return *peers == NULL ? NULL : (struct remote_reads_peer *)broadcast_add(*peers, peer);
 }
 
-void remote_reads_sent(struct operation *operation)
+void remote_reads_sent(struct request *request)
 {
-    operation->invalidation_stamp =
-        remote_reads_stamp(operation->worker->tracking.remote_reads, operation->slot);
+    request->invalidation_stamp =
+        remote_reads_stamp(request->worker->tracking.remote_reads, request->slot);
 }
 
-void remote_reads_answered(const struct operation *operation, const struct session *session,
-                           bool noted)
+void remote_reads_answered(const struct request *request, const struct session *session, bool noted)
 {
-    struct worker *worker = operation->worker;
+    struct worker *worker = request->worker;
     uint64_t term = atomic_load(&worker->node->term);
     /* Without a lease, this node may not learn of a view that gives the slot to another node. */
     bool kept = noted &&
-                remote_reads_stamp(worker->tracking.remote_reads, operation->slot) ==
-                    operation->invalidation_stamp &&
+                remote_reads_stamp(worker->tracking.remote_reads, request->slot) ==
+                    request->invalidation_stamp &&
                 worker_may_answer(worker, term);
     if (kept && tracking_hears_everything(session)) {
         return;
     }
     /* A client that is told of every change at this node alone would not hear of one there. */
     bool notes = kept && !tracking_is_broadcast(session);
-    struct remote_reads_peer *peer = notes ? peer_reads_of(worker, operation->target_sent) : NULL;
-    if (!read_keys_are_known(&operation->reads)) {
+    struct remote_reads_peer *peer = notes ? peer_reads_of(worker, request->target_sent) : NULL;
+    if (!read_keys_are_known(&request->reads)) {
         tracking_forget_at_once(worker, session, (struct bytes){NULL, 0});
         return;
     }
     struct bytes key;
-    for (size_t at = 0; read_keys_next(&operation->reads, &at, &key);) {
+    for (size_t at = 0; read_keys_next(&request->reads, &at, &key);) {
         peer == NULL ? tracking_forget_at_once(worker, session, key)
                      : tracking_note_key(worker, &peer->keys, session, key);
     }
 }
 
-void remote_reads_told(struct worker *worker, uint16_t index, const struct frame *frame)
+void remote_reads_invalidate(struct worker *worker, uint16_t index, const struct frame *frame)
 {
     if (frame->slot == FRAME_NO_SLOT) {
         remote_reads_lost(worker, index);
         return;
     }
     struct remote_reads_peer *peer = peer_at(worker->tracking.remote_reads, index);
-    worker->tracking.remote_reads->told[frame->slot]++;
+    worker->tracking.remote_reads->invalidations[frame->slot]++;
     if (peer != NULL) {
         tracking_tell_taken(
             worker, tracked_take(&peer->keys, frame->payload, key_hash(frame->payload)), frame->id);
@@ -127,9 +126,9 @@ void remote_reads_told(struct worker *worker, uint16_t index, const struct frame
 void remote_reads_overtaken(struct worker *worker, uint16_t slot)
 {
     if (slot == FRAME_NO_SLOT) {
-        worker->tracking.remote_reads->told_all++;
+        worker->tracking.remote_reads->all_invalidations++;
     } else {
-        worker->tracking.remote_reads->told[slot]++;
+        worker->tracking.remote_reads->invalidations[slot]++;
     }
 }
 
@@ -138,7 +137,7 @@ void remote_reads_lost(struct worker *worker, uint16_t index)
     struct remote_reads_peer *peer = peer_at(worker->tracking.remote_reads, index);
     struct tracked_key *taken = NULL;
     struct tracked_key *key;
-    worker->tracking.remote_reads->told_all++;
+    worker->tracking.remote_reads->all_invalidations++;
     while (peer != NULL && (key = tracked_take_any(&peer->keys, 0)) != NULL) {
         key->next = taken;
         taken = key;

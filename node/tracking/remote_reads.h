@@ -4,7 +4,8 @@
  * notes the key for the client. When the key changes, the other node says so once, on the same link
  * and after its answer; the worker then tells the clients. See tracking.h.
  *
- *      client ◄─ worker: keys noted for the link ◄─ FRAME_TOLD ◄─ the other node: keys of the slot
+ *      client ◄─ worker: keys noted for the link ◄─ FRAME_INVALIDATE ◄─ the other node: keys of the
+ * slot
  *
  * When a link breaks, or its peer is silent, changes would go unnoticed. So the worker then tells
  * its clients that all keys noted for the link have changed. It does the same for keys whose slot a
@@ -22,14 +23,14 @@
 #include <stdint.h>
 
 struct broadcast;
-struct operation;
+struct request;
 struct session;
 struct worker;
 
 struct remote_reads {
-    struct broadcast *peers;   /* that have noted keys; NULL until needed */
-    uint32_t told[SLOT_COUNT]; /* changes that were reported, by slot */
-    uint32_t told_all;         /* how often any key may have changed */
+    struct broadcast *peers;            /* that have noted keys; NULL until needed */
+    uint32_t invalidations[SLOT_COUNT]; /* changes that were reported, by slot */
+    uint32_t all_invalidations;         /* how often any key may have changed */
 };
 
 /* How often a node that tells of changes is asked whether it is there, and how long it may take.
@@ -44,16 +45,16 @@ void remote_reads_deinit(struct remote_reads *remote_reads); /* its links must b
  * sent and when it was answered. */
 static inline uint32_t remote_reads_stamp(const struct remote_reads *remote_reads, uint16_t slot)
 {
-    return remote_reads->told[slot] + remote_reads->told_all;
+    return remote_reads->invalidations[slot] + remote_reads->all_invalidations;
 }
 /* Stores the stamp in a tracked read that is about to be sent. */
-void remote_reads_sent(struct operation *operation);
+void remote_reads_sent(struct request *request);
 /* The peer has answered a tracked read; `noted`: it has noted the keys. The client may cache them,
  * or is told, after the reply, to drop them again. */
-void remote_reads_answered(const struct operation *operation, const struct session *session,
+void remote_reads_answered(const struct request *request, const struct session *session,
                            bool noted);
 /* The peer reports a change. */
-void remote_reads_told(struct worker *worker, uint16_t peer, const struct frame *frame);
+void remote_reads_invalidate(struct worker *worker, uint16_t peer, const struct frame *frame);
 /* A change in the slot was heard of in another way; FRAME_NO_SLOT: any key may have changed. */
 void remote_reads_overtaken(struct worker *worker, uint16_t slot);
 /* The link to the peer is broken, or the peer is silent: changes may have gone unnoticed. */

@@ -23,14 +23,14 @@
     ((unsigned)(SESSION_TRACKING | SESSION_BCAST | SESSION_OPTIN | SESSION_OPTOUT |                \
                 SESSION_NOLOOP | SESSION_CACHING | SESSION_REDIRECT_BROKEN))
 
-#define TOLD_BY_KEY_MAX 64 /* for more keys, clients are told that all have changed */
+#define INVALIDATE_BY_KEY_MAX 64 /* for more keys, clients are told that all have changed */
 
 struct tracker {
     /* any thread */
-    _Atomic uint64_t id;         /* of the client; 0 = unused */
-    _Atomic client_place told;   /* the client that gets the invalidations */
-    _Atomic client_place client; /* the client that caches the keys */
-    _Atomic bool noloop;         /* do not tell the client of its own changes */
+    _Atomic uint64_t id;           /* of the client; 0 = unused */
+    _Atomic client_place receiver; /* the client that gets the invalidations */
+    _Atomic client_place client;   /* the client that caches the keys */
+    _Atomic bool noloop;           /* do not tell the client of its own changes */
     /* tracking lock; only the client's worker changes the prefixes, so it may read them without the
      * lock */
     struct tracker *next, *previous;
@@ -43,7 +43,7 @@ struct tracker {
 struct tracking *tracking_create(void)
 {
     struct tracking *tracking = calloc(1, sizeof(*tracking));
-    if (tracking != NULL && pthread_mutex_init(&tracking->telling, NULL) != 0) {
+    if (tracking != NULL && pthread_mutex_init(&tracking->invalidating, NULL) != 0) {
         free(tracking);
         return NULL;
     }
@@ -61,7 +61,7 @@ void tracking_destroy(struct tracking *tracking)
         tracking->unused = tracker->next;
         free(tracker);
     }
-    pthread_mutex_destroy(&tracking->telling);
+    pthread_mutex_destroy(&tracking->invalidating);
     free(tracking);
 }
 
@@ -169,8 +169,8 @@ int tracking_begin(struct node *node, struct session *session,
 {
     struct tracking *tracking = node->tracking;
     client_place self = client_place_of(session->worker_index, session->id);
-    client_place told = self;
-    if (options->redirect != 0 && find_redirect(node, options->redirect, &told) != TORC_OK) {
+    client_place receiver = self;
+    if (options->redirect != 0 && find_redirect(node, options->redirect, &receiver) != TORC_OK) {
         return TORC_ENOTFOUND;
     }
     bool listed = session->tracker != NULL;
@@ -191,7 +191,7 @@ int tracking_begin(struct node *node, struct session *session,
         }
     }
     spin_lock(&tracking->lock);
-    atomic_store(&tracker->told, told);
+    atomic_store(&tracker->receiver, receiver);
     atomic_store(&tracker->client, self);
     atomic_store(&tracker->noloop, (options->flags & SESSION_NOLOOP) != 0);
     atomic_store(&tracker->id, session->id);
@@ -295,10 +295,10 @@ void tracking_deliver(struct connection *connection)
 
 /* Who must be told, if anybody. False if the tracker no longer belongs to that client, or if the
  * client made the change itself and does not want to hear of that. */
-static bool resolve(const struct tracker *tracker, uint64_t id, uint64_t writer, client_place *told,
-                    client_place *client)
+static bool resolve(const struct tracker *tracker, uint64_t id, uint64_t writer,
+                    client_place *receiver, client_place *client)
 {
-    *told = atomic_load(&tracker->told);
+    *receiver = atomic_load(&tracker->receiver);
     *client = atomic_load(&tracker->client);
     return atomic_load(&tracker->id) == id && id != 0 &&
            !(writer == id && atomic_load(&tracker->noloop));
@@ -307,10 +307,10 @@ static bool resolve(const struct tracker *tracker, uint64_t id, uint64_t writer,
 static void add_watchers(struct posting *posting, const struct tracked_key *key, uint64_t writer)
 {
     for (uint32_t i = 0; i < key->count; i++) {
-        client_place told = 0;
+        client_place receiver = 0;
         client_place client = 0;
-        if (resolve(key->watchers[i].place, key->watchers[i].id, writer, &told, &client)) {
-            posting_add(posting, told, client);
+        if (resolve(key->watchers[i].place, key->watchers[i].id, writer, &receiver, &client)) {
+            posting_add(posting, receiver, client);
         }
     }
 }
@@ -335,15 +335,15 @@ static void add_listeners(struct tracking *tracking, struct posting *posting,
     spin_lock(&tracking->lock);
     for (const struct tracker *tracker = tracking->first; tracker != NULL;
          tracker = tracker->next) {
-        client_place told = 0;
+        client_place receiver = 0;
         client_place client = 0;
         bool wants = tracker->broadcast &&
                      (posting->key.data == NULL ||
                       tracking_has_prefix(tracker->prefixes, tracker->prefix_count, posting->key));
-        if (wants && resolve(tracker, atomic_load(&tracker->id), writer, &told, &client) &&
+        if (wants && resolve(tracker, atomic_load(&tracker->id), writer, &receiver, &client) &&
             (worker == NULL ||
              (tracker->everywhere && client_place_worker(client) == worker->index))) {
-            posting_add(posting, told, client);
+            posting_add(posting, receiver, client);
         }
     }
     spin_unlock(&tracking->lock);
@@ -496,7 +496,7 @@ void tracking_slot_flushed(struct node *node, struct slot *slot, const struct wo
 
 void tracking_slot_lost(struct node *node, struct slot *slot)
 {
-    bool few = tracked_count(slot->tracked) <= TOLD_BY_KEY_MAX;
+    bool few = tracked_count(slot->tracked) <= INVALIDATE_BY_KEY_MAX;
     empty_slot(node, NULL, slot, few ? TELL_KEYS : TELL_ALL);
 }
 
@@ -518,7 +518,7 @@ void tracking_tell_all(struct node *node, const struct worker *self)
     spin_lock(&tracking->lock);
     for (const struct tracker *tracker = tracking->first; tracker != NULL;
          tracker = tracker->next) {
-        posting_add(&all, atomic_load(&tracker->told), atomic_load(&tracker->client));
+        posting_add(&all, atomic_load(&tracker->receiver), atomic_load(&tracker->client));
     }
     spin_unlock(&tracking->lock);
     posting_send(&all);
@@ -532,18 +532,18 @@ static bool has_lease(const struct node *node)
 void tracking_follow_lease(struct node *node, const struct worker *self)
 {
     struct tracking *tracking = node->tracking;
-    bool told = atomic_load(&tracking->told_lease_lost);
+    bool done = atomic_load(&tracking->all_invalidated);
     if (has_lease(node)) {
-        if (told) {
-            atomic_store(&tracking->told_lease_lost, false);
+        if (done) {
+            atomic_store(&tracking->all_invalidated, false);
         }
         return;
     }
-    if (told || !is_anybody_there(tracking)) {
+    if (done || !is_anybody_there(tracking)) {
         return;
     }
-    pthread_mutex_lock(&tracking->telling); /* a second caller waits until the first is done */
-    if (!atomic_load(&tracking->told_lease_lost)) {
+    pthread_mutex_lock(&tracking->invalidating); /* a second caller waits until the first is done */
+    if (!atomic_load(&tracking->all_invalidated)) {
         for (uint32_t i = 0; i < SLOT_COUNT; i++) {
             /* Where a long command goes on, the notes stay: clients will be told once more. */
             if (slot_try_lock(&node->slots[i])) {
@@ -552,9 +552,9 @@ void tracking_follow_lease(struct node *node, const struct worker *self)
             }
         }
         tracking_tell_all(node, self);
-        atomic_store(&tracking->told_lease_lost, true);
+        atomic_store(&tracking->all_invalidated, true);
     }
-    pthread_mutex_unlock(&tracking->telling);
+    pthread_mutex_unlock(&tracking->invalidating);
 }
 
 void tracking_forget_at_once(struct worker *worker, const struct session *session, struct bytes key)
@@ -563,7 +563,7 @@ void tracking_forget_at_once(struct worker *worker, const struct session *sessio
     if (tracker != NULL) {
         struct posting posting;
         posting_init(&posting, worker->node, worker, key);
-        posting_add(&posting, atomic_load(&tracker->told), atomic_load(&tracker->client));
+        posting_add(&posting, atomic_load(&tracker->receiver), atomic_load(&tracker->client));
         posting_send(&posting);
     }
 }
@@ -579,7 +579,7 @@ void tracking_tell_taken(struct worker *worker, struct tracked_key *taken, uint6
     posting_init(&all, node, worker, (struct bytes){NULL, 0});
     while (taken != NULL) {
         struct tracked_key *next = taken->next;
-        if (count > TOLD_BY_KEY_MAX) {
+        if (count > INVALIDATE_BY_KEY_MAX) {
             add_watchers(&all, taken, 0);
         } else {
             struct posting one;

@@ -46,9 +46,9 @@ struct tracking {
     _Atomic uint32_t peers;        /* connections of other nodes that track for their clients */
     _Atomic uint32_t broadcasting; /* clients with BCAST */
     _Atomic uint64_t keys, items, prefixes;
-    _Atomic bool told_lease_lost; /* the lease was lost, all clients were told, and nothing was
+    _Atomic bool all_invalidated; /* the lease was lost, all clients were told, and nothing was
                                      noted since */
-    pthread_mutex_t telling;      /* held while all clients are told that */
+    pthread_mutex_t invalidating; /* held while all clients are told that */
 };
 
 struct tracking *tracking_create(void);           /* NULL without memory */

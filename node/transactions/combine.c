@@ -143,10 +143,10 @@ static enum plan_state steps_or_failure(int result, struct buf *reply)
     return PLAN_FAILED;
 }
 
-/* The element is spent. */
+/* The element is consumed. */
 static enum plan_state finish(struct buf *reply, struct bytes element)
 {
-    buf_append_spent(reply, element.data, element.size);
+    buf_append_consuming(reply, element.data, element.size);
     return PLAN_DONE;
 }
 
@@ -248,7 +248,7 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
         if (is_wrong(type, "list")) {
             return finish_wrong_type(combine, reply);
         }
-        buf_append_spent(&combine->value, value.data, value.size);
+        buf_append_consuming(&combine->value, value.data, value.size);
         plan_clear_steps(plan);
         result = combine->value.failed ? TORC_ENOMEM : TORC_OK;
         result =
@@ -259,7 +259,7 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
         return steps_or_failure(result, reply);
     }
     struct reply_writer writer = writer_to(combine, reply);
-    reply_bulk_spent(&writer, buf_bytes(&combine->value));
+    reply_bulk_consuming(&writer, buf_bytes(&combine->value));
     return PLAN_DONE;
 }
 
@@ -322,7 +322,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
             return finish(reply, is_error(dump) ? dump : BYTES_LITERAL(":0\r\n"));
         }
         const int64_t expire_at_ms = element_number(expiry, &body);
-        buf_append_spent(&combine->value, value.data, value.size);
+        buf_append_consuming(&combine->value, value.data, value.size);
         plan_clear_steps(plan);
         return steps_or_failure(
             combine->value.failed ? TORC_ENOMEM : add_copy(combine, plan, expire_at_ms), reply);
@@ -480,7 +480,7 @@ static void look(const struct combine *combine, struct bytes key, struct buf *du
         dump->failed = true;
     } else {
         const struct bytes text = text_of(buf_bytes(&reply));
-        buf_append_spent(dump, text.data, text.size);
+        buf_append_consuming(dump, text.data, text.size);
     }
     buf_reset(&reply, SIZE_MAX);
     run_here(combine, find(combine, "pexpiretime"), argv, 2, &reply);

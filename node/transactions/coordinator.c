@@ -17,7 +17,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/long_command.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/element.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator_state.h"
@@ -100,23 +100,23 @@ static void destroy(struct coordinator *self)
 /* Leaves `plan` NULL if the request is invalid, or if there is no memory. */
 static void make_plan(struct coordinator *self)
 {
-    struct operation *operation = self->operation;
-    const struct buf *request = &operation->request;
+    struct request *request = self->request;
+    const struct buf *text = &request->text;
     /* The name and the key of the home slot come first, unless a script is to begin again. */
-    const size_t first = (operation->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
+    const size_t first = (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
     const struct plan_origin origin = {.worker = self->worker,
-                                       .home = operation->slot,
-                                       .reads = operation_reads(operation),
-                                       .database = operation->database,
-                                       .protocol = operation->protocol,
+                                       .home = request->slot,
+                                       .reads = request_reads(request),
+                                       .database = request->database,
+                                       .protocol = request->protocol,
                                        .clock = &self->clock};
-    if (request_parse_whole(buf_head(request), buf_size(request), &self->arguments)) {
+    if (request_parse_whole(buf_head(text), buf_size(text), &self->arguments)) {
         self->plan = transaction_plan_create(&origin, self->arguments.items + first,
                                              self->arguments.count - first);
     }
 }
 
-static void note_crash(void *owner, struct operation *child)
+static void note_crash(void *owner, struct request *child)
 {
     struct coordinator *self = owner;
     if (bytes_equal(buf_bytes(&child->answer.bytes), BYTES_LITERAL("-" CRASHED_ERROR "\r\n"))) {
@@ -124,14 +124,14 @@ static void note_crash(void *owner, struct operation *child)
     }
 }
 
-static void take_reply(void *owner, struct operation *child);
+static void take_reply(void *owner, struct request *child);
 
-bool transaction_coordinate(struct operation *operation)
+bool transaction_coordinate(struct request *request)
 {
-    struct worker *worker = operation->worker;
+    struct worker *worker = request->worker;
     assert(!worker->is_helper);
-    if (operation->blocked != NULL) {
-        return waits_begin(operation);
+    if (request->blocked != NULL) {
+        return waits_begin(request);
     }
     struct coordinators *all = coordinators_of(worker);
     struct coordinator *self = all == NULL ? NULL : calloc(1, sizeof(*self));
@@ -139,16 +139,16 @@ bool transaction_coordinate(struct operation *operation)
         return false;
     }
     self->worker = worker;
-    self->operation = operation;
+    self->request = request;
     self->rpcs = self->unawaited = (struct join){
         .worker = worker, .owner = self, .take_reply = note_crash, .at_most_once = true};
     self->rpcs.take_reply = take_reply;
     self->head = (struct transaction_head){
-        .name = {.run = node_run(worker->node), .home = operation->slot}, .slot = operation->slot};
+        .name = {.run = node_run(worker->node), .home = request->slot}, .slot = request->slot};
     self->head.age =
         (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
                                  .run = self->head.name.run};
-    self->is_long = request_is_large(buf_size(&operation->request));
+    self->is_long = request_is_large(buf_size(&request->text));
     LIST_PREPEND(all->first, self, next, previous);
     return true;
 }
@@ -254,13 +254,13 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
 /* Hands the request back: it was executed, or another node leads the home slot. */
 static void end(struct coordinator *self, bool executed)
 {
-    struct operation *operation = self->operation;
+    struct request *request = self->request;
     assert(self->stage != STAGE_VOTES || self->decided);
-    self->operation = NULL;
+    self->request = NULL;
     set_stage(self, STAGE_OVER);
-    operation_returned(operation, executed);
+    request_returned(request, executed);
     if (executed && (!self->decided || buf_size(&self->prepared) == 0)) {
-        operations_retry_slot(self->worker, self->head.slot); /* else settling.c does */
+        requests_retry_slot(self->worker, self->head.slot); /* else settling.c does */
     }
 }
 
@@ -297,11 +297,11 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         /* The request may have come before, and have been carried out meanwhile. */
         const struct execution execution = execution_of(self);
         made = execute_answer_again(worker->node, slot, &execution);
-        read_keys_reset(&self->operation->reads, !made && operation_reads(self->operation) != NULL);
+        read_keys_reset(&self->request->reads, !made && request_reads(self->request) != NULL);
         if (made) {
             copy_release(&slot->copy, &worker->adapter->copies, &self->head.name);
-            slot_collect_all_acks(slot, &self->operation->answer.acks);
-            answer_guard(&self->operation->answer, worker->term);
+            slot_collect_all_acks(slot, &self->request->answer.acks);
+            answer_guard(&self->request->answer, worker->term);
             slot_release_waiters(worker->node, slot);
         }
         node_note_transaction(worker->node, slot);
@@ -352,7 +352,7 @@ static void take_times(struct coordinator *self, struct buf *reply)
     }
 }
 
-static void take_step_reply(struct coordinator *self, struct step *step, struct operation *child)
+static void take_step_reply(struct coordinator *self, struct step *step, struct request *child)
 {
     struct bytes reply = rpc_reply(child);
     struct bytes body;
@@ -385,7 +385,7 @@ static void take_step_reply(struct coordinator *self, struct step *step, struct 
     }
 }
 
-static void take_reply(void *owner, struct operation *child)
+static void take_reply(void *owner, struct request *child)
 {
     struct coordinator *self = owner;
     assert(self->help == HELP_NONE);
@@ -480,7 +480,7 @@ static bool may_have_room(struct coordinator *self, struct worker *helper)
         values += buf_size(&step->reply);
     }
     const size_t kept = values; /* they were read from slots that are held */
-    values += buf_size(&self->operation->request);
+    values += buf_size(&self->request->text);
     if (values <= self->checked_bytes + self->checked_bytes / 2) {
         return true; /* a part of their copies exists by now */
     }
@@ -531,8 +531,8 @@ static void fail(struct coordinator *self)
 
 static void take_plan_reply(struct coordinator *self)
 {
-    buf_deinit(&self->operation->answer.bytes);
-    self->operation->answer.bytes = *plan_reply(self->plan);
+    buf_deinit(&self->request->answer.bytes);
+    self->request->answer.bytes = *plan_reply(self->plan);
     buf_init(plan_reply(self->plan));
 }
 
@@ -542,11 +542,11 @@ static void announce(struct coordinator *self)
     struct worker *worker = self->worker;
     assert(self->decided);
     stat_add(&worker->stats.transactions_committed, 1);
-    messages_move(plan_messages(self->plan), 0, &self->operation->answer.messages);
+    messages_move(plan_messages(self->plan), 0, &self->request->answer.messages);
     if (buf_size(&self->prepared) > 0) {
         settling_commit(worker, &self->head, buf_bytes(&self->prepared), &self->decision);
     }
-    answer_join(&self->operation->answer, &self->decision);
+    answer_join(&self->request->answer, &self->decision);
     take_plan_reply(self);
     end(self, true);
 }
@@ -657,11 +657,11 @@ static void parse_on_helper(struct task *task, struct worker *helper, bool stopp
 static void begin(struct coordinator *self, uint64_t now_ms)
 {
     if (self->plan == NULL) {
-        buf_append_text(&self->operation->answer.bytes, "-" OPERATION_UNREADABLE "\r\n");
+        buf_append_text(&self->request->answer.bytes, "-" REQUEST_UNREADABLE "\r\n");
         end(self, true);
         return;
     }
-    self->deadline_ms = now_ms + operation_timeout_ms(self->worker);
+    self->deadline_ms = now_ms + request_timeout_ms(self->worker);
     set_stage(self, STAGE_HOME);
     self->lost = true; /* the first attempt begins like any other */
 }
@@ -703,7 +703,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         return;
     }
     if (self->crashed || now_ms > self->deadline_ms) {
-        buf_append_text(&self->operation->answer.bytes,
+        buf_append_text(&self->request->answer.bytes,
                         self->crashed
                             ? "-" CRASHED_ERROR "\r\n"
                             : "-TRYAGAIN the slots of these keys were not free in time; nothing "
@@ -782,8 +782,8 @@ void coordinators_destroy(struct worker *worker)
     struct coordinator *self = all->first;
     while (self != NULL) {
         struct coordinator *next = self->next;
-        if (self->operation != NULL) {
-            operation_destroy(self->operation);
+        if (self->request != NULL) {
+            request_destroy(self->request);
         }
         destroy(self);
         self = next;

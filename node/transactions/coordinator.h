@@ -31,11 +31,11 @@
 #include <stdint.h>
 
 struct node;
-struct operation;
+struct request;
 struct worker;
 
 /* node->coordinate. */
-bool transaction_coordinate(struct operation *operation);
+bool transaction_coordinate(struct request *request);
 
 /* Before the worker sleeps: goes on with whatever has got an answer. */
 void coordinators_go_on(struct worker *worker);

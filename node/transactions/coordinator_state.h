@@ -10,7 +10,7 @@
 #include "node/os/clock.h"
 #include "node/requests/execute.h"
 #include "node/requests/join.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/transactions/messages.h"
 #include "node/transactions/plan.h"
 #include "replication/ballot.h"
@@ -43,7 +43,7 @@ struct coordinator {
     struct task task;
     struct coordinator *next, *previous;
     struct worker *worker;
-    struct operation *operation;    /* the request; ours until operation_returned */
+    struct request *request;        /* ours until request_returned */
     struct argument_list arguments; /* of the request */
     struct plan *plan;
     struct transaction_head head;   /* slot and hold: the home slot */
@@ -97,18 +97,18 @@ static inline struct slot *home_of(const struct coordinator *self)
 static inline void extend_deadline(struct coordinator *self)
 {
     if (self->long_attempts <= LONG_ATTEMPTS_MAX) {
-        self->deadline_ms = clock_monotonic_ms() + operation_timeout_ms(self->worker);
+        self->deadline_ms = clock_monotonic_ms() + request_timeout_ms(self->worker);
     }
 }
 
 static inline struct execution execution_of(const struct coordinator *self)
 {
-    struct operation *operation = self->operation;
+    struct request *request = self->request;
     return (struct execution){.slot = self->head.slot,
-                              .protocol = operation->protocol,
+                              .protocol = request->protocol,
                               .write_name =
-                                  operation->write_name.id != 0 ? &operation->write_name : NULL,
-                              .answer = &operation->answer};
+                                  request->write_name.id != 0 ? &request->write_name : NULL,
+                              .answer = &request->answer};
 }
 
 struct outer_activity {
@@ -120,9 +120,8 @@ struct outer_activity {
 static inline struct outer_activity coordinator_enter(struct worker *thread,
                                                       const struct coordinator *self)
 {
-    return (struct outer_activity){
-        activity_enter(&thread->activity, self->operation->command, NULL),
-        activity_serve(&thread->activity, self->operation->origin)};
+    return (struct outer_activity){activity_enter(&thread->activity, self->request->command, NULL),
+                                   activity_serve(&thread->activity, self->request->origin)};
 }
 
 static inline void coordinator_leave(struct worker *thread, struct outer_activity outer)

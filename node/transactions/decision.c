@@ -128,7 +128,7 @@ void decision_make(struct coordinator *self, struct worker *thread)
     const struct decision decision = {.prepared = buf_bytes(prepared),
                                       .write_name = execution_of(self).write_name,
                                       .reply = outcome,
-                                      .writer = self->operation->writer};
+                                      .writer = self->request->writer};
     self->decided = !prepared->failed && slot_decide(thread, slot, &self->head, &decision);
     self->lost = !self->decided;
     buf_deinit(&storage);

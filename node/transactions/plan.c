@@ -281,7 +281,7 @@ static void join(struct plan *plan, const struct item *item)
         sum += number;
         count++;
         if (route == ROUTE_SPLIT_ARRAY) {
-            buf_append_spent(&joined, body.data, body.size);
+            buf_append_consuming(&joined, body.data, body.size);
         }
     }
     struct reply_writer writer = {.out = &plan->reply, .protocol = plan->origin.protocol};
@@ -291,7 +291,7 @@ static void join(struct plan *plan, const struct item *item)
         reply_integer(&writer, sum);
     } else if (route == ROUTE_SPLIT_ARRAY) {
         reply_array(&writer, count);
-        buf_append_spent(&plan->reply, buf_head(&joined), buf_size(&joined));
+        buf_append_consuming(&plan->reply, buf_head(&joined), buf_size(&joined));
     } else {
         reply_ok(&writer);
     }
@@ -324,11 +324,11 @@ static void take_replies(struct plan *plan)
         const struct item *item = &items[i];
         if (item->command->first_key == 0) {
             const struct bytes reply = plan_take(plan, any);
-            buf_append_spent(&plan->reply, reply.data, reply.size);
+            buf_append_consuming(&plan->reply, reply.data, reply.size);
         } else if (is_in_one_slot(item->command, item->argv, item->argc)) {
             const struct bytes reply =
                 plan_take(plan, slot_of_key(item->argv[item->command->first_key]));
-            buf_append_spent(&plan->reply, reply.data, reply.size);
+            buf_append_consuming(&plan->reply, reply.data, reply.size);
         } else {
             join(plan, item);
         }

@@ -5,7 +5,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/execute.h"
 #include "node/requests/join.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/reply.h"
 
 #include <assert.h>
@@ -26,31 +26,31 @@ uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here)
     return *here || peer == NULL ? PEER_NONE : peer->index;
 }
 
-static void execute_here(struct operation *operation, const struct rpc *rpc)
+static void execute_here(struct request *request, const struct rpc *rpc)
 {
     struct bytes *argv = malloc((rpc->argc + 2) * sizeof(*argv));
-    transaction_head_encode(&operation->request, rpc->head);
-    if (argv == NULL || operation->request.failed) {
+    transaction_head_encode(&request->text, rpc->head);
+    if (argv == NULL || request->text.failed) {
         free(argv);
-        operation_fail(operation, "ERR out of memory");
+        request_fail(request, "ERR out of memory");
         return;
     }
-    argv[0] = bytes_of(operation->command->name);
-    argv[1] = buf_bytes(&operation->request);
+    argv[0] = bytes_of(request->command->name);
+    argv[1] = buf_bytes(&request->text);
     if (rpc->argc > 0) {
         memcpy(argv + 2, rpc->argv, rpc->argc * sizeof(*argv));
     }
-    const struct execution execution = {.command = operation->command,
+    const struct execution execution = {.command = request->command,
                                         .argv = argv,
                                         .argc = rpc->argc + 2,
-                                        .database = operation->database,
-                                        .session = &operation->worker->peer_session,
-                                        .protocol = operation->protocol,
-                                        .answer = &operation->answer};
-    const enum executed executed = execute_local(operation->worker, &execution);
+                                        .database = request->database,
+                                        .session = &request->worker->peer_session,
+                                        .protocol = request->protocol,
+                                        .answer = &request->answer};
+    const enum executed executed = execute_local(request->worker, &execution);
     assert(executed == EXECUTED); /* a step that would take long says so in its reply */
     free(argv);
-    operation_finish(operation);
+    request_finish(request);
 }
 
 void rpc_encode(struct buf *out, const struct rpc *rpc)
@@ -75,7 +75,7 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
     bool here = false;
     const uint16_t peer = rpc_leader(worker, rpc->head->slot, &here);
     const bool possible = (here || peer != PEER_NONE) && !atomic_load(&worker->node->stopping);
-    struct operation *child = possible ? join_add(join, rpc->head->slot) : NULL;
+    struct request *child = possible ? join_add(join, rpc->head->slot) : NULL;
     if (child == NULL) {
         return false;
     }
@@ -89,13 +89,13 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
         return true;
     }
     if (rpc->encoded != NULL && buf_size(rpc->encoded) > 0) {
-        buf_deinit(&child->request);
-        child->request = *rpc->encoded;
+        buf_deinit(&child->text);
+        child->text = *rpc->encoded;
         buf_init(rpc->encoded);
     } else {
-        rpc_encode(&child->request, rpc);
+        rpc_encode(&child->text, rpc);
     }
-    operation_start(child);
+    request_start(child);
     return true;
 }
 
@@ -111,17 +111,17 @@ bool rpc_settle(struct join *join, const struct transaction_head *head, uint16_t
 
 void rpc_await(struct join *join, const struct answer *answer)
 {
-    struct operation *child = join_add(join, 0);
+    struct request *child = join_add(join, 0);
     if (child != NULL) {
         child->answer.guarded = answer->guarded;
         child->answer.term = answer->term;
         ack_set_merge(&child->answer.acks, &answer->acks);
         buf_append_text(&child->answer.bytes, "+OK\r\n");
-        operation_finish(child);
+        request_finish(child);
     }
 }
 
-struct bytes rpc_reply(const struct operation *child)
+struct bytes rpc_reply(const struct request *child)
 {
     return child->uncertain ? (struct bytes){NULL, 0} : buf_bytes(&child->answer.bytes);
 }

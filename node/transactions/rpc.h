@@ -15,7 +15,7 @@
 
 struct answer;
 struct join;
-struct operation;
+struct request;
 struct worker;
 
 /* All of it is borrowed until the function returns. */
@@ -39,7 +39,7 @@ bool rpc_settle(struct join *join, const struct transaction_head *head, uint16_t
  */
 void rpc_await(struct join *join, const struct answer *answer);
 /* The reply of such a child. Size 0: none has come that is certain. */
-struct bytes rpc_reply(const struct operation *child);
+struct bytes rpc_reply(const struct request *child);
 
 /* Any thread. Writes the request in advance, which takes long if it is large. */
 void rpc_encode(struct buf *out, const struct rpc *rpc);

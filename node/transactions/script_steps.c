@@ -169,7 +169,7 @@ static enum plan_state begin_wanted(struct script_steps *script, struct buf *rep
     reply_bulk_text(&writer, "torc.batch.grow");
     reply_bulk_text(&writer, "0");
     reply_bulk_text(&writer, "0");
-    buf_append_spent(batch, buf_head(&script->replay.wanted), buf_size(&script->replay.wanted));
+    buf_append_consuming(batch, buf_head(&script->replay.wanted), buf_size(&script->replay.wanted));
     if (!batch->failed &&
         request_parse_whole(buf_head(batch), buf_size(batch), &script->arguments)) {
         struct plan_origin origin = script->origin;
@@ -208,7 +208,7 @@ static enum plan_state end(struct script_steps *script, struct buf *reply)
     }
     messages_move(&script->replay.messages, 0, script->origin.messages);
     learn(script);
-    buf_append_spent(reply, buf_head(&script->reply), buf_size(&script->reply));
+    buf_append_consuming(reply, buf_head(&script->reply), buf_size(&script->reply));
     return PLAN_DONE;
 }
 

@@ -8,7 +8,7 @@
 #include "node/replicas/publish.h"
 #include "node/requests/advance.h"
 #include "node/requests/join.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/element.h"
 #include "node/transactions/rpc.h"
 #include "node/transactions/slot_steps.h"
@@ -49,7 +49,7 @@ struct settling {
     struct join queries; /* to home slots */
 };
 
-static void take_state(void *owner, struct operation *child);
+static void take_state(void *owner, struct request *child);
 
 struct settling *settling_create(struct worker *worker)
 {
@@ -77,7 +77,7 @@ void settling_destroy(struct settling *settling)
 
 /* ---- commits ---- */
 
-static void take_settled(void *owner, struct operation *child)
+static void take_settled(void *owner, struct request *child)
 {
     struct commit *commit = owner;
     commit->unsettled -= bytes_equal(rpc_reply(child), BYTES_LITERAL(":1\r\n"));
@@ -97,7 +97,7 @@ static void end_commit(void *owner)
 }
 
 /* It is not safe if the node has lost its lease before. */
-static void take_safe(void *owner, struct operation *child)
+static void take_safe(void *owner, struct request *child)
 {
     ((struct commit *)owner)->is_safe = rpc_reply(child).size > 0;
 }
@@ -107,7 +107,7 @@ static void send_commit(void *owner)
     struct commit *commit = owner;
     struct reader slots;
     /* Not earlier: the next transaction would find the other slots still taken. */
-    operations_retry_slot(commit->join.worker, commit->head.name.home);
+    requests_retry_slot(commit->join.worker, commit->head.name.home);
     commit->join.take_reply = take_settled;
     commit->join.done = end_commit;
     reader_init(&slots, (struct bytes){commit->slots, commit->slots_size});
@@ -166,7 +166,7 @@ static struct seen *look(struct settling *settling, uint16_t slot, bool decided,
     return seen;
 }
 
-static void take_state(void *owner, struct operation *child)
+static void take_state(void *owner, struct request *child)
 {
     struct settling *settling = owner;
     const struct bytes reply = rpc_reply(child);

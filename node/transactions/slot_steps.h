@@ -25,7 +25,7 @@ struct decision {
     struct bytes prepared;               /* slots */
     const struct write_name *write_name; /* NULL = none */
     struct bytes reply;
-    uint64_t writer; /* see struct operation */
+    uint64_t writer; /* see struct request */
 };
 bool slot_decide(struct worker *worker, struct slot *slot, const struct transaction_head *head,
                  const struct decision *decision);

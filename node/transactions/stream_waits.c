@@ -5,7 +5,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/keys_by_slot.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/transactions/wait_parent.h"
@@ -120,7 +120,7 @@ static void begin_phase(struct stream_waits *waits, enum phase phase)
                                          .blocks = parent->blocks,
                                          .until_ms = parent->request->blocked->until_ms};
         if (child.argc > 0 && !wait_parent_start(parent, &child)) {
-            operation_fail(wait_parent_end(parent), "ERR out of memory");
+            request_fail(wait_parent_end(parent), "ERR out of memory");
             return;
         }
     }
@@ -155,7 +155,7 @@ static void take_ids(struct stream_waits *waits, size_t first, struct bytes repl
 }
 
 /* The first child that replies with entries or an error ends the phase. */
-static void take_reply(void *owner, struct operation *child)
+static void take_reply(void *owner, struct request *child)
 {
     struct stream_waits *waits = owner;
     const struct bytes reply = buf_bytes(&child->answer.bytes);
@@ -179,7 +179,7 @@ static void end_phase(void *owner)
         return;
     }
     if (is_error(buf_bytes(&parent->reply)) || (has_reply && saw_all)) {
-        operation_finish_untracked(wait_parent_end(parent));
+        request_finish_untracked(wait_parent_end(parent));
     } else if (waits->phase == PHASE_WAIT && !has_reply) {
         wait_parent_time_out(parent);
     } else {
@@ -217,10 +217,10 @@ static bool place_keys(struct stream_waits *waits)
     return true;
 }
 
-bool stream_waits_begin(struct operation *operation)
+bool stream_waits_begin(struct request *request)
 {
     size_t argc = 0;
-    const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
     struct stream_waits *waits = calloc(1, sizeof(*waits));
     if (waits == NULL) {
         return false;
@@ -236,7 +236,7 @@ bool stream_waits_begin(struct operation *operation)
     }
     waits->parent = (struct wait_parent){
         .join = {.owner = waits, .take_reply = take_reply, .done = end_phase}, .destroy = destroy};
-    wait_parent_begin(&waits->parent, operation);
+    wait_parent_begin(&waits->parent, request);
     begin_phase(waits, PHASE_IDS);
     return true;
 }

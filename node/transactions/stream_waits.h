@@ -15,9 +15,9 @@
 
 #include <stdbool.h>
 
-struct operation;
+struct request;
 
-/* The operation has a lawful XREAD. False: there is no memory. */
-bool stream_waits_begin(struct operation *operation) TORC_MUST_USE;
+/* The request has a lawful XREAD. False: there is no memory. */
+bool stream_waits_begin(struct request *request) TORC_MUST_USE;
 
 #endif

@@ -1,8 +1,8 @@
 #include "node/transactions/transaction.h"
 
+#include "base/consume.h"
 #include "base/error.h"
 #include "base/limits.h"
-#include "base/spend.h"
 #include "node/bus/bus_frame.h"
 #include "node/resp/number.h"
 #include "ring/slot.h"
@@ -169,7 +169,7 @@ int transaction_queue(struct transaction *transaction, const struct command *com
 int transaction_queue_borrowing(struct transaction *transaction, const struct command *command,
                                 const struct bytes *argv, size_t argc)
 {
-    return queue(transaction, command, argv, argc, SPEND_SIZE_MIN);
+    return queue(transaction, command, argv, argc, CONSUME_SIZE_MIN);
 }
 
 int transaction_postpone(struct transaction *transaction, const struct command *command,

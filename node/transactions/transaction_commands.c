@@ -13,8 +13,8 @@
 #include "node/requests/execute.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/large_route.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/requests/rewrite.h"
 #include "node/resp/number.h"
 #include "node/transactions/batch.h"
@@ -136,30 +136,29 @@ static void reply_queued(struct reply_writer *writer, const char *fault)
 /* ---- EVALSHA of a script that this node does not know: first it asks the others ---- */
 
 /* The request is "torc.script.find sha command ...". */
-static void deliver_script(struct operation *operation)
+static void deliver_script(struct request *request)
 {
-    const struct node *node = operation->worker->node;
+    const struct node *node = request->worker->node;
     struct bytes text;
     char sha[SHA1_TEXT_SIZE];
-    if (operation->connection != NULL) {
-        if (reply_read_bulk(buf_bytes(&operation->answer.bytes), &text)) {
+    if (request->connection != NULL) {
+        if (reply_read_bulk(buf_bytes(&request->answer.bytes), &text)) {
             sha1_text(text, sha);
             (void)script_cache_add(node->scripts, text, sha, true);
         }
-        operation->connection->session.transaction->is_fence = true;
+        request->connection->session.transaction->is_fence = true;
         size_t argc = 0;
-        const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
-        const char *fault = queue(node, &operation->connection->session,
+        const struct bytes *argv = request_arguments(request, request->worker, &argc);
+        const char *fault = queue(node, &request->connection->session,
                                   command_find(node->commands, argv[2]), argv + 2, argc - 2, NULL);
-        buf_reset(&operation->answer.bytes, 0);
-        struct reply_writer writer = {.out = &operation->answer.bytes,
-                                      .protocol = operation->protocol};
+        buf_reset(&request->answer.bytes, 0);
+        struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
         reply_queued(&writer, fault);
         if (fault != NULL) {
-            connection_refused(operation->connection, NULL, bytes_of(fault));
+            connection_refused(request->connection, NULL, bytes_of(fault));
         }
     }
-    client_asker.deliver(operation);
+    client_asker.deliver(request);
 }
 
 static const struct asker script_asker = {.deliver = deliver_script};
@@ -343,15 +342,15 @@ static bool complete(struct rewrite *rewrite)
 }
 
 /* The client has selected a database if the commands were executed, so if this is an array. */
-static void deliver_selecting(struct operation *operation)
+static void deliver_selecting(struct request *request)
 {
-    struct connection *connection = operation->connection;
-    const struct bytes reply = buf_bytes(&operation->answer.bytes);
+    struct connection *connection = request->connection;
+    const struct bytes reply = buf_bytes(&request->answer.bytes);
     const bool executed = reply.size >= 2 && reply.data[0] == '*' && reply.data[1] != '-';
     if (connection != NULL && executed) {
         session_select(&connection->session, connection->session.next_database);
     }
-    client_asker.deliver(operation);
+    client_asker.deliver(request);
 }
 
 static const struct asker selecting_asker = {.deliver = deliver_selecting};
@@ -436,16 +435,16 @@ void exec_command(struct call *call)
 /* ---- watching ---- */
 
 /* Notes the states that the primary has returned. False: it has returned an error. */
-static bool take_states(struct session *session, struct operation *operation)
+static bool take_states(struct session *session, struct request *request)
 {
-    const struct buf *request = &operation->request;
-    const struct buf *reply = &operation->answer.bytes;
-    struct argument_list *words = &operation->worker->replayed;
+    const struct buf *text = &request->text;
+    const struct buf *reply = &request->answer.bytes;
+    struct argument_list *words = &request->worker->replayed;
     struct argument_list states = {0};
     struct transaction *transaction = transaction_of(session);
-    /* An array of bulks looks like a request. */
+    /* An array of bulks looks like a text. */
     bool valid = transaction != NULL && buf_size(reply) > 0 && *buf_head(reply) == '*' &&
-                 request_parse_whole(buf_head(request), buf_size(request), words) &&
+                 request_parse_whole(buf_head(text), buf_size(text), words) &&
                  request_parse_whole(buf_head(reply), buf_size(reply), &states) &&
                  states.count + 1 == words->count;
     for (size_t i = 0; valid && i < states.count; i++) {
@@ -455,12 +454,12 @@ static bool take_states(struct session *session, struct operation *operation)
     return valid;
 }
 
-static void deliver_states(struct operation *operation)
+static void deliver_states(struct request *request)
 {
-    struct connection *connection = operation->connection;
-    struct buf *reply = &operation->answer.bytes;
+    struct connection *connection = request->connection;
+    struct buf *reply = &request->answer.bytes;
     if (connection != NULL) {
-        const bool is_taken = take_states(&connection->session, operation);
+        const bool is_taken = take_states(&connection->session, request);
         if (is_taken && connection->session.transaction->missing_watches > 0) {
             connection->session.transaction->missing_watches--;
         }
@@ -469,7 +468,7 @@ static void deliver_states(struct operation *operation)
             buf_append_text(reply, is_taken ? "+OK\r\n" : "-ERR out of memory\r\n");
         }
     }
-    client_asker.deliver(operation);
+    client_asker.deliver(request);
 }
 
 static const struct asker watch_asker = {.deliver = deliver_states};

@@ -4,14 +4,14 @@
 #include "node/core/worker.h"
 #include "node/requests/advance.h"
 #include "node/requests/blocking.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/request_text.h"
 
 #include <assert.h>
 
-struct operation *wait_parent_end(struct wait_parent *parent)
+struct request *wait_parent_end(struct wait_parent *parent)
 {
-    struct operation *request = parent->request;
+    struct request *request = parent->request;
     join_cancel(&parent->join);
     blocking_hand_back(request);
     buf_deinit(&request->answer.bytes);
@@ -24,7 +24,7 @@ struct operation *wait_parent_end(struct wait_parent *parent)
 static void end_empty(struct wait_parent *parent)
 {
     buf_deinit(&parent->reply);
-    operation_start(wait_parent_end(parent));
+    request_start(wait_parent_end(parent));
 }
 
 bool wait_parent_end_if_unblocked(struct wait_parent *parent)
@@ -43,7 +43,7 @@ void wait_parent_time_out(struct wait_parent *parent)
     end_empty(parent);
 }
 
-static void on_recall(struct operation *request)
+static void on_recall(struct request *request)
 {
     struct wait_parent *parent = request->context;
     if (parent->blocks) { /* otherwise the owner looks after the last reply */
@@ -51,7 +51,7 @@ static void on_recall(struct operation *request)
     }
 }
 
-void wait_parent_begin(struct wait_parent *parent, struct operation *request)
+void wait_parent_begin(struct wait_parent *parent, struct request *request)
 {
     parent->request = request;
     parent->join.worker = request->worker;
@@ -60,27 +60,27 @@ void wait_parent_begin(struct wait_parent *parent, struct operation *request)
 
 bool wait_parent_start(struct wait_parent *parent, const struct wait_child *child)
 {
-    const struct operation *request = parent->request;
-    struct operation *operation = join_add(&parent->join, child->index);
-    if (operation == NULL) {
+    const struct request *request = parent->request;
+    struct request *request = join_add(&parent->join, child->index);
+    if (request == NULL) {
         return false;
     }
     const struct command *command = command_find(request->worker->node->commands, child->argv[0]);
-    operation->command = command_resolve(command, child->argv, child->argc);
-    operation->slot = child->slot;
-    operation->database = request->database;
-    operation->protocol = child->protocol;
-    request_append(&operation->request, child->argc, child->argv);
-    if (child->blocks && blocking_of_part(operation, request->blocked->waiter.since_ms,
-                                          child->until_ms) != TORC_OK) {
-        operation_fail(operation, "ERR out of memory");
+    request->command = command_resolve(command, child->argv, child->argc);
+    request->slot = child->slot;
+    request->database = request->database;
+    request->protocol = child->protocol;
+    request_append(&request->text, child->argc, child->argv);
+    if (child->blocks &&
+        blocking_of_part(request, request->blocked->waiter.since_ms, child->until_ms) != TORC_OK) {
+        request_fail(request, "ERR out of memory");
     } else {
-        operation_start(operation);
+        request_start(request);
     }
     return true;
 }
 
-void wait_parent_keep(struct wait_parent *parent, struct operation *child)
+void wait_parent_keep(struct wait_parent *parent, struct request *child)
 {
     assert(parent->reply.data == NULL);
     parent->reply = child->answer.bytes;

@@ -12,12 +12,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct operation;
+struct request;
 
 struct wait_parent {
     struct join join;
     void (*destroy)(void *owner); /* frees the join's owner, and so this struct */
-    struct operation *request;    /* the client's */
+    struct request *request;      /* the client's */
     bool blocks;                  /* the children wait for values; other children reply soon */
     struct buf reply;             /* for the client, once a child has one */
 };
@@ -33,11 +33,11 @@ struct wait_child {
 };
 
 /* Takes the request over. The caller has set `join` and `destroy`. */
-void wait_parent_begin(struct wait_parent *parent, struct operation *request);
+void wait_parent_begin(struct wait_parent *parent, struct request *request);
 /* False: there is no memory, and no reply will come. */
 bool wait_parent_start(struct wait_parent *parent, const struct wait_child *child);
 /* Moves the child's reply to `reply`. */
-void wait_parent_keep(struct wait_parent *parent, struct operation *child);
+void wait_parent_keep(struct wait_parent *parent, struct request *child);
 
 /* These hand the request back, and call `destroy`. */
 
@@ -45,6 +45,6 @@ void wait_parent_keep(struct wait_parent *parent, struct operation *child);
 bool wait_parent_end_if_unblocked(struct wait_parent *parent);
 void wait_parent_time_out(struct wait_parent *parent);
 /* Returns the request, with `reply` as its answer. The caller finishes it. */
-struct operation *wait_parent_end(struct wait_parent *parent);
+struct request *wait_parent_end(struct wait_parent *parent);
 
 #endif

@@ -9,7 +9,7 @@
 #include "node/requests/blocking.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/keys_by_slot.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/transactions/scratch.h"
@@ -145,10 +145,10 @@ static void set_phase(struct waits *waits, enum phase phase)
 /* Asks each slot for values, or waits in each. */
 static void ask_slots(struct waits *waits, enum phase phase)
 {
-    struct operation *request = waits->parent.request;
+    struct request *request = waits->parent.request;
     const struct command *command = request->command;
     size_t argc = 0;
-    const struct bytes *argv = operation_parse(request, request->worker, &argc);
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
     const struct bytes *keys = argv + command->first_key;
     const size_t count = keys_to_wait_for(command, argv, argc);
     size_t slots = 0;
@@ -188,10 +188,10 @@ static void ask_slots(struct waits *waits, enum phase phase)
 }
 
 /* The key with this index among the client's keys of that slot. */
-static size_t key_in_slot(struct operation *request, uint16_t slot, size_t index)
+static size_t key_in_slot(struct request *request, uint16_t slot, size_t index)
 {
     size_t argc = 0;
-    const struct bytes *argv = operation_parse(request, request->worker, &argc);
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
     size_t i = (size_t)request->command->first_key;
     while (slot_of_key(argv[i]) != slot || index-- > 0) {
         i++;
@@ -199,7 +199,7 @@ static size_t key_in_slot(struct operation *request, uint16_t slot, size_t index
     return i;
 }
 
-static void take_slot_reply(struct waits *waits, const struct operation *child)
+static void take_slot_reply(struct waits *waits, const struct request *child)
 {
     struct bytes body;
     const struct bytes reply = buf_bytes(&child->answer.bytes);
@@ -228,10 +228,10 @@ static bool is_null(struct bytes reply)
 
 /* True if the first key is the only one in its slot. Then a value there is the one to take,
  * whatever the others have. */
-static bool is_first_alone(const struct operation *operation, const struct bytes *argv, size_t argc)
+static bool is_first_alone(const struct request *request, const struct bytes *argv, size_t argc)
 {
-    const size_t first = (size_t)operation->command->first_key;
-    const size_t end = first + keys_to_wait_for(operation->command, argv, argc);
+    const size_t first = (size_t)request->command->first_key;
+    const size_t end = first + keys_to_wait_for(request->command, argv, argc);
     size_t i = first + 1;
     while (i < end && slot_of_key(argv[i]) != slot_of_key(argv[first])) {
         i++;
@@ -253,11 +253,11 @@ static size_t write_whole(const struct command *command, const struct bytes *arg
  * keys alone. */
 static void pop(struct waits *waits)
 {
-    struct operation *request = waits->parent.request;
+    struct request *request = waits->parent.request;
     const struct command *command = request->command;
     size_t argc = 0;
     char number[NUMBER_INT64_SIZE];
-    const struct bytes *argv = operation_parse(request, request->worker, &argc);
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
     const bool in_one_slot = waits->first != NO_KEY && !waits->failed && !needs_all_keys(command);
     struct bytes *words = malloc((argc + 2) * sizeof(*words));
     bool started = false;
@@ -275,12 +275,12 @@ static void pop(struct waits *waits)
     }
     free(words);
     started ? join_wait(&waits->parent.join)
-            : operation_fail(wait_parent_end(&waits->parent), "ERR out of memory");
+            : request_fail(wait_parent_end(&waits->parent), "ERR out of memory");
 }
 
 /* ---- from phase to phase ---- */
 
-static void take_reply(void *owner, struct operation *child)
+static void take_reply(void *owner, struct request *child)
 {
     struct waits *waits = owner;
     if (waits->phase != PHASE_POP) {
@@ -304,7 +304,7 @@ static void end_phase(void *owner)
         parent->join.worker->transactions.pops_first = popped && is_first_key;
     }
     if (popped) {
-        operation_finish(wait_parent_end(parent));
+        request_finish(wait_parent_end(parent));
     } else if (wait_parent_end_if_unblocked(parent)) {
         return;
     } else if (waits->phase == PHASE_POP) {
@@ -329,39 +329,38 @@ static bool is_refusal(struct bytes reply)
 }
 
 /* Executes the command as if no key had a value. True: that is an error, which was replied. */
-static bool refuse(struct operation *operation)
+static bool refuse(struct request *request)
 {
-    struct worker *worker = operation->worker;
+    struct worker *worker = request->worker;
     struct keyspace *keys = scratch_keys(worker, 0);
     struct buf reply = {0};
     size_t argc = 0;
-    const struct bytes *argv = operation_parse(operation, worker, &argc);
+    const struct bytes *argv = request_arguments(request, worker, &argc);
     if (keys == NULL) {
-        operation_fail(operation, "ERR out of memory");
+        request_fail(request, "ERR out of memory");
         return true;
     }
     struct transaction_clock clock = {.now_us = worker->now_wall_us};
-    (void)scratch_run(worker, keys, &clock, operation->command, argv, argc, operation->protocol,
-                      &reply, false);
+    (void)scratch_run(worker, keys, &clock, request->command, argv, argc, request->protocol, &reply,
+                      false);
     const bool refused = is_refusal(buf_bytes(&reply));
     if (refused) {
-        buf_deinit(&operation->answer.bytes);
-        operation->answer.bytes = reply;
-        operation_finish(operation);
+        buf_deinit(&request->answer.bytes);
+        request->answer.bytes = reply;
+        request_finish(request);
     } else {
         buf_deinit(&reply);
     }
     return refused;
 }
 
-bool waits_begin(struct operation *operation)
+bool waits_begin(struct request *request)
 {
-    if (refuse(operation)) {
+    if (refuse(request)) {
         return true;
     }
-    if ((operation->command->flags & (COMMAND_KEY_STREAMS | COMMAND_WRITE)) ==
-        COMMAND_KEY_STREAMS) {
-        return stream_waits_begin(operation);
+    if ((request->command->flags & (COMMAND_KEY_STREAMS | COMMAND_WRITE)) == COMMAND_KEY_STREAMS) {
+        return stream_waits_begin(request);
     }
     struct waits *waits = calloc(1, sizeof(*waits));
     if (waits == NULL) {
@@ -369,14 +368,13 @@ bool waits_begin(struct operation *operation)
     }
     waits->parent = (struct wait_parent){
         .join = {.owner = waits, .take_reply = take_reply, .done = end_phase}, .destroy = free};
-    wait_parent_begin(&waits->parent, operation);
+    wait_parent_begin(&waits->parent, request);
     waits->first = NO_KEY;
     size_t argc = 0;
-    const struct bytes *argv = operation_parse(operation, operation->worker, &argc);
-    const bool whole = needs_all_keys(operation->command);
-    if (!whole && operation->worker->transactions.pops_first &&
-        is_first_alone(operation, argv, argc)) {
-        waits->first = (size_t)operation->command->first_key; /* a queue that others fill */
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
+    const bool whole = needs_all_keys(request->command);
+    if (!whole && request->worker->transactions.pops_first && is_first_alone(request, argv, argc)) {
+        waits->first = (size_t)request->command->first_key; /* a queue that others fill */
         waits->chosen = slot_of_key(argv[waits->first]);
     }
     whole || waits->first != NO_KEY ? pop(waits) : ask_slots(waits, PHASE_LOOK);

@@ -19,9 +19,9 @@
 
 #include <stdbool.h>
 
-struct operation;
+struct request;
 
 /* Begins the first attempt. False: there is no memory. */
-bool waits_begin(struct operation *operation) TORC_MUST_USE;
+bool waits_begin(struct request *request) TORC_MUST_USE;
 
 #endif

@@ -86,7 +86,7 @@ static void session_parse(struct session *session)
     bool done = false;
     while (!done) {
         size_t left = session->unread_size - start;
-        struct request request;
+        struct parsed_request request;
         session->list.count = 0;
         enum request_status status = request_parse(&session->parser, session->unread + start, left,
                                                    &session->list, &request);
@@ -282,7 +282,7 @@ static size_t check_against_hiredis(const char *data, size_t size)
 
     struct request_parser parser;
     struct argument_list list;
-    struct request request;
+    struct parsed_request request;
     request_parser_init(&parser);
     argument_list_init(&list);
     char *input = copy_exactly(data, size);

@@ -34,7 +34,7 @@ struct fixture {
     struct buf in;  /* what the peer has read */
 };
 
-struct request {
+struct test_request {
     struct link_request request;
     unsigned done; /* how often */
     int result;
@@ -45,7 +45,7 @@ struct request {
 
 static inline void on_done(struct link_request *link_request, int result, const struct frame *frame)
 {
-    struct request *request = (struct request *)link_request;
+    struct test_request *request = (struct test_request *)link_request;
     request->done++;
     request->result = result;
     ck_assert_int_eq(frame != NULL, result == TORC_OK);
@@ -192,15 +192,15 @@ static inline void peer_responds(struct fixture *fixture, uint64_t id, uint8_t s
     peer_writes(fixture, &out);
 }
 
-static inline int send_request(struct fixture *fixture, struct request *request, uint16_t slot)
+static inline int send_request(struct fixture *fixture, struct test_request *request, uint16_t slot)
 {
-    *request = (struct request){.request = {.deadline_ms = UINT64_MAX, .done = on_done}};
+    *request = (struct test_request){.request = {.deadline_ms = UINT64_MAX, .done = on_done}};
     return link_send(&fixture->link, &request->request, slot, FRAME_FLAG_RESP3,
                      BYTES_LITERAL("comm"), BYTES_LITERAL("and"));
 }
 
 /* Sends one request and brings the link to where the peer has read it; its id. */
-static inline uint64_t begin(struct fixture *fixture, struct request *request)
+static inline uint64_t begin(struct fixture *fixture, struct test_request *request)
 {
     struct frame frame = {0};
     size_t used = 0;

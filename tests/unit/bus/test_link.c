@@ -4,7 +4,7 @@
 START_TEST(test_request_and_response)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     uint64_t id = begin(fixture, &request);
     peer_responds(fixture, id, RESPONSE_NOT_OWNER, "reply");
     TURN_UNTIL(fixture, request.done == 1);
@@ -19,8 +19,8 @@ END_TEST
 START_TEST(test_answers_in_any_order)
 {
     struct fixture *fixture = setup();
-    struct request first;
-    struct request *requests = calloc(REQUESTS, sizeof(*requests));
+    struct test_request first;
+    struct test_request *requests = calloc(REQUESTS, sizeof(*requests));
     uint64_t ids[REQUESTS];
     peer_responds(fixture, begin(fixture, &first), 0, "");
     for (size_t i = 0; i < REQUESTS; i++) {
@@ -54,7 +54,7 @@ END_TEST
 START_TEST(test_late_and_foreign_answers_find_nobody)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     uint64_t id = begin(fixture, &request);
     link_expire(&fixture->link, 10);
     ck_assert_uint_eq(request.done, 0); /* not past its deadline */
@@ -63,7 +63,7 @@ START_TEST(test_late_and_foreign_answers_find_nobody)
     ck_assert_int_eq(request.result, TORC_ETIMEOUT);
 
     /* The next one takes the same place in the table; the late answer is not for it. */
-    struct request next;
+    struct test_request next;
     ck_assert_int_eq(send_request(fixture, &next, 6), TORC_OK);
     transports_send(&fixture->transports);
     peer_responds(fixture, id, RESPONSE_DONE, "late");
@@ -81,7 +81,7 @@ END_TEST
 START_TEST(test_a_later_run_of_the_node_is_elsewhere)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     begin(fixture, &request);
     link_expire(&fixture->link, 10);
     ck_assert_int_eq(fixture->link.state, LINK_OPEN);
@@ -104,7 +104,7 @@ END_TEST
 START_TEST(test_deadlines)
 {
     struct fixture *fixture = setup();
-    struct request requests[5];
+    struct test_request requests[5];
     peer_responds(fixture, begin(fixture, &requests[0]), 0, "");
     TURN_UNTIL(fixture, requests[0].done == 1);
     for (size_t i = 0; i < 5; i++) {
@@ -132,9 +132,9 @@ START_TEST(test_a_large_request)
 {
     enum { SIZE = 64 << 20, LIMIT = 1000, PART = 8 << 20 };
     struct fixture *fixture = setup();
-    struct request first;
-    struct request large = {.request = {.deadline_ms = 100, .done = on_done}};
-    struct request small = large;
+    struct test_request first;
+    struct test_request large = {.request = {.deadline_ms = 100, .done = on_done}};
+    struct test_request small = large;
     struct bytes none = {NULL, 0};
     atomic_store(&fixture->node.config.proxy_timeout_ms, LIMIT);
     peer_responds(fixture, begin(fixture, &first), 0, "");
@@ -175,7 +175,7 @@ static bool is_gone(void *context, const struct link_request *request)
 START_TEST(test_giving_up)
 {
     struct fixture *fixture = setup();
-    struct request requests[4];
+    struct test_request requests[4];
     uint64_t mark = 100;
     uint64_t id = begin(fixture, &requests[0]);
     for (size_t i = 1; i < 4; i++) {
@@ -202,7 +202,7 @@ END_TEST
 START_TEST(test_connection_breaks)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     begin(fixture, &request);
     close(fixture->connection);
     fixture->connection = -1;
@@ -224,7 +224,7 @@ END_TEST
 START_TEST(test_nobody_listens)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     close(fixture->listener);
     fixture->listener = -1;
     int result = send_request(fixture, &request, 1);
@@ -240,7 +240,7 @@ END_TEST
 START_TEST(test_unknown_address)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     struct gossip_address unknown = {.port = 0};
     peer_set_address(fixture->peer, &unknown);
     ck_assert_int_eq(send_request(fixture, &request, 1), TORC_ECONNECT);
@@ -253,7 +253,7 @@ END_TEST
 static int greet_with(struct buf *answer)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     ck_assert_int_eq(send_request(fixture, &request, 5), TORC_OK);
     TURN_UNTIL(fixture, peer_accepts(fixture));
     TURN_UNTIL(fixture, fixture->link.state == LINK_GREETING);
@@ -296,7 +296,7 @@ START_TEST(test_nonsense_later)
 {
     for (unsigned i = 0; i < 3; i++) {
         struct fixture *fixture = setup();
-        struct request request;
+        struct test_request request;
         struct buf out = {0};
         struct frame wrong = {.kind = FRAME_REQUEST,
                               .flags = 0,
@@ -321,7 +321,7 @@ END_TEST
 START_TEST(test_deinit_ends_what_is_under_way)
 {
     struct fixture *fixture = setup();
-    struct request requests[3];
+    struct test_request requests[3];
     begin(fixture, &requests[0]);
     for (size_t i = 1; i < 3; i++) {
         ck_assert_int_eq(send_request(fixture, &requests[i], 1), TORC_OK);
@@ -345,7 +345,7 @@ static bool has_deadline(void *context, const struct link_request *request)
 START_TEST(test_give_up_on_nothing)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     uint64_t other = 1;
     link_give_up(&fixture->link, has_deadline, &other); /* nothing was ever sent */
     uint64_t id = begin(fixture, &request);
@@ -362,8 +362,8 @@ END_TEST
 START_TEST(test_give_up_on_some)
 {
     struct fixture *fixture = setup();
-    struct request first;
-    struct request requests[6];
+    struct test_request first;
+    struct test_request requests[6];
     uint64_t given_up = 5000;
     peer_responds(fixture, begin(fixture, &first), 0, "");
     TURN_UNTIL(fixture, first.done == 1);
@@ -380,7 +380,7 @@ START_TEST(test_give_up_on_some)
     ck_assert_int_eq(fixture->link.state, LINK_OPEN);
     /* One that is sent now takes the place of one that was given up; the late answer to that finds
      * nobody. */
-    struct request next;
+    struct test_request next;
     ck_assert_int_eq(send_request(fixture, &next, 9), TORC_OK);
     transports_send(&fixture->transports);
     for (size_t i = 0; i < 6; i++) {
@@ -398,12 +398,12 @@ START_TEST(test_give_up_on_some)
 }
 END_TEST
 
-static struct request *ended[8];
+static struct test_request *ended[8];
 static size_t ended_count;
 
 static void on_ended(struct link_request *link_request, int result, const struct frame *frame)
 {
-    ended[ended_count++] = (struct request *)link_request;
+    ended[ended_count++] = (struct test_request *)link_request;
     on_done(link_request, result, frame);
 }
 
@@ -411,8 +411,8 @@ static void on_ended(struct link_request *link_request, int result, const struct
 START_TEST(test_give_up_in_order)
 {
     struct fixture *fixture = setup();
-    struct request first;
-    struct request requests[4];
+    struct test_request first;
+    struct test_request requests[4];
     uint64_t given_up = 5000;
     peer_responds(fixture, begin(fixture, &first), 0, "");
     TURN_UNTIL(fixture, first.done == 1);
@@ -435,7 +435,7 @@ END_TEST
 
 static bool is_not_done(void *context, const struct link_request *request)
 {
-    const struct request *asked = (const struct request *)request;
+    const struct test_request *asked = (const struct test_request *)request;
     (void)context;
     return asked->done == 0;
 }
@@ -443,7 +443,7 @@ static bool is_not_done(void *context, const struct link_request *request)
 START_TEST(test_give_up_while_done_sends)
 {
     struct fixture *fixture = setup();
-    struct request requests[3];
+    struct test_request requests[3];
     begin(fixture, &requests[0]);
     for (size_t i = 1; i < 3; i++) {
         ck_assert_int_eq(send_request(fixture, &requests[i], 1), TORC_OK);

@@ -21,8 +21,8 @@ static bool peer_reads_part(struct fixture *fixture, struct parts **parts, struc
 START_TEST(test_large_requests_hold_nobody_up)
 {
     struct fixture *fixture = setup();
-    struct request small;
-    struct request large = {.request = {.deadline_ms = UINT64_MAX, .done = on_done}};
+    struct test_request small;
+    struct test_request large = {.request = {.deadline_ms = UINT64_MAX, .done = on_done}};
     struct frame frame;
     struct parts *parts = NULL;
     size_t used = 0;
@@ -69,7 +69,7 @@ END_TEST
 START_TEST(test_a_response_comes_in_parts)
 {
     struct fixture *fixture = setup();
-    struct request request;
+    struct test_request request;
     struct outgoing outgoing = {0};
     struct buf out = {0};
     uint64_t left;

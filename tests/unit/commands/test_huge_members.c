@@ -1,6 +1,6 @@
 /* A command that frees or copies one huge member leaves the worker before it changes anything. */
+#include "base/consume.h"
 #include "base/limits.h"
-#include "base/spend.h"
 #include "tests/unit/commands/support/harness.h"
 
 #include <check.h>

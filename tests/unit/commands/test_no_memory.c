@@ -14,7 +14,7 @@
 
 static size_t allocations_left = SIZE_MAX;
 
-static bool spend(void)
+static bool consume(void)
 {
     if (allocations_left == 0) {
         return false;

@@ -1,6 +1,6 @@
 #include "tests/unit/commands/support/harness.h"
 
-#include "base/spend.h"
+#include "base/consume.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -37,7 +37,7 @@ END_TEST
 #ifndef TORC_TINY_LIMITS /* no value is so large then */
 START_TEST(a_large_value_is_never_there_twice)
 {
-    const size_t size = 2 * SPEND_SIZE_MIN;
+    const size_t size = 2 * CONSUME_SIZE_MIN;
     struct harness replica;
     harness_init(&replica);
     char *value = malloc(size);

@@ -6,8 +6,8 @@
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
 #include "node/requests/execute.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

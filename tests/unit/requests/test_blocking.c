@@ -6,7 +6,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/bus_server.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "ring/slot.h"
 #include "tests/unit/node/support/fake_node.h"
 
@@ -43,7 +43,7 @@ static void teardown(void)
         bus_connection_close(bus);
     }
     blocking_collect(worker);
-    operations_abandon(worker);
+    requests_abandon(worker);
     ck_assert_ptr_null(slot()->waiters);
     ck_assert_uint_eq(atomic_load(&fake->node.waiting_commands), 0);
     ev_loop_destroy(worker->loop);
@@ -191,10 +191,10 @@ START_TEST(test_a_served_command_needs_the_lease)
     for (size_t i = 1; i < FAKE_NODES; i++) {
         fake_acknowledge(fake_stream(fake, i));
     }
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     expect_nothing();
     atomic_fetch_add(&fake->node.term, 1); /* a view may have deposed the node */
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     expect(99, RESPONSE_UNCERTAIN, "\r\n");
     expect(1, RESPONSE_UNCERTAIN, "\r\n");
 }
@@ -237,7 +237,7 @@ START_TEST(test_members_are_told_of_a_pop)
     for (size_t i = 1; i < FAKE_NODES; i++) {
         fake_acknowledge(fake_stream(fake, i));
     }
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     struct frame frame;
     size_t consumed = 0;
     unsigned answered = 0; /* in either order */
@@ -331,7 +331,7 @@ START_TEST(test_slot_that_is_lost)
     ck_assert_uint_eq(waiting(), 0);
     worker_follow_view(worker);
     blocking_collect(worker);
-    operations_tick(worker, clock_monotonic_ms());
+    requests_tick(worker, clock_monotonic_ms());
     expect(2, RESPONSE_NOT_OWNER, "");
     expect(1, RESPONSE_NOT_OWNER, "");
     expect_nothing();

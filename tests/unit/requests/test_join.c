@@ -1,7 +1,7 @@
 /* A parent and its children, which the test answers itself. */
 #include "node/requests/advance.h"
 #include "node/requests/join.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>
@@ -10,7 +10,7 @@ static struct fake_node *fake;
 static struct join join;
 static struct buf events; /* the part of each reply as a digit, and a dot for `done` */
 
-static void take_reply(void *owner, struct operation *child)
+static void take_reply(void *owner, struct request *child)
 {
     buf_append_format(owner, "%zu", child->part);
 }
@@ -38,14 +38,14 @@ static void teardown(void)
 
 START_TEST(done_comes_after_the_last_reply_and_never_before_the_wait)
 {
-    operation_finish(join_add(&join, 0));
+    request_finish(join_add(&join, 0));
     EXPECT_EVENTS("0");
-    struct operation *one = join_add(&join, 1);
-    struct operation *two = join_add(&join, 2);
+    struct request *one = join_add(&join, 1);
+    struct request *two = join_add(&join, 2);
     join_wait(&join);
-    operation_fail(two, "ERR no");
+    request_fail(two, "ERR no");
     EXPECT_EVENTS("02");
-    operation_finish(one);
+    request_finish(one);
     EXPECT_EVENTS("021.");
     join_wait(&join); /* without children */
     EXPECT_EVENTS("021..");
@@ -54,18 +54,18 @@ END_TEST
 
 START_TEST(a_result_cancels_the_other_children)
 {
-    struct operation *first = join_add(&join, 0);
-    struct operation *cancelled = join_add(&join, 1);
+    struct request *first = join_add(&join, 0);
+    struct request *cancelled = join_add(&join, 1);
     join_wait(&join);
     join.has_result = true;
-    operation_finish(first);
+    request_finish(first);
     EXPECT_EVENTS("0.");
 
-    struct operation *next = join_add(&join, 2);
+    struct request *next = join_add(&join, 2);
     join_wait(&join);
-    operation_finish(cancelled);
+    request_finish(cancelled);
     EXPECT_EVENTS("0.");
-    operation_finish(next);
+    request_finish(next);
     EXPECT_EVENTS("0.2.");
 }
 END_TEST
@@ -73,11 +73,11 @@ END_TEST
 START_TEST(moved_children_reply_to_their_new_parent)
 {
     struct join old = {.worker = &fake->worker};
-    struct operation *child = join_add(&old, 7);
+    struct request *child = join_add(&old, 7);
     join_move(&old, &join);
     ck_assert_ptr_null(old.children);
     join_wait(&join);
-    operation_finish(child);
+    request_finish(child);
     EXPECT_EVENTS("7.");
 }
 END_TEST

@@ -7,8 +7,8 @@
 #include "node/requests/bus_server.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "ring/slot.h"
 #include "tests/unit/node/support/fake_node.h"
 
@@ -51,7 +51,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    operations_abandon(worker);
+    requests_abandon(worker);
     replies_advance(client);
     ck_assert_ptr_null(client->first);
     request_parser_deinit(&client->parser);
@@ -145,11 +145,11 @@ START_TEST(test_lease_ends_before_the_answer)
         end_lease();
         replies_seal(client);
         expect_waiting(1);
-        operations_check_acks(worker);
-        operations_tick(worker, clock_monotonic_ms());
+        requests_check_acks(worker);
+        requests_tick(worker, clock_monotonic_ms());
         expect_waiting(1);
         fake_give_lease(fake);
-        operations_check_acks(worker);
+        requests_check_acks(worker);
         ck_assert_str_eq(answers(), replies[i]);
         expect_waiting(0);
     }
@@ -164,7 +164,7 @@ START_TEST(test_lease_that_does_not_come_back)
     dispatch_line("SET a 1");
     end_lease();
     replies_seal(client);
-    operations_tick(worker, clock_monotonic_ms() + FAKE_LONG_MS);
+    requests_tick(worker, clock_monotonic_ms() + FAKE_LONG_MS);
     expect_uncertain(1);
     expect_waiting(0);
 }
@@ -193,7 +193,7 @@ START_TEST(test_term_changes_while_it_waits)
     replies_seal(client);
     expect_waiting(1);
     change_term();
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     expect_uncertain(1);
 }
 END_TEST
@@ -208,17 +208,17 @@ START_TEST(test_without_a_lease)
     ck_assert_str_eq(value("a"), "");
     expect_waiting(0);
     worker_begin(worker);
-    operations_tick(worker, clock_monotonic_ms());
+    requests_tick(worker, clock_monotonic_ms());
     ck_assert_str_eq(value("a"), "");
     fake_give_lease(fake);
     worker_begin(worker);
-    operations_tick(worker, clock_monotonic_ms());
+    requests_tick(worker, clock_monotonic_ms());
     ck_assert_str_eq(answers(), "+OK\r\n$1\r\n1\r\n");
 
     end_lease();
     run("SET a 2");
     worker_begin(worker);
-    operations_tick(worker, clock_monotonic_ms() + FAKE_LONG_MS);
+    requests_tick(worker, clock_monotonic_ms() + FAKE_LONG_MS);
     ck_assert_int_eq(strncmp(answers(), "-CLUSTERDOWN ", 13), 0);
     ck_assert_str_eq(value("a"), "1");
 }
@@ -235,7 +235,7 @@ START_TEST(test_held_over_a_change_of_term)
     change_term();
     slot->copy.stage = COPY_SERVING;
     worker_begin(worker);
-    operations_tick(worker, clock_monotonic_ms());
+    requests_tick(worker, clock_monotonic_ms());
     ck_assert_str_eq(answers(), "+OK\r\n");
 
     slot->copy.stage = COPY_JOINING;
@@ -243,7 +243,7 @@ START_TEST(test_held_over_a_change_of_term)
     slot->copy.stage = COPY_SERVING;
     worker_begin(worker);
     change_term(); /* between looking at the term and answering */
-    operations_tick(worker, clock_monotonic_ms());
+    requests_tick(worker, clock_monotonic_ms());
     expect_uncertain(1);
 }
 END_TEST
@@ -275,7 +275,7 @@ START_TEST(test_order_of_replies)
     ck_assert_str_eq(answers(), "");
     change_term();
     fake_give_lease(fake);
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     const char *answered = answers();
     ck_assert_int_eq(strncmp(answered, UNCERTAIN, strlen(UNCERTAIN)), 0);
     ck_assert_str_eq(strchr(answered, '\n') + 1, "+PONG\r\n");
@@ -300,7 +300,7 @@ static void acknowledge_all(void)
     for (size_t i = 1; i < FAKE_NODES; i++) {
         fake_acknowledge(fake_stream(fake, i));
     }
-    operations_check_acks(worker);
+    requests_check_acks(worker);
 }
 
 START_TEST(test_lease_ends_while_replicas_are_waited_for)
@@ -317,7 +317,7 @@ START_TEST(test_lease_ends_while_replicas_are_waited_for)
     acknowledge_all();
     expect_waiting(1);
     fake_give_lease(fake);
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     ck_assert_str_eq(answers(), "+OK\r\n");
 
     run(line);
@@ -359,7 +359,7 @@ START_TEST(test_deposed_while_replicas_are_waited_for)
         down.status[2] = NODE_DOWN;
         ck_assert(fake_node_install(fake, &down));
         fake_give_lease(fake);
-        operations_check_acks(worker);
+        requests_check_acks(worker);
         expect_uncertain(2);
         expect_waiting(0);
         teardown();
@@ -383,7 +383,7 @@ START_TEST(test_lease_ends_during_a_split_command)
     acknowledge_all();
     expect_waiting(1);
     fake_give_lease(fake);
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     ck_assert_str_eq(answers(), "+OK\r\n");
 
     /* And what comes after it in the batch is guarded by what it does itself. */
@@ -408,20 +408,20 @@ START_TEST(test_node_wide)
     run("DBSIZE");
     expect_waiting(1);
     fake_give_lease(fake);
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     ck_assert_str_eq(answers(), ":1\r\n");
     end_lease();
     run("DBSIZE");
     change_term();
     fake_give_lease(fake);
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     expect_uncertain(1);
     client->session.access = ACCESS_DIRECT; /* its own part alone */
     end_lease();
     run("DBSIZE");
     expect_waiting(1);
     fake_give_lease(fake);
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     ck_assert_str_eq(answers(), ":1\r\n");
 }
 END_TEST
@@ -478,7 +478,7 @@ START_TEST(test_asked_by_a_peer)
     ck_assert_str_eq(value("k"), "1");
     fake_give_lease(fake);
     worker_begin(worker);
-    operations_tick(worker, clock_monotonic_ms());
+    requests_tick(worker, clock_monotonic_ms());
     ck_assert(answered(bus, RESPONSE_DONE, "+OK\r\n"));
     ck_assert_str_eq(value("k"), "2");
 
@@ -500,7 +500,7 @@ START_TEST(test_asked_by_a_peer)
             change_term();
         }
         fake_give_lease(fake);
-        operations_check_acks(worker);
+        requests_check_acks(worker);
         ck_assert(i == 0 ? answered(bus, RESPONSE_DONE, ":1\r\n")
                          : answered(bus, RESPONSE_UNCERTAIN, UNCERTAIN));
     }

@@ -8,8 +8,8 @@
 #include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/bus_server.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/resp/request_text.h"
 #include "ring/slot.h"
 #include "tests/unit/node/support/fake_node.h"
@@ -38,7 +38,7 @@ static void setup(void)
 static void teardown(void)
 {
     links_close(worker->links);
-    operations_abandon(worker);
+    requests_abandon(worker);
     if (worker->bus_connections != NULL) {
         bus_connection_close(bus);
     }
@@ -125,7 +125,7 @@ static void acknowledge_all(void)
     for (size_t i = 1; i < FAKE_NODES; i++) {
         fake_acknowledge(fake_stream(fake, i));
     }
-    operations_check_acks(worker);
+    requests_check_acks(worker);
 }
 
 START_TEST(test_asked_twice_is_made_once)
@@ -241,7 +241,7 @@ START_TEST(test_uncertain_and_asked_again)
     lead(NODE_UP);
     ask(1, 1, "INCR", NULL);
     expect_nothing();
-    operations_tick(worker, clock_monotonic_ms() + FAKE_LONG_MS); /* the members do not answer */
+    requests_tick(worker, clock_monotonic_ms() + FAKE_LONG_MS); /* the members do not answer */
     expect(RESPONSE_UNCERTAIN, "-UNCERTAIN ");
     ask(1, 1, "INCR", NULL);
     expect_nothing();
@@ -250,7 +250,7 @@ START_TEST(test_uncertain_and_asked_again)
 
     ask(2, 1, "INCR", NULL);
     atomic_fetch_add(&fake->node.term, 1); /* this node may have been deposed */
-    operations_check_acks(worker);
+    requests_check_acks(worker);
     expect(RESPONSE_UNCERTAIN, "-UNCERTAIN ");
     worker_begin(worker);
     acknowledge_all();
@@ -269,7 +269,7 @@ START_TEST(test_held_and_made_later)
     expect_nothing();
     slot()->copy.stage = COPY_SERVING;
     worker_begin(worker);
-    operations_tick(worker, clock_monotonic_ms());
+    requests_tick(worker, clock_monotonic_ms());
     ck_assert_str_eq(value(), "1");
     struct frame frame;
     size_t consumed = 0;
@@ -342,16 +342,16 @@ END_TEST
 /* ---- the asking side ---- */
 
 /* A write of a client that is gone meanwhile. */
-static struct operation *begin_write(void)
+static struct request *begin_write(void)
 {
-    struct operation *operation = operation_create(worker, &client_asker);
-    ck_assert_ptr_nonnull(operation);
-    operation->command = command_find(fake->node.commands, BYTES_LITERAL("incr"));
-    operation->slot = slot_of_key(bytes_of(key));
+    struct request *request = request_create(worker, &client_asker);
+    ck_assert_ptr_nonnull(request);
+    request->command = command_find(fake->node.commands, BYTES_LITERAL("incr"));
+    request->slot = slot_of_key(bytes_of(key));
     struct bytes argv[] = {BYTES_LITERAL("INCR"), bytes_of(key)};
-    request_append(&operation->request, 2, argv);
-    operation_start(operation);
-    return operation;
+    request_append(&request->text, 2, argv);
+    request_start(request);
+    return request;
 }
 
 /* To whom the slot's writes are sent; nothing leaves it. */
@@ -377,20 +377,20 @@ START_TEST(test_sent_again_in_order)
     ck_assert(fake_node_install(fake, &down));
     worker_follow_view(worker);
     struct link *link = open_link(1);
-    struct operation *operations[] = {begin_write(), begin_write(), begin_write()};
-    ck_assert_ptr_eq(link->first, &operations[0]->link_request);
-    ck_assert_ptr_eq(LIST_LAST(link->first, previous), &operations[2]->link_request);
+    struct request *requests[] = {begin_write(), begin_write(), begin_write()};
+    ck_assert_ptr_eq(link->first, &requests[0]->link_request);
+    ck_assert_ptr_eq(LIST_LAST(link->first, previous), &requests[2]->link_request);
 
-    link_give_up(link, is_this, &operations[2]->link_request);
-    link_give_up(link, is_this, &operations[1]->link_request);
-    operations_tick(worker, clock_monotonic_ms());
-    struct operation *late = begin_write();
+    link_give_up(link, is_this, &requests[2]->link_request);
+    link_give_up(link, is_this, &requests[1]->link_request);
+    requests_tick(worker, clock_monotonic_ms());
+    struct request *late = begin_write();
     ck_assert_ptr_eq(LIST_LAST(link->first, previous),
-                     &operations[0]->link_request); /* the others wait for it */
+                     &requests[0]->link_request); /* the others wait for it */
 
-    link_give_up(link, is_this, &operations[0]->link_request);
+    link_give_up(link, is_this, &requests[0]->link_request);
     buf_reset(&link->out, 0);
-    operations_tick(worker, clock_monotonic_ms());
+    requests_tick(worker, clock_monotonic_ms());
     for (size_t i = 0; i < 4; i++) {
         struct frame frame;
         size_t consumed = 0;
@@ -400,8 +400,8 @@ START_TEST(test_sent_again_in_order)
     }
     const struct link_request *sent = link->first;
     for (size_t i = 0; i < 3; i++, sent = sent->next) {
-        ck_assert_ptr_eq(sent, &operations[i]->link_request);
-        ck_assert_uint_eq(operations[i]->write_name.id, i + 1); /* the same name */
+        ck_assert_ptr_eq(sent, &requests[i]->link_request);
+        ck_assert_uint_eq(requests[i]->write_name.id, i + 1); /* the same name */
     }
     ck_assert_ptr_eq(sent, &late->link_request);
     ck_assert_ptr_null(sent->next);
@@ -410,10 +410,10 @@ END_TEST
 
 static struct buf delivered;
 
-static void keep_reply(struct operation *operation)
+static void keep_reply(struct request *request)
 {
-    buf_append(&delivered, buf_head(&operation->answer.bytes), buf_size(&operation->answer.bytes));
-    operation_destroy(operation);
+    buf_append(&delivered, buf_head(&request->answer.bytes), buf_size(&request->answer.bytes));
+    request_destroy(request);
 }
 
 static void take_nothing(struct link_request *request, int result, const struct frame *frame)
@@ -445,16 +445,16 @@ START_TEST(test_a_refusal_after_a_lost_reply_is_uncertain)
     struct link *link = open_link(1);
     for (size_t i = 0; i < 2 * sizeof(refusals) / sizeof(*refusals); i++) {
         const bool is_lost = i % 2 == 1;
-        struct operation *operation = begin_write();
-        operation->asker = &asker;
+        struct request *request = begin_write();
+        request->asker = &asker;
         if (is_lost) {
-            link_give_up(link, is_this, &operation->link_request);
-            operations_tick(worker, clock_monotonic_ms());
+            link_give_up(link, is_this, &request->link_request);
+            requests_tick(worker, clock_monotonic_ms());
         }
         struct buf reply = {0};
         buf_append_format(&reply, "-%s\r\n", refusals[i / 2]);
         const struct frame frame = {.flags = RESPONSE_DONE, .payload = buf_bytes(&reply)};
-        respond(link, &operation->link_request, &frame);
+        respond(link, &request->link_request, &frame);
         const struct bytes expected = is_lost ? BYTES_LITERAL("-UNCERTAIN ") : buf_bytes(&reply);
         ck_assert_uint_ge(buf_size(&delivered), expected.size);
         ck_assert_mem_eq(buf_head(&delivered), expected.data, expected.size);

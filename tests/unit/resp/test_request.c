@@ -39,7 +39,7 @@ static void session_deinit(struct session *session)
     free(session->unread);
 }
 
-static void record_request(struct session *session, const struct request *request)
+static void record_request(struct session *session, const struct parsed_request *request)
 {
     ck_assert_uint_ge(request->count, 1);
     ck_assert_uint_eq(request->first + request->count, session->list.count);
@@ -60,7 +60,7 @@ static void session_feed(struct session *session, const char *data, size_t size)
     session->unread = realloc(grown, session->size + size == 0 ? 1 : session->size + size);
     session->size += size;
     size_t start = 0;
-    struct request request;
+    struct parsed_request request;
     enum request_status status = REQUEST_COMPLETE;
     while (status == REQUEST_COMPLETE || status == REQUEST_EMPTY) {
         size_t left = session->size - start;
@@ -193,7 +193,7 @@ START_TEST(arguments_borrow_from_the_input)
     char input[] = "*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n";
     struct request_parser parser = {0};
     struct argument_list list = {0};
-    struct request request;
+    struct parsed_request request;
     ck_assert_int_eq(request_parse(&parser, input, sizeof(input) - 1, &list, &request),
                      REQUEST_COMPLETE);
     ck_assert_uint_eq(request.first, 0);
@@ -378,7 +378,7 @@ START_TEST(longest_inline_request)
         input[size] = '\n';
         struct request_parser parser = {0};
         struct argument_list list = {0};
-        struct request request;
+        struct parsed_request request;
         enum request_status status = request_parse(&parser, input, size + 1, &list, &request);
         ck_assert_int_eq(status, over == 0 ? REQUEST_COMPLETE : REQUEST_ERROR);
         if (over == 0) {
@@ -422,7 +422,7 @@ START_TEST(long_array_in_pieces)
     }
     struct request_parser parser = {0};
     struct argument_list list = {0};
-    struct request request;
+    struct parsed_request request;
     const struct bytes *early = NULL;
     for (size_t size = piece; size < buf_size(&input); size += piece) {
         ck_assert_int_eq(request_parse(&parser, buf_head(&input), size, &list, &request),
@@ -459,7 +459,7 @@ START_TEST(wanted_tells_the_size_of_a_large_bulk)
                                    REQUEST_BULK_SIZE_MAX);
     struct request_parser parser = {0};
     struct argument_list list = {0};
-    struct request request;
+    struct parsed_request request;
     ck_assert_int_eq(request_parse(&parser, input, size, &list, &request), REQUEST_MORE);
     ck_assert_uint_eq(request.wanted, size - 2 + REQUEST_BULK_SIZE_MAX + 2);
     ck_assert_int_eq(request_parse(&parser, input, size, &list, &request), REQUEST_MORE);
@@ -484,7 +484,7 @@ START_TEST(largest_bulk)
         buf_commit(&input, bulk_size + 2);
         struct request_parser parser = {0};
         struct argument_list list = {0};
-        struct request request;
+        struct parsed_request request;
         enum request_status status =
             request_parse(&parser, buf_head(&input), buf_size(&input), &list, &request);
         if (over == 0) {
@@ -516,7 +516,7 @@ START_TEST(one_argument_too_many)
     }
     struct request_parser parser = {0};
     struct argument_list list = {0};
-    struct request request;
+    struct parsed_request request;
     ck_assert_int_eq(request_parse(&parser, buf_head(&input), buf_size(&input), &list, &request),
                      REQUEST_ERROR);
     ck_assert_str_eq(request.error, "Protocol error: invalid multibulk length");
@@ -535,7 +535,7 @@ START_TEST(memory_follows_what_has_come)
         (size_t)snprintf(input, sizeof(input), "*%d\r\n$1\r\na\r\n", REQUEST_ARGUMENTS_MAX);
     struct request_parser parser = {0};
     struct argument_list list = {0};
-    struct request request;
+    struct parsed_request request;
     ck_assert_int_eq(request_parse(&parser, input, size, &list, &request), REQUEST_MORE);
     ck_assert_uint_eq(list.capacity, 0);
     ck_assert_uint_le(parser.parsed.capacity, 16);

@@ -3,7 +3,7 @@
  * functions at the top take the place of the library's allocator and count what is released: the
  * steps' own word is not taken for it.
  */
-#include "base/spend.h"
+#include "base/consume.h"
 #include "node/store/hash.h"
 #include "node/store/list.h"
 #include "node/store/object.h"
@@ -363,7 +363,7 @@ START_TEST(a_huge_text_is_freed_in_steps)
     ck_assert(keyspace_delete(keys, key, key_hash(key)));
     for (size_t left = store_freeing(store); left > 0;) {
         const size_t freed = store_free_some(store, STEP);
-        ck_assert(freed > 0 && freed < SPEND_SIZE_MIN);
+        ck_assert(freed > 0 && freed < CONSUME_SIZE_MIN);
         left -= freed;
         ck_assert_uint_eq(store_freeing(store), left);
     }

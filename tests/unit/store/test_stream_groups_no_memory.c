@@ -15,7 +15,7 @@
 static size_t allocations_left = SIZE_MAX;
 static size_t bytes; /* allocated and not released */
 
-static bool spend(void)
+static bool consume(void)
 {
     if (allocations_left == 0) {
         return false;

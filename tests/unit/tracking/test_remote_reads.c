@@ -3,7 +3,7 @@
 
 #include "base/error.h"
 #include "node/os/clock.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/resp/request_text.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/tracking.h"
@@ -92,40 +92,40 @@ static bool was_told(void)
     return told;
 }
 
-static struct operation sent(void)
+static struct request sent(void)
 {
-    return (struct operation){.worker = worker,
-                              .command = command_find(fake->node.commands, bytes_of("get")),
-                              .slot = slot_of_key(bytes_of(key)),
-                              .target_sent = fake_peer(fake, OTHER),
-                              .invalidation_stamp = remote_reads_stamp(
-                                  worker->tracking.remote_reads, slot_of_key(bytes_of(key)))};
+    return (struct request){.worker = worker,
+                            .command = command_find(fake->node.commands, bytes_of("get")),
+                            .slot = slot_of_key(bytes_of(key)),
+                            .target_sent = fake_peer(fake, OTHER),
+                            .invalidation_stamp = remote_reads_stamp(worker->tracking.remote_reads,
+                                                                     slot_of_key(bytes_of(key)))};
 }
 
-static void answer(struct operation *operation, bool is_noted)
+static void answer(struct request *request, bool is_noted)
 {
-    read_keys_reset(&operation->reads, true);
-    read_keys_add_command(&operation->reads, operation->command, words, 2);
-    remote_reads_answered(operation, &session, is_noted);
-    buf_deinit(&operation->reads.list);
+    read_keys_reset(&request->reads, true);
+    read_keys_add_command(&request->reads, request->command, words, 2);
+    remote_reads_answered(request, &session, is_noted);
+    buf_deinit(&request->reads.list);
 }
 
 static void read_key(void)
 {
-    struct operation operation = sent();
-    answer(&operation, true);
+    struct request request = sent();
+    answer(&request, true);
     ck_assert_uint_eq(noted(), 1);
     ck_assert(!was_told());
 }
 
 static void tell(const char *changed)
 {
-    struct frame frame = {.kind = FRAME_TOLD, .slot = FRAME_NO_SLOT, .payload = {NULL, 0}};
+    struct frame frame = {.kind = FRAME_INVALIDATE, .slot = FRAME_NO_SLOT, .payload = {NULL, 0}};
     if (changed != NULL) {
         frame.payload = bytes_of(changed);
         frame.slot = slot_of_key(frame.payload);
     }
-    remote_reads_told(worker, fake_peer(fake, OTHER), &frame);
+    remote_reads_invalidate(worker, fake_peer(fake, OTHER), &frame);
 }
 
 START_TEST(test_told_once)
@@ -147,8 +147,8 @@ END_TEST
 
 START_TEST(test_keys_that_are_not_known)
 {
-    const struct operation operation = sent();
-    remote_reads_answered(&operation, &session, true);
+    const struct request request = sent();
+    remote_reads_answered(&request, &session, true);
     ck_assert(was_told());
 }
 END_TEST
@@ -156,19 +156,19 @@ END_TEST
 /* What may not be kept is told to have changed at once. */
 START_TEST(test_not_kept)
 {
-    struct operation operation = sent();
-    answer(&operation, false); /* the other node has not noted it */
+    struct request request = sent();
+    answer(&request, false); /* the other node has not noted it */
     ck_assert(was_told());
     tell(key); /* it has overtaken the answer */
-    answer(&operation, true);
+    answer(&request, true);
     ck_assert(was_told());
-    operation = sent();
+    request = sent();
     tell(NULL);
-    answer(&operation, true);
+    answer(&request, true);
     ck_assert(was_told());
-    operation = sent();
+    request = sent();
     atomic_store(&fake->node.lease_until_ms, 0);
-    answer(&operation, true);
+    answer(&request, true);
     ck_assert(was_told());
     ck_assert_uint_eq(noted(), 0);
 }
@@ -184,11 +184,11 @@ START_TEST(test_with_broadcast)
         tracking_end(&fake->node, &session);
         session.access = direct ? ACCESS_DIRECT : ACCESS_ANY;
         ck_assert_int_eq(tracking_begin(&fake->node, &session, &options), TORC_OK);
-        struct operation operation = sent();
-        answer(&operation, true);
+        struct request request = sent();
+        answer(&request, true);
         ck_assert_int_eq(was_told(), direct);
         remote_reads_overtaken(worker, slot_of_key(words[1]));
-        answer(&operation, true);
+        answer(&request, true);
         ck_assert(was_told());
         tracking_tell_everywhere(worker, words[1], 0);
         ck_assert_int_eq(was_told(), !direct);
@@ -280,7 +280,7 @@ START_TEST(test_notes_for_a_peer)
     ck_assert_uint_eq(noted(), 1);
     change();
     struct frame frame = next_frame();
-    ck_assert_uint_eq(frame.kind, FRAME_TOLD);
+    ck_assert_uint_eq(frame.kind, FRAME_INVALIDATE);
     ck_assert_uint_eq(frame.slot, slot_of_key(words[1]));
     ck_assert(bytes_equal(frame.payload, words[1]));
     change();
@@ -299,7 +299,7 @@ START_TEST(test_lease_ends_with_peers_alone)
     tracking_follow_lease(&fake->node, worker); /* it is told once */
     invalidation_collect(worker);
     struct frame frame = next_frame();
-    ck_assert_uint_eq(frame.kind, FRAME_TOLD);
+    ck_assert_uint_eq(frame.kind, FRAME_INVALIDATE);
     ck_assert_uint_eq(frame.slot, FRAME_NO_SLOT);
     ck_assert_uint_eq(buf_size(&bus->out), 0);
     ck_assert_uint_eq(noted(), 0);

@@ -4,8 +4,8 @@
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/asker.h"
-#include "node/requests/operation.h"
 #include "node/requests/replies.h"
+#include "node/requests/request.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/plan.h"
@@ -60,7 +60,7 @@ static void setup(void)
 static void teardown(void)
 {
     links_close(worker->links);
-    operations_abandon(worker);
+    requests_abandon(worker);
     coordinators_destroy(worker);
     bus_connection_close(worker->bus_connections);
     ev_loop_destroy(worker->loop);
@@ -80,11 +80,11 @@ static void begin_transaction(void)
     }
     size_t argc = 0;
     struct bytes *argv = transaction_arguments(batch, transaction_batch_name(batch), &argc);
-    struct operation *request = operation_create(worker, &client_asker);
+    struct request *request = request_create(worker, &client_asker);
     request->command = command_find(fake->node.commands, argv[0]);
     request->slot = slot_of_key(bytes_of(own_key));
     request->protocol = 2;
-    request_append(&request->request, argc, argv);
+    request_append(&request->text, argc, argv);
     free(argv);
     transaction_destroy(batch);
     ck_assert(transaction_coordinate(request));

@@ -142,7 +142,7 @@ const char *harness_run_arguments(struct harness *harness, size_t argc, const st
                                   .may_defer = harness->may_defer,
                                   .from_replica = harness->from_replica,
                                   .large = &harness->large,
-                                  .may_spend = true,
+                                  .may_consume = true,
                                   .no_touch = harness->session->no_touch,
                                   .wait = &harness->wait};
     harness->wait = (struct call_wait){0};
@@ -176,7 +176,7 @@ const char *harness_run(struct harness *harness, const char *request)
     request_parser_init(&parser);
     struct argument_list list;
     argument_list_init(&list);
-    struct request parsed;
+    struct parsed_request parsed;
     ck_assert_int_eq(request_parse(&parser, buf_head(&input), buf_size(&input), &list, &parsed),
                      REQUEST_COMPLETE);
     const char *reply = harness_run_arguments(harness, parsed.count, list.items + parsed.first);
@@ -199,7 +199,7 @@ static void each_command(struct bytes effects,
     for (size_t at = 0; at < effects.size;) {
         struct argument_list list;
         argument_list_init(&list);
-        struct request parsed;
+        struct parsed_request parsed;
         ck_assert_int_eq(request_parse(&parser, input + at, effects.size - at, &list, &parsed),
                          REQUEST_COMPLETE);
         each(harness, parsed.count, list.items + parsed.first);

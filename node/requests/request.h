@@ -7,8 +7,8 @@
  *      asked by a join        one child of a command or a transaction
  *      asked by a peer        a request on the bus, answered in any order
  */
-#ifndef TORC_NODE_REQUESTS_OPERATION_H
-#define TORC_NODE_REQUESTS_OPERATION_H
+#ifndef TORC_NODE_REQUESTS_REQUEST_H
+#define TORC_NODE_REQUESTS_REQUEST_H
 
 #include "base/attributes.h"
 #include "base/buf.h"
@@ -38,7 +38,7 @@ struct join;
  *
  * A request may skip states. It goes back to READY if whoever had it has not executed it.
  */
-enum operation_state {
+enum request_state {
     STATE_NEW,       /* its creator fills it in */
     STATE_READY,     /* it is to be admitted, and then executed here or handed on */
     STATE_UNDER_WAY, /* somebody else has it, and gives it back with or without its reply */
@@ -48,7 +48,7 @@ enum operation_state {
 
 /*
  * What a request waits for. To add a reason: put it among those of its state, and name it in
- * operation.c. Call operation_wait where the request cannot go on, and an event of advance.h when
+ * request.c. Call request_wait where the request cannot go on, and an event of advance.h when
  * it can. Those from WAIT_PAUSE to WAIT_LEADER need no event: the worker tries them again.
  */
 enum wait_reason {
@@ -76,32 +76,32 @@ enum wait_reason {
     WAIT_REASONS
 };
 
-struct operation {
+struct request {
     struct worker *worker;
-    enum operation_state state;
+    enum request_state state;
     enum wait_reason wait;
-    struct operation *wait_next, *wait_previous; /* in the worker's list for that reason */
-    uint64_t sequence;    /* its place in the order in which the worker created operations */
+    struct request *wait_next, *wait_previous; /* in the worker's list for that reason */
+    uint64_t sequence;    /* its place in the order in which the worker created requests */
     uint64_t began_ms;    /* monotonic clock */
     uint64_t deadline_ms; /* the same */
 
     /* who asks */
     const struct asker *asker;
-    struct connection *connection;  /* a client; NULL once it is gone */
-    struct join *join;              /* a join; NULL once that has cancelled it */
-    const struct operation *parent; /* a part of a client's command: that command */
-    size_t part;                    /* which child of the join it is */
-    void *context;                  /* for whoever has it while it is under way */
-    struct bus_connection *bus;     /* a peer; NULL once the connection is gone */
+    struct connection *connection; /* a client; NULL once it is gone */
+    struct join *join;             /* a join; NULL once that has cancelled it */
+    const struct request *parent;  /* a part of a client's command: that command */
+    size_t part;                   /* which child of the join it is */
+    void *context;                 /* for whoever has it while it is under way */
+    struct bus_connection *bus;    /* a peer; NULL once the connection is gone */
     uint64_t peer_request_id;
-    struct operation *next;       /* in the asker's queue */
-    struct operation *previous;   /* likewise, if asked by a peer or a join */
+    struct request *next;         /* in the asker's queue */
+    struct request *previous;     /* likewise, if asked by a peer or a join */
     struct request_origin origin; /* what a crash is blamed on while it is executed */
 
     /* what is asked */
     const struct command *command; /* NULL for a chunk of replies */
     struct reservation intake;     /* if its text is large: its room in the ledger */
-    uint32_t gaps;                 /* in `request`, which a helper has yet to fill: large_copy.h */
+    uint32_t gaps;                 /* in `text`, which a helper has yet to fill: large_copy.h */
     uint32_t missed_user_changes;  /* of the node, when the client was permitted to ask */
     uint64_t writer;               /* id of a client that is not told of its own changes; or 0 */
     int protocol;
@@ -120,75 +120,73 @@ struct operation {
 
     /* its way to another node: see forward.h */
     struct link_request link_request;
-    struct write_name write_name;                  /* id 0 = no name */
-    uint64_t named_ms;                             /* when it got the name; monotonic clock */
-    struct operation *named_next, *named_previous; /* in the worker's list, by id */
-    uint32_t invalidation_stamp;                   /* remote_reads_stamp when it was sent */
-    uint16_t target_sent;                          /* the peer to which it was last sent */
-    bool listed;                                   /* the name was given by this worker */
-    bool uncertain;                                /* it may have been executed */
+    struct write_name write_name;                /* id 0 = no name */
+    uint64_t named_ms;                           /* when it got the name; monotonic clock */
+    struct request *named_next, *named_previous; /* in the worker's list, by id */
+    uint32_t invalidation_stamp;                 /* remote_reads_stamp when it was sent */
+    uint16_t target_sent;                        /* the peer to which it was last sent */
+    bool listed;                                 /* the name was given by this worker */
+    bool uncertain;                              /* it may have been executed */
     uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
 
-    /* These stand last: the next operation takes their memory over. */
-    struct buf request; /* the command and its arguments, as RESP */
+    /* These stand last: the next request takes their memory over. */
+    struct buf text; /* the command and its arguments, as RESP */
     struct answer answer;
     struct read_keys reads; /* if it is tracked */
     struct buf following;   /* a client's output that waits only for its turn behind this */
 };
 
-#define OPERATION_STOPPING "CLUSTERDOWN the node is stopping"
-#define OPERATION_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
-#define OPERATION_BUFFER_KEPT 2048 /* by an operation that has ended, for the next one */
+#define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"
+#define REQUEST_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
+#define REQUEST_BUFFER_KEPT 2048 /* by a request that has ended, for the next one */
 
 /* NULL if there is no memory. */
-struct operation *operation_create(struct worker *worker, const struct asker *asker);
-void operation_destroy(struct operation *operation);
-/* Operations that have ended are kept with their small buffers, so that forwarding a request, or
+struct request *request_create(struct worker *worker, const struct asker *asker);
+void request_destroy(struct request *request);
+/* Requests that have ended are kept with their small buffers, so that forwarding a request, or
  * waiting for a replica, allocates nothing. This frees them. */
-void operations_free_spare(struct worker *worker);
+void requests_free_spare(struct worker *worker);
 
 /* The arguments of its request, in the list `replayed` of a worker or helper. A helper may get
  * NULL: it is the first to read all of a peer's large request, which may be invalid. */
-const struct bytes *operation_parse(struct operation *operation, struct worker *worker,
-                                    size_t *argc);
+const struct bytes *request_arguments(struct request *request, struct worker *worker, size_t *argc);
 /* How to execute it, except for the arguments. */
-struct execution operation_execution(struct operation *operation, struct session *session);
+struct execution request_execution(struct request *request, struct session *session);
 /* The session under which it is executed, for which tracked reads are noted. */
-struct session *operation_session(const struct operation *operation);
+struct session *request_session(const struct request *request);
 /* Where its execution is to list what it reads; NULL: nobody asks, or its arguments say so. */
-struct read_keys *operation_reads(struct operation *operation);
+struct read_keys *request_reads(struct request *request);
 /* Removes the name that this worker gave to a write: it will not be sent again under it. */
-void operation_forget_name(struct operation *operation);
+void request_forget_name(struct request *request);
 
-static inline uint64_t operation_timeout_ms(const struct worker *worker)
+static inline uint64_t request_timeout_ms(const struct worker *worker)
 {
     return atomic_load_explicit(&worker->node->config.proxy_timeout_ms, memory_order_relaxed);
 }
 /* Its time begins anew: what it has waited for so far does not count. */
-void operation_renew_deadline(struct operation *operation);
+void request_renew_deadline(struct request *request);
 
-/* Deep pipelines have more operations under way than the CPU's cache holds. NULL is allowed. */
-static inline void operation_prefetch(const struct operation *operation)
+/* Deep pipelines have more requests under way than the CPU's cache holds. NULL is allowed. */
+static inline void request_prefetch(const struct request *request)
 {
-    for (size_t at = 0; operation != NULL && at < sizeof(*operation); at += CACHE_LINE) {
-        __builtin_prefetch((const char *)operation + at, 1);
+    for (size_t at = 0; request != NULL && at < sizeof(*request); at += CACHE_LINE) {
+        __builtin_prefetch((const char *)request + at, 1);
     }
 }
 
 /* ---- states and waits. Inline: with a constant argument, little is left of them. ---- */
 
-const char *operation_state_name(enum operation_state state);
+const char *request_state_name(enum request_state state);
 const char *wait_reason_name(enum wait_reason reason);
 
-static inline void operation_enter(struct operation *operation, enum operation_state state)
+static inline void request_enter(struct request *request, enum request_state state)
 {
-    assert(operation->wait == WAIT_NOTHING);
-    assert(state >= operation->state ||
-           (state == STATE_READY && operation->state == STATE_UNDER_WAY));
-    operation->state = state;
+    assert(request->wait == WAIT_NOTHING);
+    assert(state >= request->state || (state == STATE_READY && request->state == STATE_UNDER_WAY));
+    request->state = state;
 }
 
-static inline enum operation_state state_of_wait(enum wait_reason reason)
+static inline enum request_state state_of_wait(enum wait_reason reason)
 {
     return reason >= WAIT_PUBLISH    ? STATE_COMMITTED
            : reason == WAIT_REPLICAS ? STATE_EXECUTED
@@ -202,7 +200,7 @@ static inline bool wait_is_held(enum wait_reason reason)
     return reason >= WAIT_PAUSE && reason <= WAIT_LEADER;
 }
 
-static inline struct operation **list_of_wait(struct wait_lists *waits, enum wait_reason reason)
+static inline struct request **list_of_wait(struct wait_lists *waits, enum wait_reason reason)
 {
     return wait_is_held(reason)      ? &waits->held
            : reason == WAIT_REPLICAS ? &waits->unacknowledged
@@ -211,18 +209,18 @@ static inline struct operation **list_of_wait(struct wait_lists *waits, enum wai
 }
 
 /* Keeps the worker's counts of what waits. `change` is 1 or -1. */
-static inline void operation_count_wait(const struct operation *operation, enum wait_reason reason,
-                                        int change)
+static inline void request_count_wait(const struct request *request, enum wait_reason reason,
+                                      int change)
 {
-    struct worker *worker = operation->worker;
-    const uint16_t slot = operation->slot;
+    struct worker *worker = request->worker;
+    const uint16_t slot = request->slot;
     if (reason == WAIT_REPLICAS) {
         atomic_fetch_add_explicit(&worker->waiting_count, (size_t)change, memory_order_relaxed);
-        worker->lazy_count += (size_t)(change * operation->answer.lazy);
+        worker->lazy_count += (size_t)(change * request->answer.lazy);
     } else if (wait_is_held(reason) && slot != FRAME_NO_SLOT) {
         worker->held_count[slot] += (uint32_t)change;
     } else if (reason >= WAIT_PEER && reason <= WAIT_TRANSACTION && slot != FRAME_NO_SLOT &&
-               operation->blocked == NULL) {
+               request->blocked == NULL) {
         /* Later requests for the slot stay behind it. A blocking command may be away for long, and
          * its connection executes nothing meanwhile. */
         struct slot_route *route = &worker->routes[slot];
@@ -235,39 +233,38 @@ static inline void operation_count_wait(const struct operation *operation, enum 
 }
 
 /* The request, which waits for nothing, begins to wait, in the state that the reason belongs to. */
-static inline __attribute__((always_inline)) void operation_wait(struct operation *operation,
-                                                                 enum wait_reason reason)
+static inline __attribute__((always_inline)) void request_wait(struct request *request,
+                                                               enum wait_reason reason)
 {
-    struct wait_lists *waits = &operation->worker->waits;
-    operation_enter(operation, state_of_wait(reason));
-    operation->wait = reason;
+    struct wait_lists *waits = &request->worker->waits;
+    request_enter(request, state_of_wait(reason));
+    request->wait = reason;
     if (wait_is_held(reason) && waits->held != NULL &&
-        waits->held->wait_previous->sequence > operation->sequence) {
+        waits->held->wait_previous->sequence > request->sequence) {
         waits->held_unsorted = true;
     }
-    LIST_APPEND(*list_of_wait(waits, reason), operation, wait_next, wait_previous);
-    operation_count_wait(operation, reason, 1);
+    LIST_APPEND(*list_of_wait(waits, reason), request, wait_next, wait_previous);
+    request_count_wait(request, reason, 1);
 }
 
 /* Its wait for that reason is over. */
-static inline __attribute__((always_inline)) void operation_wake(struct operation *operation,
-                                                                 enum wait_reason reason)
+static inline __attribute__((always_inline)) void request_wake(struct request *request,
+                                                               enum wait_reason reason)
 {
-    assert(operation->wait == reason);
-    operation->wait = WAIT_NOTHING;
-    LIST_REMOVE(*list_of_wait(&operation->worker->waits, reason), operation, wait_next,
-                wait_previous);
-    operation_count_wait(operation, reason, -1);
+    assert(request->wait == reason);
+    request->wait = WAIT_NOTHING;
+    LIST_REMOVE(*list_of_wait(&request->worker->waits, reason), request, wait_next, wait_previous);
+    request_count_wait(request, reason, -1);
 }
 
-/* Call operation_wake_any. */
-void operation_wake_waiting(struct operation *operation);
+/* Call request_wake_any. */
+void request_wake_waiting(struct request *request);
 
-/* As operation_wake, for whatever it waits for, if anything. */
-static inline void operation_wake_any(struct operation *operation)
+/* As request_wake, for whatever it waits for, if anything. */
+static inline void request_wake_any(struct request *request)
 {
-    if (operation->wait != WAIT_NOTHING) {
-        operation_wake_waiting(operation);
+    if (request->wait != WAIT_NOTHING) {
+        request_wake_waiting(request);
     }
 }
 

@@ -1,4 +1,4 @@
-#include "base/spend.h"
+#include "base/consume.h"
 
 #include "base/buf.h"
 
@@ -40,7 +40,7 @@ START_TEST(every_byte_arrives_wherever_it_lay)
         ck_assert(from != NULL && to != NULL);
         memset(from, 7, offset);
         memcpy(from + offset, pattern, SIZE);
-        bytes_spend(to, from + offset, SIZE);
+        bytes_consume(to, from + offset, SIZE);
         ck_assert_int_eq(memcmp(to, pattern, SIZE), 0);
         for (size_t i = 0; i < offset; i++) {
             ck_assert_int_eq(from[i], 7); /* what lies before it stays */
@@ -58,7 +58,7 @@ START_TEST(it_does_not_take_memory_twice)
     char *to = malloc(SIZE);
     ck_assert_ptr_nonnull(to);
     size_t before = resident_bytes();
-    bytes_spend(to, from, SIZE);
+    bytes_consume(to, from, SIZE);
     ck_assert_uint_lt(resident_bytes(), before + SIZE / 4);
     free(from);
     free(to);
@@ -69,8 +69,8 @@ START_TEST(a_small_one_is_only_copied)
 {
     struct buf buf = {0};
     static const char text[] = "constant";
-    buf_append_spent(&buf, text, sizeof(text));
-    buf_append_spent(&buf, NULL, 0);
+    buf_append_consuming(&buf, text, sizeof(text));
+    buf_append_consuming(&buf, NULL, 0);
     ck_assert_str_eq(buf_head(&buf), "constant");
     ck_assert_uint_eq(buf_size(&buf), sizeof(text));
     buf_deinit(&buf);
@@ -86,7 +86,7 @@ START_TEST(a_huge_buffer_shrinks_as_it_is_consumed)
     const size_t step = 70001;
     for (size_t at = 0; buf_size(&buf) > step; at += step) {
         ck_assert_int_eq(memcmp(buf_head(&buf), pattern + at, step), 0);
-        buf_consume_spent(&buf, step);
+        buf_consume_releasing(&buf, step);
     }
     ck_assert_uint_lt(resident_bytes(), before - SIZE / 2);
     buf_deinit(&buf);
@@ -96,7 +96,7 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("spend");
+    Suite *suite = suite_create("consume");
     TCase *tests = tcase_create("all");
     tcase_add_test(tests, every_byte_arrives_wherever_it_lay);
     tcase_add_test(tests, a_huge_buffer_shrinks_as_it_is_consumed);

@@ -1,4 +1,4 @@
-#include "base/spend.h"
+#include "base/consume.h"
 
 #include <stdint.h>
 #include <string.h>
@@ -6,27 +6,27 @@
 
 #define PAGE_BYTES 4096u /* with larger ones the system refuses, and the pages stay for a while */
 
-void block_spend(void *block, size_t used, size_t more)
+void block_consume(void *block, size_t used, size_t more)
 {
     const size_t to_page = (size_t)(-(uintptr_t)block % PAGE_BYTES);
-    const size_t from = used < to_page ? 0 : (used - to_page) / SPEND_SIZE_MIN;
-    const size_t to = used + more < to_page ? 0 : (used + more - to_page) / SPEND_SIZE_MIN;
+    const size_t from = used < to_page ? 0 : (used - to_page) / CONSUME_SIZE_MIN;
+    const size_t to = used + more < to_page ? 0 : (used + more - to_page) / CONSUME_SIZE_MIN;
     if (to > from) {
         /* After a failure the pages stay until the block is freed. */
-        (void)madvise((char *)block + to_page + from * SPEND_SIZE_MIN, (to - from) * SPEND_SIZE_MIN,
-                      MADV_DONTNEED);
+        (void)madvise((char *)block + to_page + from * CONSUME_SIZE_MIN,
+                      (to - from) * CONSUME_SIZE_MIN, MADV_DONTNEED);
     }
 }
 
-void bytes_spend(void *to, const void *from, size_t size)
+void bytes_consume(void *to, const void *from, size_t size)
 {
     char *source = (char *)(uintptr_t)from; /* the caller's own memory */
     size_t copied = 0;
     /* The first step ends at a page, so that each step completes a mebibyte. */
-    for (size_t step = SPEND_SIZE_MIN + (size_t)(-(uintptr_t)source % PAGE_BYTES);
-         size - copied > step; step = SPEND_SIZE_MIN) {
+    for (size_t step = CONSUME_SIZE_MIN + (size_t)(-(uintptr_t)source % PAGE_BYTES);
+         size - copied > step; step = CONSUME_SIZE_MIN) {
         memcpy((char *)to + copied, source + copied, step);
-        block_spend(source, copied, step);
+        block_consume(source, copied, step);
         copied += step;
     }
     if (size > copied) {
