@@ -473,7 +473,7 @@ void worker_attach(struct worker *worker, struct worker_parts *parts)
                                              .accept = on_channel,
                                              .context = worker,
                                              .worker = worker->index},
-                                  .told = on_told,
+                                  .invalidate = on_told,
                                   .lost = on_lost,
                                   .context = worker};
     worker->adapter = &parts->adapter;

@@ -121,7 +121,7 @@ void copy_note_effects(struct copy *copy, const struct effects *effects)
     struct hold *hold = copy->hold;
     buf_append(&hold->effects, effects->text.data, effects->value_at);
     buf_append(&hold->effects, effects->value.data, effects->value.size);
-    buf_append_spent(&hold->effects, effects->text.data + effects->value_at,
+    buf_append_consuming(&hold->effects, effects->text.data + effects->value_at,
                      effects->text.size - effects->value_at);
     for (size_t i = 0; i < effects->key_count; i++) {
         write_bytes32(&hold->keys, effects->keys[i]);

@@ -170,7 +170,7 @@ void transactions_prepare(struct transactions **transactions,
     struct buf *list = &get(transactions)->prepared;
     buf_reset(list, 0);
     prepared_encode_head(list, prepared);
-    buf_append_spent(list, prepared->effects.data, prepared->effects.size);
+    buf_append_consuming(list, prepared->effects.data, prepared->effects.size);
     check_memory(list);
 }
 

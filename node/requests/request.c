@@ -46,11 +46,11 @@ static struct request *take_spare(struct worker *worker)
     struct request *request = pop_spare(worker);
     const struct request *next = worker->spare_requests;
     if (next != NULL) {
-        __builtin_prefetch(next->request.data, 1);
+        __builtin_prefetch(next->text.data, 1);
         request_prefetch(next->next);
     }
     /* keep_spare has emptied what follows. */
-    memset(request, 0, offsetof(struct request, request));
+    memset(request, 0, offsetof(struct request, text));
     request->answer.messages.failed = false;
     request->reads.complete = false;
     return request;

@@ -61,21 +61,21 @@ void wait_parent_begin(struct wait_parent *parent, struct request *request)
 bool wait_parent_start(struct wait_parent *parent, const struct wait_child *child)
 {
     const struct request *request = parent->request;
-    struct request *request = join_add(&parent->join, child->index);
-    if (request == NULL) {
+    struct request *part = join_add(&parent->join, child->index);
+    if (part == NULL) {
         return false;
     }
     const struct command *command = command_find(request->worker->node->commands, child->argv[0]);
-    request->command = command_resolve(command, child->argv, child->argc);
-    request->slot = child->slot;
-    request->database = request->database;
-    request->protocol = child->protocol;
-    request_append(&request->text, child->argc, child->argv);
-    if (child->blocks &&
-        blocking_of_part(request, request->blocked->waiter.since_ms, child->until_ms) != TORC_OK) {
-        request_fail(request, "ERR out of memory");
+    part->command = command_resolve(command, child->argv, child->argc);
+    part->slot = child->slot;
+    part->database = request->database;
+    part->protocol = child->protocol;
+    request_append(&part->text, child->argc, child->argv);
+    if (child->blocks && blocking_of_part(part, request->blocked->waiter.since_ms,
+                                          child->until_ms) != TORC_OK) {
+        request_fail(part, "ERR out of memory");
     } else {
-        request_start(request);
+        request_start(part);
     }
     return true;
 }
