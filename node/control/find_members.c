@@ -176,13 +176,22 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     }
 }
 
+/* The view's nodes but this one, which is not among them while it joins. */
+static size_t count_others(const struct control *control)
+{
+    const struct view *view = quorum_view(control->quorum);
+    return view->node_count - (view_find(view, &control->node->id) >= 0);
+}
+
 static size_t count_missing(struct control *control)
 {
     const struct view *view = quorum_view(control->quorum);
     size_t missing = 0;
     for (size_t i = 0; i < view->node_count; i++) {
+        const struct node_id *id = &view->nodes[i].id;
         struct gossip_address address;
-        missing += !known_address(control->node, &view->nodes[i].id, &address);
+        missing +=
+            !node_id_equal(id, &control->node->id) && !known_address(control->node, id, &address);
     }
     return missing;
 }
@@ -190,7 +199,7 @@ static size_t count_missing(struct control *control)
 bool find_members_is_alone(struct control *control)
 {
     return clock_lease_ms() >= atomic_load(&control->node->lease_until_ms) &&
-           count_missing(control) + 1 >= quorum_view(control->quorum)->node_count;
+           count_missing(control) == count_others(control);
 }
 
 /* Counts who is missing, and decides how often the seeds are asked. */
@@ -214,8 +223,7 @@ static void look(struct control *control, uint64_t now_ms)
         log_warning(&node->log,
                     "this node serves nothing: it reaches no majority of the voters, and has heard "
                     "%zu of the %zu other nodes. It looks for them at their last addresses%s",
-                    quorum_view(control->quorum)->node_count - 1 - missing,
-                    quorum_view(control->quorum)->node_count - 1,
+                    count_others(control) - missing, count_others(control),
                     control->seeds.count > 0 ? " and asks those of --join"
                                              : "; if they have new ones, restart it with --join");
     }

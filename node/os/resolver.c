@@ -206,8 +206,10 @@ int resolver_find(struct resolver *resolver, const char *host, uint16_t port, ui
             start_thread_locked(resolver); /* that did not succeed before */
         }
         result = name->result;
-        *out = name->address;
-        out->port = port;
+        if (result == TORC_OK) {
+            *out = name->address;
+            out->port = port;
+        }
     }
     pthread_mutex_unlock(&resolver->lock);
     return result;

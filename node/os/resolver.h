@@ -32,7 +32,7 @@ void resolver_destroy(struct resolver *resolver);
  * Sets *out to the last known address of the host, with the port. A literal address needs no
  * lookup. Otherwise this starts one, unless the last answer is only a few seconds old; so whoever
  * still looks for a node calls it again from time to time. 0, TORC_EAGAIN (no answer yet) or
- * TORC_ERESOLVE (the last lookup has failed).
+ * TORC_ERESOLVE (the last lookup has failed); both leave *out as it was.
  */
 int resolver_find(struct resolver *resolver, const char *host, uint16_t port, uint64_t now_ms,
                   struct gossip_address *out) TORC_MUST_USE;

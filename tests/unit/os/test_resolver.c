@@ -108,10 +108,11 @@ END_TEST
 
 START_TEST(a_name_that_is_not_known_is_looked_up_again)
 {
-    struct gossip_address address;
+    struct gossip_address address = {.port = 0};
     ck_assert_int_eq(find("nobody", 1000, &address), TORC_EAGAIN);
     sem_wait(&answers);
     ck_assert_int_eq(find("nobody", 1001, &address), TORC_ERESOLVE);
+    ck_assert_uint_eq(address.port, 0); /* with a port it would pass for an address */
     ck_assert_uint_eq(atomic_load(&lookups), 1);
     ck_assert_int_eq(find("nobody", 3000, &address), TORC_ERESOLVE);
     sem_wait(&answers);
