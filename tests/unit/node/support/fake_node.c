@@ -8,7 +8,7 @@
 #include "node/os/clock.h"
 #include "node/pubsub/events.h"
 #include "node/pubsub/pubsub.h"
-#include "node/requests/operation.h"
+#include "node/requests/request.h"
 #include "node/scripts/confined_call.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
@@ -129,7 +129,7 @@ void fake_node_destroy(struct fake_node *fake)
     argument_list_deinit(&fake->worker.arguments);
     argument_list_deinit(&fake->worker.replayed);
     argument_list_deinit(&fake->worker.looked_at);
-    operations_free_spare(&fake->worker);
+    requests_free_spare(&fake->worker);
     buf_deinit(&fake->worker.frame_head);
     buf_deinit(&fake->worker.effects);
     buf_deinit(&fake->worker.key_log);
