@@ -14,7 +14,7 @@
 
 static size_t allocations_left = SIZE_MAX;
 
-static bool consume(void)
+static bool spend(void)
 {
     if (allocations_left == 0) {
         return false;

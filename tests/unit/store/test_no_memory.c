@@ -18,7 +18,7 @@
 static size_t allocations_left = SIZE_MAX;
 static size_t blocks; /* allocated and not released: a leak shows at the end of the test */
 
-static bool consume(void)
+static bool spend(void)
 {
     if (allocations_left == 0) {
         return false;

@@ -15,7 +15,7 @@
 static size_t allocations_left = SIZE_MAX;
 static size_t bytes; /* allocated and not released */
 
-static bool consume(void)
+static bool spend(void)
 {
     if (allocations_left == 0) {
         return false;

@@ -41,7 +41,7 @@ void *__libc_malloc(size_t size);
 void *__libc_calloc(size_t count, size_t size);
 void *__libc_realloc(void *block, size_t size);
 
-static bool consume(void)
+static bool spend(void)
 {
     if (allocations_left == 0) {
         has_failed = true;
