@@ -413,6 +413,10 @@ int quorum_set_report(struct quorum *quorum, const struct quorum_report *report)
     if (quorum->slow_count > 0) {
         memcpy(quorum->slow, report->slow, quorum->slow_count * sizeof(quorum->slow[0]));
     }
+    if (quorum->slow_count > 0) {
+        /* A voter that missed the withdrawal of an accusation would take a sound node out. */
+        quorum->reports_until_ms = quorum->now_ms + REPORT_FRESH_MS;
+    }
     if (had && !quorum->has_ready && quorum->slow_count == 0) {
         send_report(quorum); /* takes the last one back */
     }
@@ -520,7 +524,8 @@ void quorum_tick(struct quorum *quorum, uint64_t now_ms)
         quorum->lease_at_ms = now_ms + quorum->view->lease_ms / LEASE_ASKS;
         quorum_ask_lease(quorum, false);
     }
-    if (now_ms >= quorum->report_at_ms && (quorum->has_ready || quorum->slow_count > 0)) {
+    if (now_ms >= quorum->report_at_ms &&
+        (quorum->has_ready || quorum->slow_count > 0 || now_ms < quorum->reports_until_ms)) {
         quorum->report_at_ms = now_ms + REPORT_PERIOD_MS;
         send_report(quorum);
     }

@@ -18,6 +18,7 @@
 #include "ring/quorum_peers.h"
 
 #define QUORUM_QUEUE_MAX 16384 /* messages that wait to be taken; any more are dropped */
+#define REPORT_FRESH_MS 1500   /* an accusation that is not repeated is withdrawn */
 
 struct quorum_queue {
     struct quorum_message *items; /* ring */
@@ -65,6 +66,7 @@ struct quorum {
     uint64_t now_ms;                                /* of the last call */
     uint64_t vote_at_ms;                            /* this node takes part in votes from then on */
     uint64_t lease_at_ms, report_at_ms, wish_at_ms; /* when to send the next one */
+    uint64_t reports_until_ms;                      /* empty ones are sent too, until then */
     uint64_t answered_ms[VOTERS_MAX]; /* [voter of the view]: when it last answered; 0 = never */
     uint64_t ready_epoch;             /* the epoch in which slots were reported ready to move */
     uint64_t ready_since_ms;          /* since when they are */

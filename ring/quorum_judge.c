@@ -7,7 +7,6 @@
 #define RANK_DELAY_MS 200 /* for each voter of a lower id, which should have proposed by then */
 #define WISH_FRESH_MS 1500
 #define READY_WAIT_MS 1000      /* for which slots that may move wait for those of other nodes */
-#define REPORT_FRESH_MS 1500    /* an accusation that is not repeated is withdrawn */
 #define SHORTAGE_FRESH_MS 1000  /* then it is computed again, which takes a placement */
 #define SHORTAGE_SHOWN_MS 10000 /* so that a tool whose wish was held back can ask why */
 
@@ -286,8 +285,9 @@ uint64_t quorum_calm_until_ms(const struct quorum *quorum)
 {
     const struct view *view = quorum->view;
     bool calm = !view->changing && quorum->complete_epoch == view->epoch && !quorum->leaving &&
-                quorum->slow_count == 0 && quorum->wish_until_ms == 0 &&
-                quorum->pending_since_ms == 0 && quorum->agreement.accepted_view == NULL &&
+                quorum->slow_count == 0 && quorum->now_ms >= quorum->reports_until_ms &&
+                quorum->wish_until_ms == 0 && quorum->pending_since_ms == 0 &&
+                quorum->agreement.accepted_view == NULL &&
                 agreement_is_idle(&quorum->agreement, quorum->now_ms) &&
                 quorum_lease_until_ms(quorum) > quorum->now_ms + view->lease_ms / 2;
     for (size_t i = 0; i < view->node_count && calm; i++) {

@@ -413,6 +413,28 @@ START_TEST(an_accused_node_is_waited_for_and_then_has_to_catch_up)
 }
 END_TEST
 
+/* Taken out, it would leave its slots with one copy for no reason. */
+START_TEST(an_accusation_ends_although_its_withdrawal_is_lost)
+{
+    struct net net;
+    net_init(&net, 4, 3);
+    run(&net, LEASE);
+    struct node_id third = id_of(2);
+    net.reports[3].slow = &third;
+    net.reports[3].slow_count = 1;
+    run(&net, LEASE / 10);
+    net.reports[3].slow_count = 0;
+    net.cut[3][0] = net.cut[3][1] = net.cut[3][2] = true;
+    run(&net, LEASE / 10);
+    net.cut[3][0] = net.cut[3][1] = net.cut[3][2] = false;
+    const uint64_t epoch = view_of(&net, 0)->epoch;
+    run(&net, 3 * LEASE);
+    ck_assert_uint_eq(view_of(&net, 0)->epoch, epoch);
+    ck_assert(has_lease(&net, 2));
+    net_deinit(&net);
+}
+END_TEST
+
 /* Two that cannot reach each other accuse each other: one gives way, not both. */
 START_TEST(of_two_that_accuse_each_other_one_gives_way)
 {
@@ -747,6 +769,7 @@ int main(void)
     tcase_add_test(tcase, damaged_memory_is_refused);
     tcase_add_test(tcase, strange_messages_change_nothing);
     tcase_add_test(tcase, an_accused_node_is_waited_for_and_then_has_to_catch_up);
+    tcase_add_test(tcase, an_accusation_ends_although_its_withdrawal_is_lost);
     tcase_add_test(tcase, of_two_that_accuse_each_other_one_gives_way);
     tcase_add_test(tcase, an_accusation_that_is_withdrawn_leads_to_nothing);
     tcase_add_test(tcase, wishes_are_heard);
