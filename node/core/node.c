@@ -1,6 +1,7 @@
 #include "node/core/node.h"
 
 #include "base/error.h"
+#include "node/commands/call.h"
 #include "node/core/worker.h"
 
 #include <stdlib.h>
@@ -61,6 +62,12 @@ void node_leave(struct node *node)
     } else if (!atomic_exchange(&node->leaving, true)) {
         node_wake_control(node);
     }
+}
+
+const char *node_level_error(const struct node *node, uint16_t level, const char *too_old)
+{
+    const bool has_joined = atomic_load(&node->epoch) != 0; /* the level is stored before it */
+    return node_feature_level(node) >= level ? NULL : has_joined ? too_old : CALL_NOT_JOINED;
 }
 
 uint64_t node_run(const struct node *node)

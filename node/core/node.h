@@ -302,6 +302,10 @@ static inline uint16_t node_feature_level(const struct node *node)
     return atomic_load_explicit(&node->feature_level, memory_order_relaxed);
 }
 
+/* The error for what needs that feature level, or NULL if the cluster has it. `too_old`: the one
+ * for a cluster with older nodes. Any thread. */
+const char *node_level_error(const struct node *node, uint16_t level, const char *too_old);
+
 /* A number for this run of this node, which no other one has. */
 uint64_t node_run(const struct node *node);
 

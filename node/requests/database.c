@@ -31,9 +31,10 @@ bool database_read(struct call *call, size_t index, const char *refusal, unsigne
         fault = refusal;
     } else if (number < 0 || number >= count) {
         fault = "ERR DB index is out of range";
-    } else if (number != 0 && !call->applying && node_feature_level(node) < LEVEL_DATABASES) {
-        fault = "ERR databases other than 0 can be used once all nodes of the cluster run this "
-                "release";
+    } else if (number != 0 && !call->applying) {
+        fault = node_level_error(node, LEVEL_DATABASES,
+                                 "ERR databases other than 0 can be used once all nodes of the "
+                                 "cluster run this release");
     }
     if (fault != NULL) {
         reply_error(call->reply, "%s", fault);

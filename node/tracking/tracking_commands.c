@@ -163,9 +163,11 @@ static void begin(struct call *call, const struct tracking_options *options)
         return;
     }
     bool everywhere = call->session->access == ACCESS_ANY && (options->flags & SESSION_BCAST) != 0;
-    if (everywhere && node_feature_level(worker_node(call->worker)) < LEVEL_CHANGES) {
-        reply_error(call->reply, "ERR CLIENT TRACKING with BCAST works on the client port once "
-                                 "every node of the cluster runs this release");
+    const char *refusal = node_level_error(worker_node(call->worker), LEVEL_CHANGES,
+                                           "ERR CLIENT TRACKING with BCAST works on the client "
+                                           "port once every node of the cluster runs this release");
+    if (everywhere && refusal != NULL) {
+        reply_error(call->reply, "%s", refusal);
         return;
     }
     if (prefixes_overlap(call, options)) {

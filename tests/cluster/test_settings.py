@@ -95,6 +95,18 @@ def test_what_a_node_was_started_with_counts_until_the_cluster_has_a_setting(new
         assert node.log().count(told.format(own)) == 1, node.log()
 
 
+def test_a_node_that_looks_for_its_cluster_blames_no_older_release(new_cluster):
+    cluster = new_cluster(1, room=2)
+    cluster[0].pause()
+    joining = cluster.add()
+    replies = [joining.ask("SELECT", 1), joining.ask("CLIENT", "TRACKING", "ON", "BCAST")]
+    with joining.raw() as raw:
+        assert raw.command("MULTI") == b"OK"
+        replies.append(raw.command("PING"))
+    assert [str(reply) for reply in replies] == ["CLUSTERDOWN the node has not joined a cluster yet"] * 3
+    cluster[0].resume()
+
+
 def test_a_node_that_looks_for_its_cluster_changes_nothing(new_cluster):
     """What it set would be lost when it has found it."""
     cluster = new_cluster(1, room=2)

@@ -32,6 +32,8 @@ START_TEST(test_select)
 {
     struct fixture *fixture = fixture_create();
     const struct session *session = &fixture->sessions[0];
+    EXPECT("SELECT 1", "-" CALL_NOT_JOINED "\r\n");
+    atomic_store(&fixture->node.epoch, 1);
     EXPECT("SELECT 1", "-ERR databases other than 0 can be used once all nodes of the cluster run "
                        "this release\r\n");
     atomic_store(&fixture->node.feature_level, 1);
