@@ -596,7 +596,7 @@ void worker_destroy(struct worker *worker)
     buf_deinit(&worker->messages);
     answer_deinit(&worker->new_events);
     answer_deinit(&worker->chunk);
-    buf_deinit(&worker->filtered);
+    buf_deinit(&worker->early_reply);
     command_stats_deinit(&worker->command_stats);
     transports_deinit(&worker->transports);
     free((struct whole_worker *)worker);

@@ -156,7 +156,7 @@ struct worker {
     struct buf key_log;       /* the same */
     bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
     struct answer chunk;      /* replies of the batch under way */
-    struct buf filtered;      /* answers of session filters, before they join the others */
+    struct buf early_reply;   /* of a filter or a refusal: see requests/refuse.h */
     struct worker_transactions transactions;
     struct script_worker *scripts; /* see script_worker.h; NULL until needed */
     struct replay *replay;        /* a script is executed that has keys in several slots; or NULL */

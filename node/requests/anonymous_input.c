@@ -2,6 +2,7 @@
 
 #include "node/core/worker.h"
 #include "node/requests/connection.h"
+#include "node/requests/refuse.h"
 
 #define ARGUMENT_SIZE_MIN 6 /* "$0", and two line ends */
 
@@ -12,9 +13,7 @@ void anonymous_input_check(struct connection *connection, size_t size)
     const bool large = size > ANONYMOUS_INPUT_MAX || parser->bulk_size > ANONYMOUS_INPUT_MAX;
     if ((many || large) && !connection->session.halted && !connection->stalled) {
         connection->worker->chunk.count++;
-        worker_count_errors(connection->worker, BYTES_LITERAL("ERR "), 1);
-        connection_protocol_error(connection,
-                                  many ? "Protocol error: unauthenticated multibulk length"
-                                       : "Protocol error: unauthenticated bulk length");
+        refuse_input(connection, many ? "Protocol error: unauthenticated multibulk length"
+                                      : "Protocol error: unauthenticated bulk length");
     }
 }

@@ -14,6 +14,7 @@
 #include "node/requests/named_write.h"
 #include "node/requests/order.h"
 #include "node/requests/pause.h"
+#include "node/requests/refuse.h"
 #include "node/requests/replies.h"
 #include "node/requests/unread.h"
 #include "node/resp/request_text.h"
@@ -145,8 +146,7 @@ static size_t execute_requests(struct connection *connection, struct prepared *b
         const struct prepared *prepared = &batch[done];
         if (prepared->request.count == 0) {
             worker->chunk.count++;
-            worker_count_errors(worker, BYTES_LITERAL("ERR "), 1);
-            connection_protocol_error(connection, prepared->request.error);
+            refuse_input(connection, prepared->request.error);
         } else if (TORC_UNLIKELY(!dispatch(connection, prepared))) {
             connection->order.stalled = true;
             break;

@@ -83,13 +83,6 @@ struct connection {
 
 /* The blocking command has its reply: resume the client. */
 void connection_unblock(struct connection *connection);
-/* Every refusal of a client's request ends here: it is counted, and aborts the client's
- * transaction. The caller replies with `error`. `command` is NULL if it is not known. */
-void connection_refused(struct connection *connection, const struct command *command,
-                        struct bytes error);
-/* Replies with an error to input that is not a valid request. Nothing after it is executed, and the
- * connection closes. The caller counts the error. */
-void connection_protocol_error(struct connection *connection, const char *error);
 /* Moves the large request out of the input, instead of copying it. */
 void connection_take_request(struct connection *connection, struct buf *out);
 /* Counts bytes that were sent to the client. */

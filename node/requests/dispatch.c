@@ -23,6 +23,7 @@
 #include "node/requests/named_write.h"
 #include "node/requests/order.h"
 #include "node/requests/redirect.h"
+#include "node/requests/refuse.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
 #include "node/resp/request_text.h"
@@ -33,7 +34,6 @@
 #include <string.h>
 
 #define LEVEL_TOGETHER 1 /* feature level of transactions over several slots */
-#define ANSWER_KEPT 1024 /* of the worker's buffer for the answers of filters */
 
 void dispatch_prepare(struct worker *worker, struct prepared *prepared)
 {
@@ -108,26 +108,15 @@ static struct request *make_request(struct connection *connection,
     return request;
 }
 
-/* Counts a refusal whose error begins at `before` in the worker's chunk. */
-static void refused_at(struct connection *connection, const struct command *command, size_t before)
+static void refuse_execution(struct connection *connection, const struct execution *execution,
+                             const char *error)
 {
-    const struct buf *out = &connection->worker->chunk.bytes;
-    connection_refused(connection, command,
-                       (struct bytes){buf_head(out) + before, buf_size(out) - before});
-}
-
-static void refuse_with(struct connection *connection, const struct execution *execution,
-                        const char *error)
-{
-    struct reply_writer writer = {.out = &connection->worker->chunk.bytes,
-                                  .protocol = execution->protocol};
-    reply_error(&writer, "%s", error);
-    connection_refused(connection, execution->command, bytes_of(error));
+    refuse_with(connection, execution->command, &connection->worker->chunk.bytes, error);
 }
 
 static void refuse_without_memory(struct connection *connection, const struct execution *execution)
 {
-    refuse_with(connection, execution, "ERR out of memory");
+    refuse_execution(connection, execution, "ERR out of memory");
 }
 
 /* For a command on all nodes, or on keys that are split by slot. */
@@ -154,11 +143,10 @@ static void begin_request(struct connection *connection, const struct execution 
                           enum executed why)
 {
     struct worker *worker = connection->worker;
-    struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = execution->protocol};
-    size_t before = buf_size(writer.out);
+    struct reply_writer writer = early_reply_writer(connection);
     if (why == EXECUTE_ELSEWHERE && connection->session.access == ACCESS_DIRECT &&
         redirect_moved(worker, execution->slot, connection->session.tls, &writer)) {
-        refused_at(connection, execution->command, before);
+        refuse(connection, execution->command, &worker->chunk.bytes);
         return;
     }
     struct request *request = make_request(connection, execution);
@@ -202,42 +190,47 @@ static void begin_blocking(struct connection *connection, const struct execution
     }
 }
 
-/* As in Redis, these two names reveal an HTTP request whose first line did not look like one. */
-static void refuse_unknown(struct connection *connection, const struct prepared *prepared,
-                           struct reply_writer *writer)
+static inline bool is_public(const struct command *command)
 {
-    struct bytes name = prepared->argv[0];
-    if (bytes_equal_nocase(name, "post") || bytes_equal_nocase(name, "host:")) {
-        connection_protocol_error(connection, request_error_http);
-    } else {
-        reply_unknown_command(writer, prepared->argv, prepared->request.count);
-    }
+    return command != NULL && (command->flags & COMMAND_INTERNAL) == 0;
 }
 
-/* Replies with an error if the request cannot be executed at all. False if it can. */
-static bool refuse(struct connection *connection, const struct prepared *prepared,
-                   struct reply_writer *writer)
+static inline bool has_arity(const struct command *command, size_t argc)
+{
+    return command_arity_ok(command, argc) &&
+           (command->route != ROUTE_SPLIT_OK || argc % (size_t)command->key_step == 1);
+}
+
+static inline bool is_lawful(const struct connection *connection, const struct prepared *prepared)
+{
+    const struct command *command = prepared->command;
+    return is_public(command) && command->handler != NULL &&
+           has_arity(command, prepared->request.count) &&
+           ((command->flags & COMMAND_LOADING) != 0 || worker_view(connection->worker) != NULL);
+}
+
+static void refuse_unlawful(struct connection *connection, const struct prepared *prepared)
 {
     const struct command *command = prepared->command;
     const struct bytes *argv = prepared->argv;
-    size_t argc = prepared->request.count;
-    if (command == NULL || (command->flags & COMMAND_INTERNAL) != 0) {
-        refuse_unknown(connection, prepared, writer);
-    } else if (command->handler == NULL) {
-        if (argc < 2) {
-            reply_wrong_arity(writer, command);
-        } else {
-            reply_unknown_subcommand(writer, command, argv, argc);
-        }
-    } else if (!command_arity_ok(command, argc) ||
-               (command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1)) {
-        reply_wrong_arity(writer, command);
-    } else if ((command->flags & COMMAND_LOADING) == 0 && worker_view(connection->worker) == NULL) {
-        reply_error(writer, CALL_NOT_JOINED);
-    } else {
-        return false;
+    const size_t argc = prepared->request.count;
+    struct reply_writer writer = early_reply_writer(connection);
+    /* As in Redis, these two names reveal an HTTP request whose first line did not look like one.
+     */
+    if (bytes_equal_nocase(argv[0], "post") || bytes_equal_nocase(argv[0], "host:")) {
+        refuse_input(connection, request_error_http);
+        return;
     }
-    return true;
+    if (!is_public(command)) {
+        reply_unknown_command(&writer, argv, argc);
+    } else if (command->handler == NULL && argc >= 2) {
+        reply_unknown_subcommand(&writer, command, argv, argc);
+    } else if (command->handler == NULL || !has_arity(command, argc)) {
+        reply_wrong_arity(&writer, command);
+    } else {
+        reply_error(&writer, CALL_NOT_JOINED);
+    }
+    refuse(connection, command, &connection->worker->chunk.bytes);
 }
 
 /* True if the request goes to another node without a look at the slot. */
@@ -280,11 +273,12 @@ static void wait_for_keys(struct connection *connection, const struct execution 
     const bool crosses =
         !too_long && !keys_in_one_slot(command, execution->argv, execution->argc, execution->slot);
     if (crosses && !may_cross(connection)) {
-        refuse_with(connection, execution, CROSSSLOT_ERROR);
+        refuse_execution(connection, execution, CROSSSLOT_ERROR);
     } else if (too_long || (crosses && keys > WAITED_KEYS_MAX)) {
-        refuse_with(connection, execution,
-                    "ERR a blocking command may have 1048576 arguments, and 100000 keys if they "
-                    "are in several slots");
+        refuse_execution(
+            connection, execution,
+            "ERR a blocking command may have 1048576 arguments, and 100000 keys if they "
+            "are in several slots");
     } else {
         begin_blocking(connection, execution, crosses || waits_behind_last(execution));
     }
@@ -387,7 +381,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     if (is_node_wide(route) && worker_view(worker) == NULL) { /* it knows no other nodes yet */
-        execution->is_rewritten ? refuse_with(connection, execution, CALL_NOT_JOINED)
+        execution->is_rewritten ? refuse_execution(connection, execution, CALL_NOT_JOINED)
                                 : carry_out_here(connection, execution);
         return;
     }
@@ -436,7 +430,7 @@ static void carry_out_together(struct connection *connection, const struct execu
     struct worker *worker = connection->worker;
     const struct command *command = execution->command;
     if (!may_cross(connection)) {
-        refuse_with(connection, execution, CROSSSLOT_ERROR);
+        refuse_execution(connection, execution, CROSSSLOT_ERROR);
         return;
     }
     struct bytes *argv = malloc((execution->argc + 2) * sizeof(*argv));
@@ -502,19 +496,18 @@ static inline void carry_out_lawful(struct connection *connection, const struct 
     execution->write_name = NULL;
 }
 
-/* A filter has answered the request in worker->filtered, or replaces it. */
+/* A filter has answered the request with an early reply, or replaces it. */
 static void take_filtered(struct connection *connection, const struct execution *execution,
                           bool is_error, struct rewrite *rewrite)
 {
     struct worker *worker = connection->worker;
-    const size_t before = buf_size(&worker->chunk.bytes);
-    buf_append(&worker->chunk.bytes, buf_head(&worker->filtered), buf_size(&worker->filtered));
-    worker->chunk.bytes.failed = worker->chunk.bytes.failed || worker->filtered.failed;
-    buf_reset(&worker->filtered, ANSWER_KEPT);
+    if (is_error && rewrite == NULL) {
+        refuse(connection, execution->command, &worker->chunk.bytes);
+        return;
+    }
+    take_early_reply(worker, &worker->chunk.bytes);
     if (rewrite != NULL) {
         carry_out_rewrite(connection, execution, rewrite);
-    } else if (is_error) {
-        refused_at(connection, execution->command, before);
     }
 }
 
@@ -527,7 +520,6 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     }
     struct answer *chunk = &connection->worker->chunk;
     struct session *session = &connection->session;
-    struct reply_writer writer = {.out = &chunk->bytes, .protocol = session->protocol};
     struct execution execution = {.command = prepared->command,
                                   .argv = prepared->argv,
                                   .argc = prepared->request.count,
@@ -543,9 +535,9 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     struct rewrite *rewrite = NULL;
     bool is_error = false;
     if (TORC_UNLIKELY(!plain)) { /* a filter may seal the chunk */
-        struct worker *worker = connection->worker;
-        struct reply_writer answer = {.out = &worker->filtered, .protocol = session->protocol};
-        filtered = filters_before(worker->node, connection, prepared, &answer, &rewrite);
+        struct reply_writer answer = early_reply_writer(connection);
+        filtered =
+            filters_before(connection->worker->node, connection, prepared, &answer, &rewrite);
         is_error = answer.errors > 0;
         execution.tracked = filtered == FILTER_NOTE_READS;
     }
@@ -557,8 +549,8 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     chunk->count++;
     if (TORC_UNLIKELY(filtered >= FILTER_ANSWERED)) {
         take_filtered(connection, &execution, is_error, rewrite);
-    } else if (refuse(connection, prepared, &writer)) {
-        refused_at(connection, prepared->command, before);
+    } else if (TORC_UNLIKELY(!is_lawful(connection, prepared))) {
+        refuse_unlawful(connection, prepared);
     } else {
         carry_out_lawful(connection, prepared, &execution, plain);
     }

@@ -5,6 +5,7 @@
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
 #include "node/requests/connection.h"
+#include "node/requests/refuse.h"
 #include "node/requests/replies.h"
 #include "node/resp/reply.h"
 
@@ -91,12 +92,10 @@ static void reply_refusal(struct connection *connection, const char *error)
 {
     struct worker *worker = connection->worker;
     struct session *session = &connection->session;
-    struct reply_writer writer = {.out = &worker->chunk.bytes, .protocol = session->protocol};
-    connection_refused(connection, NULL, bytes_of(error));
-    if (session->reply_mode == REPLY_ON) {
-        worker->chunk.count++;
-        reply_error(&writer, "%s", error);
-    } else if (session->reply_mode == REPLY_SKIP_NEXT) {
+    const bool replies = session->reply_mode == REPLY_ON;
+    worker->chunk.count += replies;
+    refuse_with(connection, NULL, replies ? &worker->chunk.bytes : NULL, error);
+    if (session->reply_mode == REPLY_SKIP_NEXT) {
         session->reply_mode = REPLY_ON;
     }
 }

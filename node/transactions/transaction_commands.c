@@ -13,6 +13,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/large_route.h"
+#include "node/requests/refuse.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
 #include "node/requests/rewrite.h"
@@ -60,8 +61,11 @@ static void ended(struct node *node, struct session *session)
 /* Why the command cannot be part of a transaction; NULL if it can. */
 static const char *find_fault(const struct node *node, const struct command *command)
 {
-    if (node_feature_level(node) < LEVEL_BATCHES) {
-        return "ERR transactions are not executed until all nodes of the cluster run this release";
+    const char *fault = node_level_error(
+        node, LEVEL_BATCHES,
+        "ERR transactions are not executed until all nodes of the cluster run this release");
+    if (fault != NULL) {
+        return fault;
     }
     if (command->first_key == 0 && !command_is_portable(command)) {
         return "ERR this command cannot be part of a transaction";
@@ -153,9 +157,10 @@ static void deliver_script(struct request *request)
                                   command_find(node->commands, argv[2]), argv + 2, argc - 2, NULL);
         buf_reset(&request->answer.bytes, 0);
         struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
-        reply_queued(&writer, fault);
         if (fault != NULL) {
-            connection_refused(request->connection, NULL, bytes_of(fault));
+            refuse_with(request->connection, NULL, writer.out, fault);
+        } else {
+            reply_queued(&writer, NULL);
         }
     }
     client_asker.deliver(request);

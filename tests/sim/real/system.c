@@ -214,10 +214,10 @@ REPLACE(int, open64, const char *path, int flags, ...)
     return __wrap_open(path, flags);
 }
 
-REPLACE(int, flock, int fd, int request)
+REPLACE(int, flock, int fd, int operation)
 {
     (void)fd;
-    (void)request;
+    (void)operation;
     return 0;
 }
 

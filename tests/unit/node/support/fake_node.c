@@ -134,7 +134,7 @@ void fake_node_destroy(struct fake_node *fake)
     buf_deinit(&fake->worker.effects);
     buf_deinit(&fake->worker.key_log);
     answer_deinit(&fake->worker.chunk);
-    buf_deinit(&fake->worker.filtered);
+    buf_deinit(&fake->worker.early_reply);
     command_stats_deinit(&fake->worker.command_stats);
     totals_base_deinit(&node->totals_base);
     view_release(node->view);
