@@ -7,5 +7,6 @@
 
 #define TORC_VERSION "0.2.0" /* as in CMakeLists.txt */
 #define REDIS_COMPATIBLE_VERSION "7.4.0"
+#define REDIS_COMPATIBLE_NUMBER 0x070400
 
 #endif

@@ -41,6 +41,7 @@ struct replay {
     const struct bytes *argv; /* of the script, for the guesses; borrowed */
     size_t argc;
     uint64_t script, place;       /* hashes: of the script, and of where it is */
+    uint64_t seed;                /* of math.random: the same in all executions */
     struct buf messages;          /* that it has sent so far */
     uint16_t home;                /* slot where the transaction is decided */
     uint16_t begins_in, database; /* numbers of databases: at first, and selected by now */

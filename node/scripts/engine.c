@@ -303,7 +303,8 @@ const struct script *engine_load(struct engine *engine, struct bytes text,
     if (engine->script_count >= SCRIPT_COUNT_MAX || engine->script_bytes > SCRIPT_BYTES_MAX) {
         forget_scripts(engine);
     }
-    const struct engine_task task = {compile, reply_no_memory, &compilation, limits, host, reply};
+    const struct engine_task task = {compile, reply_no_memory, &compilation, limits, host, reply,
+                                     0};
     *result = engine_guard(engine, &task);
     const bool compiled = *result == ENGINE_REPLIED && compilation.function != LUA_NOREF;
     const size_t name_size = SHA1_TEXT_SIZE + 1;
@@ -449,7 +450,8 @@ enum engine_result engine_run(struct engine *engine, const struct script *script
                               const struct engine_host *host, struct reply_writer *reply)
 {
     struct run running = {script, arguments, reply, buf_size(reply->out)};
-    const struct engine_task task = {run, reply_failure, &running, &arguments->limits, host, reply};
+    const struct engine_task task = {run,  reply_failure, &running,       &arguments->limits,
+                                     host, reply,         arguments->seed};
     return engine_guard(engine, &task);
 }
 
@@ -516,7 +518,7 @@ enum engine_result engine_guard(struct engine *engine, const struct engine_task 
     const size_t start = buf_size(out);
     engine->protocol = 2;
     engine->json = json_defaults;
-    engine->random = 0x1234abcd330e; /* as drand48(3) begins */
+    engine->random = task->seed;
     assert(lua_gettop(lua) == 0);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, DESCRIBE_ERROR);
     lua_pushnil(lua);

@@ -18,6 +18,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #define ENGINE_STACK_SIZE (2u * 1024 * 1024) /* bytes of the thread's stack */
 
@@ -78,6 +79,7 @@ struct engine_arguments {
     const struct bytes *keys, *values;
     size_t key_count, value_count;
     struct engine_limits limits;
+    uint64_t seed; /* of math.random */
 };
 
 /* Bytes that scripts and libraries keep, when garbage was last collected. */

@@ -96,6 +96,7 @@ struct engine_task {
     const struct engine_limits *limits;
     const struct engine_host *host;
     struct reply_writer *reply;
+    uint64_t seed; /* of math.random */
 };
 /* The only way to run Lua code. Nothing is replied unless the result is ENGINE_REPLIED. */
 enum engine_result engine_guard(struct engine *engine,

@@ -375,7 +375,7 @@ struct library *library_load(struct engine *engine, struct bytes text,
         *result = ENGINE_REPLIED;
         return NULL;
     }
-    const struct engine_task task = {load, reply_failure, &loading, limits, host, reply};
+    const struct engine_task task = {load, reply_failure, &loading, limits, host, reply, 0};
     engine->loading = library;
     *result = engine_guard(engine, &task);
     engine->loading = NULL;

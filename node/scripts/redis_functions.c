@@ -1,13 +1,12 @@
 /* The table `redis` of scripts. */
 #include "base/limits.h"
 #include "base/sha1.h"
+#include "node/config/version.h"
 #include "node/resp/number.h"
 #include "node/scripts/engine_state.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-#define REDIS_VERSION_NUMBER 0x00070000
 
 /* Raises an error that has no line number in its text. */
 static int raise(lua_State *lua, const char *text)
@@ -235,12 +234,12 @@ void add_redis_log(lua_State *lua)
                                                   {"LOG_VERBOSE", 1},
                                                   {"LOG_NOTICE", 2},
                                                   {"LOG_WARNING", 3},
-                                                  {"REDIS_VERSION_NUM", REDIS_VERSION_NUMBER},
+                                                  {"REDIS_VERSION_NUM", REDIS_COMPATIBLE_NUMBER},
                                                   {NULL, 0}};
     add_numbers(lua, numbers);
     lua_pushcfunction(lua, write_log);
     lua_setfield(lua, -2, "log");
-    lua_pushliteral(lua, "7.0.0");
+    lua_pushliteral(lua, REDIS_COMPATIBLE_VERSION);
     lua_setfield(lua, -2, "REDIS_VERSION");
 }
 

@@ -537,7 +537,10 @@ static enum script_result run_as(const struct script_access *access, struct call
                                                .key_count = request->key_count,
                                                .values = request->values,
                                                .value_count = request->value_count,
-                                               .limits = limits};
+                                               .limits = limits,
+                                               .seed = call->worker->replay != NULL
+                                                           ? call->worker->replay->seed
+                                                           : prng_next(&call->worker->prng)};
     execution.readonly = request->readonly || call->from_replica ||
                          (execution.script->flags & SCRIPT_NO_WRITES) != 0;
     execution.ends_us = briefly ? clock_monotonic_us() + TIME_US : 0;

@@ -82,6 +82,7 @@ struct script_steps *script_steps_create(const struct plan_origin *origin, const
         script->replay.home = origin->home;
         script->replay.begins_in = origin->database;
         script->replay.script = XXH3_64bits(argv[1].data, argv[1].size);
+        script->replay.seed = prng_next(&origin->worker->prng);
         script->replay.foresee = foresee_pop;
         script->replay.context = script;
         script->replay.argv = argv;

@@ -384,6 +384,35 @@ def test_redis_py_locks(cluster):
         lock.release()
 
 
+DRAW = """
+local drawn = {}
+for i, key in ipairs(KEYS) do
+    drawn[i] = redis.call('incrby', key, math.random(1000000))
+end
+return drawn
+"""
+
+
+@pytest.mark.parametrize("count", [1, 8])
+def test_random_numbers_differ_from_call_to_call(cluster, count):
+    keys = [f"drawn:{index}" for index in range(count)]
+    client = cluster[0].client()
+    seen = set()
+    for _ in range(5):
+        client.delete(*keys)
+        drawn = client.eval(DRAW, count, *keys)
+        assert [int(value) for value in client.mget(keys)] == drawn
+        seen.add(tuple(drawn))
+    assert len(seen) > 1
+
+
+def test_a_script_sees_the_version_of_info(cluster):
+    client = cluster[0].client()
+    version = client.info("server")["redis_version"]
+    text, number = client.eval("return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}", 0)
+    assert text.decode() == version == ".".join(map(str, number.to_bytes(3, "big")))
+
+
 def test_os_has_only_a_clock(cluster):
     script = "local all = {} for name in pairs(os) do all[#all + 1] = name end return {all, os.clock() > 0}"
     assert cluster[0].ask("EVAL", script, 0) == [[b"clock"], 1]

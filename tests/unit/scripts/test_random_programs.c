@@ -274,7 +274,7 @@ static void judge(enum engine_result outcome, bool has_reply)
 static void try_script(const struct script *script)
 {
     static const struct bytes words[] = {BYTES_LITERAL("key"), BYTES_LITERAL("1")};
-    const struct engine_arguments given = {words, words + 1, 1, 1, draw_limits()};
+    const struct engine_arguments given = {words, words + 1, 1, 1, draw_limits(), 0};
     struct reply_writer reply = {.out = &out, .protocol = 2 + (int)prng_below(&generator.prng, 2)};
     const enum engine_result outcome = engine_run(engine, script, &given, &fake.host, &reply);
     judge(outcome, outcome == ENGINE_REPLIED);
