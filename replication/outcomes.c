@@ -153,6 +153,19 @@ bool outcomes_settled(const struct outcomes *outcomes, const struct write_name *
     return list != NULL && write_name->id < list->settled;
 }
 
+bool outcomes_overtaken(const struct outcomes *outcomes, const struct write_name *write_name)
+{
+    const struct outcome_list *list =
+        outcomes == NULL ? NULL : find_list(outcomes, write_name->origin);
+    for (size_t at = list == NULL ? 0 : list->end;
+         list != NULL && at > list->start && list->items[at - 1].id > write_name->id; at--) {
+        if (!bytes_equal(reply_of(&list->items[at - 1]), OUTCOME_UNCHANGED)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_client(uint64_t origin)
 {
     return (origin & WRITE_NAME_OF_CLIENT) != 0;

@@ -22,6 +22,8 @@
 
 /* A longer reply is not kept: who asks again is told that the write was made. */
 #define OUTCOME_REPLY_SIZE_MAX 1024
+/* Stands for such a reply if the write has changed nothing. It may then be executed again. */
+#define OUTCOME_UNCHANGED BYTES_LITERAL("?")
 #define WRITE_NAME_SIZE 24 /* bytes of an encoded name */
 /* This bit is set in the origin of every client, and clear in that of every node. */
 #define WRITE_NAME_OF_CLIENT (UINT64_C(1) << 63)
@@ -58,6 +60,9 @@ struct bytes outcomes_find(const struct outcomes *outcomes, const struct write_n
 /* True if a later write of the same origin says that this one has been answered for good. The
  * request was then delayed on another connection, and the write must not be made again. */
 bool outcomes_settled(const struct outcomes *outcomes, const struct write_name *write_name);
+/* True if the origin has a later write here that will not be executed again. This one would come
+ * after it if it were executed now. */
+bool outcomes_overtaken(const struct outcomes *outcomes, const struct write_name *write_name);
 /* True if the origin is a client that has no outcomes here, and there is no room for another client
  * until some outcomes have aged. Only a primary asks this: a replica keeps whatever it is sent. */
 bool outcomes_full(const struct outcomes *outcomes, const struct write_name *write_name);

@@ -7,6 +7,8 @@
 
 #include <stdlib.h>
 
+#define LEVEL_UNCHANGED_OUTCOMES 2 /* feature level of effects that have nothing but an outcome */
+
 void slot_publish(struct worker *worker, struct slot *slot, struct effects *effects)
 {
     if (worker->effects.failed) {
@@ -18,6 +20,20 @@ void slot_publish(struct worker *worker, struct slot *slot, struct effects *effe
     stat_add(&worker->stats.effects_sent, slot->copy.member_count);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
     slot_guard_events(worker, slot);
+}
+
+void slot_publish_unchanged(struct worker *worker, struct slot *slot,
+                            const struct write_name *write_name, struct bytes reply)
+{
+    if (node_feature_level(worker->node) < LEVEL_UNCHANGED_OUTCOMES) {
+        return;
+    }
+    const bool fits = reply.size > 0 && reply.size <= OUTCOME_REPLY_SIZE_MAX;
+    const struct bytes no_key = {NULL, 0};
+    const struct effects effects = {
+        .keys = &no_key, .write_name = write_name, .reply = fits ? reply : OUTCOME_UNCHANGED};
+    copy_publish(&slot->copy, &worker->adapter->copies, &effects);
+    stat_add(&worker->stats.effects_sent, slot->copy.member_count);
 }
 
 void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks)

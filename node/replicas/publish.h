@@ -26,6 +26,12 @@ static inline struct buf *slot_effects_buffer(struct worker *worker, const struc
  * would differ. */
 void slot_publish(struct worker *worker, struct slot *slot, struct effects *effects);
 
+/* Publishes the outcome of a named write that has changed nothing. Executed again, it would come
+ * after later writes of its client. `reply` is empty if it is not known. No reply has to wait for
+ * this: a member that lacks it also lacks those writes. */
+void slot_publish_unchanged(struct worker *worker, struct slot *slot,
+                            const struct write_name *write_name, struct bytes reply);
+
 /* Adds to `acks` everything that a reply about this slot must wait for. */
 void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks);
 

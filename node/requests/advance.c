@@ -73,24 +73,12 @@ static bool wait_for(struct request *request, enum wait_reason reason)
     return false;
 }
 
-/* True for an error which tells the client that nothing was executed. Whoever gave it has perhaps
- * not been able to look for the outcome of an earlier attempt. */
-static bool says_unexecuted(struct bytes reply)
-{
-    static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY "};
-    for (size_t i = 0; i < sizeof(codes) / sizeof(*codes); i++) {
-        if (reply.size >= strlen(codes[i]) && memcmp(reply.data, codes[i], strlen(codes[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* It has its reply: `state` is STATE_EXECUTED or STATE_COMMITTED. */
 static inline bool replied(struct request *request, enum request_state state)
 {
     struct buf *reply = &request->answer.bytes;
-    if (TORC_UNLIKELY(request->uncertain) && says_unexecuted(buf_bytes(reply))) {
+    /* Whoever gave such an error has perhaps not looked for the outcome of an earlier attempt. */
+    if (TORC_UNLIKELY(request->uncertain) && execute_says_unexecuted(buf_bytes(reply))) {
         buf_reset(reply, 0);
         buf_append_text(reply, "-" UNANSWERED "\r\n");
     }

@@ -136,7 +136,11 @@ static bool answer_again(const struct slot *slot, const struct execution *execut
                     execution->slot, (unsigned)OUTCOME_CLIENTS_MAX);
         return true;
     }
-    if (reply.size == 0) {
+    const bool unchanged = bytes_equal(reply, OUTCOME_UNCHANGED);
+    if (unchanged && !outcomes_overtaken(slot->copy.outcomes, execution->write_name)) {
+        return false;
+    }
+    if (reply.size == 0 || unchanged) {
         reply_error(writer, "UNCERTAIN the write was made, and its reply was too long to keep");
     } else {
         buf_append(&execution->answer->bytes, reply.data, reply.size);
@@ -145,6 +149,18 @@ static bool answer_again(const struct slot *slot, const struct execution *execut
         }
     }
     return true;
+}
+
+bool execute_says_unexecuted(struct bytes reply)
+{
+    static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY "};
+    const bool is_error = reply.size > 0 && *reply.data == '-';
+    for (size_t i = 0; is_error && i < sizeof(codes) / sizeof(*codes); i++) {
+        if (reply.size >= strlen(codes[i]) && memcmp(reply.data, codes[i], strlen(codes[i])) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* True if a replica is so far behind that no more writes should be accepted. */
@@ -273,6 +289,28 @@ static void tell_members(struct worker *worker, struct slot *slot,
         slot_publish(worker, slot, &effects);
     }
     free(changed);
+}
+
+/* A named write has changed nothing. `before` is where its reply begins. Slot lock held. */
+static void publish_unchanged(struct slot *slot, const struct execution *execution,
+                              const struct call *call, size_t before)
+{
+    const unsigned flags = execution->command->flags;
+    struct bytes reply = reply_from(call, before);
+    /* Nothing follows a blocking command. After such an error a client sends the same name again.
+     */
+    if ((flags & COMMAND_BLOCKING) != 0 || execute_says_unexecuted(reply)) {
+        return;
+    }
+    struct buf storage = {0};
+    if (answer_is_incomplete(execution->answer)) {
+        reply = (struct bytes){NULL, 0};
+    } else if ((flags & COMMAND_BATCH) != 0) { /* as in tell_members */
+        reply = execute_outcome(call->worker->node, reply, buf_bytes(&execution->answer->messages),
+                                &storage);
+    }
+    slot_publish_unchanged(call->worker, slot, execution->write_name, reply);
+    buf_deinit(&storage);
 }
 
 /* The buffer for the log of a call's keys; NULL if nobody will ask for it. Replicas and hot keys do
@@ -487,17 +525,24 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
 }
 
 /* False: it has replied without the handler. */
-static inline __attribute__((always_inline)) bool
-may_call(struct slot *slot, const struct execution *execution, struct call *call, struct run run)
+static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
+                                                           const struct execution *execution,
+                                                           struct call *call, struct run run,
+                                                           size_t before)
 {
     if (TORC_UNLIKELY(execution->database != 0) && !enter_database(call, execution->database)) {
         return false;
     }
     /* The request of a transaction or a waiter was admitted when it began. */
     const bool is_new = run.mode == RUN_REQUEST || run.mode == RUN_LONG;
-    return run.mode == RUN_STEP ||
-           (!answer_known(call->worker->node, slot, execution, call->reply) &&
-            !(is_new && refuse_write(slot, call, run.no_memory)));
+    if (run.mode != RUN_STEP && answer_known(call->worker->node, slot, execution, call->reply)) {
+        return false;
+    }
+    const bool refused = is_new && refuse_write(slot, call, run.no_memory);
+    if (TORC_UNLIKELY(refused) && execution->write_name != NULL) {
+        publish_unchanged(slot, execution, call, before);
+    }
+    return !refused;
 }
 
 /* After an outcome other than CALL_REPLIED. All that the handler may have done is to delete expired
@@ -567,7 +612,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         run.mode == RUN_WAITER || (run.mode == RUN_REQUEST && run.waiter != NULL);
     call.wait = may_block ? &wait : NULL;
     prepare_call(worker, &call, run, &large);
-    if (TORC_UNLIKELY(!may_call(slot, execution, &call, run))) {
+    if (TORC_UNLIKELY(!may_call(slot, execution, &call, run, before))) {
         call.log.lacks_reads = writer.errors == 0; /* the reply is that of an earlier execution */
         end_call(slot, execution, &call, run.mode, before);
         count_refusal(worker, &call, before);
@@ -584,6 +629,10 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
     }
     end_call(slot, execution, &call, run.mode, before);
     if (TORC_LIKELY(call.outcome == CALL_REPLIED)) {
+        if (TORC_UNLIKELY(execution->write_name != NULL) && call.changes == 0 &&
+            run.mode != RUN_STEP) {
+            publish_unchanged(slot, execution, &call, before);
+        }
         count_call(worker, &call, before);
     } else if (run.mode != RUN_STEP) {
         call.hits = call.outcome == CALL_BLOCKS ? call.hits : 0; /* it will look again */

@@ -57,6 +57,8 @@ bool execute_held(struct worker *worker, struct slot *slot, const struct executi
  * has replied. Slot lock held. */
 bool execute_answer_again(struct node *node, const struct slot *slot,
                           const struct execution *execution);
+/* True for an error which tells the client that nothing was executed, and to try again. */
+bool execute_says_unexecuted(struct bytes reply);
 /* What a slot keeps of a named write, to answer it again: its reply with its messages, which the
  * client's node may not have got. The result may lie in `storage`, which the caller frees. */
 struct bytes execute_outcome(const struct node *node, struct bytes reply, struct bytes messages,

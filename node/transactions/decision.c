@@ -129,8 +129,12 @@ void decision_make(struct coordinator *self, struct worker *thread)
                                       .write_name = execution_of(self).write_name,
                                       .reply = outcome,
                                       .writer = self->request->writer};
+    const uint64_t sequence = slot->copy.sequence;
     self->decided = !prepared->failed && slot_decide(thread, slot, &self->head, &decision);
     self->lost = !self->decided;
+    if (self->decided && slot->copy.sequence == sequence && decision.write_name != NULL) {
+        slot_publish_unchanged(thread, slot, decision.write_name, outcome);
+    }
     buf_deinit(&storage);
     if (self->decided) {
         slot_collect_all_acks(slot, &self->decision.acks);

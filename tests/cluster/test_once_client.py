@@ -77,12 +77,12 @@ def test_what_is_no_lawful_name_is_refused(cluster, writer):
     late = text(node.ask(*writer.name("INCR", "late", age=AGE_MAX_MS + 1)))
     assert late.startswith("UNCERTAIN the write was first sent more than 60 s ago")
     assert node.ask(*writer.name("INCR", "late", age=AGE_MAX_MS)) == 1
-    # What changed nothing is asked for anew, which is as good.
+    # What changed nothing is not executed again either: it would come after later writes.
     assert node.ask("SET", "text", "x") == b"OK"
     failed = writer.name("INCR", "text")
     assert "not an integer" in text(node.ask(*failed))
     assert node.ask("SET", "text", "4") == b"OK"
-    assert node.ask(*failed) == 5
+    assert "not an integer" in text(node.ask(*failed))
 
 
 def test_a_slot_remembers_so_many_clients_and_refuses_more(cluster):

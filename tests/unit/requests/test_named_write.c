@@ -185,21 +185,56 @@ START_TEST(test_one_effect_goes_to_the_members)
 }
 END_TEST
 
-/* A write that changed nothing is not kept: made later, it comes to what is right then. */
-START_TEST(test_what_changed_nothing_is_not_kept)
+/* Executed again, it would come after the DEL. Older nodes do not know such outcomes. */
+START_TEST(test_what_changed_nothing_is_kept)
 {
+    const bool is_kept = _i == 2;
     lead(NODE_DOWN);
+    atomic_store(&fake->node.feature_level, (uint16_t)_i);
     ask(1, 1, "SET", "text");
     expect(RESPONSE_DONE, "+OK\r\n");
-    ask(2, 1, "INCR", NULL);
-    expect(RESPONSE_DONE, "-ERR value is not an integer");
+    ask(2, 1, "SETNX", "other");
+    expect(RESPONSE_DONE, ":0\r\n");
     ask(3, 1, "DEL", NULL);
     expect(RESPONSE_DONE, ":1\r\n");
-    ask(2, 1, "INCR", NULL);
-    expect(RESPONSE_DONE, ":1\r\n");
+    ask(2, 1, "SETNX", "other");
+    expect(RESPONSE_DONE, is_kept ? ":0\r\n" : ":1\r\n");
     ask(3, 1, "DEL", NULL);
     expect(RESPONSE_DONE, ":1\r\n");
-    ck_assert_str_eq(value(), "1");
+    ck_assert_str_eq(value(), is_kept ? "" : "other");
+}
+END_TEST
+
+START_TEST(test_members_hear_of_what_changed_nothing)
+{
+    struct op op;
+    lead(NODE_UP);
+    atomic_store(&fake->node.feature_level, 2);
+    ask(1, 1, "DEL", NULL);
+    expect(RESPONSE_DONE, ":0\r\n"); /* without waiting for them */
+    ck_assert(fake_next_op(fake_stream(fake, 1), &op));
+    ck_assert_uint_eq(op.flags, OP_FLAG_ONCE);
+    ck_assert_uint_eq(op.payload.size, WRITE_NAME_SIZE + sizeof(uint32_t) + strlen(":0\r\n"));
+}
+END_TEST
+
+/* It is executed again for its reply, unless it would come after a later write. */
+START_TEST(test_long_reply_of_what_changed_nothing)
+{
+    char text[OUTCOME_REPLY_SIZE_MAX + 1] = "";
+    memset(text, 'x', OUTCOME_REPLY_SIZE_MAX);
+    lead(NODE_DOWN);
+    atomic_store(&fake->node.feature_level, 2);
+    ask(1, 1, "SET", text);
+    expect(RESPONSE_DONE, "+OK\r\n");
+    for (uint64_t i = 0; i < 4; i++) {
+        ask(2 + i % 2, 1, "GETEX", NULL);
+        expect(RESPONSE_DONE, "$1024\r\nxxx");
+    }
+    ask(4, 1, "DEL", NULL);
+    expect(RESPONSE_DONE, ":1\r\n");
+    ask(2, 1, "GETEX", NULL);
+    expect(RESPONSE_DONE, "-UNCERTAIN the write was made");
 }
 END_TEST
 
@@ -471,7 +506,9 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_asked_twice_is_made_once);
     tcase_add_test(tests, test_one_effect_goes_to_the_members);
-    tcase_add_test(tests, test_what_changed_nothing_is_not_kept);
+    tcase_add_loop_test(tests, test_what_changed_nothing_is_kept, 0, 3);
+    tcase_add_test(tests, test_members_hear_of_what_changed_nothing);
+    tcase_add_test(tests, test_long_reply_of_what_changed_nothing);
     tcase_add_test(tests, test_reply_too_long_to_keep);
     tcase_add_test(tests, test_settled_is_not_made_again);
     tcase_add_test(tests, test_uncertain_and_asked_again);
