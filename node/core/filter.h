@@ -29,8 +29,9 @@ enum filtered {
 
 /* Where a request stands in the order of its connection: see requests/order.h. */
 struct place {
-    uint8_t rank;  /* enum command_rank */
-    uint16_t slot; /* of all its keys; FRAME_NO_SLOT = several, or any */
+    uint8_t rank;    /* enum command_rank */
+    bool only_reads; /* a transaction without writes */
+    uint16_t slot;   /* of all its keys; FRAME_NO_SLOT = several, or any */
 };
 
 /* Functions may be NULL. One thread: the worker that owns the session. */

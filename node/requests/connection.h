@@ -21,6 +21,7 @@
 #define CONNECTION_KEPT_BYTES 8192 /* of buffer that an idle connection keeps between bursts */
 
 struct large_copy;
+struct last_reads;
 struct request;
 
 /* A request of more than a megabyte, while it is read: see large_request.h. */
@@ -43,6 +44,11 @@ struct order {
     bool listed;             /* in waits.deferring */
     uint32_t deferred_count; /* of the requests in the queue */
     uint8_t *deferred_slots; /* a bit for the slot of each; may be NULL without any */
+    /* Reads in the queue, by their sequences. These may name some that are answered; 0 = none. */
+    uint64_t last_read;
+    uint64_t unlisted_read;   /* the last one for which `reads` had no memory */
+    uint64_t awaited_read;    /* by the request that is being dispatched, if that is deferred */
+    struct last_reads *reads; /* by key; NULL until a write asks, or a read has several keys */
     struct connection *next, *previous;
 };
 

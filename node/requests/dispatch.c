@@ -159,6 +159,7 @@ static void begin_request(struct connection *connection, const struct execution 
         connection->large.intake = (struct reservation){0};
     }
     replies_push(connection, request);
+    order_note_if_read(connection, request, execution);
     if (TORC_UNLIKELY(request_is_large(buf_size(&request->text)))) {
         order_fence(connection,
                     FRAME_NO_SLOT); /* it leaves in parts: what follows would overtake it */
@@ -412,7 +413,8 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     if (executed != EXECUTED) {
         begin_request(connection, execution, executed);
     } else if (worker->chunk.acks.count != 0 && execution->rank != RANK_READ) {
-        order_note_executed(&connection->order, (struct place){execution->rank, execution->slot});
+        order_note_executed(&connection->order,
+                            (struct place){.rank = execution->rank, .slot = execution->slot});
     }
 }
 

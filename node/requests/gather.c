@@ -13,6 +13,7 @@
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/large_copy.h"
 #include "node/requests/offload.h"
+#include "node/requests/order.h"
 #include "node/requests/reply_merge.h"
 #include "node/requests/request.h"
 #include "node/requests/scan_merge.h"
@@ -193,6 +194,7 @@ static void begin_part(struct gather *gather, struct execution part, size_t inde
         keep_reply(gather, index, &answer.bytes);
     } else {
         answer_deinit(&answer); /* a handler that defers may have begun its reply */
+        order_note_if_read(gather->request->connection, gather->request, &part);
         start_child(gather, &part, index, PEER_NONE);
     }
 }

@@ -3,6 +3,7 @@
 #include "base/list.h"
 #include "node/requests/advance.h"
 #include "node/requests/keys_by_slot.h"
+#include "node/requests/last_reads.h"
 #include "node/resp/number.h"
 
 #include <assert.h>
@@ -14,8 +15,8 @@
 
 #define NOWHERE SLOT_COUNT /* the slot of a request that uses no key */
 
-static const struct place everywhere = {RANK_FENCE, FRAME_NO_SLOT};
-static const struct place nowhere = {RANK_READ, NOWHERE};
+static const struct place everywhere = {.rank = RANK_FENCE, .slot = FRAME_NO_SLOT};
+static const struct place nowhere = {.rank = RANK_READ, .slot = NOWHERE};
 
 static bool has_deferred(const struct order *order, uint16_t slot)
 {
@@ -46,7 +47,7 @@ static struct place place_of_script(struct worker *worker, const struct prepared
     }
     const bool confined = worker->node->script_is_confined(worker, prepared->command,
                                                            prepared->argv, prepared->request.count);
-    return (struct place){confined ? RANK_REFERENCE : RANK_FENCE, slot};
+    return (struct place){.rank = confined ? RANK_REFERENCE : RANK_FENCE, .slot = slot};
 }
 
 /* Unless it is a fence, FRAME_NO_SLOT says that it is split by slot. */
@@ -79,13 +80,119 @@ static struct place place_of(struct connection *connection, const struct prepare
     }
     if (route_is_split(command->route) && !prepared->named && session->access == ACCESS_ANY &&
         command->rank != RANK_FENCE && argc > (size_t)(command->first_key + command->key_step)) {
-        return (struct place){command->rank, FRAME_NO_SLOT};
+        return (struct place){.rank = command->rank, .slot = FRAME_NO_SLOT};
     }
     const bool in_one_slot = (command->flags & COMMAND_ANY_SLOT) == 0 &&
                              command->route != ROUTE_LOCAL &&
                              (command->first_key == command->last_key ||
                               keys_in_one_slot(command, prepared->argv, argc, prepared->slot));
-    return in_one_slot ? (struct place){command->rank, prepared->slot} : everywhere;
+    return in_one_slot ? (struct place){.rank = command->rank, .slot = prepared->slot} : everywhere;
+}
+
+/* ---- reads that are not answered ---- */
+
+/* No request with a lower sequence is unanswered. Chunks of replies are numbered out of turn. */
+static uint64_t oldest_sequence(const struct connection *connection)
+{
+    const struct request *at = connection->unfinished;
+    while (at != NULL && at->command == NULL) {
+        at = at->next;
+    }
+    return at != NULL ? at->sequence : UINT64_MAX;
+}
+
+static void list_key(struct order *order, uint64_t hash, uint64_t sequence, uint64_t oldest)
+{
+    if (!last_reads_add(&order->reads, hash, sequence, oldest)) {
+        order->unlisted_read = sequence > order->unlisted_read ? sequence : order->unlisted_read;
+    }
+}
+
+/* Lists the reads of one key that came while there was no list. */
+static void catch_up(struct connection *connection, uint64_t oldest)
+{
+    if (connection->order.reads != NULL) {
+        return;
+    }
+    for (const struct request *at = connection->unfinished; at != NULL; at = at->next) {
+        if (at->read_hash != 0) {
+            list_key(&connection->order, at->read_hash, at->sequence, oldest);
+        }
+    }
+}
+
+void order_list_read(struct connection *connection, const struct request *request,
+                     const struct execution *execution)
+{
+    const struct command *command = execution->command;
+    struct order *order = &connection->order;
+    if (execution->slot == FRAME_NO_SLOT) {
+        return;
+    }
+    const uint64_t oldest = oldest_sequence(connection);
+    catch_up(connection, oldest);
+    if ((command->flags & ORDER_HIDDEN_KEYS) != 0 || execution->argc > ARGUMENTS_LOOKED_AT) {
+        list_key(order, execution->slot, request->sequence, oldest); /* stands for all its keys */
+        return;
+    }
+    const size_t end = command_keys_end(command, execution->argv, execution->argc);
+    list_key(order, execution->hash, request->sequence, oldest);
+    for (size_t i = command_key_next(command, (size_t)command->first_key); i < end;
+         i = command_key_next(command, i)) {
+        list_key(order, key_hash(execution->argv[i]), request->sequence, oldest);
+    }
+}
+
+static void forget_reads(struct order *order)
+{
+    free(order->reads);
+    order->reads = NULL;
+    order->last_read = 0;
+}
+
+/* The later of `last`, and the last read that may see the key. */
+static uint64_t last_read_of(const struct order *order, uint64_t hash, uint16_t slot, uint64_t last)
+{
+    const uint64_t of_key = last_reads_find(order->reads, hash);
+    const uint64_t of_slot = last_reads_find(order->reads, slot);
+    last = of_key > last ? of_key : last;
+    return of_slot > last ? of_slot : last;
+}
+
+/* The sequence of the last unanswered read that may see what the request writes; 0 = none. */
+static uint64_t read_before(struct connection *connection, const struct prepared *prepared,
+                            struct place place)
+{
+    struct order *order = &connection->order;
+    const struct command *command = prepared->command;
+    if (order->last_read == 0 || place.rank == RANK_READ || place.only_reads ||
+        (command->flags & COMMAND_READONLY) != 0) {
+        return 0;
+    }
+    const uint64_t oldest = oldest_sequence(connection);
+    if (order->last_read < oldest) {
+        forget_reads(order);
+        return 0;
+    }
+    if ((command->flags & ORDER_HIDDEN_KEYS) != 0 ||
+        prepared->request.count > ARGUMENTS_LOOKED_AT) {
+        return order->last_read;
+    }
+    catch_up(connection, oldest);
+    uint64_t last = last_read_of(order, prepared->hash, prepared->slot, order->unlisted_read);
+    const size_t end = command_keys_end(command, prepared->argv, prepared->request.count);
+    for (size_t i = command_key_next(command, (size_t)command->first_key); i < end;
+         i = command_key_next(command, i)) {
+        const struct bytes key = prepared->argv[i];
+        last = last_read_of(order, key_hash(key), slot_of_key(key), last);
+    }
+    return last >= oldest ? last : 0;
+}
+
+static bool is_unanswered_read(const struct request *request)
+{
+    return request->command != NULL && (request->command->flags & COMMAND_WRITE) == 0 &&
+           request->state < STATE_EXECUTED;
 }
 
 /* ---- whose turn it is ---- */
@@ -111,7 +218,7 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
     if (place.rank == RANK_FENCE) {
         const bool joins = place.slot != FRAME_NO_SLOT &&
                            order->unfinished == slots_of(place.slot) && order->deferred_count == 0;
-        return joins ? TURN_NOW : TURN_STALLED;
+        return joins && read_before(connection, prepared, place) == 0 ? TURN_NOW : TURN_STALLED;
     }
     if (place.slot == NOWHERE) {
         return TURN_NOW;
@@ -120,7 +227,12 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
     if (order->fenced || (is_split && passes_deferred(order, prepared))) {
         return TURN_STALLED;
     }
-    if (is_split || !(waits_for_data(place, order->data) || has_deferred(order, place.slot))) {
+    order->awaited_read = read_before(connection, prepared, place);
+    if (is_split) {
+        return order->awaited_read == 0 ? TURN_NOW : TURN_STALLED;
+    }
+    if (order->awaited_read == 0 && !waits_for_data(place, order->data) &&
+        !has_deferred(order, place.slot)) {
         return TURN_NOW;
     }
     if (order->deferred_slots == NULL) {
@@ -183,8 +295,9 @@ static void mark_deferred(struct order *order, uint16_t slot)
     }
 }
 
-void order_defer(struct connection *connection, const struct request *request)
+void order_defer(struct connection *connection, struct request *request)
 {
+    request->awaited_read = connection->order.awaited_read;
     if (connection->order.deferred_count == 0) {
         want_release(connection); /* `data` may name writes that are done */
     }
@@ -199,6 +312,9 @@ void order_note_progress(struct connection *connection)
     } else if (connection->first == NULL && !chunk_is_unfinished(&connection->worker->chunk)) {
         order->unfinished = order->data = SLOTS_NONE;
         order->fenced = false;
+        if (order->last_read != 0) {
+            forget_reads(order);
+        }
     }
 }
 
@@ -209,6 +325,7 @@ static struct request *find_due(struct connection *connection)
     struct order *order = &connection->order;
     struct request *due = NULL;
     struct request **end = &due;
+    uint64_t oldest_read = UINT64_MAX;
     memset(order->deferred_slots, 0, SLOT_COUNT / 8);
     order->deferred_count = 0;
     order->data = SLOTS_NONE;
@@ -216,16 +333,20 @@ static struct request *find_due(struct connection *connection)
         if (at->deferred) {
             /* One that is not in WAIT_ORDER yet is still being written, and nothing follows it. */
             const bool is_written = at->wait == WAIT_ORDER;
-            at->deferred = !is_written
-                               ? at != connection->unfinished
-                               : waits_for_data((struct place){at->rank, at->slot}, order->data) ||
-                                     has_deferred(order, at->slot);
+            const struct place place = {.rank = at->rank, .slot = at->slot};
+            at->deferred = !is_written ? at != connection->unfinished
+                                       : waits_for_data(place, order->data) ||
+                                             has_deferred(order, at->slot) ||
+                                             oldest_read <= at->awaited_read;
             if (at->deferred) {
                 mark_deferred(order, is_written ? at->slot : FRAME_NO_SLOT);
             } else if (is_written) {
                 *end = at;
                 end = &at->previous;
             }
+        }
+        if (oldest_read == UINT64_MAX && is_unanswered_read(at)) {
+            oldest_read = at->sequence;
         }
         if (at->state != STATE_COMMITTED) {
             order->data = slots_union(order->data, at->data_slots);
@@ -258,4 +379,5 @@ void order_forget(struct connection *connection)
 {
     leave_list(connection);
     free(connection->order.deferred_slots);
+    forget_reads(&connection->order);
 }

@@ -8,6 +8,10 @@
  * waits in the queue, and others pass it. A fence *stalls* the connection: it stays in the input
  * until all before it is done, and what follows stays there until the fence is done.
  *
+ * A write also waits for the unanswered reads of its keys, in one of these two ways. If the reply
+ * to a read is lost, the read is executed again, and must not find the write made. Reads that are
+ * executed at once never join the queue, so they hold up nothing.
+ *
  * Fences whose keys are in one slot need not wait for what is in that slot alone, since the slot
  * keeps them in order. One thread: the connection's worker.
  */
@@ -51,13 +55,14 @@ static inline enum turn order_turn(struct connection *connection, const struct p
 {
     const struct command *command = prepared->command;
     const struct order *order = &connection->order;
-    *place = (struct place){command != NULL ? command->rank : RANK_FENCE, prepared->slot};
+    *place = (struct place){.rank = command != NULL ? command->rank : RANK_FENCE,
+                            .slot = prepared->slot};
     if (TORC_LIKELY(order->unfinished == SLOTS_NONE && place->rank != RANK_FENCE)) {
         return TURN_NOW;
     }
     /* The common case while requests are under way. */
     if (place->rank < RANK_REFERENCE && command->first_key == command->last_key && !order->fenced &&
-        order->deferred_count == 0 &&
+        order->deferred_count == 0 && (order->last_read == 0 || place->rank == RANK_READ) &&
         !session_order_is_strict(connection->worker->node, &connection->session)) {
         return TURN_NOW;
     }
@@ -76,7 +81,7 @@ static inline void order_note_executed(struct order *order, struct place place)
 }
 
 /* Call order_note_queued. */
-void order_defer(struct connection *connection, const struct request *request);
+void order_defer(struct connection *connection, struct request *request);
 
 /* A request has joined the connection's queue. */
 static inline void order_note_queued(struct connection *connection, struct request *request)
@@ -90,6 +95,32 @@ static inline void order_note_queued(struct connection *connection, struct reque
     }
     if (TORC_UNLIKELY(request->deferred)) {
         order_defer(connection, request);
+    }
+}
+
+/* Commands that may use other keys of their slot than those they name. */
+#define ORDER_HIDDEN_KEYS (COMMAND_BATCH | COMMAND_KEY_PATTERNS | COMMAND_ANY_KEY)
+
+/* Call order_note_if_read. */
+void order_list_read(struct connection *connection, const struct request *request,
+                     const struct execution *execution);
+
+/* `execution` is the request, which is the last in the queue, or a part of it. It was not executed
+ * at once. */
+static inline void order_note_if_read(struct connection *connection, struct request *request,
+                                      const struct execution *execution)
+{
+    const struct command *command = execution->command;
+    if ((command->flags & COMMAND_WRITE) != 0) {
+        return;
+    }
+    connection->order.last_read = request->sequence;
+    /* GET and its like are listed only when a write comes. */
+    if (TORC_LIKELY(command->last_key == 1 && (command->flags & ORDER_HIDDEN_KEYS) == 0 &&
+                    connection->order.reads == NULL)) {
+        request->read_hash = execution->hash;
+    } else {
+        order_list_read(connection, request, execution);
     }
 }
 

@@ -281,6 +281,7 @@ static bool place_exec(const struct session *session, const struct command *comm
     place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction);
     place->rank =
         transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;
+    place->only_reads = (transaction->flags & (COMMAND_WRITE | COMMAND_DENYOOM)) == 0;
     return true;
 }
 

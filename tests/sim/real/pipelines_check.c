@@ -12,19 +12,11 @@ static bool must_wait(const struct pipeline *pipeline, unsigned first, unsigned 
            (a->rank != READ && b->rank == MESSAGE);
 }
 
-/* A fault may lose the reply to a read, which is then executed again. Later writes may have been
- * made meanwhile: docs/safety.md has this exception. */
-static bool may_be_repeated(const struct pipeline *pipeline, const struct event *look)
-{
-    return !scenario.is_calm && !pipeline->is_strict && look->rank == READ;
-}
-
 /* What shows that `second` has run before `first`; NULL if nothing does. */
 static const char *evidence(const struct pipeline *pipeline, unsigned first, unsigned second)
 {
     const struct event *a = &pipeline->events[first], *b = &pipeline->events[second];
-    if (a->kind == EVENT_LOOK && a->target == second && a->saw_target &&
-        !may_be_repeated(pipeline, a)) {
+    if (a->kind == EVENT_LOOK && a->target == second && a->saw_target) {
         return "the read has seen the later write";
     }
     if (b->kind == EVENT_LOOK && b->target == first && b->succeeded && !b->saw_target) {

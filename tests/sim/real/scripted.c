@@ -2,7 +2,9 @@
 
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define LONG_SIZE 10000 /* of a value that a helper reads */
@@ -80,6 +82,81 @@ static void pop_at_a_node_that_was_deposed(struct client *client)
     scenario_end_load(client);
 }
 
+/* Each has a key of its own, whose value is 7. The first request changes nothing, and the second
+ * one deletes the key. */
+static const struct pair {
+    const char *key;
+    const char *requests[4];
+    size_t checked;   /* the request whose reply ... */
+    int64_t expected; /* ... is this, or ends with it */
+} pairs[] = {
+    {"a", {"GET a", "DEL a"}, 0, 7},
+    {"b", {"SETNX b 1", "DEL b"}, 0, 0},
+    {"c", {"MGET other c", "DEL c"}, 0, 7},
+    {"d", {"MGET {d}other d", "DEL d"}, 0, 7},
+    {"e", {"GET e", "DEL other e"}, 0, 7},
+    {"f", {"MULTI", "GET f", "EXEC", "DEL f"}, 2, 7},
+    {"g", {"GET g", "MULTI", "DEL g", "EXEC"}, 0, 7},
+    {"h", {"GET h", "RENAME h {h}other"}, 0, 7},
+    {"i", {"EVAL `return redis.call('get', KEYS[1])` 1 i", "DEL i"}, 0, 7},
+    {"j", {"EVAL_RO `return redis.call('get', KEYS[1])` 1 j", "DEL j"}, 0, 7},
+    {"k", {"GET k", "EVAL `redis.call('del', KEYS[1])` 1 k"}, 0, 7},
+    {"l", {"MGET other {other}2", "GET l", "DEL l"}, 1, 7},
+    {"m",
+     {"EVAL `return redis.call('get', ARGV[1])` 1 home m",
+      "EVAL `redis.call('del', ARGV[1])` 1 home m"},
+     0,
+     7},
+};
+
+static void check_pair(struct client *client, const struct pair *pair)
+{
+    for (size_t i = 0; i < COUNT_OF(pair->requests) && pair->requests[i] != NULL; i++) {
+        const struct reply *reply = must(client, client_read(client));
+        reply = reply->count > 0 ? &reply->items[reply->count - 1] : reply;
+        if (i == pair->checked && reply->number != pair->expected) {
+            fail("order", "`%s` has seen the write behind it", pair->requests[i]);
+        }
+    }
+    if (must(client, client_call(client, "EXISTS %s", pair->key))->number != 0) {
+        fail("order", "the key %s is still there", pair->key);
+    }
+}
+
+/* The leader executes what it gets, and dies before a response has left. What had changed nothing
+ * was once executed again, after the write behind it. */
+static void lose_responses(struct client *client)
+{
+    struct client clients[COUNT_OF(pairs)];
+    struct route *back = network_route(host_at(1), host_at(0));
+    lead_all_slots(client, host_at(1));
+    for (size_t i = 0; i < COUNT_OF(pairs); i++) {
+        clients[i] = (struct client){.is_steady = true};
+        snprintf(clients[i].name, sizeof(clients[i].name), "client of %s", pairs[i].key);
+        client_connect_to(&clients[i], host_at(0));
+        must(&clients[i], client_call(&clients[i], "SET %s 7", pairs[i].key));
+    }
+    back->delay = LEASE; /* what is on the wire is lost with the power */
+    const size_t first = draw_index(COUNT_OF(pairs)); /* the last ones may not get through */
+    for (size_t sent = 0; sent < COUNT_OF(pairs); sent++) {
+        const size_t i = (first + sent) % COUNT_OF(pairs);
+        for (size_t j = 0; j < COUNT_OF(pairs[i].requests) && pairs[i].requests[j] != NULL; j++) {
+            client_queue(&clients[i], "%s", pairs[i].requests[j]);
+        }
+        struct buf *out = &clients[i].out;
+        buf_consume(out, (size_t)socket_send(clients[i].fd, buf_head(out), buf_size(out)));
+    }
+    fiber_sleep(20 * MS);
+    host_kill(host_at(1), true);
+    for (size_t i = 0; i < COUNT_OF(pairs); i++) {
+        check_pair(&clients[i], &pairs[i]);
+        client_close(&clients[i]);
+    }
+    back->delay = 0;
+    scenario_start_node(host_at(1));
+    scenario_end_load(client);
+}
+
 static void with_failing_allocations(void)
 {
     scenario.node_count = 3;
@@ -98,5 +175,6 @@ const struct script scripts[] = {
     {"full-memory", with_full_memory, NULL},
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
+    {"lost-responses", with_three_nodes, lose_responses},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};
