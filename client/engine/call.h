@@ -29,12 +29,20 @@ struct delivery {
 /* The list of the engine that the call is in. */
 enum call_place {
     CALL_NOWHERE,
-    CALL_UNROUTED,  /* the topology is not known yet */
-    CALL_QUEUED,    /* on a connection, not sent */
-    CALL_IN_FLIGHT, /* on a connection, sent or being sent */
-    CALL_DELAYED,   /* to be retried at due_ms */
-    CALL_HELD,      /* waits in order behind a call of its slot that is retried */
+    CALL_UNROUTED,    /* the topology is not known yet */
+    CALL_QUEUED,      /* on a connection, not sent */
+    CALL_IN_FLIGHT,   /* on a connection, sent or being sent */
+    CALL_DELAYED,     /* to be retried at due_ms */
+    CALL_HELD,        /* waits in order behind a call of its slot that is retried */
+    CALL_BEHIND_READ, /* waits until an earlier read is answered */
 };
+
+/* Says that a read is not answered yet: see read_order.h. */
+struct read_mark {
+    struct read_mark *next, *previous;
+    uint64_t token;
+};
+#define READ_MARKS 2 /* for its key, and for its slot */
 
 /* Called with the lock held when the call is completed; for calls that the engine itself makes. */
 typedef void call_on_complete(struct torc *handle, struct call *call);
@@ -66,6 +74,8 @@ struct call {
     bool named;          /* it is sent with a name: see named_writes.h */
     bool name_refused;   /* the node has no room for its name */
     bool maybe_executed; /* by an attempt that was not answered */
+    bool has_passed;     /* it waits for no earlier read; if it is a read, its marks are set */
+    struct read_mark marks[READ_MARKS];
 
     /* A name is a prefix, which is sent before the request, and replaces its first bytes. */
     uint16_t prefix_size;
@@ -133,6 +143,12 @@ static inline void call_make_optional(struct call *call, uint64_t until_ms)
         call->optional = true;
         call->deadline_ms = until_ms;
     }
+}
+
+/* True if it keeps its order with other calls of its origin and slot. */
+static inline bool call_is_ordered(const struct call *call)
+{
+    return call->origin != NULL && call->route.slot != REQUEST_NO_SLOT && call->target == NULL;
 }
 
 /* Where its prefix is written. */

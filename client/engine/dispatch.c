@@ -265,7 +265,12 @@ void dispatch(struct torc *handle, struct call *call)
 
 void dispatch_in_order(struct torc *handle, struct call *call)
 {
-    if (call->origin == NULL || !slot_order_defer(handle, call)) {
+    const bool is_routable = call->origin != NULL && call->target == NULL &&
+                             !call->awaits_topology && handle->routing.topology != NULL;
+    if (is_routable && !call->routed && find_route(handle, call) != TORC_OK) {
+        engine_fail(handle, call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
+    } else if (!is_routable ||
+               !(read_order_defer(handle, call) || slot_order_defer(handle, call))) {
         dispatch(handle, call);
     }
 }

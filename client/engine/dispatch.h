@@ -9,7 +9,7 @@
 
 /* The call is in no list. Queues it on a connection, lets it wait elsewhere, or ends it. */
 void dispatch(struct torc *handle, struct call *call);
-/* The same, but the call waits behind calls of its slot that are being retried. */
+/* The same, but the call waits for its turn: see read_order.h and slot_order.h. */
 void dispatch_in_order(struct torc *handle, struct call *call);
 /* The node that owns the slot. NULL: *error is TORC_ECONNECT (no owner) or TORC_ENOMEM. */
 struct node *dispatch_owner(struct torc *handle, uint16_t slot, int *error);

@@ -83,6 +83,7 @@ void engine_complete(struct torc *handle, struct call *call)
     assert(!call->completed);
     call->completed = true;
     named_write_end(handle, call);
+    read_order_completed(handle, call);
     if (TORC_UNLIKELY(call->optional) && !handle->closing) {
         outage_note(handle, call);
     }
@@ -136,6 +137,7 @@ static void flush_one(struct torc *handle, struct connection *connection)
 
 void engine_flush(struct torc *handle)
 {
+    read_order_release(handle);
     while (handle->flush_first != NULL && !handle->gather.active) {
         struct connection *connection = handle->flush_first;
         handle->flush_first = connection->flush_next;

@@ -17,6 +17,7 @@
  *      outcome         what a reply, a failure or a timeout means for a call
  *      replica_reads   chooses the copy of a slot that answers a read
  *      slot_order      keeps the order of one slot's calls while some are retried
+ *      read_order      keeps a write behind the unanswered reads of its key
  *      named_writes    names writes, so that a retried write is executed once
  *      outage          spares calls that have another source the wait for a dead node
  *      discovery       finds the cluster's topology and its table of commands
@@ -42,6 +43,7 @@
 #include "client/engine/named_writes.h"
 #include "client/engine/near_cache.h"
 #include "client/engine/node.h"
+#include "client/engine/read_order.h"
 #include "client/engine/slot_order.h"
 #include "client/engine/waiter.h"
 #include "client/rules/command_table.h"
@@ -101,6 +103,7 @@ struct torc {
     struct outage no_node; /* of calls for which no node is known */
 
     /* calls */
+    struct read_order read_order;
     struct slot_order slot_order;
     struct named_writes named_writes;
     struct absent_keys absent_keys;

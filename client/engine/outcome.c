@@ -382,6 +382,12 @@ void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
         call->place = CALL_NOWHERE;
         finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
         break;
+    case CALL_BEHIND_READ:
+        read_order_remove(handle, call);
+        call_set_error(call, TORC_ETIMEOUT, NULL,
+                       "not executed: an earlier read of its slot was not answered yet");
+        engine_complete(handle, call);
+        break;
     case CALL_HELD:
         slot_order_remove(handle, call);
         if (call->error == TORC_OK && call->reply == NULL) {

@@ -30,16 +30,11 @@ static struct held_slot *find(const struct torc *handle, uint16_t slot)
     return held;
 }
 
-static bool is_ordered(const struct call *call)
-{
-    return call->origin != NULL && call->route.slot != REQUEST_NO_SLOT && call->target == NULL;
-}
-
 static size_t count_of_slot(const struct call_list *list, uint16_t slot)
 {
     size_t count = 0;
     for (const struct call *call = list->first; call != NULL; call = call->next) {
-        count += is_ordered(call) && call->route.slot == slot;
+        count += call_is_ordered(call) && call->route.slot == slot;
     }
     return count;
 }
@@ -49,7 +44,7 @@ static void take_back_queued(struct connection *connection, struct held_slot *he
 {
     for (struct call *call = connection->queue.first, *next; call != NULL; call = next) {
         next = call->next;
-        if (is_ordered(call) && call->route.slot == held->slot) {
+        if (call_is_ordered(call) && call->route.slot == held->slot) {
             call_list_remove(&connection->queue, call);
             connection->node->outstanding--;
             call->connection = NULL;
@@ -120,7 +115,7 @@ static void send_next(struct torc *handle, struct held_slot *held)
 
 bool slot_order_defer(struct torc *handle, struct call *call)
 {
-    if (handle->slot_order.count == 0 || !is_ordered(call)) {
+    if (handle->slot_order.count == 0 || !call_is_ordered(call)) {
         return false;
     }
     struct held_slot *held = find(handle, call->route.slot);
@@ -150,7 +145,7 @@ static void fail_overtaken(struct torc *handle, struct held_slot *held, const st
 
 void slot_order_returned(struct torc *handle, struct call *call, enum slot_order_fate fate)
 {
-    if (handle->slot_order.count == 0 || !is_ordered(call)) {
+    if (handle->slot_order.count == 0 || !call_is_ordered(call)) {
         return;
     }
     struct held_slot *held = find(handle, call->route.slot);
@@ -218,7 +213,7 @@ static bool fence_list(struct torc *handle, const struct topology *topology,
                        const struct connection *connection, const struct call_list *list)
 {
     for (const struct call *call = list->first; call != NULL; call = call->next) {
-        if (!is_ordered(call)) {
+        if (!call_is_ordered(call)) {
             continue;
         }
         const struct topology_set *set = topology_owners(topology, call->route.slot);

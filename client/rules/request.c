@@ -5,6 +5,7 @@
 #include "ring/slot.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 #define ARGUMENTS_CAPACITY_MIN 16
 
@@ -189,5 +190,8 @@ struct request_route request_route(const struct command_table *table, const stru
         }
     }
     route.slot = slot;
+    if (first + (size_t)keys->key_step > last) {
+        route.key_hash = XXH3_64bits(argv[first].data, argv[first].size);
+    }
     return route;
 }

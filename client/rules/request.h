@@ -17,6 +17,7 @@ struct arguments {
 };
 
 struct request_route {
+    uint64_t key_hash; /* of its only key; 0 = it has none, or several */
     uint16_t slot; /* of all its keys; REQUEST_NO_SLOT: any node serves it, at its client port */
     bool readonly; /* it may be executed twice */
     bool blocking; /* it may wait at the server: see blocking.h */

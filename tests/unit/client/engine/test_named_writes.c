@@ -29,6 +29,7 @@ static struct {
     bool executes_first;  /* ... after it was executed */
     const char *refusal;  /* the reply to the next command with a name */
     bool goes_down;       /* after the connection has broken, it replies CLUSTERDOWN */
+    bool loses_replies;   /* all of them, until "GET end" breaks the connection */
     struct seen seen[SEEN_MAX];
     unsigned seen_count;
     unsigned plain; /* commands without a name */
@@ -76,15 +77,17 @@ static void execute(const struct seen *seen, struct buf *out)
     buf_append_format(out, ":%lld\r\n", server.counter);
 }
 
-#define ROW(name, flag, first)                                                                     \
-    "*6\r\n" name "\r\n:-2\r\n*1\r\n+" flag "\r\n:" first "\r\n:" first "\r\n:1\r\n"
+#define ROW(name, flag, first, last)                                                               \
+    "*6\r\n+" name "\r\n:-2\r\n*1\r\n+" flag "\r\n:" first "\r\n:" last "\r\n:1\r\n"
 
 static bool answer_locked(const struct arguments *arguments, struct buf *out)
 {
     if (server.knows_names && fake_said(arguments, 0, "command")) {
-        buf_append_text(out, "*4\r\n" ROW("$3\r\nget", "readonly", "1")
-                                 ROW("$4\r\nincr", "write", "1") ROW("$5\r\nblpop", "blocking", "1")
-                                     ROW("$9\r\ntorc.once", "write", "0"));
+        buf_append_text(out, "*6\r\n");
+        buf_append_text(out, ROW("get", "readonly", "1", "1") ROW("mget", "readonly", "1", "-1"));
+        buf_append_text(out, ROW("incr", "write", "1", "1") ROW("del", "write", "1", "-1"));
+        buf_append_text(out,
+                        ROW("blpop", "blocking", "1", "1") ROW("torc.once", "write", "0", "0"));
         return true;
     }
     if (fake_introduce(arguments, NULL, out)) {
@@ -107,8 +110,15 @@ static bool answer_locked(const struct arguments *arguments, struct buf *out)
         server.plain++;
     }
     const bool breaks = server.close_after > 0 && --server.close_after == 0;
-    if (!breaks || server.executes_first) {
+    if (fake_said(arguments, 0, "get") || fake_said(arguments, 0, "mget")) {
+        buf_append_format(out, ":%lld\r\n", server.counter);
+    } else if (!breaks || server.executes_first) {
         execute(seen, out);
+    }
+    if (server.loses_replies) {
+        buf_reset(out, 0);
+        server.loses_replies = !fake_said(arguments, 1, "end");
+        return server.loses_replies;
     }
     if (breaks) {
         buf_reset(out, 0);
@@ -246,6 +256,60 @@ START_TEST(a_pipeline_that_breaks_is_made_once_and_in_order)
 }
 END_TEST
 
+static const struct {
+    const char *read, *write;
+    bool waits;
+} pairs[] = {{"GET k", "INCR k", true},
+             {"MGET {k}a k", "INCR k", true},
+             {"GET k", "DEL {k}a k", true},
+             {"GET {k}a", "INCR k", false}};
+
+/* Every write increments the counter, which every read returns. */
+START_TEST(a_read_that_is_sent_again_sees_no_later_write)
+{
+    struct fake fake;
+    struct torc_pipeline *pipeline;
+    begin_server(true);
+    server.loses_replies = true;
+    struct torc *torc = connect_to(&fake, 0);
+    ck_assert_int_eq(torc_pipeline_create(torc, &pipeline), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        ck_assert_int_eq(torc_pipeline_append(pipeline, pairs[_i].read), 0);
+        ck_assert_int_eq(torc_pipeline_append(pipeline, pairs[_i].write), 0);
+    }
+    ck_assert_int_eq(torc_pipeline_append(pipeline, "GET end"), 0);
+    ck_assert_int_eq(torc_pipeline_execute(pipeline), 0);
+    for (unsigned i = 0; i < 4 && pairs[_i].waits; i++) {
+        ck_assert_int_eq(torc_pipeline_reply(pipeline, i)->integer, (i + 1) / 2);
+    }
+    torc_pipeline_destroy(pipeline);
+    end(torc, &fake);
+    ck_assert_int_eq(server.counter, 2);
+    ck_assert_uint_eq(server.seen_count, pairs[_i].waits ? 2 : 4);
+}
+END_TEST
+
+START_TEST(a_write_behind_a_read_ends_at_its_deadline)
+{
+    struct fake fake;
+    struct torc *torc;
+    struct torc_pipeline *pipeline;
+    begin_server(true);
+    server.loses_replies = true;
+    fake_start(&fake, answer, NULL);
+    const struct torc_options options = {.seeds = fake.address, .timeout_ms = 1000};
+    ck_assert_int_eq(torc_connect(&options, &torc), 0);
+    ck_assert_int_eq(torc_pipeline_create(torc, &pipeline), 0);
+    ck_assert_int_eq(torc_pipeline_append(pipeline, "GET k"), 0);
+    ck_assert_int_eq(torc_pipeline_append(pipeline, "INCR k"), 0);
+    ck_assert_int_eq(torc_pipeline_execute(pipeline), TORC_ETIMEOUT);
+    ck_assert_int_eq(torc_pipeline_error(pipeline, 1), TORC_ETIMEOUT);
+    torc_pipeline_destroy(pipeline);
+    end(torc, &fake);
+    ck_assert_int_eq(server.counter, 0);
+}
+END_TEST
+
 START_TEST(an_uncertain_write_is_asked_for_again_but_not_one_that_was_made)
 {
     struct fake fake;
@@ -303,6 +367,9 @@ int main(void)
     tcase_add_test(tests, every_write_has_a_name_of_its_own);
     tcase_add_loop_test(tests, a_write_without_an_answer_is_sent_again_under_its_name, 0, 2);
     tcase_add_test(tests, a_pipeline_that_breaks_is_made_once_and_in_order);
+    tcase_add_loop_test(tests, a_read_that_is_sent_again_sees_no_later_write, 0,
+                        sizeof(pairs) / sizeof(*pairs));
+    tcase_add_test(tests, a_write_behind_a_read_ends_at_its_deadline);
     tcase_add_test(tests, an_uncertain_write_is_asked_for_again_but_not_one_that_was_made);
     tcase_add_test(tests, a_write_without_an_answer_is_never_called_unexecuted);
     tcase_add_loop_test(tests, a_name_that_is_refused_is_left_out, 0, 2);
