@@ -243,18 +243,21 @@ static void store_combined(struct call *call, enum bit_operation operation, stru
     const struct bytes key = call->argv[2];
     const size_t count = call->argc - FIRST_SOURCE;
     size_t size = 0;
+    size_t reused = 0;                      /* of a destination that is a source too */
     (void)call_find(call, key, call->hash); /* deletes it if it has expired */
     for (size_t i = 0; i < count; i++) {
         if (!read_string(call, FIRST_SOURCE + i, scratch + i * OBJECT_SCRATCH_SIZE, &sources[i])) {
             return;
         }
         size = sources[i].size > size ? sources[i].size : size;
+        reused = bytes_equal(call->argv[FIRST_SOURCE + i], key) ? sources[i].size : reused;
     }
     if (size == 0) {
         reply_stored_nothing(call, key);
         return;
     }
-    if (call_defer_bytes(call, (uint64_t)size * (count + 2) / SCAN_SPEEDUP)) {
+    if (call_defer_bytes(call, (uint64_t)size * (count + 2) / SCAN_SPEEDUP) ||
+        call_defer_copy(call, size - reused)) {
         return;
     }
     char *data = prepare_destination(call, sources, size);

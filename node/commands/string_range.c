@@ -87,7 +87,8 @@ void setrange_command(struct call *call)
         reply_integer(call->reply, (int64_t)size);
     } else if (string_size_ok(call, (uint64_t)offset, value.size) &&
                ((uint64_t)offset <= size || allocation_ok(call, (uint64_t)offset)) &&
-               !call_defer_bytes(call, (uint64_t)offset > size ? (uint64_t)offset : size)) {
+               !call_defer_bytes(call, (uint64_t)offset > size ? (uint64_t)offset : size) &&
+               !call_defer_copy(call, (uint64_t)offset > size ? (uint64_t)offset - size : 0)) {
         setrange_apply(call, size, (size_t)offset, value);
     }
 }
