@@ -44,6 +44,7 @@ struct bus_connection {
     uint64_t reported_ms; /* stream: when it was acknowledged last; monotonic; requests: when the
                          peer was told of those that take long */
     uint64_t reported_sequence; /* requests: number of the worker's last request at that time */
+    bool reported_full;         /* stream: the last acknowledgement said that this node is full */
     bool superseded;            /* stream: a newer connection has replaced this one */
     uint64_t opened_ms;         /* monotonic */
     struct request *first;      /* requests in progress */

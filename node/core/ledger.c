@@ -11,10 +11,36 @@
 #define SMALL_SHARE 64      /* of --memory: larger steps are measured one by one */
 #define MEASURE_SHARE 256   /* measure again after so small a part of --memory was filled, */
 #define MEASURE_US 2000     /* or after so long */
+/* Keys and values get at least this part of --memory, whatever the rest of the process uses. */
+#define DATA_SHARE_MIN 8
 
 uint64_t ledger_mark(const struct node *node, enum memory_mark mark)
 {
     return atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed) * mark / 100;
+}
+
+uint64_t ledger_data_part(uint64_t resident, const _Atomic int64_t *overhead)
+{
+    const int64_t left = (int64_t)resident - atomic_load_explicit(overhead, memory_order_relaxed);
+    const int64_t least = (int64_t)(resident / DATA_SHARE_MIN);
+    return (uint64_t)(left > least ? left : least);
+}
+
+bool ledger_is_full(struct node *node)
+{
+    struct ledger *ledger = &node->ledger;
+    const uint64_t mark = ledger_mark(node, MARK_FULL);
+    const int64_t kept = mark == 0 ? 0 : node_kept_memory(node);
+    const bool is_full = mark != 0 && kept > (int64_t)ledger_data_part(mark, &ledger->overhead);
+    const uint64_t bytes = is_full ? (uint64_t)kept : 0;
+    uint64_t before = atomic_load_explicit(&ledger->full_bytes, memory_order_relaxed);
+    if (TORC_UNLIKELY(before == 0 ? is_full : bytes < before) &&
+        atomic_compare_exchange_strong(&ledger->full_bytes, &before, bytes) &&
+        is_full != (before != 0)) {
+        atomic_fetch_add(&ledger->full_count, is_full ? 1 : -1);
+        workers_look_again(node);
+    }
+    return is_full;
 }
 
 /* What the reservations of an account may have together. One of them may overdraw it. */

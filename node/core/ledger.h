@@ -33,8 +33,8 @@ enum memory_mark {
     /* The most that a ring change may leave the node with. Above it is room for slots in transit.
      */
     MARK_PLANNED = 100 + OVERSHOOT_PERCENT * 3 / 10,
-    /* Reservations and new slots wait. The rest of the overshoot is for what comes between two
-       measurements. */
+    /* Reservations and new slots wait, and writes add no more than they evict. The rest of the
+       overshoot is for what is under way by then. */
     MARK_FULL = 100 + OVERSHOOT_PERCENT / 2,
 };
 
@@ -104,6 +104,10 @@ struct ledger {
                                          its own sake; 0 = none */
     _Atomic uint64_t newest_large_ms; /* when it was stored; monotonic clock */
 
+    /* Nodes that are full: see ledger_is_full. */
+    _Atomic uint64_t full_bytes; /* the least that this node has kept since it is; 0 = it is not */
+    _Atomic int32_t full_count;  /* one if it is, and one for each stream whose replica is */
+
     /* Slots that change hands bring no new data into the cluster, so they should cost no keys. From
      * a new view until something needs room, the node keeps more than MARK_LIMIT. */
     _Atomic bool is_lenient;
@@ -113,6 +117,16 @@ struct ledger {
 
 /* In bytes; 0 = there is no limit. */
 uint64_t ledger_mark(const struct node *node, enum memory_mark mark);
+/* What `overhead` leaves of a resident size for keys and values. */
+uint64_t ledger_data_part(uint64_t resident, const _Atomic int64_t *overhead);
+/* True if the keys and values of all slots, led and copied, take the node beyond MARK_FULL. Wakes
+ * the workers when that changes, so that they tell the primaries: see memory/replica_room.h. */
+bool ledger_is_full(struct node *node);
+/* True if this node or one of its replicas was full at the last look. */
+static inline bool ledger_any_is_full(const struct ledger *ledger)
+{
+    return atomic_load_explicit(&ledger->full_count, memory_order_relaxed) > 0;
+}
 
 static inline uint64_t ledger_balance(const struct ledger *ledger, enum account account)
 {

@@ -44,6 +44,7 @@ struct replica_stream {
     _Atomic uint64_t heard;        /* acknowledgements received, also of nothing new: the replica is
                                       at work on something large */
     _Atomic bool skipped_any;      /* stream.skipped is not empty */
+    _Atomic bool replica_is_full;  /* by its last acknowledgement: see ledger_is_full */
     _Atomic bool closed;      /* the replica is no longer in the view: replies do not wait for it;
                                  those about slots that are not this node's any more fail */
     _Atomic bool closing;     /* about to be closed: slots must not start to use it again */

@@ -133,6 +133,12 @@ void deferred_free_make_room(struct worker *worker)
 
 void deferred_free_keep_up(struct worker *worker, uint64_t busy_us)
 {
-    const uint64_t most_us = memory_is_short(worker->node) ? KEEP_UP_US : WRITE_US;
-    free_for(worker, clock_monotonic_us(), busy_us < most_us ? busy_us : most_us);
+    const struct node *node = worker->node;
+    const uint64_t most_us = memory_is_short(node) ? KEEP_UP_US : WRITE_US;
+    /* A refill leaves a whole slot to be freed, however little time it took. */
+    const uint64_t mark = ledger_mark(node, MARK_FULL);
+    const bool is_over =
+        mark != 0 && node_memory(node) > ledger_data_part(mark, &node->ledger.overhead);
+    const uint64_t wanted_us = is_over && busy_us < WRITE_US ? WRITE_US : busy_us;
+    free_for(worker, clock_monotonic_us(), wanted_us < most_us ? wanted_us : most_us);
 }

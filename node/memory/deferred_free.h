@@ -32,7 +32,8 @@ void deferred_free_tick(struct worker *worker);
 void deferred_free_make_room(struct worker *worker);
 /* Called when freeing is behind, before a worker sleeps that was busy for `busy_us`. Frees for as
  * long as that, so that no worker creates this work faster than it does it; but for at most a
- * millisecond, or, while memory is short, a quarter of a second. */
+ * millisecond, or, while memory is short, a quarter of a second. Beyond MARK_FULL, for at least a
+ * millisecond. */
 void deferred_free_keep_up(struct worker *worker, uint64_t busy_us);
 /* Like buf_deinit, for a buffer that may be huge. */
 void deferred_free_buffer(struct worker *worker, struct buf *buffer);

@@ -14,7 +14,7 @@ static unsigned next_filled(const struct node *node, unsigned from)
 /* Slot lock held. */
 static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
 {
-    return copy_has_member(&slot->copy, scope->replica) &&
+    return (scope->replica == COPY_PEER_NONE || copy_has_member(&slot->copy, scope->replica)) &&
            databases_memory(slot_keys(slot)) <= scope->slot_bytes_max;
 }
 
@@ -48,7 +48,8 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
 }
 
 /* Deletes the best candidate, if it still is one. */
-static enum evict_progress take(struct worker *worker, struct evictor *evictor, uint64_t *bytes)
+static enum evict_progress take(struct worker *worker, struct evictor *evictor,
+                                const struct evict_scope *scope, uint64_t *bytes)
 {
     struct node *node = worker->node;
     struct slot *slot = &node->slots[evictor_choose(evictor, node->store, worker->now_wall_ms)];
@@ -60,6 +61,9 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor, 
     const struct object *victim = maintenance_may_delete(worker, slot)
                                       ? evictor_claim(evictor, &keys, worker->now_wall_ms)
                                       : NULL;
+    if (victim != NULL && scope != NULL && object_memory(victim) > scope->value_bytes_max) {
+        victim = NULL;
+    }
     if (victim != NULL) {
         *bytes += object_memory(victim);
         maintenance_delete(worker, slot, keys, victim, EVENT_EVICTED);
@@ -76,5 +80,6 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor, 
 enum evict_progress evict_step(struct worker *worker, struct evictor *evictor,
                                const struct evict_scope *scope, uint64_t *bytes)
 {
-    return evictor_must_look(evictor) ? look(worker, evictor, scope) : take(worker, evictor, bytes);
+    return evictor_must_look(evictor) ? look(worker, evictor, scope)
+                                      : take(worker, evictor, scope, bytes);
 }

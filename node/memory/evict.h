@@ -15,8 +15,9 @@ enum evict_progress {
 
 /* The slots from which keys may be evicted. */
 struct evict_scope {
-    uint16_t replica;        /* the peer that copies them */
-    uint64_t slot_bytes_max; /* larger slots are spared */
+    uint16_t replica;         /* the peer that copies them; COPY_PEER_NONE = any or none */
+    uint64_t slot_bytes_max;  /* larger slots are spared */
+    uint64_t value_bytes_max; /* and so are larger values */
 };
 
 /* `scope` NULL = all slots. Adds the size of what it evicts to *bytes. No slot lock may be held. */

@@ -13,17 +13,37 @@ static bool leads_nothing(const struct node *node)
     return atomic_load(&node->ledger.led_permille) == 0;
 }
 
-/* True if nothing can be evicted, and nothing will be free soon. */
-static bool is_empty(struct worker *worker)
+/* True if the keys alone leave no room for the request, and none may be evicted. They may be
+ * copies, while the slots that the node leads are within their part. */
+static bool keys_leave_no_room(const struct node *node, const struct reservation *reservation)
 {
-    const struct node *node = worker->node;
-    return (leads_nothing(node) || !memory_make_room(worker)) && node_freeing(node) == 0 &&
-           !node_has_busy_slots(node);
+    const struct ledger *ledger = &node->ledger;
+    return !node_may_evict(node) &&
+           node_memory(node) + reservation->bytes >
+               ledger_data_part(ledger_mark(node, MARK_FULL), &ledger->overhead);
 }
 
-static enum intake_answer ask_for_effect(struct node *node, struct ledger_waiter *waiter)
+/* True if nothing can be evicted, and nothing will be free soon. */
+static bool is_empty(struct worker *worker, const struct reservation *reservation)
 {
-    return ledger_has_room(node, INTAKE_STEP) || ledger_wait(node, waiter) > EFFECT_WAIT_MS
+    const struct node *node = worker->node;
+    return (leads_nothing(node) || !memory_make_room(worker) ||
+            keys_leave_no_room(node, reservation)) &&
+           node_freeing(node) == 0 && !node_has_busy_slots(node);
+}
+
+/* The last step needs room only for the rest. */
+static bool has_room_for_step(struct node *node, const struct reservation *reservation)
+{
+    const uint64_t rest =
+        reservation->bytes > reservation->filled ? reservation->bytes - reservation->filled : 0;
+    return ledger_has_room(node, rest < INTAKE_STEP ? rest : INTAKE_STEP);
+}
+
+static enum intake_answer ask_for_effect(struct node *node, const struct reservation *reservation,
+                                         struct ledger_waiter *waiter)
+{
+    return has_room_for_step(node, reservation) || ledger_wait(node, waiter) > EFFECT_WAIT_MS
                ? INTAKE_READ
                : INTAKE_WAIT;
 }
@@ -33,12 +53,12 @@ static enum intake_answer ask_for_request(struct worker *worker,
                                           struct ledger_waiter *waiter)
 {
     struct node *node = worker->node;
-    const bool fits = ledger_has_room(node, INTAKE_STEP);
+    const bool fits = has_room_for_step(node, reservation);
     /* Room among the node's own keys is also room among the copies that others have of them. */
     if (fits && !memory_is_above(node)) {
         return INTAKE_READ;
     }
-    const bool empty = is_empty(worker);
+    const bool empty = is_empty(worker, reservation);
     if (fits && empty) {
         return INTAKE_READ; /* the node leads nothing, or what passes through takes the room */
     }
@@ -65,7 +85,7 @@ static enum intake_answer ask(struct worker *worker, struct reservation *reserva
     if (!ledger_reserve(node, reservation, account, size, waiter)) {
         return ledger_wait(node, waiter) > REQUEST_WAIT_MS ? INTAKE_REFUSE : INTAKE_WAIT;
     }
-    return account == ACCOUNT_EFFECTS ? ask_for_effect(node, waiter)
+    return account == ACCOUNT_EFFECTS ? ask_for_effect(node, reservation, waiter)
                                       : ask_for_request(worker, reservation, waiter);
 }
 

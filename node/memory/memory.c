@@ -17,8 +17,6 @@
 #define WATCH_MS 100
 #define PURGE_MS 10 /* while somebody waits for room */
 
-/* Keys and values get at least this part of --memory, whatever the rest of the process uses. */
-#define DATA_SHARE_MIN 8 /* an eighth */
 /* The overhead is an average over about so long. Within that time freed memory returns to the
  * system. It must not count as overhead, which would cause more evictions. */
 #define OVERHEAD_MS 1600
@@ -63,17 +61,9 @@ static int64_t passing(const struct node *node)
                      ledger_balance(&node->ledger, ACCOUNT_REPLIES));
 }
 
-/* The part of `limit` that is left for keys and values. */
-static uint64_t data_part(uint64_t limit, const _Atomic int64_t *overhead)
-{
-    int64_t left = (int64_t)limit - atomic_load_explicit(overhead, memory_order_relaxed);
-    int64_t least = (int64_t)(limit / DATA_SHARE_MIN);
-    return (uint64_t)(left > least ? left : least);
-}
-
 static uint64_t data_limit(const struct node *node, uint64_t limit)
 {
-    return data_part(limit, &node->ledger.overhead);
+    return ledger_data_part(limit, &node->ledger.overhead);
 }
 
 static uint64_t led_permille(const struct node *node)
@@ -118,8 +108,9 @@ static int64_t led_part(const struct node *node, struct budget budget)
 {
     const uint64_t part = data_limit(node, budget.limit) / 1000 * budget.led_permille;
     const uint64_t large = atomic_load_explicit(&node->ledger.newest_large, memory_order_relaxed);
-    if (TORC_LIKELY(large == 0) || large > data_part(budget.limit, &node->ledger.lasting_overhead) /
-                                               1000 * budget.led_permille) {
+    if (TORC_LIKELY(large == 0) ||
+        large > ledger_data_part(budget.limit, &node->ledger.lasting_overhead) / 1000 *
+                    budget.led_permille) {
         return (int64_t)part;
     }
     const uint64_t least = large + large / 16 + store_eviction_memory(node->store);
@@ -188,7 +179,8 @@ bool memory_never_holds(const struct node *node, uint64_t size, bool may_pass)
 {
     const uint64_t limit = limit_of(node);
     const uint64_t permille = may_pass ? passing_permille(node) : led_permille(node);
-    const uint64_t lasting = data_part(limit, &node->ledger.lasting_overhead) / 1000 * permille;
+    const uint64_t lasting =
+        ledger_data_part(limit, &node->ledger.lasting_overhead) / 1000 * permille;
     return limit != 0 && (size > limit / 1000 * permille / 100 * SINGLE_PERCENT ||
                           (node_may_evict(node) && allocator_block_size(size) > lasting));
 }
@@ -322,7 +314,9 @@ bool memory_make_room(struct worker *worker)
     if (TORC_UNLIKELY(is_lenient(node)) && above_share(node, budget) >= 0) {
         atomic_store_explicit(&node->ledger.is_lenient, false, memory_order_relaxed);
     }
-    return make_room(worker, budget);
+    const bool has_room = make_room(worker, budget);
+    (void)ledger_is_full(node);
+    return has_room;
 }
 
 /* True if the node has to evict although nobody writes. Led slots may exceed their part while all
@@ -602,6 +596,7 @@ void memory_tick(struct worker *worker, uint64_t now_ms)
     }
     const bool is_behind = evict_for_a_while(worker);
     if (worker->index == 0) {
+        (void)ledger_is_full(node);
         atomic_store_explicit(&node->ledger.is_shrinking, is_behind, memory_order_relaxed);
     }
 }

@@ -6,6 +6,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/memory/evict.h"
+#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
@@ -16,6 +17,11 @@
  * evicted only once the replica has asked in vain for so long. */
 #define SPARED_MS 1000
 #define JUST_WRITTEN_MS 2000 /* the replica may be asking for the sake of this very value */
+
+/* The most that one write evicts, and the largest value. Larger writes have reserved their room. */
+#define ADMIT_BYTES_MAX (UINT64_C(2) * INTAKE_SIZE_MIN)
+#define ADMIT_STEPS_MAX 1024 /* without an eviction */
+#define KEY_COST 64          /* bytes that a key takes beside its name and value, at most */
 
 /* TORC.ROOM ID NUMBER PERMILLE */
 static bool note_request(struct call *call, struct peer *peer)
@@ -65,10 +71,15 @@ void torc_room_command(struct call *call)
 }
 
 /* A node without a limit evicts nothing, not even for others. */
+static bool evicts(const struct node *node)
+{
+    return atomic_load(&node->config.memory_bytes_max) != 0 && node_may_evict(node);
+}
+
 static bool is_wanted(const struct node *node, uint64_t now_ms)
 {
     return now_ms < atomic_load_explicit(&node->replica_room_until_ms, memory_order_relaxed) &&
-           atomic_load(&node->config.memory_bytes_max) != 0 && node_may_evict(node);
+           evicts(node);
 }
 
 /* The size of the slots that the peer copies. Busy ones are left out: eviction skips them too.
@@ -129,7 +140,7 @@ static void measure(struct worker *worker, struct peer *peer, uint64_t now_ms)
 static void evict_excess(struct worker *worker, struct peer *peer, uint64_t now_ms)
 {
     struct replica_room *room = &peer->room;
-    const struct evict_scope scope = {peer->index, room->slot_bytes_max};
+    const struct evict_scope scope = {peer->index, room->slot_bytes_max, UINT64_MAX};
     const int policy = atomic_load_explicit(&worker->node->config.eviction, memory_order_relaxed);
     const uint64_t until_us = clock_monotonic_us() + EVICT_US;
     enum evict_progress progress = EVICT_DONE;
@@ -170,4 +181,68 @@ void replica_room_tick(struct worker *worker, uint64_t now_ms)
         more = more || peer->room.excess > 0;
     }
     atomic_store_explicit(&node->evicts_for_replica, more, memory_order_relaxed);
+}
+
+/* ---- writes while a node is full ---- */
+
+/* Evicts `size` bytes from the slots that the replica copies. False: the policy allows none. */
+static bool evict_for_write(struct worker *worker, uint16_t replica, uint64_t size)
+{
+    const struct node *node = worker->node;
+    if (!evicts(node)) {
+        return false;
+    }
+    const enum eviction_policy policy = (enum eviction_policy)atomic_load(&node->config.eviction);
+    const struct evict_scope scope = {replica, UINT64_MAX, ADMIT_BYTES_MAX};
+    const uint64_t wanted = size < ADMIT_BYTES_MAX ? size : ADMIT_BYTES_MAX;
+    struct evictor evictor; /* the worker's has candidates in other slots */
+    evictor_init(&evictor, prng_next(&worker->prng));
+    evictor_jump(&evictor, (unsigned)(prng_next(&worker->prng) % SLOT_COUNT));
+    enum evict_progress progress = EVICT_DONE;
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < ADMIT_STEPS_MAX && bytes < wanted && progress != EVICT_NONE; i++) {
+        if (progress == EVICT_DONE) {
+            evictor_begin(&evictor, policy);
+            i = 0;
+        }
+        progress = evict_step(worker, &evictor, &scope, &bytes);
+    }
+    /* Keys that were spared, or are busy, can go later. */
+    return wanted == 0 || bytes > 0 || !eviction_only_volatile(policy) ||
+           atomic_load(&node->ledger.newest_large) > 0 || node_has_busy_slots(node);
+}
+
+static size_t find_full_replicas(struct slot *slot, uint16_t peers[COPY_MEMBERS_MAX])
+{
+    size_t count = 0;
+    if (!slot_try_lock(slot)) {
+        return 0; /* the write has to wait too, and asks again */
+    }
+    for (size_t i = 0; slot->copy.role == COPY_PRIMARY && i < slot->copy.member_count; i++) {
+        const struct copy_member *member = &slot->copy.members[i];
+        if (member->stage == MEMBER_ATTACHED && atomic_load(&member->stream->replica_is_full)) {
+            peers[count++] = member->peer;
+        }
+    }
+    slot_unlock(slot);
+    return count;
+}
+
+bool replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size)
+{
+    struct node *node = worker->node;
+    uint16_t peers[COPY_MEMBERS_MAX];
+    const size_t count = find_full_replicas(&node->slots[slot], peers);
+    for (size_t i = 0; i < count; i++) {
+        if (!evict_for_write(worker, peers[i], size + KEY_COST)) {
+            return false;
+        }
+    }
+    if (!ledger_is_full(node)) {
+        return true;
+    }
+    /* This node knows what the writes before have added, whatever their arguments were. */
+    const uint64_t least = atomic_load(&node->ledger.full_bytes);
+    const int64_t grown = least == 0 ? 0 : node_kept_memory(node) - (int64_t)least;
+    return evict_for_write(worker, COPY_PEER_NONE, grown > 0 ? (uint64_t)grown : 0);
 }

@@ -6,12 +6,19 @@
  * The slots stay at the lower size while the replica repeats its request. Writes are neither
  * delayed nor refused for that.
  *
+ * A request takes time, and may find nothing to evict. So a replica that is full (ledger_is_full)
+ * says so in its acknowledgements, which every writing client waits for. From then on a write to
+ * its slots evicts as much there as it adds, or is refused.
+ *
  * A node to which slots move also says how many bytes of them it can take: its credit. Refills keep
  * to that (replicas/refills.c).
  */
 #ifndef TORC_NODE_MEMORY_REPLICA_ROOM_H
 #define TORC_NODE_MEMORY_REPLICA_ROOM_H
 
+#include "base/attributes.h"
+
+#include <stdbool.h>
 #include <stdint.h>
 
 struct worker;
@@ -21,5 +28,8 @@ struct worker;
 /* Evicts for a short time; node->evicts_for_replica says whether more is due. Worker 0, at each
  * tick. */
 void replica_room_tick(struct worker *worker, uint64_t now_ms);
+/* Before a write of about `size` bytes, if ledger_any_is_full. Evicts for it if this node or a
+ * replica of the slot is full. False: nothing may be evicted. No slot lock may be held. */
+bool replica_room_admit(struct worker *worker, uint16_t slot, uint64_t size) TORC_MUST_USE;
 
 #endif

@@ -14,6 +14,7 @@
 #include "node/replicas/long_effect.h"
 #include "node/store/databases.h"
 #include "replication/op.h"
+#include "ring/capacity.h"
 
 #define MOVED_BYTES_MIN (64u * 1024) /* smaller operations are copied */
 #define SIGN_OF_LIFE_MS 20           /* less than the shortest lease */
@@ -182,6 +183,26 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
     return 0;
 }
 
+/* Primaries of older releases cannot be told. */
+static bool reports_full(struct node *node)
+{
+    return ledger_is_full(node) && node_feature_level(node) >= CAPACITY_LEVEL;
+}
+
+static void acknowledge(struct bus_connection *bus)
+{
+    bus->reported_full = reports_full(bus->worker->node);
+    ack_encode(&bus->out, bus->reported_full ? ACK_UP_TO_FULL : ACK_UP_TO, bus->position);
+    transport_want_send(&bus->transport);
+}
+
+void stream_report_memory(struct bus_connection *bus)
+{
+    if (bus->reported_full != reports_full(bus->worker->node)) {
+        acknowledge(bus);
+    }
+}
+
 void stream_receive(struct bus_connection *bus, bool *broken)
 {
     uint64_t skipped = 0;
@@ -200,8 +221,7 @@ void stream_receive(struct bus_connection *bus, bool *broken)
      * again what it knows, so that it does not take this node for dead. */
     uint64_t now_ms = bus->position != before ? 0 : clock_monotonic_ms();
     if (now_ms == 0 || now_ms >= bus->reported_ms + SIGN_OF_LIFE_MS) {
-        ack_encode(&bus->out, ACK_UP_TO, bus->position);
+        acknowledge(bus);
         bus->reported_ms = now_ms;
-        transport_want_send(&bus->transport);
     }
 }

@@ -13,5 +13,7 @@
  * yet. *broken: the connection must be closed, because the peer has sent invalid data or a newer
  * connection has replaced this one. */
 void stream_receive(struct bus_connection *bus, bool *broken);
+/* Repeats the last acknowledgement if the node has become full since, or has room again. */
+void stream_report_memory(struct bus_connection *bus);
 
 #endif

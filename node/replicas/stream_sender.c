@@ -23,6 +23,7 @@ struct stream_sender {
     struct peer *peer;
     struct replica_stream *stream; /* the stream that the connection is for */
     enum sender_state state;
+    bool replica_is_full; /* it counts in the ledger */
     struct transport transport;
     struct buf in;
     struct buf out; /* the hello */
@@ -43,8 +44,18 @@ struct stream_sender *stream_sender_create(struct worker *worker, struct peer *p
     return sender;
 }
 
+static void note_full(struct stream_sender *sender, bool is_full)
+{
+    if (TORC_UNLIKELY(sender->replica_is_full != is_full)) {
+        sender->replica_is_full = is_full;
+        atomic_store(&sender->stream->replica_is_full, is_full);
+        atomic_fetch_add(&sender->worker->node->ledger.full_count, is_full ? 1 : -1);
+    }
+}
+
 static void sender_close(struct stream_sender *sender)
 {
+    note_full(sender, false); /* the replica says it again on the next connection */
     transport_close(&sender->transport);
     sender->state = SENDER_IDLE;
     sender->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
@@ -240,9 +251,12 @@ static bool accept_acks(struct stream_sender *sender)
         uint64_t position = 0;
         result = ack_decode((struct bytes){all.data + used, all.size - used}, &kind, &position);
         if (result == TORC_OK) {
-            result = kind == ACK_UP_TO ? stream_ack(&stream->stream, position)
-                                       : stream_skip(&stream->stream, position);
-            skips = skips || kind != ACK_UP_TO;
+            result = kind != ACK_SKIPPED ? stream_ack(&stream->stream, position)
+                                         : stream_skip(&stream->stream, position);
+            skips = skips || kind == ACK_SKIPPED;
+            if (kind != ACK_SKIPPED) {
+                note_full(sender, kind == ACK_UP_TO_FULL); /* before any reply leaves */
+            }
             used += ACK_SIZE;
             stat_add(&stream->heard, 1);
         }

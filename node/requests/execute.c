@@ -9,10 +9,12 @@
 #include "node/hotkeys/key_stats.h"
 #include "node/memory/intake.h"
 #include "node/memory/memory.h"
+#include "node/memory/replica_room.h"
 #include "node/os/clock.h"
 #include "node/replicas/publish.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/read_keys.h"
+#include "node/resp/request_text.h"
 #include "node/store/databases.h"
 #include "replication/copy_transaction.h"
 
@@ -440,7 +442,10 @@ static inline bool lacks_memory(struct worker *worker, const struct execution *e
     return (execution->command->flags & COMMAND_DENYOOM) != 0 &&
            ((execution->intake != NULL &&
              memory_never_holds(worker->node, execution->intake->bytes, false)) ||
-            (!memory_make_room(worker) && !fits_afterwards(worker, execution)));
+            (!memory_make_room(worker) && !fits_afterwards(worker, execution)) ||
+            (TORC_UNLIKELY(ledger_any_is_full(&worker->node->ledger)) &&
+             !replica_room_admit(worker, execution->slot,
+                                 arguments_size(execution->argv, execution->argc))));
 }
 
 /* A large value may exceed all the room for keys that are new, and would be evicted at once. So it

@@ -91,6 +91,17 @@ def test_commands_that_copy_a_large_value_wait_for_room(full_node, writes, read)
     assert client.dbsize() > 10_000, "no more is evicted than the copy needs"
 
 
+def test_small_requests_that_need_much_memory_wait_for_room(full_node):
+    client = full_node.client(socket_timeout=60)
+    size = 20 * MEGABYTE
+    for words in (("SETRANGE", "{a}", size, "x"), ("BITOP", "NOT", "{a}not", "{a}"),
+                  ("SETBIT", "bits", 8 * size, 1)):
+        with watched([full_node]) as peaks:
+            client.execute_command(*words)
+        assert peaks[0] <= 1.10, words
+    assert client.strlen("bits") == size + 1
+
+
 def last_reply(node, commands):
     with node.raw(limit=60) as raw:
         return [raw.command(*words) for words in commands][-1]
@@ -188,6 +199,29 @@ def test_large_values_that_gather_at_one_replica_find_room(new_cluster):
             assert is_whole, "what was answered OK is there"
     assert max(peaks) <= 1.10
     wait_until(lambda: all(node.resident_bytes() <= 1.02 * MEMORY for node in cluster.nodes), 2)
+
+
+@pytest.mark.parametrize("eviction", ["none", "s3fifo"])
+def test_small_values_that_gather_at_one_replica_do_not_overfill_it(new_cluster, eviction):
+    """Each node leads one hash tag, which fills its part, and one node has all three."""
+    cluster = new_cluster(3, ["--memory", "96mb", "--threads", 1, "--eviction", eviction])
+    crowded = cluster[0]
+    table = cluster.primaries()
+    fill(crowded, 300)
+    copied = {table[slot_of(key)]: key for key in (f"small:{i}" for i in range(300))
+              if crowded.kept_raw().command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key)) > 0}
+    tags = [copied[node] for node in cluster.nodes]
+    with watched(cluster.nodes) as peaks, crowded.raw(limit=60) as raw:
+        for first in range(0, 4000, 20):
+            keys = ["{%s}%d" % (tag, i) for i in range(first, first + 20) for tag in tags]
+            raw.send(b"".join(encode("SET", key, SMALL * 10) for key in keys))
+            errors = {str(reply)[:3] for reply in [raw.reply() for _ in keys] if reply != b"OK"}
+            assert errors <= ({"OOM"} if eviction == "none" else set())
+        assert max(peaks) <= 1.10
+        if eviction == "none":
+            assert errors == {"OOM"}
+            assert raw.command("DEL", *("{%s}%d" % (tags[1], i) for i in range(2000))) > 0
+            wait_until(lambda: raw.command("SET", "{%s}again" % tags[2], "x") == b"OK")
 
 
 def test_a_value_that_would_be_evicted_at_once_is_refused(new_cluster):

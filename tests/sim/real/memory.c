@@ -3,6 +3,7 @@
 #include "node/core/ledger.h"
 #include "tests/sim/real/scenario.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #define RELEASE_LIMIT (5 * SECOND)
 
 static unsigned written;
+static unsigned tags = UINT_MAX; /* with few hash tags, copies gather at some nodes */
 
 /* -1 if the node does not answer. */
 static long memory_figure(struct client *client, struct host *host, const char *name)
@@ -26,8 +28,8 @@ static long memory_figure(struct client *client, struct host *host, const char *
 /* The keys expire last, so that other workloads lose theirs by the same rules as without these. */
 static void write_batch(struct client *client)
 {
-    for (unsigned i = 0; i < BATCH; i++) {
-        client_queue(client, "SET filler:%u #%d EX 2000", written++, VALUE_SIZE);
+    for (unsigned i = 0; i < BATCH; i++, written++) {
+        client_queue(client, "SET filler:%u{%u} #%d EX 2000", written, written % tags, VALUE_SIZE);
     }
     for (unsigned i = 0; i < BATCH; i++) {
         (void)outcome_of(client, client_read(client));
@@ -46,7 +48,7 @@ static void delete_fillers(struct client *client)
     for (unsigned first = 0; first < written; first += BATCH) {
         client_connect(client);
         for (unsigned i = first; i < first + BATCH; i++) {
-            client_queue(client, "DEL filler:%u", i);
+            client_queue(client, "DEL filler:%u{%u}", i, i % tags);
         }
         for (unsigned i = 0; i < BATCH; i++) {
             must(client, client_read(client));
@@ -54,19 +56,12 @@ static void delete_fillers(struct client *client)
     }
 }
 
-/* A node that may not evict takes whatever its primaries write. The overshoot is promised for that
- * only if slots and keys are even, which so few of them are not. */
-static bool has_promise(void)
-{
-    return strstr(scenario.options, "--eviction none") == NULL;
-}
-
 static void watch_node(struct client *client)
 {
     struct host *host = client->context;
     while (scenario.phase != PHASE_CHECKING) {
         const long resident = memory_figure(client, host, "used_memory_rss:");
-        if (has_promise() && resident > MEMORY_LIMIT / 100 * (100 + OVERSHOOT_PERCENT)) {
+        if (resident > MEMORY_LIMIT / 100 * (100 + OVERSHOOT_PERCENT)) {
             fail("memory", "%s takes %ld %% of --memory", host->name,
                  resident * 100 / MEMORY_LIMIT);
         }
@@ -87,6 +82,10 @@ static void start(struct client *client)
         struct client *watcher = scenario_add_listener("memory watcher", watch_node);
         watcher->context = host_at(i);
         watcher->is_steady = true;
+    }
+    /* A refill holds its slot twice, and so large a slot is beyond the overshoot. */
+    if (scenario.is_calm && chance(0.5)) {
+        tags = (unsigned)draw(2, 6);
     }
     const unsigned copies =
         scenario.copies < scenario.node_count ? scenario.copies : scenario.node_count;

@@ -144,6 +144,24 @@ START_TEST(one_of_several_requests_takes_its_part_along)
 }
 END_TEST
 
+/* It once asked for a whole step, and waited for room that it did not need. */
+START_TEST(the_last_step_needs_room_only_for_the_rest)
+{
+    struct upload effect = {0};
+    struct ledger *ledger = &fake->node.ledger;
+    ck_assert_int_eq(ask(&effect, ACCOUNT_EFFECTS, HALF), INTAKE_READ);
+    atomic_store(&ledger->resident, ledger_mark(&fake->node, MARK_FULL) - INTAKE_STEP / 2);
+    atomic_store(&ledger->resident_at_us, UINT64_MAX / 2); /* so it is not measured again */
+    ck_assert_int_eq(ask(&effect, ACCOUNT_EFFECTS, HALF), INTAKE_WAIT);
+    ledger_fill(&fake->node, &effect.reservation, HALF - INTAKE_STEP / 4);
+    atomic_store(&ledger->filled_since, 0);
+    ledger_stop_waiting(&fake->node, &effect.waiter);
+    ck_assert_int_eq(ask(&effect, ACCOUNT_EFFECTS, HALF), INTAKE_READ);
+    release(&effect);
+    expect_empty_ledger();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("intake");
@@ -155,6 +173,7 @@ int main(void)
     tcase_add_test(tests, a_node_that_leads_nothing_reads_what_it_may_pass_on);
     tcase_add_test(tests, what_can_never_fit_is_refused);
     tcase_add_test(tests, one_of_several_requests_takes_its_part_along);
+    tcase_add_test(tests, the_last_step_needs_room_only_for_the_rest);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -174,6 +174,18 @@ START_TEST(who_is_busy_frees_for_as_long_while_memory_is_short)
 }
 END_TEST
 
+START_TEST(an_idle_worker_frees_too_when_the_overshoot_is_in_use)
+{
+    delete_big();
+    atomic_store(&fake->node.config.memory_bytes_max, node_memory(&fake->node) / 2);
+    const size_t before = node_freeing(&fake->node);
+    for (unsigned calls = 0; node_freeing(&fake->node) == before; calls++) {
+        deferred_free_keep_up(&fake->worker, 0);
+        ck_assert_uint_lt(calls, CALLS_MAX);
+    }
+}
+END_TEST
+
 START_TEST(ticks_free_it_all)
 {
     unsigned ticks = 0;
@@ -199,6 +211,7 @@ int main(void)
     tcase_add_loop_test(tests, large_requests_that_pass_are_no_reason_to_refuse_small_writes, 0, 2);
     tcase_add_test(tests, what_waits_is_no_reason_to_refuse);
     tcase_add_test(tests, who_is_busy_frees_for_as_long_while_memory_is_short);
+    tcase_add_test(tests, an_idle_worker_frees_too_when_the_overshoot_is_in_use);
     tcase_add_test(tests, ticks_free_it_all);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
