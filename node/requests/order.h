@@ -106,12 +106,12 @@ void order_list_read(struct connection *connection, const struct request *reques
                      const struct execution *execution);
 
 /* `execution` is the request, which is the last in the queue, or a part of it. It was not executed
- * at once. */
+ * at once. `connection` is NULL if the request is in no client's queue. */
 static inline void order_note_if_read(struct connection *connection, struct request *request,
                                       const struct execution *execution)
 {
     const struct command *command = execution->command;
-    if ((command->flags & COMMAND_WRITE) != 0) {
+    if ((command->flags & COMMAND_WRITE) != 0 || connection == NULL) {
         return;
     }
     connection->order.last_read = request->sequence;
