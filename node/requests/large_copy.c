@@ -2,11 +2,10 @@
 
 #include "base/consume.h"
 #include "base/error.h"
-#include "node/core/helpers.h"
 #include "node/memory/deferred_free.h"
-#include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/connection.h"
+#include "node/requests/offload.h"
 #include "node/requests/order.h"
 #include "node/requests/request.h"
 #include "node/requests/rewrite.h"
@@ -22,8 +21,8 @@ struct gap {
 };
 
 struct large_copy {
-    struct task task;
-    struct buf gaps; /* of struct gap */
+    struct offload work; /* for the first request; the others wait as it does */
+    struct buf gaps;     /* of struct gap */
     /* The owners of the arguments: */
     struct buf request;
     struct rewrite *rewrite;
@@ -33,7 +32,6 @@ struct large_copy {
 static bool reserve(struct connection *connection, struct request *request, size_t argc,
                     const struct bytes *argv)
 {
-    struct worker *worker = request->worker;
     size_t size = REPLY_FRAMING_MAX;
     size_t gaps = 0;
     for (size_t i = 0; i < argc; i++) {
@@ -41,7 +39,7 @@ static bool reserve(struct connection *connection, struct request *request, size
         gaps += argv[i].size >= LARGE_COPY_SIZE_MIN;
     }
     if (gaps == 0 || (request->command->flags & COMMAND_BLOCKING) != 0 ||
-        !helpers_are_free(worker->node->helpers)) {
+        !helpers_are_free(request->worker->node->helpers)) {
         return false;
     }
     if (connection->large_copy == NULL) {
@@ -94,10 +92,10 @@ static bool may_consume(const struct large_copy *copy, const struct gap *gaps, s
            (copy->rewrite != NULL && copy->rewrite->owns_arguments);
 }
 
-static void run(struct task *task, struct worker *helper, bool stopping)
+static void run(struct offload *work, struct worker *helper, bool stopping)
 {
     (void)helper;
-    struct large_copy *copy = (struct large_copy *)task;
+    struct large_copy *copy = (struct large_copy *)work;
     size_t count;
     const struct gap *gaps = gaps_of(copy, &count);
     for (size_t i = 0; i < count && !stopping; i++) {
@@ -112,25 +110,28 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     }
 }
 
-static void done(struct task *task)
+void large_copy_start(struct request *request, const char *error)
 {
-    struct large_copy *copy = (struct large_copy *)task;
-    struct worker *worker = task->worker;
+    struct node *node = request->worker->node;
+    error = atomic_load(&node->stopping) ? REQUEST_STOPPING : error;
+    if (error != NULL) {
+        request_fail(request, error);
+        return;
+    }
+    request_renew_deadline(request);
+    ledger_adopt(node, &request->intake, ACCOUNT_CLIENT_REQUESTS, buf_size(&request->text));
+    request_start(request);
+}
+
+static void done(struct offload *work)
+{
+    struct large_copy *copy = (struct large_copy *)work;
     size_t count;
     const struct gap *gaps = gaps_of(copy, &count);
-    deferred_free_buffer(worker, &copy->request);
+    deferred_free_buffer(work->request->worker, &copy->request);
     for (size_t i = 0; i < count; i++) {
-        struct request *request = gaps[i].request;
-        if (--request->gaps > 0) {
-            continue;
-        }
-        if (atomic_load(&worker->node->stopping)) {
-            request_fail(request, REQUEST_STOPPING);
-        } else {
-            request_renew_deadline(request);
-            ledger_adopt(worker->node, &request->intake, ACCOUNT_CLIENT_REQUESTS,
-                         buf_size(&request->text));
-            request_start(request);
+        if (--gaps[i].request->gaps == 0) {
+            large_copy_start(gaps[i].request, NULL);
         }
     }
     buf_deinit(&copy->gaps);
@@ -139,20 +140,21 @@ static void done(struct task *task)
 
 void large_copy_finish(struct connection *connection, struct rewrite *rewrite)
 {
-    struct worker *worker = connection->worker;
     struct large_copy *copy = connection->large_copy;
-    if (TORC_LIKELY(copy == NULL)) {
+    connection->large_copy = NULL;
+    if (TORC_LIKELY(copy == NULL) || buf_size(&copy->gaps) == 0) {
+        free(copy); /* there was no memory for its gaps */
         if (rewrite != NULL) {
             rewrite->release(rewrite);
         }
         return;
     }
-    connection->large_copy = NULL;
     if (connection->large_request.size > 0) {
         connection_take_request(connection, &copy->request);
     }
     order_fence(connection, FRAME_NO_SLOT);
     copy->rewrite = rewrite;
-    copy->task = (struct task){.slot = SLOT_COUNT, .run = run, .done = done};
-    helpers_post(worker, &copy->task);
+    const struct gap *first = (const void *)buf_head(&copy->gaps);
+    copy->work = (struct offload){.request = first->request, .run = run, .done = done};
+    offload(&copy->work, WAIT_ARGUMENTS);
 }

@@ -21,5 +21,8 @@ void large_copy_write(struct connection *connection, struct request *request, si
 /* Call after a large request or a `rewrite` (else NULL) was carried out. Releases the `rewrite`,
  * now or later. If there are gaps, takes the large request from the connection. */
 void large_copy_finish(struct connection *connection, struct rewrite *rewrite);
+/* Starts a request whose text a helper has written, or fails it with `error` unless that is NULL.
+ */
+void large_copy_start(struct request *request, const char *error);
 
 #endif

@@ -1,12 +1,10 @@
 #include "node/requests/large_route.h"
 
-#include "node/core/helpers.h"
 #include "node/core/worker.h"
-#include "node/os/clock.h"
-#include "node/requests/advance.h"
 #include "node/requests/connection.h"
 #include "node/requests/gather.h"
 #include "node/requests/keys_by_slot.h"
+#include "node/requests/large_copy.h"
 #include "node/requests/offload.h"
 #include "node/requests/order.h"
 #include "node/requests/replies.h"
@@ -117,19 +115,8 @@ static void done(struct offload *work)
     struct request *request = work->request;
     const char *error = ((struct large_route *)work)->error;
     struct gather *gather = ((struct large_route *)work)->gather;
-    struct worker *worker = request->worker;
     free(work);
-    if (gather != NULL) {
-        gather_in_turns(gather);
-    } else if (atomic_load(&worker->node->stopping)) {
-        request_fail(request, REQUEST_STOPPING);
-    } else if (error != NULL) {
-        request_fail(request, error);
-    } else {
-        ledger_adopt(worker->node, &request->intake, ACCOUNT_CLIENT_REQUESTS,
-                     buf_size(&request->text));
-        request_start(request);
-    }
+    gather != NULL ? gather_in_turns(gather) : large_copy_start(request, error);
 }
 
 bool large_route_begin(struct connection *connection, struct request *request,
