@@ -11,6 +11,11 @@
 
 #include <stdlib.h>
 
+#define SMALL_SHARE                                                                                \
+    32                 /* of the largest allocation: results of smaller sets need no reservation   \
+                        */
+#define COMPARED_MAX 8 /* sets with each other, to estimate a union */
+
 /* The sets of the arguments first .. end-1, NULL where there is none; the caller frees them. NULL
  * after it has replied with an error, or after call_defer. */
 static const struct object **find_sets(struct call *call, size_t first, size_t end)
@@ -41,6 +46,50 @@ static const struct object **find_sets(struct call *call, size_t first, size_t e
     return sets;
 }
 
+static void count_member(void *context, struct bytes member, struct bytes value)
+{
+    (void)member;
+    (void)value;
+    ++*(size_t *)context;
+}
+
+/* About the size of the result. It takes as long as the combination itself. */
+static uint64_t result_memory(enum set_operation operation, const struct object **sets,
+                              size_t count)
+{
+    const bool unites = operation == SET_UNION;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < (unites ? count : 1); i++) {
+        /* Of a union, each set adds what the following ones lack. */
+        const size_t compared = unites && count - i > COMPARED_MAX ? COMPARED_MAX : count - i;
+        size_t found = 0;
+        if (set_combine(unites ? SET_DIFFERENCE : operation, sets + i, compared, count_member,
+                        &found) == TORC_OK &&
+            found > 0) {
+            bytes += object_members_memory(sets[i], found, set_count(sets[i]));
+        }
+    }
+    return bytes;
+}
+
+/* As find_sets, and waits for room for so many copies of the result. */
+static const struct object **find_sets_with_room(struct call *call, enum set_operation operation,
+                                                 size_t first, unsigned copies)
+{
+    const struct object **sets = find_sets(call, first, call->argc);
+    const size_t count = call->argc - first;
+    uint64_t bytes = 0;
+    for (size_t i = 0; sets != NULL && i < count; i++) {
+        bytes += sets[i] == NULL ? 0 : object_memory(sets[i]);
+    }
+    if (bytes > keyspace_allocation_max(call->keys) / SMALL_SHARE &&
+        call_defer_copy(call, copies * result_memory(operation, sets, count))) {
+        free(sets);
+        return NULL;
+    }
+    return sets;
+}
+
 /* How many members there are is known last, and has to be said first. */
 struct result {
     struct buf out;
@@ -58,7 +107,7 @@ static void collect(void *context, struct bytes member, struct bytes value)
 
 static void combine(struct call *call, enum set_operation operation)
 {
-    const struct object **sets = find_sets(call, 1, call->argc);
+    const struct object **sets = find_sets_with_room(call, operation, 1, 2);
     if (sets == NULL) {
         return;
     }
@@ -91,7 +140,7 @@ void sdiff_command(struct call *call)
 
 static void store(struct call *call, enum set_operation operation)
 {
-    const struct object **sets = find_sets(call, 2, call->argc);
+    const struct object **sets = find_sets_with_room(call, operation, 2, 1);
     if (sets == NULL) {
         return;
     }

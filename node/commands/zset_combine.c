@@ -12,6 +12,9 @@
 #include <math.h>
 #include <stdlib.h>
 
+#define RESERVE_STEP (256u * 1024)
+#define MEMBER_COST 64 /* bytes that a member takes beside its name, about */
+
 enum set_operation { OPERATION_UNION, OPERATION_INTERSECTION, OPERATION_DIFFERENCE };
 enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
 
@@ -135,19 +138,35 @@ struct gathering {
     const struct combination *combination;
     const struct zset_input *input; /* that is being visited */
     struct zset_large *result;
-    int64_t count; /* where that is all that is wanted */
-    int error;     /* 0, TORC_ETOOBIG, TORC_ENOMEM */
+    struct call *call;
+    size_t unreserved; /* bytes of the result */
+    int64_t count;     /* where that is all that is wanted */
+    int error;         /* 0, TORC_ETOOBIG, TORC_ENOMEM */
 };
+
+/* The size of the result is not known beforehand, so room is reserved while it grows. */
+static int put(struct gathering *gathering, struct zset_entry entry, bool is_new)
+{
+    gathering->unreserved += is_new ? entry.member.size + MEMBER_COST : 0;
+    if (gathering->unreserved >= RESERVE_STEP) {
+        if (call_defer_copy(gathering->call, gathering->unreserved)) {
+            return TORC_ENOMEM;
+        }
+        gathering->unreserved = 0;
+    }
+    return zset_large_put(gathering->result, entry);
+}
 
 static bool unite_member(void *context, struct zset_entry entry)
 {
     struct gathering *gathering = context;
     double before;
     entry.score = weighed(entry.score, gathering->input->weight);
-    if (zset_large_score(gathering->result, entry.member, &before)) {
+    const bool is_new = !zset_large_score(gathering->result, entry.member, &before);
+    if (!is_new) {
         entry.score = aggregated(gathering->combination->aggregate, before, entry.score);
     }
-    gathering->error = zset_large_put(gathering->result, entry);
+    gathering->error = put(gathering, entry, is_new);
     return gathering->error == 0;
 }
 
@@ -195,7 +214,7 @@ static bool pick_member(void *context, struct zset_entry entry)
     bool picked = combination->operation == OPERATION_INTERSECTION
                       ? is_everywhere(combination, &entry)
                       : !is_elsewhere(combination, entry.member);
-    gathering->error = picked ? zset_large_put(gathering->result, entry) : 0;
+    gathering->error = picked ? put(gathering, entry, true) : 0;
     return gathering->error == 0;
 }
 
@@ -215,9 +234,10 @@ static void reply_intersection_count(struct call *call, const struct combination
 }
 
 /* 0, TORC_ETOOBIG, TORC_ENOMEM. */
-static int gather(const struct combination *combination, struct zset_large *result)
+static int gather(struct call *call, const struct combination *combination,
+                  struct zset_large *result)
 {
-    struct gathering gathering = {.combination = combination, .result = result};
+    struct gathering gathering = {.combination = combination, .result = result, .call = call};
     if (combination->operation == OPERATION_UNION) {
         unite(&gathering);
     } else {
@@ -229,7 +249,7 @@ static int gather(const struct combination *combination, struct zset_large *resu
 static void reply_result(struct call *call, const struct combination *combination)
 {
     struct zset_large *result = zset_large_create();
-    int error = result == NULL ? TORC_ENOMEM : gather(combination, result);
+    int error = result == NULL ? TORC_ENOMEM : gather(call, combination, result);
     if (error == TORC_OK && combination->purpose == PURPOSE_STORE) {
         zset_reply_stored(call, result);
         return;

@@ -102,6 +102,19 @@ def test_small_requests_that_need_much_memory_wait_for_room(full_node):
     assert client.strlen("bits") == size + 1
 
 
+@pytest.mark.parametrize("verb", [("SUNIONSTORE", "{a}all"), ("ZUNIONSTORE", "{a}all", 2)],
+                         ids=lambda verb: verb[0])
+def test_a_union_waits_for_room(full_node, verb):
+    client = full_node.client(socket_timeout=60)
+    for first in range(0, 20_000, 500):
+        client.sadd("{a}%d" % (first // 500 % 2), *(b"%d%s" % (i, SMALL) for i in range(first, first + 500)))
+    wait_until(lambda: full_node.resident_bytes() < 1.05 * MEMORY)
+    members = client.scard("{a}0") + client.scard("{a}1")
+    with watched([full_node]) as peaks:
+        assert client.execute_command(*verb, "{a}0", "{a}1") == members
+    assert peaks[0] <= 1.10
+
+
 def last_reply(node, commands):
     with node.raw(limit=60) as raw:
         return [raw.command(*words) for words in commands][-1]
