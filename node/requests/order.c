@@ -91,6 +91,12 @@ static struct place place_of(struct connection *connection, const struct prepare
 
 /* ---- reads that are not answered ---- */
 
+static bool is_unanswered_read(const struct request *request)
+{
+    return request->command != NULL && (request->command->flags & COMMAND_WRITE) == 0 &&
+           request->state < STATE_EXECUTED;
+}
+
 /* No request with a lower sequence is unanswered. Chunks of replies are numbered out of turn. */
 static uint64_t oldest_sequence(const struct connection *connection)
 {
@@ -115,7 +121,7 @@ static void catch_up(struct connection *connection, uint64_t oldest)
         return;
     }
     for (const struct request *at = connection->unfinished; at != NULL; at = at->next) {
-        if (at->read_hash != 0) {
+        if (is_unanswered_read(at) && at->read_hash != 0) {
             list_key(&connection->order, at->read_hash, at->sequence, oldest);
         }
     }
@@ -187,12 +193,6 @@ static uint64_t read_before(struct connection *connection, const struct prepared
         last = last_read_of(order, key_hash(key), slot_of_key(key), last);
     }
     return last >= oldest ? last : 0;
-}
-
-static bool is_unanswered_read(const struct request *request)
-{
-    return request->command != NULL && (request->command->flags & COMMAND_WRITE) == 0 &&
-           request->state < STATE_EXECUTED;
 }
 
 /* ---- whose turn it is ---- */
@@ -334,10 +334,10 @@ static struct request *find_due(struct connection *connection)
             /* One that is not in WAIT_ORDER yet is still being written, and nothing follows it. */
             const bool is_written = at->wait == WAIT_ORDER;
             const struct place place = {.rank = at->rank, .slot = at->slot};
-            at->deferred = !is_written ? at != connection->unfinished
-                                       : waits_for_data(place, order->data) ||
-                                             has_deferred(order, at->slot) ||
-                                             oldest_read <= at->awaited_read;
+            at->deferred =
+                !is_written ? at != connection->unfinished
+                            : waits_for_data(place, order->data) || has_deferred(order, at->slot) ||
+                                  (oldest_read <= at->awaited_read && !is_unanswered_read(at));
             if (at->deferred) {
                 mark_deferred(order, is_written ? at->slot : FRAME_NO_SLOT);
             } else if (is_written) {

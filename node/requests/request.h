@@ -104,8 +104,10 @@ struct request {
     uint32_t gaps;                 /* in `text`, which a helper has yet to fill: large_copy.h */
     uint32_t missed_user_changes;  /* of the node, when the client was permitted to ask */
     uint64_t writer;               /* id of a client that is not told of its own changes; or 0 */
-    uint64_t read_hash;            /* of its key, if it is a client's read of one key; or 0 */
-    uint64_t awaited_read;         /* deferred: the last read that it waits for, by its sequence */
+    union {                        /* see order.h */
+        uint64_t read_hash;        /* a client's read: of its only key; or 0 */
+        uint64_t awaited_read; /* a deferred write: the sequence of the last read before it; or 0 */
+    };
     int protocol;
     uint16_t slot;          /* FRAME_NO_SLOT: see `target` */
     uint16_t target;        /* without a slot: the peer that executes it; PEER_NONE = this node */
