@@ -157,6 +157,45 @@ static void lose_responses(struct client *client)
     scenario_end_load(client);
 }
 
+static void with_events(void)
+{
+    with_three_nodes();
+    scenario.has_events = true;
+}
+
+static void refuse_event(struct client *client, const struct reply *push)
+{
+    if (strcmp(push->items[0].text, "message") == 0) {
+        fail("messages", "%s hears of a write that no replica has", client->name);
+    }
+}
+
+/* The primary executes a write that reaches no replica, and dies. */
+static void lose_a_write(struct client *client)
+{
+    struct client subscriber = {.name = "subscriber",
+                                .needs_resp3 = true,
+                                .is_steady = true,
+                                .may_be_closed = true,
+                                .on_push = refuse_event};
+    struct route *routes[] = {network_route(host_at(1), host_at(0)),
+                              network_route(host_at(1), host_at(2))};
+    lead_all_slots(client, host_at(1));
+    client_connect_to(&subscriber, host_at(1));
+    client_queue(&subscriber, "SUBSCRIBE __keyevent@0__:set");
+    must(&subscriber, client_call(&subscriber, "PING"));
+    routes[0]->cuts = routes[1]->cuts = 1;
+    client_queue(client, "SET lost 1");
+    client_listen(client, MS);
+    client_listen(&subscriber, LEASE / 2);
+    client_close(client);
+    client_close(&subscriber);
+    host_kill(host_at(1), true);
+    routes[0]->cuts = routes[1]->cuts = 0;
+    scenario_start_node(host_at(1));
+    scenario_end_load(client);
+}
+
 static void with_failing_allocations(void)
 {
     scenario.node_count = 3;
@@ -176,5 +215,6 @@ const struct script scripts[] = {
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"lost-responses", with_three_nodes, lose_responses},
+    {"event-of-a-lost-write", with_events, lose_a_write},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};
