@@ -4,9 +4,11 @@
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/evict.h"
+#include "node/memory/replica_room.h"
 #include "node/memory/stock.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
+#include "node/resp/request_text.h"
 #include "node/store/databases.h"
 
 /* Limits for each write, so that its client notices no delay: evictions, and steps of some hundred
@@ -164,7 +166,9 @@ bool memory_is_above(const struct node *node)
     return limit_of(node) != 0 && above_share(node, strict_budget(node)) >= 0;
 }
 
-bool memory_would_hold(const struct node *node, uint64_t size)
+/* True if the led slots would keep to their part with a value of `size` bytes more, were it not for
+ * what passes through the node. */
+static bool would_hold(const struct node *node, uint64_t size)
 {
     return node_led_memory(node) + (int64_t)size <=
            (int64_t)(data_limit(node, limit_of(node)) / 1000 * led_permille(node));
@@ -172,7 +176,7 @@ bool memory_would_hold(const struct node *node, uint64_t size)
 
 bool memory_is_only_crowded(const struct node *node)
 {
-    return node_may_evict(node) && (memory_would_hold(node, 0) || node_has_busy_slots(node));
+    return node_may_evict(node) && (would_hold(node, 0) || node_has_busy_slots(node));
 }
 
 bool memory_never_holds(const struct node *node, uint64_t size, bool may_pass)
@@ -317,6 +321,23 @@ bool memory_make_room(struct worker *worker)
     const bool has_room = make_room(worker, budget);
     (void)ledger_is_full(node);
     return has_room;
+}
+
+bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv, size_t argc,
+                  uint64_t reserved)
+{
+    const struct node *node = worker->node;
+    if (TORC_UNLIKELY(reserved > 0) && memory_never_holds(node, reserved, false)) {
+        return false;
+    }
+    /* The write may fit once the large requests and replies have passed that take the room now. A
+     * large request is among those itself. */
+    if (!memory_make_room(worker) &&
+        !(reserved > 0 ? would_hold(node, reserved) : memory_is_only_crowded(node))) {
+        return false;
+    }
+    return TORC_LIKELY(!ledger_any_is_full(&node->ledger)) ||
+           replica_room_admit(worker, slot, arguments_size(argv, argc));
 }
 
 /* True if the node has to evict although nobody writes. Led slots may exceed their part while all

@@ -6,6 +6,7 @@
 #define TORC_NODE_MEMORY_MEMORY_H
 
 #include "base/attributes.h"
+#include "base/bytes.h"
 #include "ring/capacity.h"
 
 #include <stdbool.h>
@@ -15,8 +16,13 @@
 struct node;
 struct worker;
 
+/* Call this before a write that may need memory. It makes room at this node and at the replicas of
+ * the slot. `reserved`: for the request, if it is large. False: refuse the write. No slot lock may
+ * be held. */
+bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv, size_t argc,
+                  uint64_t reserved) TORC_MUST_USE;
 /*
- * Call this before a write that may need memory. It evicts keys by the configured policy until the
+ * Evicts keys by the configured policy until the
  * node is within its limit, or until the client has waited long enough. False: the node is over its
  * limit and nothing may be evicted. No slot lock may be held.
  *
@@ -38,9 +44,6 @@ size_t memory_allocation_max(const struct node *node);
 bool memory_never_holds(const struct node *node, uint64_t size, bool may_pass);
 /* True if the slots that the node leads exceed their part of --memory. Any thread. */
 bool memory_is_above(const struct node *node);
-/* True if they would not with a value of `size` bytes more, were it not for what passes through the
- * node. Any thread. */
-bool memory_would_hold(const struct node *node, uint64_t size);
 /* True if small writes need not be refused although memory_make_room fails: the policy evicts, but
  * for the moment large requests or replies take the room, or a long command holds the keys. Any
  * thread. */

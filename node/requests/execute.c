@@ -9,12 +9,10 @@
 #include "node/hotkeys/key_stats.h"
 #include "node/memory/intake.h"
 #include "node/memory/memory.h"
-#include "node/memory/replica_room.h"
 #include "node/os/clock.h"
 #include "node/replicas/publish.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/read_keys.h"
-#include "node/resp/request_text.h"
 #include "node/store/databases.h"
 #include "replication/copy_transaction.h"
 
@@ -428,24 +426,12 @@ static bool enter_database(struct call *call, uint16_t database)
     return call->keys != NULL;
 }
 
-/* Nothing can be evicted. True if the write fits all the same, once the large requests and replies
- * have passed that take the room now. A large request is among those itself. */
-static bool fits_afterwards(const struct worker *worker, const struct execution *execution)
-{
-    const uint64_t size = execution->intake != NULL ? execution->intake->bytes : 0;
-    return size > 0 ? memory_would_hold(worker->node, size) : memory_is_only_crowded(worker->node);
-}
-
 /* Evicts for a command that adds data. True if it must be refused. */
 static inline bool lacks_memory(struct worker *worker, const struct execution *execution)
 {
     return (execution->command->flags & COMMAND_DENYOOM) != 0 &&
-           ((execution->intake != NULL &&
-             memory_never_holds(worker->node, execution->intake->bytes, false)) ||
-            (!memory_make_room(worker) && !fits_afterwards(worker, execution)) ||
-            (TORC_UNLIKELY(ledger_any_is_full(&worker->node->ledger)) &&
-             !replica_room_admit(worker, execution->slot,
-                                 arguments_size(execution->argv, execution->argc))));
+           !memory_admit(worker, execution->slot, execution->argv, execution->argc,
+                         execution->intake != NULL ? execution->intake->bytes : 0);
 }
 
 /* A large value may exceed all the room for keys that are new, and would be evicted at once. So it

@@ -9,12 +9,10 @@
 #include "node/core/long_hold.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
-#include "node/memory/replica_room.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execute.h"
-#include "node/resp/request_text.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/messages.h"
 #include "node/transactions/slot_steps.h"
@@ -115,15 +113,6 @@ static const struct command *find_command(const struct call *call, uint16_t slot
     return lawful ? command : NULL;
 }
 
-/* Evicts for a step that adds data. False if it must be refused. */
-static bool make_room(const struct call *call, uint16_t slot)
-{
-    struct worker *worker = call->worker;
-    return (memory_make_room(worker) || memory_is_only_crowded(worker->node)) &&
-           (!ledger_any_is_full(&worker->node->ledger) ||
-            replica_room_admit(worker, slot, arguments_size(call->argv + 2, call->argc - 2)));
-}
-
 /* `slot_us`: see step_times. */
 static void run(struct call *call, struct slot *slot, const struct transaction_head *head,
                 const struct command *command, bool has_room, uint64_t slot_us)
@@ -184,7 +173,8 @@ void torc_transaction_run_command(struct call *call)
         reply_error(call->reply, "ERR the slot's node does not know this command");
         return;
     }
-    const bool has_room = (command->flags & COMMAND_DENYOOM) == 0 || make_room(call, head.slot);
+    const bool has_room = (command->flags & COMMAND_DENYOOM) == 0 ||
+                          memory_admit(call->worker, head.slot, call->argv + 2, call->argc - 2, 0);
     const int64_t waits =
         slot_is_worth_waiting(call->worker->node, slot) ? STEP_WAITS_LONG : STEP_WAITS;
     if (!slot_enter(call->worker, slot)) {
