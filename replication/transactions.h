@@ -74,7 +74,7 @@ void transactions_each_decided(const struct transactions *transactions, transact
                                void *context);
 
 /* These create *transactions if it is NULL. Without memory they stop the process: the copies would
- * differ. The prepared effects are spent (base/spend.h). */
+ * differ. The prepared effects are consumed (base/consume.h). */
 void transactions_prepare(struct transactions **transactions,
                           const struct prepared_effects *prepared);
 void transactions_decide(struct transactions **transactions, const struct decided *decided);

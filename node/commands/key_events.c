@@ -64,6 +64,7 @@ static const struct {
     {"setex", "set"},
     {"setnx", "set"},
     {"sort", "sortstore"},
+    {"torc.deliver", NULL},
     {"torc.hexpired", "hexpired"},
     {"torc.swapslot", NULL},
     {"xack", NULL},

@@ -248,6 +248,22 @@ def test_events_of_transactions_over_slots(events):
     listener.close()
 
 
+def test_a_delivery_in_a_transaction_over_slots_has_no_event(events):
+    listener = Listener(events[0].port, events[1].port)
+    client = events[1].client()
+    for key in "abcd":
+        client.xgroup_create(key, "group", "0", mkstream=True)
+        client.xgroup_createconsumer(key, "group", "consumer")
+        client.xadd(key, {"job": 1}, "1-1")
+    pipeline = client.pipeline()
+    for key in "abcd":
+        pipeline.xreadgroup("group", "consumer", {key: ">"}).xdel(key, "1-1")
+    pipeline.execute()
+    names = ("xgroup-create", "xgroup-createconsumer", "xadd", "xdel")
+    listener.hear([(f"0:{name}", key) for name in names for key in "abcd"])
+    listener.close()
+
+
 def test_classes_are_chosen(cluster):
     switch(cluster[0], "Kl$")
     assert cluster[1].client().config_get("notify-keyspace-events") == {"notify-keyspace-events": "$lK"}
