@@ -94,6 +94,12 @@ bool copy_is_held(const struct copy *copy, const struct transaction_name *name, 
            transaction_name_equal(&copy->hold->name, name);
 }
 
+bool copy_is_held_at(const struct copy *copy, const struct transaction_name *name, uint64_t clock)
+{
+    return copy->hold != NULL && copy->hold->clock == clock &&
+           transaction_name_equal(&copy->hold->name, name);
+}
+
 void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
                          const struct transaction_name *name, uint64_t clock)
 {
@@ -122,7 +128,7 @@ void copy_note_effects(struct copy *copy, const struct effects *effects)
     buf_append(&hold->effects, effects->text.data, effects->value_at);
     buf_append(&hold->effects, effects->value.data, effects->value.size);
     buf_append_consuming(&hold->effects, effects->text.data + effects->value_at,
-                     effects->text.size - effects->value_at);
+                         effects->text.size - effects->value_at);
     for (size_t i = 0; i < effects->key_count; i++) {
         write_bytes32(&hold->keys, effects->keys[i]);
     }

@@ -37,6 +37,8 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
                            uint64_t *hold) TORC_MUST_USE;
 /* True if the transaction still has the slot, and may execute commands there. */
 bool copy_is_held(const struct copy *copy, const struct transaction_name *name, uint64_t hold);
+/* True if the changes in the slot are those of this transaction, executed at this clock. */
+bool copy_is_held_at(const struct copy *copy, const struct transaction_name *name, uint64_t clock);
 /* Says at which clock the transaction executes, if it has the slot. What it has done here at
  * another clock is undone, and it keeps the slot; without memory it loses it. */
 void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,

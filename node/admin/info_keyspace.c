@@ -74,7 +74,10 @@ static uint64_t scaled(uint64_t figure, size_t all, size_t own)
  * and the keys that expire have the same parts of them as here. */
 void info_write_keyspace(struct buf *out, struct node *node, const struct call *call)
 {
-    const bool whole = call->session != NULL && call->session->access == ACCESS_ANY;
+    const bool whole =
+        call->session != NULL &&
+        (call->session->access == ACCESS_ANY ||
+         (call->inner && call->session->access == ACCESS_BUS)); /* a forwarded script */
     struct figures *figures = count_led(node);
     if (figures == NULL) {
         out->failed = true;

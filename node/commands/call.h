@@ -29,6 +29,7 @@ struct copy;
 struct rewrite;
 struct request;
 struct session;
+struct transaction_name;
 struct worker;
 
 /* How a handler has ended. With any but the first it has written no reply that counts. */
@@ -114,6 +115,7 @@ struct call {
     union call_sequel *sequel; /* likewise; NULL unless a client of this node asks */
     struct large_value *large; /* NULL on a worker */
     struct transaction_clock *clock; /* NULL outside of a transaction over several slots */
+    const struct transaction_name *transaction; /* that asks about all keys: see slot_visit.h */
 };
 
 /* True if the handler has changed nothing, and is to be called again elsewhere. */

@@ -342,6 +342,8 @@
     X(torc_transaction_prepare_early)                                                              \
     X(torc_transaction_run)                                                                        \
     X(torc_transaction_run_last)                                                                   \
+    X(torc_transaction_visit)                                                                      \
+    X(torc_clearslot)                                                                              \
     X(torc_transaction_settle)                                                                     \
     X(unwatch)                                                                                     \
     X(watch)                                                                                       \

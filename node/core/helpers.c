@@ -18,10 +18,10 @@ struct helpers {
     struct task *first, **last;     /* lock; waiting to be run */
     uint16_t busy[HELPERS];         /* lock; the slot of the task that each runs */
     struct worker *served[HELPERS]; /* each helper its own; who has posted the task that it runs */
-    bool waiting;                   /* lock; one of them runs a task that waits */
-    unsigned endless;               /* lock; how many run one that may never end */
-    unsigned idle;                  /* lock; how many wait for a task */
-    bool stopping;                  /* lock */
+    bool waiting[2];  /* lock; one of them runs a task that waits; by task->in_transaction */
+    unsigned endless; /* lock; how many run one that may never end */
+    unsigned idle;    /* lock; how many wait for a task */
+    bool stopping;    /* lock */
 };
 
 void task_free(struct task *task)
@@ -94,7 +94,8 @@ static bool is_busy(const struct helpers *helpers, uint16_t slot)
 /* Lock held. */
 static bool can_run(const struct helpers *helpers, const struct task *task)
 {
-    return !is_busy(helpers, task->slot) && !(task->waits && helpers->waiting) &&
+    return !is_busy(helpers, task->slot) &&
+           !(task->waits && helpers->waiting[task->in_transaction]) &&
            !(task->endless && helpers->endless == HELPERS - 1);
 }
 
@@ -141,8 +142,9 @@ static void *help(void *context)
         bool stopping = helpers->stopping;
         bool waits = task->waits;
         bool endless = task->endless;
+        bool *waiting = &helpers->waiting[task->in_transaction];
         helpers->busy[index] = task->slot;
-        helpers->waiting = helpers->waiting || waits;
+        *waiting = *waiting || waits;
         helpers->endless += endless;
         pthread_mutex_unlock(&helpers->lock);
         helpers->served[index] = task->worker;
@@ -158,7 +160,7 @@ static void *help(void *context)
         progress = atomic_exchange(&self->activity.progress, 0);
         pthread_mutex_lock(&helpers->lock);
         helpers->busy[index] = SLOT_COUNT;
-        helpers->waiting = helpers->waiting && !waits;
+        *waiting = *waiting && !waits;
         helpers->endless -= endless;
         pthread_cond_broadcast(&helpers->posted); /* others may wait for the slot */
     }

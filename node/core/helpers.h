@@ -24,6 +24,9 @@ struct worker;
 struct task {
     uint16_t slot; /* two tasks on one slot do not run at once; SLOT_COUNT = on none */
     bool waits;    /* it waits for slots that other tasks hold: only one such task runs at once */
+    /* With `waits`: another such task may be waiting for its transaction. So one of each kind runs.
+     */
+    bool in_transaction;
     bool endless; /* a script, which may never end, or waits for one: a helper is left for others */
     bool refusable; /* see helpers_refuse */
     /* `stopping`: the node ends; do not begin what takes long. */

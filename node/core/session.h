@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct buf;
 struct command;
 struct login;
 struct monitor;
@@ -91,6 +92,7 @@ struct session {
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
     struct subscription *subscribed[LISTEN_KINDS]; /* see pubsub/subscriptions.h */
     unsigned held_requests;                        /* by CLIENT PAUSE: see pause.h */
+    struct buf *after_exec; /* of the EXEC under way: see transactions/local_commands.h; or NULL */
     uint16_t next_database; /* to be selected once the EXEC under way has succeeded */
 
     /* registry lock */

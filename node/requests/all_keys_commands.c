@@ -11,6 +11,7 @@
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
+#include "ring/slot.h"
 
 #include <sys/random.h>
 
@@ -22,24 +23,15 @@ static struct slot *call_slots(const struct call *call)
     return worker_node(call->worker)->slots;
 }
 
-/* The slot's keys in the database of the client. NULL if there are none, or if this node does not
- * serve the slot. Slot lock held. */
-static struct keyspace *served_keys(const struct call *call, const struct slot *slot)
-{
-    struct keyspace *keys =
-        slot_serves(slot) ? keyspace_find_in(slot_keys(slot), call->database) : NULL;
-    return keys == NULL || keyspace_count(keys) == 0 ? NULL : keys;
-}
-
-/* Adds the number of these keys, with expired ones that are not deleted yet. */
+/* Adds the number of the slot's keys in the client's database, with expired ones that are not
+ * deleted yet. */
 static bool slot_count(struct slot_visit *visit, struct slot *slot, size_t *count)
 {
-    if (!slot_visit_lock(visit, slot)) {
+    if (!slot_visit_read(visit, slot, visit->call->database)) {
         return false;
     }
-    const struct keyspace *keys = served_keys(visit->call, slot);
-    *count += keys == NULL ? 0 : keyspace_count(keys);
-    slot_unlock(slot);
+    *count += visit->keys.count;
+    slot_visit_end(visit, slot);
     return true;
 }
 
@@ -57,21 +49,19 @@ void dbsize_command(struct call *call)
 }
 
 struct keys_search {
-    struct keyspace *keys; /* of the present slot */
     struct bytes pattern;
-    uint64_t now_ms;
+    uint64_t now_ms; /* of the present slot */
     size_t found;
     bool all;
     struct reply_writer writer;
 };
 
-static void keys_visit(void *context, const struct object *object)
+static void keys_visit(void *context, const struct viewed_key *key)
 {
     struct keys_search *search = context;
-    struct bytes key = object_key(object);
-    if (!object_expired_at(keyspace_expire_at_ms(search->keys, object), search->now_ms) &&
-        (search->all || glob_match(search->pattern, key, false))) {
-        reply_bulk(&search->writer, key);
+    if (!object_expired_at(key->expire_at_ms, search->now_ms) &&
+        (search->all || glob_match(search->pattern, key->name, false))) {
+        reply_bulk(&search->writer, key->name);
         search->found++;
     }
 }
@@ -80,14 +70,14 @@ static bool keys_of_slot(struct slot_visit *visit, struct keys_search *search, s
 {
     uint64_t place = 0;
     do {
-        if (!slot_visit_lock(visit, slot)) {
+        if (!slot_visit_read(visit, slot, visit->call->database)) {
             return false;
         }
-        search->keys = served_keys(visit->call, slot);
-        place = search->keys == NULL
-                    ? 0
-                    : keyspace_scan(search->keys, place, KEYS_BATCH, keys_visit, search);
-        slot_unlock(slot);
+        search->now_ms = visit->now_ms;
+        /* Each batch pays for the whole journal, if the view has to undo one. */
+        place = key_view_scan(&visit->keys, place, KEYS_BATCH + visit->keys.capacity, keys_visit,
+                              search);
+        slot_visit_end(visit, slot);
     } while (place != 0);
     return true;
 }
@@ -100,7 +90,6 @@ void keys_command(struct call *call)
     struct slot *slots = call_slots(call);
     struct buf found = {0};
     struct keys_search search = {.pattern = call->argv[1],
-                                 .now_ms = call->now_ms,
                                  .all = bytes_equal(call->argv[1], BYTES_LITERAL("*")),
                                  .writer = {.out = &found, .protocol = call->reply->protocol}};
     struct slot_visit visit = {.call = call};
@@ -143,23 +132,20 @@ static bool choose_slot(struct slot_visit *visit, struct slot *slots, struct prn
 /* Replies with a random live key of the slot, or an error. False if it found none. */
 static bool random_of_slot(struct slot_visit *visit, struct slot *slot, struct prng *prng)
 {
-    const struct object *found = NULL;
     struct call *call = visit->call;
-    if (!slot_visit_lock(visit, slot)) {
+    bool found = false;
+    if (!slot_visit_read(visit, slot, call->database)) {
         return true;
     }
-    struct keyspace *keys = served_keys(call, slot);
-    for (int i = 0; found == NULL && i < RANDOM_LIVE_TRIES_MAX && keys != NULL; i++) {
-        const struct object *object = keyspace_random(keys, prng);
-        if (!object_expired_at(keyspace_expire_at_ms(keys, object), call->now_ms)) {
-            found = object;
+    for (int i = 0; !found && i < RANDOM_LIVE_TRIES_MAX && visit->keys.count > 0; i++) {
+        const struct viewed_key key = key_view_random(&visit->keys, prng);
+        found = !object_expired_at(key.expire_at_ms, visit->now_ms);
+        if (found) {
+            reply_bulk(call->reply, key.name);
         }
     }
-    if (found != NULL) {
-        reply_bulk(call->reply, object_key(found));
-    }
-    slot_unlock(slot);
-    return found != NULL;
+    slot_visit_end(visit, slot);
+    return found;
 }
 
 void randomkey_command(struct call *call)
@@ -216,12 +202,52 @@ static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t ind
     return true;
 }
 
+/* What a flush does at each node if it is part of a transaction: it replies with a key of each
+ * slot that has to be emptied. See transactions/all_nodes.h. */
+static void list_filled_slots(struct call *call, bool all)
+{
+    struct slot_visit visit = {.call = call};
+    struct buf list = {0};
+    struct reply_writer writer = {.out = &list, .protocol = call->reply->protocol};
+    size_t count = 0;
+    for (uint16_t i = 0; i < SLOT_COUNT; i++) {
+        struct slot *slot = &call_slots(call)[i];
+        if (!slot_visit_lock(&visit, slot)) {
+            buf_deinit(&list);
+            return;
+        }
+        const struct keyspace *keys = keyspace_find_in(slot_keys(slot), call->database);
+        const size_t held = all            ? databases_count(slot_keys(slot))
+                            : keys == NULL ? 0
+                                           : keyspace_count(keys);
+        /* The keys that another transaction has deleted may come back. */
+        if (visit.is_own && (held > 0 || !slot_serves(slot))) {
+            char key[SLOT_KEY_SIZE];
+            slot_make_key(i, key);
+            reply_bulk(&writer, (struct bytes){key, sizeof(key)});
+            count++;
+        }
+        slot_unlock(slot);
+    }
+    if (list.failed) {
+        call_reply_no_memory(call);
+    } else {
+        reply_array(call->reply, count);
+        buf_append(call->reply->out, buf_head(&list), buf_size(&list));
+    }
+    buf_deinit(&list);
+}
+
 /* ASYNC and SYNC do the same: memory is freed in the background. */
 static void flush(struct call *call, bool all)
 {
     if (call->argc > 2 || (call->argc == 2 && !call_argument_is(call, 1, "async") &&
                            !call_argument_is(call, 1, "sync"))) {
         call_reply_syntax_error(call);
+        return;
+    }
+    if (call->transaction != NULL) {
+        list_filled_slots(call, all);
         return;
     }
     /* If it were deferred halfway, it would empty some slots twice. But a node of feature level 0

@@ -78,6 +78,7 @@ static struct request *make_empty_request(struct connection *connection,
         request->database = execution->database;
         request->protocol = execution->protocol;
         request->silent = connection->session.reply_mode != REPLY_ON;
+        request->is_direct = connection->session.access == ACCESS_DIRECT;
         request->tracked = execution->tracked;
         request->rank = execution->rank;
         request->deferred = execution->deferred;
@@ -134,7 +135,7 @@ static void carry_out_in_parts(struct connection *connection, const struct execu
     replies_push(connection, request);
     request_wait(request, WAIT_CHILDREN);
     route_is_split(execution->command->route) ? gather_keys(request, execution)
-                                              : gather_nodes(request, execution);
+                                              : gather_nodes(request, execution, NULL);
 }
 
 /* Begins a request, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also

@@ -22,6 +22,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define TURN_BYTES (64u * 1024) /* of requests: about a millisecond of work */
 
@@ -175,7 +176,11 @@ static void start_child(struct gather *gather, const struct execution *part, siz
     if (child != NULL) {
         child->target = target;
         child->command = part->command;
-        large_copy_write(gather->request->connection, child, part->argc, part->argv);
+        if (gather->request->connection != NULL) {
+            large_copy_write(gather->request->connection, child, part->argc, part->argv);
+        } else {
+            request_append(&child->text, part->argc, part->argv);
+        }
         request_start(child);
     }
 }
@@ -188,13 +193,14 @@ static void begin_part(struct gather *gather, struct execution part, size_t inde
     if (part.slot != FRAME_NO_SLOT) {
         part.hash = key_hash(part.argv[part.command->first_key]);
     }
-    const bool is_first = gather->request->connection->first == gather->request;
+    struct connection *client = gather->request->connection;
+    const bool is_first = client != NULL && client->first == gather->request;
     if (execute_at_once(gather->join.worker, &part, is_first) == EXECUTED) {
         answer_join(&gather->request->answer, &answer); /* the whole waits for what a part does */
         keep_reply(gather, index, &answer.bytes);
     } else {
         answer_deinit(&answer); /* a handler that defers may have begun its reply */
-        order_note_if_read(gather->request->connection, gather->request, &part);
+        order_note_if_read(client, gather->request, &part);
         start_child(gather, &part, index, PEER_NONE);
     }
 }
@@ -321,7 +327,23 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
     }
 }
 
-void gather_nodes(struct request *request, const struct execution *execution)
+/* Returns the new arguments, which the caller frees. NULL without memory. */
+static struct bytes *wrap(struct execution *part, const struct gather_wrapper *wrapper)
+{
+    struct bytes *argv = malloc((part->argc + 2) * sizeof(*argv));
+    if (argv != NULL) {
+        argv[0] = bytes_of(wrapper->command->name);
+        argv[1] = wrapper->argument;
+        memcpy(argv + 2, part->argv, part->argc * sizeof(*argv));
+        part->command = wrapper->command;
+        part->argv = argv;
+        part->argc += 2;
+    }
+    return argv;
+}
+
+void gather_nodes(struct request *request, const struct execution *execution,
+                  const struct gather_wrapper *wrapper)
 {
     struct worker *worker = request->worker;
     struct execution part = *execution;
@@ -336,10 +358,19 @@ void gather_nodes(struct request *request, const struct execution *execution)
     part.slot = FRAME_NO_SLOT;
     /* Starting a part may switch to a newer view, so keep this one for the whole loop. */
     const struct view *view = view_retain(worker_view(worker));
-    struct gather *gather = gather_create(request, view->node_count);
-    if (gather != NULL) {
+    struct bytes *wrapped = wrapper != NULL ? wrap(&part, wrapper) : NULL;
+    struct gather *gather =
+        wrapper != NULL && wrapped == NULL ? NULL : gather_create(request, view->node_count);
+    if (gather != NULL && wrapper != NULL) {
+        gather->parts.route = wrapper->route;
+    }
+    if (gather != NULL && wrapper != NULL && wrapper->only_here) {
+        gather->parts.count = 1;
+        begin_part(gather, part, 0);
+    } else if (gather != NULL) {
         begin_parts_by_node(gather, &part, view);
     }
+    free(wrapped);
     view_release(view);
     gather == NULL ? request_fail(request, "ERR out of memory") : join_wait(&gather->join);
 }

@@ -8,7 +8,9 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
+#include "node/commands/command.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct execution;
@@ -18,8 +20,18 @@ struct worker;
 
 /* Splits the command by the slots of its keys (ROUTE_SPLIT_...), and later finishes `request`. */
 void gather_keys(struct request *request, const struct execution *execution);
-/* The same for a command that goes to every node that is up (ROUTE_ALL_...). */
-void gather_nodes(struct request *request, const struct execution *execution);
+
+/* Each node's part is sent as the arguments of another command: `command argument part ...`. */
+struct gather_wrapper {
+    const struct command *command;
+    struct bytes argument;
+    enum command_route route; /* by which the replies are merged */
+    bool only_here;           /* no other node gets a part */
+};
+/* The same for a command that goes to every node that is up (ROUTE_ALL_...). `wrapper` may be NULL.
+ * With one, the request needs no client. */
+void gather_nodes(struct request *request, const struct execution *execution,
+                  const struct gather_wrapper *wrapper);
 
 /* gather_keys for very many keys, in two steps. A helper writes the parts; NULL without memory. */
 struct gather *gather_split(struct request *request, const struct bytes *argv,

@@ -1,6 +1,7 @@
 #include "node/requests/inner_command.h"
 
 #include "node/core/headroom.h"
+#include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/store/databases.h"
 
@@ -72,12 +73,66 @@ bool command_moves_value(const struct command *command)
     return is_one_of(command, names);
 }
 
-bool command_is_portable(const struct command *command)
+/* The commands without keys that have a scope. Those that change a node or another client have
+ * none: they could not be undone when the transaction begins again. */
+static const struct scope_row {
+    const char *commands;
+    enum command_scope scope;
+    bool in_scripts;
+} scopes[] = {
+    {"echo ping publish select spublish time unwatch", SCOPE_SLOT, true},
+    {"dbsize flushall flushdb keys randomkey scan pubsub|channels pubsub|numpat pubsub|numsub "
+     "pubsub|shardchannels pubsub|shardnumsub",
+     SCOPE_ALL_NODES, true},
+    {"client|list script|exists", SCOPE_ALL_NODES, false},
+    {"script|load", SCOPE_COORDINATOR, false},
+    {"info lastsave lolwut wait waitaof cluster|keyslot command|count command|docs "
+     "command|getkeys command|getkeysandflags command|info command|list",
+     SCOPE_NODE, true},
+    {"acl|whoami command config|get role client|getname client|getredir client|id client|info "
+     "client|no-evict client|no-touch client|setinfo client|setname client|trackinginfo",
+     SCOPE_NODE, false},
+};
+
+static enum command_scope find_scope(const struct command *command, bool in_script)
 {
-    static const char *const names[] = {"echo",     "ping", "publish", "select",
-                                        "spublish", "time", "unwatch", NULL};
     /* An XREAD whose keys were not found only replies what is wrong with its options. */
-    const bool lacks_streams =
-        (command->flags & COMMAND_KEY_STREAMS) != 0 && command->first_key == 0;
-    return lacks_streams || is_one_of(command, names);
+    if (command->first_key > 0 || (command->flags & COMMAND_KEY_STREAMS) != 0) {
+        return SCOPE_SLOT;
+    }
+    for (size_t i = 0; i < sizeof(scopes) / sizeof(*scopes); i++) {
+        if (command_is_among(command, scopes[i].commands)) {
+            return in_script && !scopes[i].in_scripts ? SCOPE_NONE : scopes[i].scope;
+        }
+    }
+    return strstr(command->name, "|help") != NULL && (command->flags & COMMAND_ADMIN) == 0
+               ? SCOPE_NODE
+               : SCOPE_NONE;
+}
+
+enum command_scope command_scope(const struct command *command)
+{
+    return find_scope(command, false);
+}
+
+enum command_scope command_scope_in_script(const struct command *command)
+{
+    return find_scope(command, true);
+}
+
+void find_home_key(struct worker *thread, char key[SLOT_KEY_SIZE])
+{
+    uint16_t index = (uint16_t)prng_below(&thread->prng, SLOT_COUNT);
+    for (unsigned tries = 0; tries < SLOT_COUNT; tries++) {
+        index = (uint16_t)((index + 1) % SLOT_COUNT);
+        struct slot *slot = &thread->node->slots[index];
+        if (slot_try_lock(slot)) {
+            const bool serves = slot_serves(slot);
+            slot_unlock(slot);
+            if (serves) {
+                break;
+            }
+        }
+    }
+    slot_make_key(index, key);
 }

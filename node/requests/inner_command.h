@@ -7,6 +7,7 @@
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "ring/slot.h"
 
 /* Executes a command, which is known and has the right number of arguments. Its reply goes to
  * `reply`. Nothing waits: a command that would wait for values replies that there are none.
@@ -16,8 +17,24 @@ void inner_command_run(struct call *call, const struct command *command, const s
 
 /* True if the command moves a value from one list to another, so that it needs both. */
 bool command_moves_value(const struct command *command);
-/* True if a command without keys means the same at any node, and for any client. SELECT is for the
- * commands that follow it. */
-bool command_is_portable(const struct command *command);
+
+/* Where a command is executed if it is part of a transaction or of a script. */
+enum command_scope {
+    SCOPE_NONE,        /* it cannot be */
+    SCOPE_SLOT,        /* in the slots of its keys; anywhere if it has none */
+    SCOPE_NODE,        /* at the client's node, or at that of the script: it is about them */
+    SCOPE_COORDINATOR, /* where the transaction's scripts are executed */
+    SCOPE_ALL_NODES,   /* see transactions/all_nodes.h */
+};
+#define LEVEL_SCOPES 2 /* feature level of those after SCOPE_SLOT */
+#define NEEDS_PRIMARY_ERROR "ERR a transaction or script with this command cannot run on a replica"
+
+enum command_scope command_scope(const struct command *command);
+/* The same in a script, where Redis allows less. */
+enum command_scope command_scope_in_script(const struct command *command);
+
+/* Writes a key whose slot can be the home of a transaction without keys. If possible, this node
+ * leads that slot, and no other transaction has it. */
+void find_home_key(struct worker *thread, char key[SLOT_KEY_SIZE]);
 
 #endif

@@ -110,6 +110,7 @@ bool long_command_begin(struct request *request,
     command->executed = EXECUTE_ELSEWHERE;
     command->work = (struct offload){
         .task = {.waits = !has_slot && (flags & (COMMAND_LONG | COMMAND_ECHOES)) == 0,
+                 .in_transaction = request->command->group == GROUP_TRANSACTIONS,
                  .endless = !has_slot || (flags & COMMAND_BATCH) != 0,
                  .refusable = true},
         .request = request,

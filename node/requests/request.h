@@ -117,6 +117,7 @@ struct request {
     bool deferred;          /* its turn on the connection has not come: see order.h */
     bool paused;            /* its client counts as held by CLIENT PAUSE WRITE */
     bool crosses;           /* a script or a blocking command whose keys are in several slots */
+    bool is_direct;         /* from a client of the direct port, who may be gone by now */
     bool silent;            /* the client wants no reply (CLIENT REPLY) */
     bool times_out_as_zero; /* WAIT: at the deadline its reply is 0, and no error */
     bool tracked;           /* the client caches what it reads: see tracking.h */

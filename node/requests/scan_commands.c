@@ -19,14 +19,11 @@
 #include "node/requests/slot_visit.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
 
 /* The state of a scan. The keys of the present slot are written to `keys` as bulks. */
 struct scan_walk {
     const struct scan_options *options;
-    uint64_t now_ms;
     size_t visited;
-    struct keyspace *slot_keys; /* of the present slot */
     unsigned database;
     size_t returned; /* keys returned from the present slot */
     struct reply_writer keys;
@@ -34,28 +31,28 @@ struct scan_walk {
     bool failed; /* the call is deferred, or an error was replied */
 };
 
-static void scan_visit(void *context, const struct object *object)
+static void scan_visit(void *context, const struct viewed_key *key)
 {
     struct scan_walk *walk = context;
     const struct scan_options *options = walk->options;
-    struct bytes key = object_key(object);
     walk->visited++;
-    if (object_expired_at(keyspace_expire_at_ms(walk->slot_keys, object), walk->now_ms) ||
-        (options->has_type && !bytes_equal_nocase(options->type, object_type_name(object))) ||
-        (options->has_pattern && !glob_match(options->pattern, key, false))) {
+    if (object_expired_at(key->expire_at_ms, walk->visit.now_ms) ||
+        (options->has_type && !bytes_equal_nocase(options->type, key->type)) ||
+        (options->has_pattern && !glob_match(options->pattern, key->name, false))) {
         return;
     }
-    reply_bulk(&walk->keys, key);
+    reply_bulk(&walk->keys, key->name);
     walk->returned++;
 }
 
-/* Visits walk->slot_keys from a place on. Returns the next place, which a cursor can name. */
+/* Visits walk->visit.keys from a place on. Returns the next place, which a cursor can name. */
 static uint64_t scan_keys(struct scan_walk *walk, uint64_t place)
 {
-    uint64_t next = keyspace_scan(walk->slot_keys, place, walk->options->count - walk->visited,
-                                  scan_visit, walk);
+    const struct key_view *keys = &walk->visit.keys;
+    uint64_t next =
+        key_view_scan(keys, place, walk->options->count - walk->visited, scan_visit, walk);
     while (TORC_UNLIKELY(!scan_place_fits(next))) {
-        next = keyspace_scan(walk->slot_keys, next, 1, scan_visit, walk);
+        next = key_view_scan(keys, next, 1, scan_visit, walk);
     }
     return next;
 }
@@ -63,18 +60,13 @@ static uint64_t scan_keys(struct scan_walk *walk, uint64_t place)
 /* Visits keys of one slot from *place on. True if the slot has no more. */
 static bool scan_slot(struct scan_walk *walk, struct slot *slot, uint64_t *place)
 {
-    uint64_t next = 0;
-    if (!slot_visit_lock(&walk->visit, slot)) {
+    if (!slot_visit_read(&walk->visit, slot, walk->database)) {
         walk->failed = true;
         return false;
     }
-    walk->slot_keys = keyspace_find_in(slot_keys(slot), walk->database);
-    if (slot_serves(slot) && walk->slot_keys != NULL && keyspace_count(walk->slot_keys) > 0) {
-        next = scan_keys(walk, *place);
-    }
-    slot_unlock(slot);
-    *place = next;
-    return next == 0;
+    *place = scan_keys(walk, *place);
+    slot_visit_end(&walk->visit, slot);
+    return *place == 0;
 }
 
 /* Called after each slot with keys to return; they are in walk->keys. */
@@ -138,7 +130,6 @@ void scan_command(struct call *call)
     }
     struct scan_result result = {0};
     struct scan_walk walk = {.options = &options,
-                             .now_ms = call->now_ms,
                              .keys = {.out = &result.out, .protocol = call->reply->protocol}};
     struct scan_position next =
         scan_walk(call, &walk, scan_cursor_decode(cursor), scan_collect, &result);
@@ -160,9 +151,9 @@ void torc_scanslot_command(struct call *call)
     }
     struct buf keys = {0};
     struct scan_walk walk = {.options = &options,
-                             .now_ms = call->now_ms,
-                             .slot_keys = call->keys,
+                             .visit = {.now_ms = call->now_ms},
                              .keys = {.out = &keys, .protocol = call->reply->protocol}};
+    key_view_init(&walk.visit.keys, call->keys);
     const struct scan_position next = {scan_keys(&walk, scan_cursor_decode(cursor).place),
                                        call->copy->index};
     reply_page(call, next.place == 0 ? SCAN_END : next, &keys, walk.returned);
@@ -213,7 +204,6 @@ void torc_scan_command(struct call *call)
     struct buf keys = {0};
     struct scan_result result = {0};
     struct scan_walk walk = {.options = &options,
-                             .now_ms = call->now_ms,
                              .keys = {.out = &keys, .protocol = call->reply->protocol}};
     struct scan_position next = scan_walk(call, &walk, position, scan_collect_slot, &result);
     if (result.out.failed || keys.failed) {

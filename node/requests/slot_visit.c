@@ -1,10 +1,13 @@
 #include "node/requests/slot_visit.h"
 
+#include "base/error.h"
 #include "node/core/helpers.h"
 #include "node/core/long_hold.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/store/databases.h"
+#include "replication/copy_transaction.h"
 
 #include <assert.h>
 
@@ -55,11 +58,43 @@ static bool wait_for_transaction(struct slot_visit *visit, const struct slot *sl
     return true;
 }
 
+/* The command takes expired keys for gone, so no later one may use an earlier time in the slot. A
+ * transaction goes by its own clock: the node's would outdate it in every slot that it takes next.
+ */
+static void follow_clock(struct slot_visit *visit, struct slot *slot)
+{
+    const struct call *call = visit->call;
+    if (TORC_LIKELY(call->transaction == NULL)) {
+        slot_advance_clock(slot, call->now_us);
+        visit->now_ms = call->now_ms;
+        return;
+    }
+    const uint64_t own_us = call->clock->now_us;
+    slot_advance_clock(slot, own_us < call->now_us ? own_us : call->now_us);
+    visit->now_ms =
+        (copy_is_held_at(&slot->copy, call->transaction, own_us) ? own_us : slot->clock_us) / 1000;
+}
+
+static bool is_primary_in_view(const struct worker *thread, const struct slot *slot)
+{
+    uint16_t owners[COPIES_MAX];
+    return view_owners(thread->view, slot->copy.index, owners) > 0 &&
+           node_id_equal(&thread->view->nodes[owners[0]].id, &thread->node->id);
+}
+
 bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
 {
-    while (slot_lock_or_defer(visit->call, slot)) {
-        if (TORC_LIKELY(!slot_leads(slot) || slot_serves(slot))) {
-            slot_advance_clock(slot, visit->call->now_us); /* it takes expired keys for gone */
+    struct call *call = visit->call;
+    const bool in_transaction = call->transaction != NULL;
+    while (slot_lock_or_defer(call, slot)) {
+        visit->is_own = in_transaction ? is_primary_in_view(call->worker, slot) : slot_leads(slot);
+        if (TORC_UNLIKELY(visit->is_own && !slot_leads(slot))) {
+            slot_unlock(slot);
+            reply_error(call->reply, "TRYAGAIN slot %u is changing hands", slot->copy.index);
+            return false;
+        }
+        if (!visit->is_own || slot_serves(slot) || (in_transaction && slot->copy.hold != NULL)) {
+            follow_clock(visit, slot);
             return true;
         }
         slot_unlock(slot);
@@ -68,4 +103,42 @@ bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
         }
     }
     return false;
+}
+
+/* False: the call is deferred, or has replied. */
+static bool view_keys(struct slot_visit *visit, const struct slot *slot, struct keyspace *keys)
+{
+    struct call *call = visit->call;
+    if (TORC_LIKELY(slot_serves(slot)) ||
+        copy_is_held_at(&slot->copy, call->transaction, call->clock->now_us)) {
+        key_view_init(&visit->keys, keys);
+        return true;
+    }
+    if (call_defer_bytes(call, keyspace_journal_memory(keys))) {
+        return false;
+    }
+    if (key_view_init_committed(&visit->keys, keys) != TORC_OK) {
+        reply_error(call->reply, "TRYAGAIN there is no memory to read slot %u", slot->copy.index);
+        return false;
+    }
+    return true;
+}
+
+bool slot_visit_read(struct slot_visit *visit, struct slot *slot, unsigned database)
+{
+    if (!slot_visit_lock(visit, slot)) {
+        return false;
+    }
+    struct keyspace *keys = visit->is_own ? keyspace_find_in(slot_keys(slot), database) : NULL;
+    if (keys != NULL && !view_keys(visit, slot, keys)) {
+        slot_visit_end(visit, slot);
+        return false;
+    }
+    return true;
+}
+
+void slot_visit_end(struct slot_visit *visit, struct slot *slot)
+{
+    key_view_deinit(&visit->keys);
+    slot_unlock(slot);
 }

@@ -79,6 +79,13 @@ void wait_command(struct call *call)
         reply_integer(call->reply, count_replicas(worker->node));
         return;
     }
+    if (call->inner) { /* it does not wait in a transaction or a script */
+        struct ack_set pending = {0};
+        collect_streams(worker, &pending);
+        reply_integer(call->reply, pending.count == 0 ? count_replicas(worker->node) : 0);
+        ack_set_deinit(&pending);
+        return;
+    }
     struct request *request = async_request_begin(call);
     if (request == NULL) {
         call_reply_no_memory(call);

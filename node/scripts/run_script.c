@@ -75,13 +75,17 @@ static const struct command *find_command(const struct execution_of_script *exec
 }
 
 /* Blocking commands may be called: as in a transaction, they do not wait. */
-static bool may_be_called(const struct command *command)
+static bool may_be_called(const struct call *call, const struct command *command)
 {
-    const unsigned refused = COMMAND_BATCH | COMMAND_SCRIPT;
+    if (command->first_key == 0) {
+        const enum command_scope scope = command_scope_in_script(command);
+        return scope == SCOPE_SLOT
+                   ? command->group != GROUP_TRANSACTIONS
+                   : scope != SCOPE_NONE && node_feature_level(call->worker->node) >= LEVEL_SCOPES;
+    }
     const bool is_debug = (command->flags & COMMAND_ADMIN) != 0 && command->group == GROUP_SERVER;
-    const bool has_slot = command->first_key > 0 && command->route != ROUTE_LOCAL;
-    return (command->flags & refused) == 0 && !is_debug && command->group != GROUP_TRANSACTIONS &&
-           (has_slot || command_is_portable(command));
+    return (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) == 0 && !is_debug &&
+           command->group != GROUP_TRANSACTIONS && command->route != ROUTE_LOCAL;
 }
 
 /* Why the command is not executed; NULL if it is. */
@@ -97,7 +101,7 @@ static const char *find_fault(const struct execution_of_script *execution,
     if (command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1) {
         return "ERR wrong number of arguments for 'mset' command";
     }
-    if (!may_be_called(command)) {
+    if (!may_be_called(execution->call, command)) {
         return "ERR This Redis command is not allowed from script";
     }
     if ((command->flags & COMMAND_WRITE) != 0 && execution->readonly) {
@@ -111,17 +115,38 @@ static const char *find_fault(const struct execution_of_script *execution,
 }
 
 /* True if the script may begin again as a transaction over several slots. */
-static bool may_cross(const struct call *call)
+static bool may_begin_again(const struct call *call)
 {
-    return (!call->inner || call->may_cross) && !call->from_replica && call->session != NULL &&
-           call->session->access != ACCESS_DIRECT;
+    return (!call->inner || call->may_cross) && !call->from_replica && call->session != NULL;
 }
 
 /* The script needs another slot. Returns the error for the case that it cannot begin again. */
 static const char *leave_slot(struct execution_of_script *execution)
 {
-    execution->crosses = may_cross(execution->call);
+    const struct call *call = execution->call;
+    execution->crosses = may_begin_again(call) && call->session->access != ACCESS_DIRECT;
     return "CROSSSLOT Script attempted to access keys that do not hash to the same slot";
+}
+
+static void want_key(struct execution_of_script *execution, struct bytes key)
+{
+    buf_reset(&execution->own->wanted, WANTED_KEPT);
+    buf_append(&execution->own->wanted, key.data, key.size);
+    execution->wants_key = true;
+}
+
+/* The script calls a command on all nodes, which only a transaction's coordinator executes. */
+static void want_coordinator(struct execution_of_script *execution, struct reply_writer *reply)
+{
+    struct call *call = execution->call;
+    if (call->keys == NULL) {
+        char key[SLOT_KEY_SIZE];
+        find_home_key(call->worker, key);
+        want_key(execution, (struct bytes){key, sizeof(key)});
+    } else {
+        execution->crosses = may_begin_again(call);
+        reply_error(reply, NEEDS_PRIMARY_ERROR);
+    }
 }
 
 /* Checks the keys of a command. False: it has replied, or the script has to end. */
@@ -129,13 +154,14 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
                        const struct bytes *argv, size_t argc, struct reply_writer *reply)
 {
     if (command->first_key == 0) {
-        return true;
+        const bool is_here = command_scope(command) != SCOPE_ALL_NODES;
+        if (!is_here) {
+            want_coordinator(execution, reply);
+        }
+        return is_here;
     }
     if (execution->call->keys == NULL) {
-        buf_reset(&execution->own->wanted, WANTED_KEPT);
-        buf_append(&execution->own->wanted, argv[command->first_key].data,
-                   argv[command->first_key].size);
-        execution->wants_key = true;
+        want_key(execution, argv[command->first_key]);
         return false;
     }
     if ((command->flags & COMMAND_ANY_SLOT) != 0) {
@@ -213,7 +239,8 @@ static void call_elsewhere(struct execution_of_script *execution, const struct c
                                          .argc = argc,
                                          .protocol = reply->protocol,
                                          .writes = (command->flags & COMMAND_WRITE) != 0,
-                                         .here = command->first_key == 0};
+                                         .here = command->first_key == 0 &&
+                                                 command_scope(command) != SCOPE_ALL_NODES};
     if (!make_room(execution, replay_copies(replay, &asked))) {
         return;
     }

@@ -46,7 +46,7 @@ static void run_one(struct call *call, const struct bytes *argv, size_t argc, bo
     const struct command *command = command_find(worker_node(call->worker)->commands, *argv);
     command = command == NULL ? NULL : command_resolve(command, argv, argc);
     if (command == NULL || command->handler == NULL || !command_arity_ok(command, argc) ||
-        (command->flags & COMMAND_INTERNAL) != 0) {
+        ((command->flags & COMMAND_INTERNAL) != 0 && command->handler != torc_clearslot_command)) {
         reply_error(call->reply, "ERR the slot's node does not know this command");
         return;
     }
@@ -67,11 +67,35 @@ static bool may_take_long(struct call *call, size_t keys_end)
     return false;
 }
 
-/* Scripts may run for ever. */
-static bool is_script(const struct call *call, struct bytes name)
+/* What a batch has to know before it executes anything. */
+struct survey {
+    size_t count, bytes;
+    bool has_scripts; /* they may run for ever */
+    bool needs_coordinator;
+};
+
+/* False: the batch is malformed. */
+static bool survey_batch(const struct call *call, struct batch_reader reader, struct survey *out)
 {
-    const struct command *command = command_find(worker_node(call->worker)->commands, name);
-    return command != NULL && (command->flags & COMMAND_SCRIPT) != 0;
+    struct bytes key;
+    struct key_state state;
+    const struct bytes *argv;
+    size_t argc;
+    *out = (struct survey){.count = 0};
+    while (batch_next_watch(&reader, &key, &state)) {
+    }
+    while (batch_next(&reader, &argv, &argc)) {
+        const struct command *command = command_find(worker_node(call->worker)->commands, *argv);
+        out->count++;
+        out->bytes += arguments_size(argv, argc);
+        if (command != NULL && command->first_key > 0) {
+            out->has_scripts = out->has_scripts || (command->flags & COMMAND_SCRIPT) != 0;
+        } else if (command != NULL && (command = command_resolve(command, argv, argc)) != NULL) {
+            out->needs_coordinator =
+                out->needs_coordinator || command_scope(command) >= SCOPE_COORDINATOR;
+        }
+    }
+    return !reader.failed;
 }
 
 /* Executes all commands. False: one of them takes long, needs another slot, or has no room. */
@@ -120,26 +144,21 @@ void torc_batch_command(struct call *call)
 {
     struct batch_reader reader;
     batch_reader_init(&reader, call->argv, call->argc);
-    struct batch_reader counter = reader;
-    struct bytes key;
-    struct key_state state;
-    const struct bytes *argv;
-    size_t argc;
-    size_t count = 0;
-    size_t bytes = 0;
-    bool scripts = false;
-    while (batch_next_watch(&counter, &key, &state)) {
-    }
-    while (batch_next(&counter, &argv, &argc)) {
-        count++;
-        bytes += arguments_size(argv, argc);
-        scripts = scripts || is_script(call, *argv);
-    }
-    if (counter.failed) {
+    struct survey survey;
+    if (!survey_batch(call, reader, &survey) ||
+        (survey.needs_coordinator && (call->keys == NULL || call->clock != NULL))) {
         reply_error(call->reply, "ERR malformed batch");
         return;
     }
-    if (call_defer(call, count * STEPS_EACH + 1 + bytes / CALL_STEP_BYTES)) {
+    if (survey.needs_coordinator && call->from_replica) {
+        reply_error(call->reply, NEEDS_PRIMARY_ERROR);
+        return;
+    }
+    if (survey.needs_coordinator) {
+        call->outcome = CALL_NEEDS_SLOTS;
+        return;
+    }
+    if (call_defer(call, survey.count * STEPS_EACH + 1 + survey.bytes / CALL_STEP_BYTES)) {
         return;
     }
     if (watched_changed(call, &reader)) {
@@ -147,11 +166,11 @@ void torc_batch_command(struct call *call)
         return;
     }
     struct keyspace *keys = call->keys;
-    reply_array(call->reply, count);
+    reply_array(call->reply, survey.count);
     if (call->keys != NULL && call->copy->hold != NULL) {
         (void)run_all(call, &reader, call->may_defer); /* the hold has the way back */
     } else if (call->keys != NULL &&
-               ((scripts && !call->inner) ||
+               ((survey.has_scripts && !call->inner) ||
                 (call->may_defer &&
                  may_take_long(call, command_keys_end(call->command, call->argv, call->argc))))) {
         run_with_way_back(call, &reader);

@@ -18,7 +18,6 @@
 #include "node/requests/fingerprint.h"
 #include "node/requests/long_command.h"
 #include "node/requests/request.h"
-#include "node/resp/element.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/plan.h"
@@ -33,9 +32,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define AGAIN_MS 1                           /* until a slot that was taken is asked for again */
-#define SILENCE_MS 1000                      /* without an answer the transaction begins again */
-#define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
+#define SILENCE_MS 1000 /* without an answer the transaction begins again */
 
 struct coordinators {
     struct worker *worker;
@@ -94,6 +91,7 @@ static void destroy(struct coordinator *self)
     answer_deinit(&self->decision);
     deferred_free_arguments(self->worker, &self->arguments);
     argument_list_deinit(&self->arguments);
+    free(self->direct);
     free(self);
 }
 
@@ -109,6 +107,7 @@ static void make_plan(struct coordinator *self)
                                        .reads = request_reads(request),
                                        .database = request->database,
                                        .protocol = request->protocol,
+                                       .direct = self->direct,
                                        .clock = &self->clock};
     if (request_parse_whole(buf_head(text), buf_size(text), &self->arguments)) {
         self->plan = transaction_plan_create(&origin, self->arguments.items + first,
@@ -137,6 +136,14 @@ bool transaction_coordinate(struct request *request)
     struct coordinator *self = all == NULL ? NULL : calloc(1, sizeof(*self));
     if (self == NULL) {
         return false;
+    }
+    if (request->is_direct) {
+        self->direct = calloc(1, sizeof(*self->direct));
+        if (self->direct == NULL) {
+            free(self);
+            return false;
+        }
+        self->direct->access = ACCESS_DIRECT;
     }
     self->worker = worker;
     self->request = request;
@@ -223,7 +230,7 @@ static bool release_all(struct coordinator *self)
         abort_in(self, self->ballot.parts[i].slot);
     }
     for (const struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
-        if (at->asked && ballot_find(&self->ballot, at->slot) == NULL) {
+        if (at->asked && at->command == NULL && ballot_find(&self->ballot, at->slot) == NULL) {
             abort_in(self, at->slot);
         }
     }
@@ -311,79 +318,13 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         end(self, made);
     } else if (result == HOLD_GRANTED) {
         self->next_ms = 0;
+        self->epoch = worker->view_epoch;
         set_stage(self, STAGE_STEPS);
         begin_execution(self, node_feature_level(worker->node) >= LEVEL_ONE_CLOCK);
     }
 }
 
 /* ---- steps ---- */
-
-static void take_refusal(struct coordinator *self, struct step *step, int64_t why)
-{
-    if (why == STEP_LOST || why == STEP_IS_LONG || self->votes_early) {
-        self->is_long = self->is_long || why == STEP_IS_LONG;
-        self->lost = true;
-        return;
-    }
-    if (why == STEP_WAITS_LONG) {
-        extend_deadline(self);
-        long_hold_mark(home_of(self));
-    }
-    step->asked = false; /* another transaction has the slot, or it changes hands */
-    self->next_ms = self->answer_ms + AGAIN_MS;
-}
-
-/* Takes the times from the end of a step's reply. */
-static void take_times(struct coordinator *self, struct buf *reply)
-{
-    struct step_times times;
-    if (step_times_take(reply, &times) != TORC_OK) {
-        self->lost = true;
-        return;
-    }
-    /* The slot's node may be ahead. The next execution would not reach its time either. */
-    const uint64_t now_us = clock_wall_us();
-    const uint64_t slot_us = times.slot_us < now_us ? times.slot_us : now_us;
-    if (slot_us > self->head.latest_us) {
-        self->head.latest_us = slot_us;
-    }
-    if (times.same_until_us < self->clock.same_until_us) {
-        self->clock.same_until_us = times.same_until_us;
-    }
-}
-
-static void take_step_reply(struct coordinator *self, struct step *step, struct request *child)
-{
-    struct bytes reply = rpc_reply(child);
-    struct bytes body;
-    assert(self->stage == STAGE_STEPS);
-    assert(step->asked);
-    assert(!step->replied);
-    if (reply.size == 0 || *reply.data != '*') {
-        const bool is_number = reply.size > 0 && *reply.data == ':';
-        take_refusal(self, step, is_number ? element_number(reply, &body) : STEP_LOST);
-        return;
-    }
-    (void)element_number(reply, &reply); /* its hold, and the reply */
-    const int64_t hold = element_number(reply, &body);
-    step->reply = child->answer.bytes;
-    buf_init(&child->answer.bytes);
-    buf_consume(&step->reply, buf_size(&step->reply) - body.size);
-    if (self->head.clock_us != 0) {
-        take_times(self, &step->reply);
-    }
-    step->replied = true;
-    self->reply_bytes += body.size;
-    self->plans_on_helper = self->plans_on_helper || self->reply_bytes > WORKER_BYTES_MAX;
-    self->is_long = self->is_long || request_is_large(self->reply_bytes);
-    if (self->is_long) {
-        extend_deadline(self);
-    }
-    if (step->slot != self->head.slot && ballot_find(&self->ballot, step->slot) == NULL &&
-        ballot_add(&self->ballot, step->slot, (uint64_t)hold) != TORC_OK) {
-        self->lost = true;
-    }
-}
 
 static void take_reply(void *owner, struct request *child)
 {
@@ -392,7 +333,7 @@ static void take_reply(void *owner, struct request *child)
     note_crash(self, child);
     self->answer_ms = clock_monotonic_ms();
     if (child->context != NULL) {
-        take_step_reply(self, child->context, child);
+        step_take_reply(self, child->context, child);
     } else {
         decision_take_votes(self, (uint16_t)child->part, rpc_reply(child));
     }
@@ -402,6 +343,9 @@ static struct transaction_head head_of(const struct coordinator *self, const str
 {
     const struct ballot_part *part = ballot_find(&self->ballot, step->slot);
     struct transaction_head head = self->head;
+    if (step->command != NULL) {
+        return head;
+    }
     head.slot = step->slot;
     head.hold = step->slot == self->head.slot ? self->head.hold : part != NULL ? part->hold : 0;
     return head;
@@ -411,9 +355,10 @@ static void ask_step(struct coordinator *self, struct step *step)
 {
     const struct transaction_head head = head_of(self, step);
     step->asked = true;
-    const struct rpc rpc = {.command = self->is_long       ? "torc.txn.run.long"
-                                       : self->votes_early ? "torc.txn.run.last"
-                                                           : "torc.txn.run",
+    const struct rpc rpc = {.command = step->command != NULL ? "torc.txn.visit"
+                                       : self->is_long       ? "torc.txn.run.long"
+                                       : self->votes_early   ? "torc.txn.run.last"
+                                                             : "torc.txn.run",
                             .head = &head,
                             .argv = step->argv,
                             .argc = step->argc,
@@ -421,7 +366,9 @@ static void ask_step(struct coordinator *self, struct step *step)
                             .database = plan_database(self->plan),
                             .encoded = &step->request,
                             .context = step};
-    if (!rpc_send(&self->rpcs, &rpc)) {
+    if (!(step->command != NULL
+              ? rpc_send_to_all(&self->rpcs, &rpc, step->command, self->direct != NULL)
+              : rpc_send(&self->rpcs, &rpc))) {
         self->lost = true;
     }
 }
@@ -503,7 +450,7 @@ static void plan_on_helper(struct task *task, struct worker *helper, bool stoppi
         extend_deadline(self);
     }
     for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        if (self->state == PLAN_STEPS && self->is_long && !step->asked &&
+        if (self->state == PLAN_STEPS && self->is_long && !step->asked && step->command == NULL &&
             headroom_await(helper, arguments_size(step->argv, step->argc), self->reply_bytes)) {
             const struct transaction_head head = head_of(self, step);
             const struct rpc rpc = {.command = "torc.txn.run.long",
@@ -681,6 +628,13 @@ static void take_help(struct coordinator *self, uint64_t now_ms)
     }
 }
 
+/* True if a step on all nodes is under way. It may take long without a sign of life. */
+static bool awaits_nodes(const struct coordinator *self)
+{
+    const struct request *rpc = self->rpcs.children;
+    return rpc != NULL && rpc->part == FRAME_NO_SLOT;
+}
+
 static void go_on(struct coordinator *self, uint64_t now_ms)
 {
     if (self->help == HELP_DONE) {
@@ -691,9 +645,14 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     } else if (self->stage == STAGE_PARSE && self->help == HELP_NONE) {
         ask_helper(self, parse_on_helper);
     }
+    /* A node that it waits for may be gone, or may wait for a slot that the transaction has. */
+    if (awaits_nodes(self) && self->epoch != self->worker->view_epoch) {
+        self->lost = true;
+    }
     /* Long RPCs need no watch: they time out when their node stops working on them. */
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
-        (self->is_long && self->rpcs.children != NULL && !self->lost && !self->crashed)) {
+        ((awaits_nodes(self) || (self->is_long && self->rpcs.children != NULL)) && !self->lost &&
+         !self->crashed)) {
         return;
     }
     if (self->stage == STAGE_RELEASE) {

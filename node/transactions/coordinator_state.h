@@ -1,5 +1,6 @@
 /*
- * One transaction at its coordinator: what coordinator.c and decision.c share. Internal to them.
+ * One transaction at its coordinator: what coordinator.c, step_replies.c and decision.c share.
+ * Internal to them.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
 #define TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
@@ -17,6 +18,7 @@
 
 #include <assert.h>
 
+#define AGAIN_MS 1          /* until a slot that was taken is asked for again */
 #define LONG_ATTEMPTS_MAX 3 /* then long steps do not extend the deadline any more */
 
 /*
@@ -49,8 +51,10 @@ struct coordinator {
     struct transaction_head head;   /* slot and hold: the home slot */
     struct transaction_clock clock; /* of this execution of the plan */
     struct ballot ballot;
-    struct join rpcs;      /* steps and requests for votes of this attempt */
-    struct join unawaited; /* aborts, and the RPCs of earlier attempts: only a crash matters */
+    struct session *direct; /* see plan_origin; owned */
+    uint64_t epoch;         /* of the view when this attempt took the home slot */
+    struct join rpcs;       /* steps and requests for votes of this attempt */
+    struct join unawaited;  /* aborts, and the RPCs of earlier attempts: only a crash matters */
     enum stage stage;
     bool lost;          /* a slot was lost, or an answer: begin again */
     bool crashed;       /* a step has crashed its node: do not begin again */
@@ -129,6 +133,9 @@ static inline void coordinator_leave(struct worker *thread, struct outer_activit
     activity_serve(&thread->activity, outer.origin);
     activity_leave(&thread->activity, outer.command);
 }
+
+/* Gives the step its reply, or sets `lost`, or has the step asked again. */
+void step_take_reply(struct coordinator *self, struct step *step, struct request *child);
 
 /* Fixes the hold of the home slot, or sets `lost`. False: the slot is busy. */
 bool decision_fix_home(struct coordinator *self);

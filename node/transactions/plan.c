@@ -1,15 +1,18 @@
 #include "node/transactions/plan.h"
 
 #include "base/error.h"
+#include "node/bus/bus_frame.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/messages.h"
 #include "node/core/worker.h"
 #include "node/requests/database.h"
+#include "node/requests/inner_command.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/read_keys.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
+#include "node/transactions/all_nodes.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/combine.h"
 #include "node/transactions/script_steps.h"
@@ -36,6 +39,7 @@ struct plan {
     struct script_steps *script; /* or the script */
     struct buf reply, messages;
     bool begun;
+    bool flushes; /* the steps of this round empty slots, for one command */
 };
 
 /* A command of the round. */
@@ -61,6 +65,11 @@ struct plan *transaction_plan_create(const struct plan_origin *origin, const str
     return plan;
 }
 
+struct session *plan_session(const struct plan_origin *origin)
+{
+    return origin->direct != NULL ? origin->direct : &origin->worker->peer_session;
+}
+
 static void drop_steps(struct plan *plan)
 {
     while (plan->steps != NULL) {
@@ -75,6 +84,7 @@ static void drop_steps(struct plan *plan)
     free(plan->by_slot);
     plan->by_slot = NULL;
     plan->step_count = 0;
+    plan->flushes = false;
 }
 
 void transaction_plan_destroy(struct plan *plan)
@@ -112,12 +122,19 @@ struct step *plan_steps(const struct plan *plan)
     return plan->script != NULL ? script_steps_steps(plan->script) : plan->steps;
 }
 
+static bool asks_all_nodes(const struct plan *plan)
+{
+    return plan->steps != NULL && plan->steps->command != NULL;
+}
+
 bool plan_is_last_round(const struct plan *plan)
 {
     struct batch_reader rest = plan->reader;
     const struct bytes *argv;
     size_t argc;
-    return plan->combine == NULL && (plan->script == NULL || script_steps_are_last(plan->script)) &&
+    /* Slots that have voted would wait for the transaction, and a step on all nodes for them. */
+    return !asks_all_nodes(plan) && plan->combine == NULL &&
+           (plan->script == NULL || script_steps_are_last(plan->script)) &&
            !(plan->is_batch && batch_next(&rest, &argv, &argc));
 }
 
@@ -336,6 +353,63 @@ static void take_replies(struct plan *plan)
     buf_reset(&plan->items, 0);
 }
 
+/* ---- commands on all nodes ---- */
+
+static enum plan_state ask_all_nodes(struct plan *plan, const struct item *item)
+{
+    struct step *step = calloc(1, sizeof(*step));
+    struct bytes *argv = malloc(item->argc * sizeof(*argv));
+    if (step == NULL || argv == NULL) {
+        free(step);
+        free(argv);
+        return plan_fail(plan, "ERR out of memory");
+    }
+    *step = (struct step){.command = item->command,
+                          .slot = FRAME_NO_SLOT,
+                          .protocol = plan->origin.protocol,
+                          .argv = memcpy(argv, item->argv, item->argc * sizeof(*argv)),
+                          .argc = item->argc};
+    append_step(plan, step);
+    return PLAN_STEPS;
+}
+
+/* PLAN_DONE: the command has its reply. */
+static enum plan_state take_reply_of_nodes(struct plan *plan)
+{
+    const struct command *command = plan->steps->command;
+    struct buf reply = plan->steps->reply;
+    int result = TORC_OK;
+    buf_init(&plan->steps->reply);
+    drop_steps(plan);
+    if (command_flushes(command) && *buf_head(&reply) == '*') {
+        plan->flushes = true;
+        result =
+            flush_add_steps(plan, plan->origin.worker->node->commands, command, buf_bytes(&reply));
+    } else {
+        buf_append_consuming(&plan->reply, buf_head(&reply), buf_size(&reply));
+    }
+    buf_deinit(&reply);
+    if (result != TORC_OK || !finish_steps(plan)) {
+        return plan_fail(plan, "ERR out of memory");
+    }
+    return plan->steps != NULL ? PLAN_STEPS : PLAN_DONE;
+}
+
+/* False: a slot could not be emptied. Then none is, and the error is the whole reply. */
+static bool take_flush_replies(struct plan *plan)
+{
+    for (const struct step *step = plan->steps; step != NULL; step = step->next) {
+        if (step->left.size == 0 || *step->left.data != '+') {
+            const struct bytes error = plan_take(plan, step->slot);
+            buf_reset(&plan->reply, 0);
+            buf_append(&plan->reply, error.data, error.size);
+            return false;
+        }
+    }
+    buf_append_text(&plan->reply, "+OK\r\n");
+    return true;
+}
+
 /* ---- rounds ---- */
 
 /* The next command. False: there is none. */
@@ -420,15 +494,14 @@ static int begin(struct plan *plan)
     return result;
 }
 
-/* Goes on with the command whose keys are in several slots. */
-static enum plan_state go_on_combining(struct plan *plan, bool *done)
+/* Goes on with the command whose keys are in several slots. PLAN_DONE: it has its reply. */
+static enum plan_state go_on_combining(struct plan *plan)
 {
     if (plan->script != NULL) {
         const enum plan_state script =
             script_steps_next(plan->script, plan->origin.worker, &plan->reply);
-        *done = script == PLAN_DONE;
         plan->origin.misled += script == PLAN_AGAIN;
-        if (*done) {
+        if (script == PLAN_DONE) {
             script_steps_destroy(plan->script);
             plan->script = NULL;
         }
@@ -436,8 +509,7 @@ static enum plan_state go_on_combining(struct plan *plan, bool *done)
     }
     const enum plan_state state =
         combine_next(plan->combine, plan->origin.worker, plan, &plan->reply);
-    *done = state == PLAN_DONE;
-    if (*done) {
+    if (state == PLAN_DONE) {
         combine_destroy(plan->combine);
         plan->combine = NULL;
     }
@@ -456,10 +528,13 @@ void plan_clear_steps(struct plan *plan)
 static void select_database(struct plan *plan, const struct item *item)
 {
     struct reply_writer writer = {.out = &plan->reply, .protocol = plan->origin.protocol};
-    struct call call = {
-        .argv = item->argv, .argc = item->argc, .reply = &writer, .worker = plan->origin.worker};
+    struct call call = {.argv = item->argv,
+                        .argc = item->argc,
+                        .reply = &writer,
+                        .session = plan_session(&plan->origin),
+                        .worker = plan->origin.worker};
     unsigned database;
-    if (database_read(&call, 1, "", &database)) {
+    if (database_read(&call, 1, "ERR SELECT is not allowed in cluster mode", &database)) {
         plan->database = (uint16_t)database;
         reply_ok(&writer);
     }
@@ -474,7 +549,7 @@ static void execute_keyless(struct plan *plan, const struct item *item)
                         .argv = item->argv,
                         .argc = item->argc,
                         .reply = &writer,
-                        .session = &worker->peer_session,
+                        .session = plan_session(&plan->origin),
                         .worker = worker,
                         .inner = true};
     call_set_clock(&call, plan->origin.clock);
@@ -483,10 +558,12 @@ static void execute_keyless(struct plan *plan, const struct item *item)
     messages_move(&worker->messages, before, &plan->messages);
 }
 
-/* True for SELECT and PUBLISH, which wait for the steps before them and need none. */
+/* True for SELECT, PUBLISH and SCRIPT LOAD, which wait for the steps before them and need none. */
 static bool is_done_here(const struct command *command)
 {
-    return command->group == GROUP_PUBSUB || strcmp(command->name, "select") == 0;
+    return command->first_key == 0 &&
+           (command->group == GROUP_PUBSUB || strcmp(command->name, "select") == 0 ||
+            command_scope(command) == SCOPE_COORDINATOR);
 }
 
 static void do_here(struct plan *plan, const struct item *item)
@@ -513,23 +590,38 @@ static bool begin_combining(struct plan *plan, const struct item *item)
     return plan->combine != NULL || plan->script != NULL;
 }
 
-enum plan_state plan_next(struct plan *plan, struct worker *thread)
+/* Takes the replies of the last round. PLAN_DONE: the next command may begin. */
+static enum plan_state end_round(struct plan *plan)
 {
-    struct item item;
-    int result = TORC_OK;
-    bool done = true;
-    plan->origin.worker = thread;
-    if (plan->steps != NULL && !open_replies(plan)) {
+    if (asks_all_nodes(plan)) {
+        const enum plan_state state = take_reply_of_nodes(plan);
+        if (state != PLAN_DONE) {
+            return state;
+        }
+    }
+    if (!open_replies(plan) || (plan->flushes && !take_flush_replies(plan))) {
         return PLAN_FAILED;
     }
     if (plan->combine != NULL || plan->script != NULL) {
-        const enum plan_state state = go_on_combining(plan, &done);
-        if (!done) {
+        const enum plan_state state = go_on_combining(plan);
+        if (state != PLAN_DONE) {
             return state;
         }
     }
     take_replies(plan);
     drop_steps(plan);
+    return PLAN_DONE;
+}
+
+enum plan_state plan_next(struct plan *plan, struct worker *thread)
+{
+    struct item item;
+    int result = TORC_OK;
+    plan->origin.worker = thread;
+    enum plan_state state = end_round(plan);
+    if (state != PLAN_DONE) {
+        return state;
+    }
     if (!plan->begun) {
         result = begin(plan);
     }
@@ -545,12 +637,16 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
         }
         const bool is_script = (item.command->flags & COMMAND_SCRIPT) != 0;
         const bool keyless = !is_script && item.command->first_key == 0;
-        if ((keyless || is_done_here(item.command)) && plan->steps == NULL) {
+        const bool is_for_all = keyless && command_scope(item.command) == SCOPE_ALL_NODES;
+        if (is_for_all && plan->steps == NULL) {
+            return ask_all_nodes(plan, &item);
+        }
+        if (keyless && plan->steps == NULL) {
             do_here(plan, &item);
             continue;
         }
         /* A script is never a step: it may use keys of other slots, declared or not. */
-        if (!is_script && !is_done_here(item.command) &&
+        if (!is_script && !is_for_all && !is_done_here(item.command) &&
             (keyless || route_is_split(item.command->route) ||
              is_in_one_slot(item.command, item.argv, item.argc))) {
             result = add_item(plan, &item);
@@ -564,8 +660,8 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
             result = TORC_ENOMEM;
             break;
         }
-        const enum plan_state state = go_on_combining(plan, &done);
-        if (!done) {
+        state = go_on_combining(plan);
+        if (state != PLAN_DONE) {
             return state;
         }
     }

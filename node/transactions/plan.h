@@ -5,6 +5,8 @@
  *
  * A command whose keys are in several slots is made of steps as well: its values are brought
  * together, it is executed on them here, and what it has changed is written back.
+ *
+ * A command on all nodes is a round of its own, with one step that has no slot: see all_nodes.h.
  */
 #ifndef TORC_NODE_TRANSACTIONS_PLAN_H
 #define TORC_NODE_TRANSACTIONS_PLAN_H
@@ -20,14 +22,16 @@
 struct command;
 struct transaction_clock;
 struct read_keys;
+struct session;
 struct worker;
 
 struct step {
     struct step *next;
-    uint16_t slot;
-    int protocol;              /* of its replies */
-    struct transaction *batch; /* owned; has what argv borrows */
-    struct bytes *argv;        /* the batch as one command; owned */
+    const struct command *command; /* of a step on all nodes, which has no batch; else NULL */
+    uint16_t slot;                 /* FRAME_NO_SLOT for such a step */
+    int protocol;                  /* of its replies */
+    struct transaction *batch;     /* owned; has what argv borrows */
+    struct bytes *argv;            /* the batch as one command; owned */
     size_t argc;
     struct buf reply;    /* to be filled in */
     struct buf request;  /* for the coordinator */
@@ -46,8 +50,11 @@ struct plan_origin {
     struct transaction_clock *clock; /* for what the plan executes itself; borrowed */
     struct buf *messages;            /* where a script puts its own: see plan_messages */
     struct read_keys *reads;         /* gets the keys that it reads; may be NULL */
-    unsigned misled; /* so often a script was, by guesses: after two it makes none */
+    struct session *direct; /* stands for a client of the direct port; NULL for any other */
+    unsigned misled;        /* so often a script was, by guesses: after two it makes none */
 };
+/* The session of the commands that the plan executes itself. */
+struct session *plan_session(const struct plan_origin *origin);
 /* `argv` is a command, or a batch of them; borrowed until transaction_plan_destroy. NULL without
  * memory. */
 struct plan *transaction_plan_create(const struct plan_origin *origin, const struct bytes *argv,

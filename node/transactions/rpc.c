@@ -1,12 +1,15 @@
 #include "node/transactions/rpc.h"
 
+#include "base/codec.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/requests/advance.h"
 #include "node/requests/execute.h"
+#include "node/requests/gather.h"
 #include "node/requests/join.h"
 #include "node/requests/request.h"
 #include "node/resp/reply.h"
+#include "node/transactions/all_nodes.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -96,6 +99,56 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
         rpc_encode(&child->text, rpc);
     }
     request_start(child);
+    return true;
+}
+
+/* False if the nodes that are up would leave out the keys of a slot. */
+static bool covers_all_slots(const struct view *view)
+{
+    uint16_t owners[COPIES_MAX];
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (view_owners(view, slot, owners) == 0 || view->nodes[owners[0]].status != NODE_UP) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct command *command,
+                     bool only_here)
+{
+    struct worker *worker = join->worker;
+    const bool possible =
+        worker_view(worker) != NULL && !atomic_load(&worker->node->stopping) &&
+        (only_here || !command_is_node_wide(command) || covers_all_slots(worker->view));
+    struct request *child = possible ? join_add(join, FRAME_NO_SLOT) : NULL;
+    if (child == NULL) {
+        return false;
+    }
+    child->context = rpc->context;
+    child->command = command;
+    child->slot = FRAME_NO_SLOT;
+    child->protocol = rpc->protocol;
+    child->database = rpc->database;
+    write_u64(&child->text, worker->view->epoch);
+    transaction_head_encode(&child->text, rpc->head);
+    if (child->text.failed) {
+        request_fail(child, "TRYAGAIN out of memory");
+        return true;
+    }
+    const struct gather_wrapper wrapper = {
+        .command = command_find(worker->node->commands, bytes_of(rpc->command)),
+        .argument = buf_bytes(&child->text),
+        .route = command_flushes(command) ? ROUTE_ALL_CONCAT : command->route,
+        .only_here = only_here};
+    const struct execution execution = {.command = command,
+                                        .argv = rpc->argv,
+                                        .argc = rpc->argc,
+                                        .database = rpc->database,
+                                        .session = &worker->peer_session,
+                                        .protocol = rpc->protocol};
+    request_wait(child, WAIT_CHILDREN);
+    gather_nodes(child, &execution, &wrapper);
     return true;
 }
 

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 struct answer;
+struct command;
 struct join;
 struct request;
 struct worker;
@@ -32,6 +33,10 @@ struct rpc {
 
 /* The reply may come before it returns. False: nothing was sent, and no reply will come. */
 bool rpc_send(struct join *join, const struct rpc *rpc);
+/* The same for `command` on all nodes, or with `only_here` on this one: see all_nodes.h.
+ * rpc->command wraps each node's part. The child gets the merged reply. */
+bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct command *command,
+                     bool only_here);
 /* Sends the outcome of a transaction to one of its slots, as rpc_send. */
 bool rpc_settle(struct join *join, const struct transaction_head *head, uint16_t slot,
                 bool commits);

@@ -137,7 +137,7 @@ static void execute(struct script_steps *script, struct buf *reply)
                         .argv = script->argv,
                         .argc = script->argc,
                         .reply = &writer,
-                        .session = &worker->peer_session,
+                        .session = plan_session(&script->origin),
                         .worker = worker,
                         .prng = &worker->prng,
                         .inner = true};

@@ -76,6 +76,7 @@ void transaction_destroy(struct transaction *transaction)
         buf_deinit(&transaction->watched);
         buf_deinit(&transaction->commands);
         buf_deinit(&transaction->scripts);
+        buf_deinit(&transaction->local);
         free(transaction);
     }
 }
@@ -225,7 +226,7 @@ static void insert_postponed(struct transaction *transaction, bool only_keys)
     *list = all;
 }
 
-static bool has_keys(const struct transaction *transaction)
+bool transaction_has_keys(const struct transaction *transaction)
 {
     return transaction->keys.end > 0 || transaction->watched_count > 0 ||
            transaction->postpones_keys;
@@ -292,17 +293,15 @@ uint16_t transaction_slot(const struct transaction *transaction)
                : FRAME_NO_SLOT;
 }
 
-int transaction_place_scripts(struct transaction *transaction)
+int transaction_place(struct transaction *transaction, struct bytes key)
 {
-    if ((transaction->flags & COMMAND_SCRIPT) != 0 && !has_keys(transaction)) {
-        add(transaction, &transaction->keys, BYTES_LITERAL(""));
-    }
+    add(transaction, &transaction->keys, key);
     return result_of(transaction);
 }
 
 const char *transaction_batch_name(const struct transaction *transaction)
 {
-    return !has_keys(transaction)                        ? "torc.batch.local"
+    return !transaction_has_keys(transaction)            ? "torc.batch.local"
            : (transaction->flags & COMMAND_DENYOOM) != 0 ? "torc.batch.grow"
            : (transaction->flags & COMMAND_WRITE) != 0   ? "torc.batch.write"
                                                          : "torc.batch.read";

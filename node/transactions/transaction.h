@@ -20,11 +20,13 @@ struct transaction {
     size_t kept_size;
     struct buf postponed;                /* see transaction_postpone */
     struct buf scripts;                  /* of uint16_t: command->number of each, as it was sent */
+    struct buf local;                    /* see local_commands.h */
     size_t watched_count, command_count; /* of keys, and of commands */
     unsigned flags;                      /* of all commands together */
     bool postpones_keys;                 /* a postponed command has some */
-    bool is_fence;            /* a command may publish, or use keys that it does not name */
-    bool aborted;             /* a command was refused: EXEC executes nothing */
+    bool is_fence;   /* a command may publish, or use keys that it does not name */
+    bool needs_home; /* a command without keys has to be executed in a slot, or by a coordinator */
+    bool aborted;    /* a command was refused: EXEC executes nothing */
     unsigned missing_watches; /* WATCHes that have not succeeded: EXEC replies nil */
     bool selects;             /* it has a SELECT that will succeed, */
     uint16_t database;        /* the last one of this database */
@@ -54,9 +56,9 @@ static inline bool transaction_has_postponed(const struct transaction *transacti
 int transaction_watch(struct transaction *transaction, struct bytes key,
                       struct bytes state) TORC_MUST_USE;
 void transaction_unwatch(struct transaction *transaction);
-/* Gives a transaction whose scripts declare no key a slot to begin in: they may use keys, or take
- * long. 0 or TORC_ENOMEM. */
-int transaction_place_scripts(struct transaction *transaction) TORC_MUST_USE;
+bool transaction_has_keys(const struct transaction *transaction);
+/* Gives a transaction without keys the slot of this one to begin in. 0 or TORC_ENOMEM. */
+int transaction_place(struct transaction *transaction, struct bytes key) TORC_MUST_USE;
 /* The slot of all keys that it names or watches. FRAME_NO_SLOT: there are none, or several, or too
  * many to look at. */
 uint16_t transaction_slot(const struct transaction *transaction);

@@ -19,6 +19,7 @@
 #include "node/requests/rewrite.h"
 #include "node/resp/number.h"
 #include "node/transactions/batch.h"
+#include "node/transactions/local_commands.h"
 #include "node/transactions/transaction.h"
 #include "node/transactions/transactions.h"
 
@@ -50,9 +51,19 @@ static struct transaction *end_transaction(struct session *session)
     return transaction;
 }
 
+static void drop_local_commands(struct session *session)
+{
+    if (session->after_exec != NULL) {
+        buf_deinit(session->after_exec);
+        free(session->after_exec);
+        session->after_exec = NULL;
+    }
+}
+
 static void ended(struct node *node, struct session *session)
 {
     (void)node;
+    drop_local_commands(session);
     transaction_destroy(end_transaction(session));
 }
 
@@ -67,7 +78,8 @@ static const char *find_fault(const struct node *node, const struct command *com
     if (fault != NULL) {
         return fault;
     }
-    if (command->first_key == 0 && !command_is_portable(command)) {
+    const enum command_scope scope = command_scope(command);
+    if (scope == SCOPE_NONE || (scope != SCOPE_SLOT && node_feature_level(node) < LEVEL_SCOPES)) {
         return "ERR this command cannot be part of a transaction";
     }
     return NULL;
@@ -118,8 +130,12 @@ static const char *queue(const struct node *node, struct session *session,
                          const struct command *command, const struct bytes *argv, size_t argc,
                          struct argument_list *postponed)
 {
-    const int result = command->group == GROUP_SCRIPTING
+    const enum command_scope scope = command_scope(command);
+    session->transaction->needs_home = session->transaction->needs_home || scope != SCOPE_SLOT;
+    const int result = (command->flags & COMMAND_SCRIPT) != 0
                            ? queue_script(node, session, command, argv, argc, postponed)
+                       : scope == SCOPE_NODE
+                           ? local_commands_queue(session->transaction, node->commands, argv, argc)
                        : postponed != NULL
                            ? transaction_postpone(session->transaction, command, postponed, NULL)
                            : transaction_queue(session->transaction, command, argv, argc);
@@ -224,7 +240,7 @@ static const char *queue_request(struct connection *connection, const struct pre
     const size_t argc = prepared->request.count;
     session->transaction->is_fence =
         session->transaction->is_fence || command->rank == RANK_MESSAGE ||
-        (command->group == GROUP_SCRIPTING &&
+        ((command->flags & COMMAND_SCRIPT) != 0 &&
          (large > 0 || !worker->node->script_is_confined(worker, command, prepared->argv, argc)));
     const bool postpones =
         place != NULL && command->first_key > 0 && large_route_is_due(worker, argc);
@@ -277,7 +293,8 @@ static bool place_exec(const struct session *session, const struct command *comm
         return false;
     }
     const struct transaction *transaction = session->transaction;
-    const bool anywhere = transaction->selects || (transaction->flags & COMMAND_ANY_SLOT) != 0;
+    const bool anywhere = transaction->selects || transaction->needs_home ||
+                          (transaction->flags & COMMAND_ANY_SLOT) != 0;
     place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction);
     place->rank =
         transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;
@@ -347,19 +364,73 @@ static bool complete(struct rewrite *rewrite)
     return rewrite->argv != NULL;
 }
 
-/* The client has selected a database if the commands were executed, so if this is an array. */
-static void deliver_selecting(struct request *request)
+/* True if the client is still there, and the commands were executed: then the reply is an array. */
+static bool was_executed(const struct request *request)
 {
-    struct connection *connection = request->connection;
     const struct bytes reply = buf_bytes(&request->answer.bytes);
-    const bool executed = reply.size >= 2 && reply.data[0] == '*' && reply.data[1] != '-';
-    if (connection != NULL && executed) {
-        session_select(&connection->session, connection->session.next_database);
+    return request->connection != NULL && reply.size >= 2 && reply.data[0] == '*' &&
+           reply.data[1] != '-';
+}
+
+static void deliver_completed(struct request *request)
+{
+    if (was_executed(request) && request->connection->session.after_exec != NULL) {
+        local_commands_execute(request, request->connection->session.after_exec);
+    }
+    if (request->connection != NULL) {
+        drop_local_commands(&request->connection->session);
     }
     client_asker.deliver(request);
 }
 
+static void deliver_selecting(struct request *request)
+{
+    if (was_executed(request)) {
+        struct session *session = &request->connection->session;
+        session_select(session, session->next_database);
+    }
+    deliver_completed(request);
+}
+
+static const struct asker completing_asker = {.deliver = deliver_completed};
 static const struct asker selecting_asker = {.deliver = deliver_selecting};
+
+/* Hands the commands about the client and its node to the session, until the reply is there. False:
+ * there is no memory. */
+static bool keep_local_commands(struct session *session, struct exec *exec)
+{
+    struct buf *list = &exec->transaction->local;
+    drop_local_commands(session); /* of an EXEC that was refused */
+    if (buf_size(list) == 0) {
+        return true;
+    }
+    session->after_exec = malloc(sizeof(*list));
+    if (session->after_exec == NULL) {
+        return false;
+    }
+    *session->after_exec = *list;
+    buf_init(list);
+    exec->rewrite.asker = &completing_asker;
+    return true;
+}
+
+/* Gives a transaction without keys a slot, if it needs one. So does a script: it may use keys, or
+ * take long. 0 or TORC_ENOMEM. */
+static int give_home(const struct call *call, struct transaction *transaction)
+{
+    char key[SLOT_KEY_SIZE];
+    if (transaction_has_keys(transaction) ||
+        (!transaction->needs_home && (transaction->flags & COMMAND_SCRIPT) == 0)) {
+        return TORC_OK;
+    }
+    if (!transaction->needs_home) {
+        return call->session->access == ACCESS_DIRECT
+                   ? TORC_OK
+                   : transaction_place(transaction, BYTES_LITERAL(""));
+    }
+    find_home_key(call->worker, key);
+    return transaction_place(transaction, (struct bytes){key, sizeof(key)});
+}
 
 /* Checks the queued commands against the user's new rules. False: an error was replied. */
 static bool is_still_permitted(struct call *call, const struct exec *exec)
@@ -374,15 +445,27 @@ static bool is_still_permitted(struct call *call, const struct exec *exec)
     batch_reader_init(&reader, exec->rewrite.argv, exec->rewrite.argc);
     while (batch_next_watch(&reader, &key, &state)) {
     }
-    while (permitted && batch_next(&reader, &request.argv, &request.argc)) {
+    struct buf local = exec->transaction->local; /* borrowed */
+    struct argument_list words = {0};
+    for (size_t i = 0; permitted && batch_next(&reader, &request.argv, &request.argc); i++) {
+        if (local_commands_next_is(&local, i)) {
+            if (!local_commands_take(&local, &words)) {
+                reply_error(call->reply, "ERR out of memory");
+                permitted = false;
+                break;
+            }
+            request.argv = words.items;
+            request.argc = words.count;
+        }
         request.command =
             command_resolve(command_find(table, request.argv[0]), request.argv, request.argc);
-        if (request.command->group == GROUP_SCRIPTING) {
+        if ((request.command->flags & COMMAND_SCRIPT) != 0) {
             request.command = command_of_number(table, *script++);
             request.argc--;
         }
         permitted = access_check_queued(call->session, &request, call->reply);
     }
+    argument_list_deinit(&words);
     return permitted;
 }
 
@@ -404,8 +487,7 @@ void exec_command(struct call *call)
         return;
     }
     struct exec *exec = calloc(1, sizeof(*exec));
-    if (exec == NULL || (call->session->access != ACCESS_DIRECT &&
-                         transaction_place_scripts(transaction) != TORC_OK)) {
+    if (exec == NULL || give_home(call, transaction) != TORC_OK) {
         reply_error(call->reply, "ERR out of memory");
         transaction_destroy(transaction);
         free(exec);
@@ -426,6 +508,11 @@ void exec_command(struct call *call)
         return;
     }
     if (is_checked && !is_still_permitted(call, exec)) {
+        release(&exec->rewrite);
+        return;
+    }
+    if (!keep_local_commands(call->session, exec)) {
+        reply_error(call->reply, "ERR out of memory");
         release(&exec->rewrite);
         return;
     }

@@ -114,6 +114,10 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
     for node in cluster.nodes:
         upgrade(cluster, node)
         expect_features(cluster)
+        if node is not cluster.nodes[-1]:  # a released node cannot list its keys for a transaction
+            assert "not allowed from script" in str(node.ask("EVAL", "return redis.call('dbsize')", 0))
+            with node.raw() as raw:
+                assert "EXECABORT" in str(transaction(raw, ("DBSIZE",)))
         for value, asked in enumerate(cluster.nodes, 1000 * (node.index + 1)):
             assert asked.ask("CONFIG", "SET", "timeout", value) == b"OK"
             assert timeouts(cluster) == [value] * 3

@@ -1,11 +1,12 @@
 /*
  * Whatever commands a transaction has executed, undoing it brings back every key with its value and
- * expiry, and leaves no memory behind.
+ * expiry, and leaves no memory behind. Until then, the committed view shows the keys as they were.
  */
 #include "tests/unit/commands/support/harness.h"
 #include "tests/unit/commands/support/random_request.h"
 
 #include "node/store/databases.h"
+#include "node/store/key_view.h"
 #include "node/store/keyspace.h"
 
 #include <check.h>
@@ -118,6 +119,41 @@ static void run_some(struct buf *log)
     buf_deinit(&request);
 }
 
+static uint64_t hash_of_key(const struct viewed_key *key)
+{
+    return key_hash(key->name) * (key_hash(bytes_of(key->type)) + key->expire_at_ms);
+}
+
+static void add_key(void *context, const struct viewed_key *key)
+{
+    struct keyspace_digest *digest = context;
+    digest->count++;
+    digest->sum += hash_of_key(key);
+}
+
+/* A digest of what the committed view shows, in all databases. */
+static uint64_t view_committed(void)
+{
+    uint64_t sum = 0;
+    for (struct keyspace *at = keys(); at != NULL; at = keyspace_next(at)) {
+        struct keyspace_digest digest = {0};
+        struct key_view view;
+        uint64_t cursor = 0;
+        ck_assert_int_eq(key_view_init_committed(&view, at), 0);
+        do {
+            cursor = key_view_scan(&view, cursor, 1, add_key, &digest);
+        } while (cursor != 0);
+        ck_assert_uint_eq(digest.count, view.count);
+        if (view.count == 1) {
+            const struct viewed_key only = key_view_random(&view, &prng);
+            ck_assert_uint_eq(hash_of_key(&only), digest.sum);
+        }
+        sum += digest.sum * (keyspace_number(at) + 1);
+        key_view_deinit(&view);
+    }
+    return sum;
+}
+
 START_TEST(undoing_leaves_no_trace)
 {
     prng_init(&prng, (uint64_t)_i + 1);
@@ -130,8 +166,10 @@ START_TEST(undoing_leaves_no_trace)
         buf_reset(&log, SIZE_MAX);
         char *before = harness_content(&harness);
         size_t expiring = databases_expiry_count(keys());
+        const uint64_t committed = view_committed();
         ck_assert_int_eq(keyspace_journal_begin(keys()), 0);
         run_some(&log);
+        ck_assert_uint_eq(view_committed(), committed);
         ck_assert_uint_ge(store_memory(harness.store) + 4096, keyspace_journal_memory(keys()));
         if (prng_below(&prng, 4) == 0) {
             char *changed = harness_content(&harness);

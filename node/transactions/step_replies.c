@@ -1,0 +1,108 @@
+/* How a coordinator takes the replies to its steps. */
+#include "base/error.h"
+#include "node/core/long_hold.h"
+#include "node/requests/long_command.h"
+#include "node/resp/element.h"
+#include "node/transactions/coordinator_state.h"
+#include "node/transactions/rpc.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
+
+static void take_refusal(struct coordinator *self, struct step *step, int64_t why)
+{
+    if (why == STEP_LOST || why == STEP_IS_LONG || self->votes_early) {
+        self->is_long = self->is_long || why == STEP_IS_LONG;
+        self->lost = true;
+        return;
+    }
+    if (why == STEP_WAITS_LONG) {
+        extend_deadline(self);
+        long_hold_mark(home_of(self));
+    }
+    step->asked = false; /* another transaction has the slot, or it changes hands */
+    self->next_ms = self->answer_ms + AGAIN_MS;
+}
+
+/* Takes the times from the end of a step's reply. */
+static void take_times(struct coordinator *self, struct buf *reply)
+{
+    struct step_times times;
+    if (step_times_take(reply, &times) != TORC_OK) {
+        self->lost = true;
+        return;
+    }
+    /* The slot's node may be ahead. The next execution would not reach its time either. */
+    const uint64_t now_us = clock_wall_us();
+    const uint64_t slot_us = times.slot_us < now_us ? times.slot_us : now_us;
+    if (slot_us > self->head.latest_us) {
+        self->head.latest_us = slot_us;
+    }
+    if (times.same_until_us < self->clock.same_until_us) {
+        self->clock.same_until_us = times.same_until_us;
+    }
+}
+
+static void count_reply(struct coordinator *self, struct step *step, size_t size)
+{
+    step->replied = true;
+    self->reply_bytes += size;
+    self->plans_on_helper = self->plans_on_helper || self->reply_bytes > WORKER_BYTES_MAX;
+    self->is_long = self->is_long || request_is_large(self->reply_bytes);
+    if (self->is_long) {
+        extend_deadline(self);
+    }
+}
+
+/* An error about the arguments is the command's reply. Any other means that a part is missing. */
+static bool is_failure(struct bytes reply)
+{
+    const struct bytes code = BYTES_LITERAL("-ERR ");
+    return *reply.data == '-' &&
+           (reply.size < code.size || memcmp(reply.data, code.data, code.size) != 0);
+}
+
+static void take_reply_of_nodes(struct coordinator *self, struct step *step, struct request *child)
+{
+    const struct bytes reply = rpc_reply(child);
+    if (reply.size == 0 || is_failure(reply)) {
+        self->lost = true;
+        return;
+    }
+    step->reply = child->answer.bytes;
+    buf_init(&child->answer.bytes);
+    count_reply(self, step, reply.size);
+}
+
+void step_take_reply(struct coordinator *self, struct step *step, struct request *child)
+{
+    struct bytes reply = rpc_reply(child);
+    struct bytes body;
+    assert(self->stage == STAGE_STEPS);
+    assert(step->asked);
+    assert(!step->replied);
+    if (step->command != NULL) {
+        take_reply_of_nodes(self, step, child);
+        return;
+    }
+    if (reply.size == 0 || *reply.data != '*') {
+        const bool is_number = reply.size > 0 && *reply.data == ':';
+        take_refusal(self, step, is_number ? element_number(reply, &body) : STEP_LOST);
+        return;
+    }
+    (void)element_number(reply, &reply); /* its hold, and the reply */
+    const int64_t hold = element_number(reply, &body);
+    step->reply = child->answer.bytes;
+    buf_init(&child->answer.bytes);
+    buf_consume(&step->reply, buf_size(&step->reply) - body.size);
+    if (self->head.clock_us != 0) {
+        take_times(self, &step->reply);
+    }
+    count_reply(self, step, body.size);
+    if (step->slot != self->head.slot && ballot_find(&self->ballot, step->slot) == NULL &&
+        ballot_add(&self->ballot, step->slot, (uint64_t)hold) != TORC_OK) {
+        self->lost = true;
+    }
+}

@@ -1,0 +1,182 @@
+"""Commands on all keys and about the server, within MULTI and scripts."""
+
+import hashlib
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import redis
+
+from differential import Wire
+from torc_cluster import encode, key_for, slot_of, wait_until
+from users import add_user, forget_users, login, set_user
+
+SCAN_ALL = """
+local cursor, found = '0', {}
+repeat
+    local page = redis.call('scan', cursor, 'count', 7, unpack(ARGV))
+    for _, key in ipairs(page[2]) do found[#found + 1] = key end
+    cursor = page[1]
+until cursor == '0'
+table.sort(found)
+return found
+"""
+DELETE_MATCHING = """
+local keys = redis.call('keys', ARGV[1])
+for _, key in ipairs(keys) do redis.call('del', key) end
+return {#keys, redis.call('dbsize')}
+"""
+LOADED = "return 'loaded in MULTI'"
+LOADED_SHA = hashlib.sha1(LOADED.encode()).hexdigest()
+
+
+def multi(*commands):
+    return [("MULTI",), *commands, ("EXEC",)]
+
+
+def script(text, *keys):
+    return ("EVAL", text, len(keys), *keys)
+
+
+def exchange(raw, requests):
+    raw.send(b"".join(encode(*words) for words in requests))
+    return [raw.reply() for _ in requests]
+
+
+CONVERSATION = [
+    *multi(("DBSIZE",), ("KEYS", "*"), ("RANDOMKEY",), ("SCAN", 0), ("FLUSHDB",)),
+    *multi(("SET", "a", 1), ("KEYS", "*"), ("RANDOMKEY",), ("PING",), ("DEL", "a"), ("DBSIZE",),
+           ("SET", "b", 1)),
+    ("MSET", *[word for number in range(40) for word in (f"k:{number}", number)]),
+    ("RPUSH", "list", 1),
+    ("EVAL", SCAN_ALL, 0),
+    ("EVAL", SCAN_ALL, 0, "match", "k:1*"),
+    ("EVAL_RO", SCAN_ALL, 1, "b", "type", "list"),
+    *multi(("SCAN", "x"), ("SCAN", 0, "COUNT", 0), ("FLUSHDB", "now"), ("DBSIZE",)),
+    script("return redis.pcall('scan', 'x')"),
+    script("redis.call('set', KEYS[1], 1, 'px', 1) local found = redis.call('keys', 'brief') "
+           "redis.call('del', KEYS[1]) return found", "brief"),
+    ("EVAL", DELETE_MATCHING, 0, "k:2*"),
+    *multi(("INCR", "k:2"), ("EVAL", DELETE_MATCHING, 0, "k:2*"), ("GET", "k:2")),
+    *multi(("SELECT", 3), ("SET", "a", 3), ("DBSIZE",), ("SELECT", 0), ("DBSIZE",)),
+    *multi(("SET", "early", 1), ("FLUSHDB",), ("GET", "early"), ("INCR", "k:5"), ("KEYS", "*")),
+    ("KEYS", "*"),
+    script("redis.call('select', 3) return redis.call('keys', '*')"),
+    script("redis.call('set', 'c', 1) redis.call('flushall', 'async') redis.call('set', 'd', 1) "
+           "redis.call('select', 3) return redis.call('dbsize')"),
+    ("KEYS", "*"),
+    ("WATCH", "d"), ("INCR", "d"), *multi(("FLUSHALL",), ("CLIENT", "SETNAME", "never")),
+    ("MULTI",), ("FLUSHALL",), ("DISCARD",),
+    ("GET", "d"),
+    *multi(("CLIENT", "GETNAME"), ("INCR", "d"), ("CLIENT", "SETNAME", "named"), ("INCR", "e"),
+           ("CLIENT", "GETNAME"), ("CONFIG", "GET", "databases"), ("ACL", "WHOAMI")),
+    *multi(("CLIENT", "SETNAME", "a b"), ("SELECT", 0), ("CLIENT", "GETNAME")),
+    *multi(("SCRIPT", "LOAD", LOADED), ("EVALSHA", LOADED_SHA, 0),
+           ("SCRIPT", "EXISTS", LOADED_SHA, "0" * 40)),
+    *multi(("PUBSUB", "NUMSUB", "nobody"), ("PUBSUB", "CHANNELS", "nobody"), ("BLPOP", "none", 0)),
+    script("return {redis.call('pubsub', 'numsub', 'nobody'), redis.call('blpop', 'none', 0)}"),
+    script("return {type(redis.call('wait', 9, 0)), redis.call('info', 'server'):sub(1, 8)}", "d"),
+]
+
+
+@pytest.mark.parametrize("count, protocol", [(3, 2), (3, 3), (1, 2)])
+def test_replies_are_those_of_redis(request, redis_server, count, protocol):
+    nodes = request.getfixturevalue("cluster") if count == 3 else request.getfixturevalue("new_cluster")(1)
+    for node in nodes.nodes:
+        with Wire(redis_server) as control, Wire(node.port) as torc:
+            for wire in (control, torc):
+                exchange(wire, [("HELLO", protocol), ("FLUSHALL",)])
+            replies = zip(CONVERSATION, exchange(control, CONVERSATION), exchange(torc, CONVERSATION))
+            for number, (words, expected, got) in enumerate(replies):
+                assert got == expected, (number, words)
+
+
+def test_what_redis_refuses_in_scripts_is_refused(cluster):
+    for words in ("'config', 'get', 'port'", "'client', 'id'", "'script', 'load', ''"):
+        assert "not allowed from script" in str(cluster[0].ask("EVAL", f"return redis.call({words})", 0))
+    refusal = cluster[0].ask("EVAL_RO", "return redis.call('flushdb')", 0)
+    assert "Write commands are not allowed" in str(refusal)
+
+
+def test_commands_about_the_client_and_its_node_are_executed_there(cluster):
+    primaries = cluster.primaries()
+    key = key_for(lambda slot: primaries[slot] is cluster[1])
+    with cluster[0].raw() as raw:
+        own = raw.command("CLIENT", "ID")
+        count, info, number, listed, replicas = exchange(raw, multi(
+            ("INCR", key), ("INFO", "server"), ("CLIENT", "ID"), ("CLIENT", "LIST", "ID", own),
+            ("WAIT", 9, 0)))[-1]
+    assert (count, number, replicas) == (1, own, 1)
+    assert f"tcp_port:{cluster[0].port}\r\n".encode() in info
+    assert listed.startswith(b"id=%d " % own)
+
+
+def test_the_direct_port_means_one_node(cluster):
+    keys = [f"key:{number}".encode() for number in range(30)]
+    cluster[0].client().mset(dict.fromkeys(keys, 1))
+    for node in cluster.nodes:
+        with node.raw(direct=True) as raw:
+            own = sorted(raw.command("KEYS", "*"))
+            assert 0 < len(own) < 30
+            assert raw.command("EVAL", SCAN_ALL, 0) == raw.command("EVAL", SCAN_ALL, 1, own[0]) == own
+            deleted, before, selected, flushed, after = exchange(raw, multi(
+                ("DEL", own[0]), ("DBSIZE",), ("SELECT", 1), ("FLUSHDB",), ("DBSIZE",)))[-1]
+            assert (deleted, before, flushed, after) == (1, len(own) - 1, b"OK", 0)
+            assert "not allowed in cluster mode" in str(selected)
+            keys = [key for key in keys if key not in own]
+            assert sorted(node.client().keys()) == sorted(keys)
+
+
+def test_scripts_see_their_own_writes_and_no_uncommitted_ones(cluster):
+    """Each holds slots while it looks, so they would wait for each other."""
+    text = """
+    redis.call('rename', KEYS[1], KEYS[2])
+    redis.call('set', KEYS[3], 1)
+    local seen = {redis.call('keys', '*draft*'), redis.call('keys', 'kept:?'), redis.call('dbsize')}
+    redis.call('del', KEYS[3])
+    redis.call('rename', KEYS[2], KEYS[1])
+    return seen
+    """
+    kept = {f"kept:{number}".encode() for number in range(3)}
+    cluster[0].client().mset(dict.fromkeys(kept, 1))
+
+    def look(number):
+        own = [f"kept:{number}".encode(), f"{{kept:{number}}}draft".encode(), f"draft:{number}".encode()]
+        client = cluster[number].client()
+        for _ in range(15):
+            drafts, others, size = client.eval(text, 3, *own)
+            assert (sorted(drafts), set(others), size) == (sorted(own[1:]), kept - {own[0]}, 4)
+
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(look, range(3)))
+
+
+def test_a_flush_reaches_replicas_and_watchers(cluster):
+    """One slot has so many keys that a helper empties it."""
+    keys = [f"key:{number}" for number in range(200)] + [f"{{many}}{number}" for number in range(3000)]
+    cluster[0].client().mset(dict.fromkeys(keys, 1))
+    with cluster[1].raw() as watcher, cluster[0].raw() as raw:
+        assert watcher.command("WATCH", "key:7") == b"OK"
+        assert exchange(raw, multi(("FLUSHDB",), ("INCR", "key:8")))[-1] == [b"OK", 1]
+        assert exchange(watcher, multi(("PING",)))[-1] is None
+    assert cluster[2].client().keys() == [b"key:8"]
+    slots = [slot_of(key) for key in ("key:7", "key:8", "{many}")]
+    wait_until(lambda: [cluster.copies(slot) for slot in slots] == [[], [1, 1], []])
+
+
+@pytest.fixture
+def restricted(cluster):
+    """A connection of a user who may not send KEYS, nor PING."""
+    add_user(cluster[0], "app", "~*", "+@all", "-keys", "-ping")
+    with login(cluster[0], "app") as raw:
+        yield raw
+    forget_users(cluster)
+
+
+def test_the_rules_of_users_apply(cluster, restricted):
+    refusal = restricted.command(*script("redis.call('keys', '*')"))
+    assert "no permissions to run the 'keys' command" in str(refusal)
+    assert "EXECABORT" in str(exchange(restricted, multi(("KEYS", "*")))[-1])
+    for change, permitted in (("-dbsize", True), ("-info", False)):
+        assert exchange(restricted, [("MULTI",), ("INFO", "server")]) == [b"OK", b"QUEUED"]
+        set_user(cluster[0], "app", change)
+        assert isinstance(restricted.command("EXEC"), redis.ResponseError) != permitted
