@@ -517,9 +517,9 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
         return true;
     }
     /* This node's part would lack the slots that it is taking over, or that it will take over by
-     * the peer's view. The peer asks again. */
-    if (!keyed &&
-        (atomic_load(&worker->node->epoch) < fields.epoch || lacks_slots(worker, command))) {
+     * the peer's view. Under a newer view it would not fit the other parts. The peer asks again. */
+    if (!keyed && ((fields.epoch != 0 && atomic_load(&worker->node->epoch) != fields.epoch) ||
+                   lacks_slots(worker, command))) {
         bus_respond(bus, frame->id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
         return true;
     }

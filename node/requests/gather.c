@@ -12,6 +12,7 @@
 #include "node/requests/join.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/large_copy.h"
+#include "node/requests/long_command.h"
 #include "node/requests/offload.h"
 #include "node/requests/order.h"
 #include "node/requests/reply_merge.h"
@@ -25,6 +26,7 @@
 #include <string.h>
 
 #define TURN_BYTES (64u * 1024) /* of requests: about a millisecond of work */
+#define ROUNDS_MIN 3            /* of a command on all keys, however long each takes */
 
 struct gather {
     struct offload work; /* merges large replies, or waits for the next turn; must be first */
@@ -36,6 +38,12 @@ struct gather {
     /* In turns. Until a part is started, its item in `parts` has its request. */
     uint16_t *slots; /* by part */
     size_t started;  /* parts */
+    /* On all keys. Parts fit together only under one view, so a newer one begins another round. */
+    const struct command *command; /* of each part; NULL = there is one round */
+    struct buf text;               /* of each part */
+    uint64_t epoch;                /* of this round */
+    uint64_t until_ms;             /* no round begins later, after the first ROUNDS_MIN */
+    unsigned rounds;
 };
 
 static void gather_destroy(struct gather *gather)
@@ -51,6 +59,7 @@ static void gather_destroy(struct gather *gather)
     free(gather->parts.part_of);
     free(gather->parts.weights);
     free(gather->slots);
+    buf_deinit(&gather->text);
     free(gather);
 }
 
@@ -88,11 +97,19 @@ static void take_turn(struct task *task)
     gather_in_turns((struct gather *)task);
 }
 
+static void begin_next_round(struct gather *last);
+
 static void all_replied(void *owner)
 {
     struct gather *gather = owner;
     struct worker *worker = gather->join.worker;
     const enum command_route route = gather->parts.route;
+    /* A slot gets another primary only when this node has the view that says so. */
+    if (gather->command != NULL && !gather->failed &&
+        atomic_load(&worker->node->epoch) != gather->epoch) {
+        begin_next_round(gather);
+        return;
+    }
     /* After an error the rest is left out: each turn might wait for a time-out. */
     if (gather->slots != NULL && gather->started < gather->parts.count && !gather->failed) {
         gather->work.task = (struct task){.done = take_turn};
@@ -176,7 +193,10 @@ static void start_child(struct gather *gather, const struct execution *part, siz
     if (child != NULL) {
         child->target = target;
         child->command = part->command;
-        if (gather->request->connection != NULL) {
+        if (gather->command != NULL) {
+            buf_append(&child->text, buf_head(&gather->text), buf_size(&gather->text));
+            child->text.failed = child->text.failed || gather->text.failed;
+        } else if (gather->request->connection != NULL) {
             large_copy_write(gather->request->connection, child, part->argc, part->argv);
         } else {
             request_append(&child->text, part->argc, part->argv);
@@ -320,11 +340,63 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
         if (all.peer != NULL) {
             start_child(gather, part, index, all.peer->index);
         } else if (node_id_equal(all.id, &node->id)) {
-            begin_part(gather, *part, index);
+            gather->rounds > 1 ? start_child(gather, part, index, PEER_NONE)
+                               : begin_part(gather, *part, index);
         } else {
             buf_append_text(&parts->items[index], "-CLUSTERDOWN a node cannot be reached\r\n");
         }
     }
+}
+
+/* True if each node answers for the slots that it serves. */
+static bool is_on_all_keys(const struct command *command)
+{
+    return command_is_node_wide(command) && (command->flags & COMMAND_INTERNAL) == 0 &&
+           (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0;
+}
+
+/* A request with a huge pattern has only one round: to copy it would stall the worker. */
+static void allow_rounds(struct gather *gather, const struct execution *part,
+                         const struct view *view)
+{
+    if (!request_is_large(arguments_size(part->argv, part->argc))) {
+        request_append(&gather->text, part->argc, part->argv);
+        gather->command = part->command;
+        gather->epoch = view->epoch;
+        gather->until_ms = gather->request->deadline_ms;
+        gather->rounds = 1;
+    }
+}
+
+/* The last round may have seen a slot twice, or not at all. */
+static void begin_next_round(struct gather *last)
+{
+    struct request *request = last->request;
+    struct worker *worker = request->worker;
+    if (atomic_load(&worker->node->stopping) ||
+        (last->rounds >= ROUNDS_MIN && clock_monotonic_ms() >= last->until_ms)) {
+        gather_destroy(last);
+        request_fail(request,
+                     "TRYAGAIN slots keep changing hands; the command may have missed some");
+        return;
+    }
+    const struct view *view = view_retain(worker_view(worker));
+    struct gather *gather = gather_create(request, view->node_count);
+    if (gather != NULL) {
+        gather->parts.route = last->parts.route;
+        gather->command = last->command;
+        gather->text = last->text;
+        buf_init(&last->text);
+        gather->epoch = view->epoch;
+        gather->until_ms = last->until_ms;
+        gather->rounds = last->rounds + 1;
+        request_renew_deadline(request);
+        const struct execution part = {.command = gather->command, .slot = FRAME_NO_SLOT};
+        begin_parts_by_node(gather, &part, view);
+    }
+    view_release(view);
+    gather_destroy(last);
+    gather == NULL ? request_fail(request, "ERR out of memory") : join_wait(&gather->join);
 }
 
 /* Returns the new arguments, which the caller frees. NULL without memory. */
@@ -368,6 +440,9 @@ void gather_nodes(struct request *request, const struct execution *execution,
         gather->parts.count = 1;
         begin_part(gather, part, 0);
     } else if (gather != NULL) {
+        if (wrapper == NULL && is_on_all_keys(execution->command)) {
+            allow_rounds(gather, &part, view);
+        }
         begin_parts_by_node(gather, &part, view);
     }
     free(wrapped);

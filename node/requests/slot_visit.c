@@ -12,6 +12,7 @@
 #include <assert.h>
 
 #define LOCK_SLEEP_NS 20000
+#define LEVEL_WAIT_FOR_HAND_OVER 2 /* older nodes do not ask again under a newer view */
 
 /* The only function that blocks on a slot. */
 static void wait_for_slot(struct worker *helper, struct slot *slot)
@@ -35,8 +36,8 @@ bool slot_lock_or_defer(struct call *call, struct slot *slot)
     return locked;
 }
 
-/* Waits a moment for the transaction that has the slot. False: the command must end. */
-static bool wait_for_transaction(struct slot_visit *visit, const struct slot *slot)
+/* Waits a moment for the slot's transaction or hand-over. False: the command must end. */
+static bool wait_a_moment(struct slot_visit *visit, const struct slot *slot, bool is_leaving)
 {
     struct call *call = visit->call;
     const struct node *node = call->worker->node;
@@ -49,8 +50,8 @@ static bool wait_for_transaction(struct slot_visit *visit, const struct slot *sl
         visit->ends_ms = now_ms + node->config.proxy_timeout_ms;
     }
     if (now_ms >= visit->ends_ms || atomic_load(&node->stopping)) {
-        reply_error(call->reply,
-                    "TRYAGAIN a transaction still has slot %u; the command has not seen it",
+        reply_error(call->reply, "TRYAGAIN %s still has slot %u; the command has not seen it",
+                    is_leaving ? "its old primary" : "a transaction",
                     (unsigned)(slot - node->slots));
         return false;
     }
@@ -93,12 +94,16 @@ bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
             reply_error(call->reply, "TRYAGAIN slot %u is changing hands", slot->copy.index);
             return false;
         }
-        if (!visit->is_own || slot_serves(slot) || (in_transaction && slot->copy.hold != NULL)) {
+        /* The part of the slot's next primary will have it. */
+        const bool is_leaving =
+            !in_transaction && slot->copy.acting && slot->copy.level >= LEVEL_WAIT_FOR_HAND_OVER;
+        if (!visit->is_own || (slot_serves(slot) && !is_leaving) ||
+            (in_transaction && slot->copy.hold != NULL)) {
             follow_clock(visit, slot);
             return true;
         }
         slot_unlock(slot);
-        if (!wait_for_transaction(visit, slot)) {
+        if (!wait_a_moment(visit, slot, is_leaving)) {
             break;
         }
     }

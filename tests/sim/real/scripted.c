@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define LONG_SIZE 10000 /* of a value that a helper reads */
+#define COUNTED_KEYS 100
 
 static void with_three_nodes_and_no_fault(void)
 {
@@ -196,6 +197,37 @@ static void lose_a_write(struct client *client)
     scenario_end_load(client);
 }
 
+static void count_keys(struct client *client)
+{
+    const bool lists = chance(0.5);
+    const struct reply *reply = client_call(client, lists ? "KEYS *" : "DBSIZE");
+    if (reply == NULL) {
+        return; /* the client has left */
+    }
+    must(client, reply);
+    const int64_t count = lists ? (int64_t)reply->count : reply->number;
+    if (count != COUNTED_KEYS) {
+        fail("all keys", "%s finds %d keys of %d", client->name, (int)count, COUNTED_KEYS);
+    }
+}
+
+/* A slot that changed hands during a command on all keys was once seen twice, or not at all. */
+static void count_keys_during_hand_overs(struct client *client)
+{
+    for (unsigned i = 0; i < COUNTED_KEYS; i++) {
+        must(client, client_call(client, "SET counted:%u 1", i));
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        scenario_add_client("counter", count_keys);
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        client_connect_to(client, host_at(i));
+        must(client, client_call(client, "CLUSTER FAILOVER"));
+        fiber_sleep(LEASE / 4);
+    }
+    scenario_end_load(client);
+}
+
 static void with_failing_allocations(void)
 {
     scenario.node_count = 3;
@@ -216,5 +248,6 @@ const struct script scripts[] = {
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"lost-responses", with_three_nodes, lose_responses},
     {"event-of-a-lost-write", with_events, lose_a_write},
+    {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};

@@ -508,14 +508,15 @@ START_TEST(test_asked_by_a_peer)
 }
 END_TEST
 
-/* By the asker's newer view this node may lead the slots of one that has failed. */
+/* By another view this node leads other slots, so its part would not fit the others. */
 START_TEST(test_a_part_waits_for_the_view_of_its_asker)
 {
     lead(NODE_DOWN);
     struct bus_connection *bus = fake_bus_open(fake);
-    for (uint64_t newer = 0; newer < 2; newer++) {
+    const uint64_t own = atomic_load(&fake->node.epoch);
+    for (uint64_t epoch = own - 1; epoch <= own + 1; epoch++) {
         struct buf payload = {0};
-        frame_number_encode(&payload, atomic_load(&fake->node.epoch) + newer);
+        frame_number_encode(&payload, epoch);
         buf_append_text(&payload, "*1\r\n$6\r\nDBSIZE\r\n");
         const struct frame frame = {.kind = FRAME_REQUEST,
                                     .flags = FRAME_FLAG_EPOCH,
@@ -527,8 +528,8 @@ START_TEST(test_a_part_waits_for_the_view_of_its_asker)
         bus->held = true;
         worker->bus_held++;
         bus_connections_tick(worker, clock_monotonic_ms());
-        ck_assert(newer ? answered(bus, RESPONSE_NOT_OWNER, "")
-                        : answered(bus, RESPONSE_DONE, ":0\r\n"));
+        ck_assert(epoch != own ? answered(bus, RESPONSE_NOT_OWNER, "")
+                               : answered(bus, RESPONSE_DONE, ":0\r\n"));
     }
     close_bus(bus);
 }
