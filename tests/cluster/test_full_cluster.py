@@ -46,11 +46,6 @@ def wait_for_copies(cluster):
                            for node in cluster.running()), 60, "every slot has two copies")
 
 
-def wait_for_key_count(cluster, count):
-    """DBSIZE counts a slot twice if it changes hands between the answers of two nodes."""
-    wait_until(lambda: cluster[0].ask("DBSIZE") == count, 20, f"the cluster has {count} keys")
-
-
 def ring(node, *words):
     done = subprocess.run([BUILD / "client" / "torc-ring", "-s", f"{node.host}:{node.port}", *words],
                           capture_output=True, text=True, timeout=60)
@@ -67,7 +62,7 @@ def test_restarts_evict_nothing(new_cluster):
         before = before or wait_until(lambda: cluster[1].client().dbsize())
         node.start().wait_answers()
         cluster.wait_formed()
-    wait_for_key_count(cluster, before)
+    assert cluster[0].ask("DBSIZE") == before
 
 
 def test_losing_one_node_of_four_costs_a_quarter(new_cluster):
@@ -115,7 +110,7 @@ def test_copies_that_do_not_fit_wait_for_memory(new_cluster, unasked):
     for node in left:
         assert node.ask("CONFIG", "SET", "memory", 2 * MEMORY) == b"OK"
     wait_for_copies(cluster)
-    wait_for_key_count(cluster, before)
+    assert cluster[0].ask("DBSIZE") == before
     wait_until(lambda: "memory" not in ring(cluster[0], "status").partition("warning")[2])
 
 
