@@ -297,9 +297,10 @@ static void publish_unchanged(struct slot *slot, const struct execution *executi
 {
     const unsigned flags = execution->command->flags;
     struct bytes reply = reply_from(call, before);
-    /* Nothing follows a blocking command. After such an error a client sends the same name again.
-     */
-    if ((flags & COMMAND_BLOCKING) != 0 || execute_says_unexecuted(reply)) {
+    /* After such an error a client sends the same name again. A node passes the error on. */
+    const bool is_retried = (execution->write_name->origin & WRITE_NAME_OF_CLIENT) != 0 &&
+                            execute_says_unexecuted(reply);
+    if (is_retried || (flags & COMMAND_BLOCKING) != 0) { /* nothing follows a blocking command */
         return;
     }
     struct buf storage = {0};

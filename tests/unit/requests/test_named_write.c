@@ -218,6 +218,20 @@ START_TEST(test_members_hear_of_what_changed_nothing)
 }
 END_TEST
 
+/* Its node passes the error on, so only a lost reply brings the same name again. */
+START_TEST(test_a_refused_write_of_a_node_stays_refused)
+{
+    lead(NODE_UP);
+    atomic_store(&fake->node.feature_level, 2);
+    struct replica_stream *stream = fake_stream(fake, 1);
+    atomic_store(&stream->backlog_size, STREAM_BACKLOG_SIZE_MAX + 1);
+    ask(1, 1, "SET", "text");
+    atomic_store(&stream->backlog_size, 0);
+    ask(1, 1, "SET", "text");
+    ck_assert_str_eq(value(), "");
+}
+END_TEST
+
 /* It is executed again for its reply, unless it would come after a later write. */
 START_TEST(test_long_reply_of_what_changed_nothing)
 {
@@ -508,6 +522,7 @@ int main(void)
     tcase_add_test(tests, test_one_effect_goes_to_the_members);
     tcase_add_loop_test(tests, test_what_changed_nothing_is_kept, 0, 3);
     tcase_add_test(tests, test_members_hear_of_what_changed_nothing);
+    tcase_add_test(tests, test_a_refused_write_of_a_node_stays_refused);
     tcase_add_test(tests, test_long_reply_of_what_changed_nothing);
     tcase_add_test(tests, test_reply_too_long_to_keep);
     tcase_add_test(tests, test_settled_is_not_made_again);
