@@ -43,8 +43,8 @@ bool copy_is_held_at(const struct copy *copy, const struct transaction_name *nam
  * another clock is undone, and it keeps the slot; without memory it loses it. */
 void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
                          const struct transaction_name *name, uint64_t clock);
-/* Notes what a command of the transaction has changed, after it was executed. The text is spent
- * (base/spend.h). */
+/* Notes what a command of the transaction has changed, after it was executed. The text is consumed
+ * (base/consume.h). */
 void copy_note_effects(struct copy *copy, const struct effects *effects);
 
 /* From now on no older transaction may take the slot: the votes of the others are asked for. False:
