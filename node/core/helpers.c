@@ -149,6 +149,7 @@ static void *help(void *context)
         pthread_mutex_unlock(&helpers->lock);
         helpers->served[index] = task->worker;
         atomic_store(&self->activity.progress, progress + 1);
+        (void)worker_take_view(self); /* a helper has no requests in flight */
         worker_begin(self);
         task->run(task, self, stopping);
         headroom_end(self->node, &self->headroom);

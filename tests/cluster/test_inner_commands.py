@@ -180,3 +180,14 @@ def test_the_rules_of_users_apply(cluster, restricted):
         assert exchange(restricted, [("MULTI",), ("INFO", "server")]) == [b"OK", b"QUEUED"]
         set_user(cluster[0], "app", change)
         assert isinstance(restricted.command("EXEC"), redis.ResponseError) != permitted
+
+
+def test_a_script_lists_many_keys_after_the_view_has_changed(new_cluster):
+    """So many keys are listed by helpers, each of which has done that under the old view."""
+    cluster = new_cluster(1, room=2)
+    cluster[0].client().mset({f"key:{number}": 1 for number in range(30_000)})
+    count = script("return #redis.call('keys', '*')")
+    assert [cluster[0].ask(*count) for _ in range(12)] == [30_000] * 12
+    cluster.add()
+    cluster.wait_formed()
+    assert [cluster[0].ask(*count) for _ in range(4)] == [30_000] * 4
