@@ -108,6 +108,10 @@ struct ledger {
     _Atomic uint64_t full_bytes; /* the least that this node has kept since it is; 0 = it is not */
     _Atomic int32_t full_count;  /* one if it is, and one for each stream whose replica is */
 
+    /* Pausing its senders has not brought the node below MARK_FULL, so none is paused until it is.
+     */
+    _Atomic bool pauses_in_vain;
+
     /* Slots that change hands bring no new data into the cluster, so they should cost no keys. From
      * a new view until something needs room, the node keeps more than MARK_LIMIT. */
     _Atomic bool is_lenient;

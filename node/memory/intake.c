@@ -5,6 +5,7 @@
 
 #define REQUEST_WAIT_MS 30000 /* then the client gets an error */
 #define EFFECT_WAIT_MS 200    /* for each step; many writes may wait behind the effect */
+#define PAUSE_MS 1000         /* then waiting is taken to be of no use */
 #define FREED_MS 300          /* what was freed has gone back to the system by then */
 #define ASKED_MS 5000         /* primaries that were asked for room have evicted by then */
 
@@ -97,4 +98,19 @@ enum intake_answer intake_ask(struct worker *worker, struct reservation *reserva
         ledger_stop_waiting(worker->node, waiter);
     }
     return answer;
+}
+
+bool intake_must_pause(struct node *node, struct ledger_waiter *waiter)
+{
+    if (ledger_mark(node, MARK_LIMIT) == 0 || !node_may_evict(node)) {
+        return false;
+    }
+    _Atomic bool *in_vain = &node->ledger.pauses_in_vain;
+    const bool was_in_vain = atomic_load_explicit(in_vain, memory_order_relaxed);
+    const bool has_room = ledger_has_room(node, 0);
+    const bool is_in_vain = !has_room && (was_in_vain || ledger_wait(node, waiter) > PAUSE_MS);
+    if (is_in_vain != was_in_vain) {
+        atomic_store_explicit(in_vain, is_in_vain, memory_order_relaxed);
+    }
+    return !has_room && !is_in_vain;
 }

@@ -1,6 +1,7 @@
 /*
  * Large requests and effects while they arrive. With --memory, one of a megabyte and more is
  * reserved in the ledger, and read only as fast as eviction and compaction make room for it.
+ * Smaller ones reserve nothing, but clients who send many bytes wait while the node is full.
  */
 #ifndef TORC_NODE_MEMORY_INTAKE_H
 #define TORC_NODE_MEMORY_INTAKE_H
@@ -8,12 +9,14 @@
 #include "base/attributes.h"
 #include "node/core/ledger.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct worker;
 
 #define INTAKE_SIZE_MIN (1024u * 1024) /* smaller requests need not ask */
 #define INTAKE_STEP (1024u * 1024)
+#define INTAKE_BURST (16u * 1024) /* whoever sends so much at once is paced */
 
 /* The error for a request that is refused. */
 #define INTAKE_ERROR                                                                               \
@@ -31,5 +34,8 @@ enum intake_answer {
 enum intake_answer intake_ask(struct worker *worker, struct reservation *reservation,
                               enum account account, uint64_t size,
                               struct ledger_waiter *waiter) TORC_MUST_USE;
+/* True if a client that sends many smaller requests has to wait. Evicted keys free their pages only
+ * after compaction, which a burst of writes would outrun. Call ledger_stop_waiting afterwards. */
+bool intake_must_pause(struct node *node, struct ledger_waiter *waiter) TORC_MUST_USE;
 
 #endif

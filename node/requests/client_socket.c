@@ -5,6 +5,7 @@
 #include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
+#include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/os/net.h"
 #include "node/requests/advance.h"
@@ -249,6 +250,8 @@ static bool find_room(void *context, struct io_call *call)
             call->size = large->skip < call->size ? (size_t)large->skip : call->size;
             return step == LARGE_SKIP;
         }
+    } else if (TORC_UNLIKELY(large->is_burst) && burst_must_pause(connection)) {
+        return false;
     }
     if (TORC_UNLIKELY(buf_size(&connection->in) > CONNECTION_INPUT_MAX)) {
         log_warning(&connection->worker->node->log, "%s: a request of over %zu bytes: closing it",
@@ -282,6 +285,8 @@ static bool note_received(struct connection *connection, const struct transfer *
         connection_close(connection);
         return false;
     }
+    connection->large.is_burst =
+        got >= INTAKE_BURST || connection->parser.bulk_size >= INTAKE_BURST;
     stat_add(&worker->stats.bytes_in, (uint64_t)got);
     stat_add(&connection->session.bytes_in, (uint64_t)got);
     if (!transfer->shared) {

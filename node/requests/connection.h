@@ -30,7 +30,8 @@ struct large_request {
     struct ledger_waiter waiter; /* while it waits, it is in the worker's room_waiters */
     uint64_t skip;               /* bytes of a refused argument that are still to come */
     bool refused;                /* the request in the connection's input gets an error */
-    bool waits;                  /* nothing is read until the next tick */
+    bool is_burst; /* the last read has brought INTAKE_BURST bytes, or a part of so many */
+    bool waits;    /* nothing is read until the next tick */
     struct connection *next, *previous;
 };
 

@@ -61,6 +61,30 @@ static void refuse_and_close(struct connection *connection)
     request_parser_init(&connection->parser);
 }
 
+static void set_waiting(struct connection *connection, bool waited, bool waits)
+{
+    struct worker *worker = connection->worker;
+    connection->large.waits = waits;
+    if (waits && !waited) {
+        LIST_APPEND(worker->room_waiters, connection, large.next, large.previous);
+    } else if (!waits && waited) {
+        LIST_REMOVE(worker->room_waiters, connection, large.next, large.previous);
+    }
+}
+
+bool burst_must_pause(struct connection *connection)
+{
+    struct node *node = connection->worker->node;
+    struct ledger_waiter *waiter = &connection->large.waiter;
+    const bool waited = waiter->since_ms != 0;
+    const bool waits = intake_must_pause(node, waiter);
+    if (!waits) {
+        ledger_stop_waiting(node, waiter);
+    }
+    set_waiting(connection, waited, waits);
+    return waits;
+}
+
 enum large_step large_request_step(struct connection *connection)
 {
     struct worker *worker = connection->worker;
@@ -71,12 +95,7 @@ enum large_step large_request_step(struct connection *connection)
     const bool waited = large->waiter.since_ms != 0;
     const enum intake_answer answer = intake_ask(worker, &large->intake, ACCOUNT_CLIENT_REQUESTS,
                                                  size_so_far(connection), &large->waiter);
-    large->waits = answer == INTAKE_WAIT;
-    if (large->waits && !waited) {
-        LIST_APPEND(worker->room_waiters, connection, large.next, large.previous);
-    } else if (!large->waits && waited) {
-        LIST_REMOVE(worker->room_waiters, connection, large.next, large.previous);
-    }
+    set_waiting(connection, waited, answer == INTAKE_WAIT);
     if (answer != INTAKE_REFUSE) {
         return large->waits ? LARGE_WAITS : LARGE_READ;
     }
@@ -133,8 +152,12 @@ void large_requests_tick(struct worker *worker)
 {
     for (struct connection *at = worker->room_waiters, *next; at != NULL; at = next) {
         next = at->large.next;
+        const bool is_large = buf_size(&at->in) >= CONNECTION_READ_TRUST;
+        if (!is_large && at->large.intake.bytes == 0 && burst_must_pause(at)) {
+            continue;
+        }
         at->large.waits = false;
-        if (buf_size(&at->in) < CONNECTION_READ_TRUST) {
+        if (!is_large) {
             large_request_end(at); /* what it had sent was executed meanwhile */
         }
         transport_want_receive(&at->transport);

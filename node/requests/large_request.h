@@ -22,6 +22,9 @@ enum large_step {
 
 /* Call it before each read while the connection's input is large, or while `skip` is above 0. */
 enum large_step large_request_step(struct connection *connection) TORC_MUST_USE;
+/* Call it before each other read while large.is_burst. True: read nothing now; the connection is
+ * continued when there is room. */
+bool burst_must_pause(struct connection *connection) TORC_MUST_USE;
 /* Replies to the refused request, which is complete now. */
 void large_request_refuse(struct connection *connection);
 /* Replies with an error if the request has more arguments than some node of the cluster accepts.
