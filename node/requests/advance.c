@@ -5,6 +5,7 @@
 #include "node/requests/advance.h"
 
 #include "base/error.h"
+#include "node/bus/broadcast.h"
 #include "node/bus/links.h"
 #include "node/core/long_hold.h"
 #include "node/core/peers.h"
@@ -323,6 +324,17 @@ static bool try_here(struct request *request)
     return find_leader(request);
 }
 
+/* True for a part of a command on all nodes while none is up. */
+static bool lacks_nodes(const struct request *request)
+{
+    struct worker *worker = request->worker;
+    if (request->join == NULL || !command_is_node_wide(request->command) || worker->view == NULL) {
+        return false;
+    }
+    struct recipients all = {.node = worker->node, .view = worker->view, .scope = TO_ALL_UP};
+    return !recipients_next(&all);
+}
+
 /* It was admitted. */
 static bool route(struct request *request)
 {
@@ -345,7 +357,7 @@ static bool route(struct request *request)
             return send_to_peer(request, peers_at(worker->node->peers, peer));
         }
     }
-    if (lacks_slots(worker, request->command)) {
+    if (lacks_slots(worker, request->command) || lacks_nodes(request)) {
         return wait_for(request, WAIT_LEADER);
     }
     /* Execute nothing here while earlier requests for the slot are in flight to its old leader. */

@@ -346,6 +346,9 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
             buf_append_text(&parts->items[index], "-CLUSTERDOWN a node cannot be reached\r\n");
         }
     }
+    if (parts->count == 0 && gather->command != NULL) { /* it waits until some node is up */
+        start_child(gather, part, parts->count++, PEER_NONE);
+    }
 }
 
 /* True if each node answers for the slots that it serves. */

@@ -138,8 +138,12 @@ static void write_merged(redisReply *const *parts, size_t part_count, struct rep
 
 void scan_merge(const struct buf *parts, size_t part_count, struct reply_writer *writer)
 {
+    if (part_count == 0) {
+        reply_error(writer, "CLUSTERDOWN no node is up");
+        return;
+    }
     redisReply **replies = calloc(part_count, sizeof(redisReply *));
-    bool lawful = replies != NULL && part_count > 0;
+    bool lawful = replies != NULL;
     for (size_t i = 0; lawful && i < part_count; i++) {
         replies[i] = read_part(&parts[i]);
         lawful = part_lawful(replies[i]);

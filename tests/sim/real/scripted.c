@@ -158,6 +158,28 @@ static void lose_responses(struct client *client)
     scenario_end_load(client);
 }
 
+static void with_one_node(void)
+{
+    scenario = (struct scenario){.node_count = 1, .copies = 1, .threads = 2};
+}
+
+/* While no node was up, a command on all keys once had no parts, and was answered at once. */
+static void scan_during_a_restart(struct client *client)
+{
+    client_close(client);
+    host_kill(host_at(0), false);
+    scenario_start_node(host_at(0));
+    for (const uint64_t until = world_now() + 3 * LEASE; world_now() < until; fiber_sleep(MS)) {
+        client_connect(client);
+        const struct reply *reply = client_call(client, "SCAN 0");
+        if (outcome_of(client, reply) == OUTCOME_REFUSED &&
+            strstr(reply->text, "no node") != NULL) {
+            fail("all keys", "SCAN does not wait for the node");
+        }
+    }
+    scenario_end_load(client);
+}
+
 static void with_events(void)
 {
     with_three_nodes();
@@ -247,6 +269,7 @@ const struct script scripts[] = {
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"lost-responses", with_three_nodes, lose_responses},
+    {"scan-during-a-restart", with_one_node, scan_during_a_restart},
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
     {"failing-allocations", with_failing_allocations, NULL},

@@ -42,6 +42,7 @@ START_TEST(test_nothing)
 {
     const char *empty[] = {"*2\r\n:16384\r\n:0\r\n", "*2\r\n:16384\r\n:0\r\n"};
     expect_merged(empty, 2, "*2\r\n$1\r\n0\r\n*0\r\n");
+    expect_merged(empty, 0, "-CLUSTERDOWN no node is up\r\n");
     expect_merged(empty, 1, "*2\r\n$1\r\n0\r\n*0\r\n");
 }
 END_TEST
