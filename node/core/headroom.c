@@ -13,6 +13,7 @@
 #define JUDGE_FIRST_MS 25 /* by then the workers have returned freed pages to the system */
 #define JUDGE_MS 250
 #define LINGER_MS 1000
+#define PROTECTED_SIZE_MIN (1024u * 1024)
 #define LOOK_NS 2000000
 #define LEVEL_ROOM 1 /* feature level of torc.room */
 
@@ -264,6 +265,18 @@ static void call_on_helper(struct call *call)
         reply_error(call->reply, HEADROOM_ERROR);
     }
     call->large = outer;
+}
+
+void headroom_protect_value(const struct call *call)
+{
+    struct object *object =
+        keyspace_find(call->keys, call->argv[call->command->first_key], call->hash);
+    if (object != NULL && object_memory(object) >= PROTECTED_SIZE_MIN) {
+        atomic_store(&call->worker->node->ledger.newest_large_ms, clock_monotonic_ms());
+        atomic_store(&call->worker->node->ledger.newest_large, object_memory(object));
+        keyspace_touch(call->keys, object, call->now_ms);
+        keyspace_touch(call->keys, object, call->now_ms);
+    }
 }
 
 void headroom_call(struct call *call)

@@ -59,5 +59,8 @@ bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) T
 void headroom_pass_turn(struct worker *helper);
 /* Calls the handler. A helper first makes room for what it copies, or replies HEADROOM_ERROR. */
 void headroom_call(struct call *call);
+/* Call it after a write. A large value may exceed all the room for keys that are new, and would be
+ * evicted at once. So it counts as read twice. Slot lock held. */
+void headroom_protect_value(const struct call *call);
 
 #endif

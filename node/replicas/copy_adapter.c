@@ -258,6 +258,9 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
         call.hash = key_hash(argv[command->first_key]);
     }
     headroom_call(&call);
+    if (TORC_UNLIKELY(adapter->settles) && worker->is_helper && command->first_key > 0) {
+        headroom_protect_value(&call);
+    }
     application->failed = writer.errors > 0;
     if (application->failed) {
         log_error(&worker->node->log, "an effect on slot %u failed here (%s): giving up this copy",

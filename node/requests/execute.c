@@ -435,20 +435,6 @@ static inline bool lacks_memory(struct worker *worker, const struct execution *e
                          execution->intake != NULL ? execution->intake->bytes : 0);
 }
 
-/* A large value may exceed all the room for keys that are new, and would be evicted at once. So it
- * counts as read twice. Slot lock held. */
-static void protect_large_value(const struct call *call)
-{
-    struct object *object =
-        keyspace_find(call->keys, call->argv[call->command->first_key], call->hash);
-    if (object != NULL && object_memory(object) >= INTAKE_SIZE_MIN) {
-        atomic_store(&call->worker->node->ledger.newest_large_ms, clock_monotonic_ms());
-        atomic_store(&call->worker->node->ledger.newest_large, object_memory(object));
-        keyspace_touch(call->keys, object, call->now_ms);
-        keyspace_touch(call->keys, object, call->now_ms);
-    }
-}
-
 /* A helper's arguments lie in one request, which stays until the replicas are told. */
 static void lend_request(struct call *call, struct large_value *large)
 {
@@ -616,8 +602,9 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
     } else if (run.mode != RUN_STEP && run.mode != RUN_WAITER) {
         take_messages(worker, execution); /* else they belong to the command around this one */
     }
-    if (run.mode == RUN_LONG && call.changes > 0 && call.outcome == CALL_REPLIED) {
-        protect_large_value(&call);
+    if ((run.mode == RUN_LONG || (run.mode == RUN_STEP && worker->is_helper)) && call.changes > 0 &&
+        call.outcome == CALL_REPLIED) {
+        headroom_protect_value(&call);
     }
     end_call(slot, execution, &call, run.mode, before);
     if (TORC_LIKELY(call.outcome == CALL_REPLIED)) {
