@@ -13,7 +13,7 @@ import time
 import pytest
 
 from history import History, endpoints
-from recovery import epoch, fast_arguments, lease_seconds, wait_recovered
+from recovery import epoch, fast_arguments, lease_seconds, status, wait_recovered
 from ring_tool import WELL, address, begin, end, run
 from torc_cluster import wait_until
 
@@ -31,7 +31,6 @@ class Changes:
         self.cluster = cluster
         self.history = history
         self.rng = random.Random(seed)
-        self.weights = [1.0] * len(cluster.nodes)
         self.copies = copies
         self.struck = 0  # rounds in which the change was under way until somebody was killed
         self.lease = lease_seconds(cluster)
@@ -46,9 +45,10 @@ class Changes:
     def begin(self):
         """Another weight for some node; returns the tool, which watches, and the node."""
         node = self.rng.choice(self.cluster.nodes)
-        weight = self.rng.choice([weight for weight in WEIGHTS if weight != self.weights[node.index]])
-        grows = weight > self.weights[node.index]
-        self.weights[node.index] = weight
+        rows = wait_until(lambda: status(node))["nodes"]
+        (now,) = (row["weight_target"] for row in rows if row["port"] == node.port)
+        weight = self.rng.choice([weight for weight in WEIGHTS if weight != now])
+        grows = weight > now
         tool = begin(self.cluster, "weight", address(node), weight, "--yes", "--watch")
         wait_until(lambda: tool.poll() is not None or self.is_changing(), 10, "the change has begun")
         return tool, node, grows
@@ -75,6 +75,7 @@ class Changes:
         victim.start().wait_answers()
 
     def round(self, kind):
+        self.cluster.wait_formed(60)  # a change that has left a node out is followed by another
         before = max(epoch(self.cluster, node) for node in self.cluster.nodes)
         self.set_rate(CHANGE_SECONDS)
         tool, node, grows = self.begin()
