@@ -70,10 +70,15 @@ void connection_open(struct worker *worker, int fd, enum session_access access,
 static void forget_requests(struct connection *connection)
 {
     struct request *request = connection->first;
+    bool is_behind = false; /* an earlier request is not done */
     while (request != NULL) {
         struct request *next = request->next;
         request->connection = NULL; /* it is freed when it finishes */
         request->deferred = false;
+        if (is_behind && request->state >= STATE_EXECUTED && request->wait != WAIT_PUBLISH) {
+            buf_reset(&request->answer.messages, 0); /* they would overtake that one */
+        }
+        is_behind = is_behind || request->state != STATE_COMMITTED;
         if (request->state == STATE_COMMITTED) {
             client_asker.deliver(request); /* its messages still leave */
         } else if (request->wait == WAIT_ORDER) {
@@ -167,11 +172,21 @@ static bool wants_input(const struct connection *connection)
                : !connection->stalled && client_batch_accepts(connection);
 }
 
+static bool has_unsent_messages(const struct connection *connection)
+{
+    const struct request *at = connection->unfinished;
+    while (at != NULL && (at->state < STATE_EXECUTED || buf_size(&at->answer.messages) == 0)) {
+        at = at->next;
+    }
+    return at != NULL;
+}
+
 /* The socket has failed. A client that sends a pipeline and closes its socket expects all of it to
  * be executed, also what waits for its turn. False: nothing does, and the connection is closed. */
 static bool outlive_socket(struct connection *connection)
 {
-    if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0) {
+    if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0 &&
+        !has_unsent_messages(connection)) {
         connection_close(connection);
         return false;
     }

@@ -250,6 +250,48 @@ static void count_keys_during_hand_overs(struct client *client)
     scenario_end_load(client);
 }
 
+static void note_message(struct client *client, const struct reply *push)
+{
+    if (strcmp(push->items[0].text, "message") == 0) {
+        *(uint64_t *)client->context = world_now();
+    }
+}
+
+/* The message of a client that had gone once left before its earlier write was done. */
+static void publish_and_hang_up(struct client *client)
+{
+    uint64_t heard = 0;
+    struct client subscriber = {.name = "subscriber",
+                                .needs_resp3 = true,
+                                .is_steady = true,
+                                .on_push = note_message,
+                                .context = &heard};
+    struct route *route = network_route(host_at(0), host_at(1));
+    lead_all_slots(client, host_at(1));
+    client_connect_to(&subscriber, host_at(0));
+    client_queue(&subscriber, "SUBSCRIBE news");
+    must(&subscriber, client_call(&subscriber, "PING"));
+    client_connect_to(client, host_at(0));
+    for (unsigned i = 0; i < 10; i++) { /* so that the node expects short replies, and reads on */
+        must(client, client_call(client, "SET k 0"));
+    }
+    route->delay = LEASE / 8;
+    const uint64_t written = world_now() + route->delay;
+    client_queue(client, "PING"); /* its unread reply makes the close a reset */
+    client_queue(client, "SET k 1");
+    client_queue(client, "PUBLISH news k");
+    (void)socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+    fiber_sleep(LEASE / 16);
+    client_close(client);
+    client_listen(&subscriber, LEASE);
+    if (heard < written) {
+        fail("order", heard == 0 ? "the message is lost" : "the message overtakes the write");
+    }
+    route->delay = 0;
+    client_close(&subscriber);
+    scenario_end_load(client);
+}
+
 static void with_failing_allocations(void)
 {
     scenario.node_count = 3;
@@ -272,5 +314,6 @@ const struct script scripts[] = {
     {"scan-during-a-restart", with_one_node, scan_during_a_restart},
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
+    {"publish-and-hang-up", with_three_nodes, publish_and_hang_up},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};
