@@ -235,7 +235,9 @@ static bool make(struct plan *plan, struct bytes text)
     bool good = true;
     switch (plan->change) {
     case FUNCTION_LOAD:
-    case FUNCTION_LOAD_REPLACE: good = add_library(plan, text); break;
+    case FUNCTION_LOAD_REPLACE:
+        good = add_library(plan, text) && check_size(plan, text.size);
+        break;
     case FUNCTION_DELETE:
         good = library_set_find(plan->set, text) != NULL;
         if (!good) {
