@@ -470,6 +470,11 @@ class Round:
             self.run([repair], PIPELINE)
         return expected[-1], got[-1]
 
+    def rewinds_waiter(self, words):
+        """Torc serves who waits for a group as soon as that is set back. Redis does at the next entry."""
+        return words[:2] == [b"XGROUP", b"SETID"] and any(
+            waiter.words[0] == b"XREADGROUP" for waiter in self.waiting())
+
     def random_step(self, unsent):
         """`unsent`: for each way, the makers of commands that have not been used in it."""
         for waiter in self.waiting():
@@ -486,7 +491,7 @@ class Round:
                 words = family.next_wait()  # here it does not wait
             else:
                 words = family.next(unsent[way].pop() if unsent[way] and self.rng.random() < 0.2 else None)
-            if is_known("client", Step([words], False), (), None, None):
+            if is_known("client", Step([words], False), (), None, None) or self.rewinds_waiter(words):
                 words = [b"PING"]
             before = family.asked_before(words)
             commands += [words] if before is None else [before, words]
