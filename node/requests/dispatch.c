@@ -197,17 +197,17 @@ static inline bool is_public(const struct command *command)
     return command != NULL && (command->flags & COMMAND_INTERNAL) == 0;
 }
 
-static inline bool has_arity(const struct command *command, size_t argc)
+/* True for an MSET whose last key has no value. */
+static inline bool lacks_value(const struct command *command, size_t argc)
 {
-    return command_arity_ok(command, argc) &&
-           (command->route != ROUTE_SPLIT_OK || argc % (size_t)command->key_step == 1);
+    return command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1;
 }
 
 static inline bool is_lawful(const struct connection *connection, const struct prepared *prepared)
 {
     const struct command *command = prepared->command;
-    return is_public(command) && command->handler != NULL &&
-           has_arity(command, prepared->request.count) &&
+    return prepared_is_lawful(prepared) && is_public(command) &&
+           !lacks_value(command, prepared->request.count) &&
            ((command->flags & COMMAND_LOADING) != 0 || worker_view(connection->worker) != NULL);
 }
 
@@ -227,7 +227,7 @@ static void refuse_unlawful(struct connection *connection, const struct prepared
         reply_unknown_command(&writer, argv, argc);
     } else if (command->handler == NULL && argc >= 2) {
         reply_unknown_subcommand(&writer, command, argv, argc);
-    } else if (command->handler == NULL || !has_arity(command, argc)) {
+    } else if (!prepared_is_lawful(prepared) || lacks_value(command, argc)) {
         reply_wrong_arity(&writer, command);
     } else {
         reply_error(&writer, CALL_NOT_JOINED);
