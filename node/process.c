@@ -11,6 +11,7 @@
 #include "node/control/gossip_driver.h"
 #include "node/control/quorum_driver.h"
 #include "node/control/settings_driver.h"
+#include "node/core/held_events.h"
 #include "node/core/helpers.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -113,6 +114,7 @@ static void destroy_parts(struct node *node)
     for (unsigned i = 0; i < SLOT_COUNT && node->slots != NULL; i++) {
         copy_deinit(&node->slots[i].copy);
         tracking_drop(node, &node->slots[i]);
+        held_events_drop(&node->slots[i]);
     }
     access_destroy(node);
     observe_destroy(node);

@@ -344,6 +344,7 @@
     X(torc_transaction_run_last)                                                                   \
     X(torc_transaction_visit)                                                                      \
     X(torc_clearslot)                                                                              \
+    X(torc_writeback)                                                                              \
     X(torc_transaction_settle)                                                                     \
     X(unwatch)                                                                                     \
     X(watch)                                                                                       \

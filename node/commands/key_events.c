@@ -44,6 +44,7 @@ static const struct {
 } renamed[] = {
     {"bitfield", "setbit"},
     {"bitop", "set"},
+    {"copy", "copy_to"},
     {"decr", "incrby"},
     {"decrby", "incrby"},
     {"geoadd", "zadd"},
@@ -56,10 +57,13 @@ static const struct {
     {"incr", "incrby"},
     {"lpushx", "lpush"},
     {"msetex", "set"},
+    {"msetnx", "set"},
     {"pfcount", NULL},
     {"pfdebug", NULL},
     {"pfmerge", "pfadd"},
     {"psetex", "set"},
+    {"rename", "rename_to"},
+    {"renamenx", "rename_to"},
     {"rpushx", "rpush"},
     {"setex", "set"},
     {"setnx", "set"},
@@ -121,6 +125,16 @@ static bool has_word(const struct call *call, size_t skipped, const char *lower)
     return i < call->argc;
 }
 
+static const char *event_of_command(const char *name)
+{
+    for (size_t i = 0; i < sizeof(renamed) / sizeof(renamed[0]); i++) {
+        if (strcmp(renamed[i].command, name) == 0) {
+            return renamed[i].event;
+        }
+    }
+    return name;
+}
+
 static const char *event_of(const struct call *call, const struct bytes *effect)
 {
     const char *name = call->command->name;
@@ -136,12 +150,7 @@ static const char *event_of(const struct call *call, const struct bytes *effect)
     if (strcmp(name, "zadd") == 0 && has_word(call, 2, "incr")) {
         return "zincr";
     }
-    for (size_t i = 0; i < sizeof(renamed) / sizeof(renamed[0]); i++) {
-        if (strcmp(renamed[i].command, name) == 0) {
-            return renamed[i].event;
-        }
-    }
-    return name;
+    return event_of_command(name);
 }
 
 /* Commands with two keys, of which each has an event of its own. True if it is one. */
@@ -194,8 +203,25 @@ static bool add_common(const struct call *call, size_t argc, const struct bytes 
     return true;
 }
 
+/* The effect is RESTORE or DEL of one key of a command on several slots. */
+static void add_written_back(const struct call *call, const struct bytes *argv)
+{
+    const struct command *origin = call->events->origin;
+    const char *event = event_of_command(origin->name);
+    if (is(argv[0], "del")) {
+        const bool renames = strncmp(origin->name, "rename", strlen("rename")) == 0;
+        key_event_of(call, EVENT_GENERIC, renames ? "rename_from" : "del", argv[1]);
+    } else if (event != NULL) {
+        key_event_of(call, class_of(origin), event, argv[1]);
+    }
+}
+
 void key_event_effect(const struct call *call, size_t argc, const struct bytes *argv)
 {
+    if (call->events->origin != NULL) {
+        add_written_back(call, argv);
+        return;
+    }
     const struct command *command = call->command;
     const char *event = event_of(call, argv);
     if (event == NULL || add_common(call, argc, argv)) {

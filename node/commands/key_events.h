@@ -14,10 +14,14 @@
 #include <stdint.h>
 
 struct call;
+struct command;
 
 struct key_events {
     uint32_t classes;     /* that are wanted: enum event_class */
     struct buf *messages; /* where they go: see messages.h */
+    /* The command whose result is written with RESTORE or DEL, and which names the event. NULL:
+     * the command that is executed does. */
+    const struct command *origin;
 };
 
 /* Something has happened to a key of that database. */

@@ -1,6 +1,7 @@
 #include "node/core/listener.h"
 
 #include "node/commands/key_log.h"
+#include "node/core/held_events.h"
 #include "node/core/long_hold.h"
 #include "node/core/worker.h"
 
@@ -63,6 +64,7 @@ bool listeners_note_for_peer(struct node *node, struct session *peer)
 void slot_stopped(struct node *node, struct slot *slot)
 {
     long_hold_clear(slot);
+    held_events_drop(slot);
     if (slot->copy.role != COPY_PRIMARY) {
         slot->left_epoch = slot->copy.epoch;
     }

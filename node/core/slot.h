@@ -18,6 +18,7 @@
 
 #define PEER_NONE COPY_PEER_NONE
 
+struct held_events;
 struct long_effect;
 struct tracked;
 struct waiters;
@@ -50,7 +51,8 @@ struct slot {
     struct long_effect *long_effect; /* effects_lock; a helper applies it: see long_effect.h */
 
     /* slot lock */
-    bool wanted;         /* a request waits until a transaction has left the slot */
+    struct held_events *held_events; /* of a transaction; NULL = none: see held_events.h */
+    bool wanted;                     /* a request waits until a transaction has left the slot */
     uint64_t left_epoch; /* epoch of the last view that took the slot from this node while it served
                             it; the next primary must ask this node before it serves. 0 = none */
 };

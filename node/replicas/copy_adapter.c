@@ -5,6 +5,7 @@
 #include "node/commands/command.h"
 #include "node/commands/expired_fields.h"
 #include "node/core/headroom.h"
+#include "node/core/held_events.h"
 #include "node/core/listener.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -159,13 +160,17 @@ static bool data_journal_begin(void *context, uint16_t slot)
     return keyspace_journal_begin(slot_keys(slot_of(context, slot))) == TORC_OK;
 }
 
-static void data_journal_end(void *context, uint16_t slot, bool undo)
+static void data_journal_end(void *context, uint16_t index, bool undo)
 {
-    struct keyspace *keys = slot_keys(slot_of(context, slot));
-    if (undo) {
-        keyspace_journal_undo(keys);
-    } else {
-        keyspace_journal_end(keys);
+    struct slot *slot = slot_of(context, index);
+    struct prepared_effects prepared;
+    if (!undo) {
+        keyspace_journal_end(slot_keys(slot));
+        return;
+    }
+    keyspace_journal_undo(slot_keys(slot));
+    if (!transactions_prepared(slot->copy.transactions, &prepared)) {
+        held_events_drop(slot); /* after a vote, they wait for the decision with the effects */
     }
 }
 
@@ -253,7 +258,11 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                         .may_defer = application->may_defer,
                         .applying = true,
                         .may_consume = worker->is_helper};
-    call.events = adapter->settles ? worker->events : NULL;
+    /* The previous primary has executed the transaction, and its events stayed there. */
+    if (TORC_UNLIKELY(adapter->settles) &&
+        slot_of(adapter, application->slot)->held_events == NULL) {
+        call.events = worker->events;
+    }
     if (command->first_key > 0) {
         call.hash = key_hash(argv[command->first_key]);
     }
@@ -313,41 +322,6 @@ static enum apply_result apply(struct copy_adapter *adapter, uint16_t slot, stru
     return lawful ? APPLY_DONE : application.failed ? APPLY_FAILED : APPLY_REFUSED;
 }
 
-/* Adds the events of a command of an effect that was carried out. */
-static bool add_events(void *context, const struct bytes *argv, size_t argc)
-{
-    struct application *application = context;
-    struct worker *worker = application->adapter->worker;
-    if (is_select(argv, argc)) {
-        application->keys = selected(application->adapter, argv, application->keys);
-        return application->keys != NULL;
-    }
-    const struct call call = {.command = find_command(worker, argv, argc),
-                              .argv = argv,
-                              .argc = argc,
-                              .keys = application->keys,
-                              .events = worker->events};
-    if (call.command != NULL) {
-        key_event_effect(&call, argc, argv);
-    }
-    application->keys = application->all;
-    return true;
-}
-
-void copy_adapter_add_events(struct worker *worker, struct slot *slot, struct bytes effects)
-{
-    struct keyspace *keys = slot_keys(slot);
-    struct application application = {worker->adapter, keys, keys, slot->copy.index, false, false};
-    struct buf copy = {0};
-    buf_append(&copy, effects.data, effects.size); /* parsing may change it */
-    if (copy.failed ||
-        !each_command(&worker->replayed, buf_bytes(&copy), add_events, &application)) {
-        log_warning(&worker->node->log, "events of slot %u are missing: no memory",
-                    slot->copy.index);
-    }
-    buf_deinit(&copy);
-}
-
 struct effects_log {
     struct key_log *log;
     uint64_t database; /* of the next command */
@@ -374,7 +348,12 @@ void copy_adapter_log_keys(struct worker *worker, struct bytes effects, struct k
 static enum apply_result data_apply(void *context, uint16_t slot, struct bytes effects)
 {
     struct copy_adapter *adapter = context;
-    return apply(adapter, slot, slot_keys(slot_of(context, slot)), effects, adapter->may_defer);
+    const enum apply_result result =
+        apply(adapter, slot, slot_keys(slot_of(context, slot)), effects, adapter->may_defer);
+    if (TORC_UNLIKELY(adapter->settles)) {
+        held_events_release(adapter->worker, slot_of(context, slot));
+    }
+    return result;
 }
 
 static bool may_copy(void *context, size_t size)

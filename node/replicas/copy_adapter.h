@@ -10,7 +10,6 @@
 
 struct key_log;
 struct node;
-struct slot;
 struct worker;
 
 struct copy_adapter {
@@ -27,9 +26,6 @@ struct copy_adapter {
     struct takeover_host takeover;
 };
 
-/* Adds the keyspace events of effects that were carried out: see commands/key_events.h. Slot lock
- * held. */
-void copy_adapter_add_events(struct worker *worker, struct slot *slot, struct bytes effects);
 void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct worker *worker);
 /* Logs the keys that the effects of a transaction change. */
 void copy_adapter_log_keys(struct worker *worker, struct bytes effects, struct key_log *log);

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/commands/messages.h"
+#include "node/core/held_events.h"
 #include "node/core/listener.h"
 #include "node/core/peers.h"
 #include "node/core/session.h"
@@ -475,6 +476,7 @@ struct run {
     bool no_memory;                  /* the command adds data, and nothing can be evicted */
     struct value_waiter *waiter;     /* RUN_REQUEST of a blocking command; else NULL */
     struct transaction_clock *clock; /* RUN_STEP */
+    const struct key_events *events; /* RUN_STEP: they wait for the decision */
     struct buf *log;                 /* RUN_WAITER: the worker's is in use */
 };
 
@@ -489,7 +491,7 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
     case RUN_STEP:
         call_set_clock(call, run.clock);
         call->effects = &worker->effects; /* also without members: the slot may have some later */
-        call->events = NULL;              /* they follow when the transaction is decided */
+        call->events = run.events;
         call->log.buffer = &worker->key_log;
         call->may_defer = !worker->is_helper;
         call->may_consume = worker->is_helper; /* a step is never repeated */
@@ -641,7 +643,8 @@ bool execute_waiting(struct worker *worker, struct slot *slot, const struct exec
 bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution,
                   struct transaction_clock *clock)
 {
-    const struct run run = {.mode = RUN_STEP, .clock = clock};
+    const struct run run = {
+        .mode = RUN_STEP, .clock = clock, .events = held_events_open(worker, slot)};
     return run_in_any_mode(worker, slot, execution, run) == CALL_REPLIED;
 }
 

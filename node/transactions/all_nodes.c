@@ -85,7 +85,7 @@ static void copy_name(void *context, const struct object *object)
 }
 
 /* Deletes the keys one by one, so that the journal, the replicas and whoever watches or caches a
- * key learn of it as of any write. False: there is no memory. */
+ * key learn of it as of any write. A flush has no keyspace events. False: there is no memory. */
 static bool clear_keyspace(struct call *call)
 {
     struct bytes argv[] = {BYTES_LITERAL("unlink"), {NULL, 0}};
@@ -94,7 +94,9 @@ static bool clear_keyspace(struct call *call)
     struct buf ignored = {0};
     struct reply_writer names_writer = {.out = &names, .protocol = 2};
     struct reply_writer ignored_writer = {.out = &ignored, .protocol = 2};
+    const struct key_events *events = call->events;
     uint64_t cursor = 0;
+    call->events = NULL;
     do {
         cursor = keyspace_scan(call->keys, cursor, CLEARED_AT_ONCE, copy_name, &names_writer);
         while (!names.failed && buf_size(&names) > 0) {
@@ -106,6 +108,7 @@ static bool clear_keyspace(struct call *call)
         }
         buf_reset(&ignored, SIZE_MAX);
     } while (cursor != 0 && !names.failed);
+    call->events = events;
     buf_deinit(&names);
     buf_deinit(&ignored);
     return keyspace_count(call->keys) == 0;

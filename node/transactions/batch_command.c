@@ -40,13 +40,20 @@ static bool watched_changed(struct call *call, struct batch_reader *reader)
     return changed;
 }
 
+/* Of the commands between nodes, a batch may contain only those that a coordinator adds to it. */
+static bool is_allowed(const struct command *command)
+{
+    return (command->flags & COMMAND_INTERNAL) == 0 || command->handler == torc_clearslot_command ||
+           command->handler == torc_writeback_command;
+}
+
 /* Executes one command of the batch as part of `call`. */
 static void run_one(struct call *call, const struct bytes *argv, size_t argc, bool may_defer)
 {
     const struct command *command = command_find(worker_node(call->worker)->commands, *argv);
     command = command == NULL ? NULL : command_resolve(command, argv, argc);
     if (command == NULL || command->handler == NULL || !command_arity_ok(command, argc) ||
-        ((command->flags & COMMAND_INTERNAL) != 0 && command->handler != torc_clearslot_command)) {
+        !is_allowed(command)) {
         reply_error(call->reply, "ERR the slot's node does not know this command");
         return;
     }

@@ -15,6 +15,7 @@
 #include "node/transactions/combine_sort.h"
 #include "node/transactions/combine_streams.h"
 #include "node/transactions/scratch.h"
+#include "node/transactions/write_back.h"
 #include "ring/slot.h"
 
 #include <stdlib.h>
@@ -263,19 +264,6 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
     return PLAN_DONE;
 }
 
-/* The arguments of RESTORE. `text` has room for the number. */
-static void write_restore(struct bytes argv[6], struct bytes key, struct bytes dump,
-                          int64_t expire_at_ms, char text[NUMBER_INT64_SIZE])
-{
-    const size_t size = format_int64(text, expire_at_ms > 0 ? expire_at_ms : 0);
-    argv[0] = BYTES_LITERAL("restore");
-    argv[1] = key;
-    argv[2] = (struct bytes){text, size};
-    argv[3] = dump;
-    argv[4] = BYTES_LITERAL("replace");
-    argv[5] = BYTES_LITERAL("absttl");
-}
-
 /* ---- COPY ---- */
 
 /* RESTORE writes the copy, in the database that the command names. */
@@ -283,17 +271,16 @@ static int add_copy(const struct combine *combine, struct plan *plan, int64_t ex
 {
     const struct copy_options *options = &combine->copy;
     const struct bytes to = combine->argv[2];
-    struct bytes argv[6];
-    char time[NUMBER_INT64_SIZE];
     char number[NUMBER_INT64_SIZE];
     const size_t size = format_uint64(number, options->database);
     const struct bytes select[] = {BYTES_LITERAL("select"), {number, size}};
-    write_restore(argv, to, buf_bytes(&combine->value), expire_at_ms, time);
-    if (!options->replace) {
-        argv[4] = argv[5];
-    }
+    const struct write_back copy = {.origin = combine->command,
+                                    .key = to,
+                                    .dump = buf_bytes(&combine->value),
+                                    .expire_at_ms = expire_at_ms,
+                                    .only_if_missing = !options->replace};
     const int result = plan_add_at(plan, slot_of_key(to), find(combine, "select"), select, 2);
-    return result != TORC_OK ? result : add(combine, plan, argv, options->replace ? 6 : 5);
+    return result != TORC_OK ? result : write_back_add(plan, combine->worker->node, &copy);
 }
 
 static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, struct buf *reply)
@@ -519,9 +506,11 @@ static int ask_values(struct combine *combine, struct plan *plan)
 static bool restore_here(struct combine *combine, struct bytes key, struct bytes dump,
                          int64_t expire_at_ms)
 {
-    struct bytes argv[6];
-    char text[NUMBER_INT64_SIZE];
-    write_restore(argv, key, dump, expire_at_ms, text);
+    char time[NUMBER_INT64_SIZE];
+    const size_t size = format_int64(time, expire_at_ms > 0 ? expire_at_ms : 0);
+    const struct bytes argv[] = {
+        BYTES_LITERAL("restore"), key, {time, size}, dump, BYTES_LITERAL("replace"),
+        BYTES_LITERAL("absttl")};
     run_here(combine, find(combine, "restore"), argv, 6, &combine->answer);
     const bool failed = combine->answer.failed || is_error(buf_bytes(&combine->answer));
     if (!failed) {
@@ -568,18 +557,11 @@ static int write_back(const struct combine *combine, struct plan *plan)
         if (!target->may_change) {
             continue;
         }
-        int64_t expire_at_ms;
-        look(combine, target->key, &target->dump, &expire_at_ms);
-        if (target->dump.failed) {
-            result = TORC_ENOMEM;
-        } else if (buf_size(&target->dump) == 0) {
-            result = add_two(combine, plan, "del", target->key);
-        } else {
-            struct bytes argv[6];
-            char text[NUMBER_INT64_SIZE];
-            write_restore(argv, target->key, buf_bytes(&target->dump), expire_at_ms, text);
-            result = add(combine, plan, argv, 6);
-        }
+        struct write_back write = {.origin = combine->command, .key = target->key};
+        look(combine, target->key, &target->dump, &write.expire_at_ms);
+        write.dump = buf_bytes(&target->dump);
+        result =
+            target->dump.failed ? TORC_ENOMEM : write_back_add(plan, combine->worker->node, &write);
     }
     return result;
 }

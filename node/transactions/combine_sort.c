@@ -7,6 +7,7 @@
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/store/list.h"
+#include "node/transactions/write_back.h"
 #include "ring/slot.h"
 
 struct round {
@@ -22,6 +23,7 @@ void combine_sort_deinit(struct combined_sort *sort)
 {
     sorting_deinit(&sort->sorting);
     buf_deinit(&sort->elements);
+    buf_deinit(&sort->dump);
 }
 
 static void add(struct round *round, const struct bytes *argv, size_t argc)
@@ -152,19 +154,18 @@ static bool deliver(struct round *round)
         sorting_reply(sorting, round->call);
         return false;
     }
-    const struct bytes key = round->call->argv[sorting->store];
-    struct buf dump = {0};
-    list_dump_values(sorting->values, sorting->value_count, &dump);
-    plan_clear_steps(round->plan);
-    round->error = dump.failed ? TORC_ENOMEM : TORC_OK;
-    if (sorting->value_count == 0) {
-        add(round, (const struct bytes[]){BYTES_LITERAL("del"), key}, 2);
-    } else {
-        const struct bytes argv[] = {BYTES_LITERAL("restore"), key, BYTES_LITERAL("0"),
-                                     buf_bytes(&dump), BYTES_LITERAL("replace")};
-        add(round, argv, 5);
+    struct buf *dump = &round->sort->dump;
+    if (sorting->value_count > 0) {
+        list_dump_values(sorting->values, sorting->value_count, dump);
     }
-    buf_deinit(&dump);
+    plan_clear_steps(round->plan);
+    const struct write_back write = {.origin = round->call->command,
+                                     .key = round->call->argv[sorting->store],
+                                     .dump = buf_bytes(dump)};
+    round->commands++;
+    round->error = dump->failed
+                       ? TORC_ENOMEM
+                       : write_back_add(round->plan, worker_node(round->call->worker), &write);
     return true;
 }
 

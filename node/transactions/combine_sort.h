@@ -14,6 +14,7 @@ struct combined_sort {
     enum { SORT_START, SORT_ELEMENTS, SORT_WEIGHTS, SORT_VALUES, SORT_STORED } awaited;
     struct sorting sorting;
     struct buf elements; /* the reply of the first round; the items borrow from it */
+    struct buf dump;     /* for STORE; the step borrows it */
 };
 
 void combine_sort_deinit(struct combined_sort *sort);

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
+#include "node/core/held_events.h"
 #include "node/core/helpers.h"
 #include "node/core/listener.h"
 #include "node/core/long_hold.h"
@@ -304,6 +305,9 @@ bool slot_settle(struct worker *worker, struct slot *slot, const struct transact
     worker->adapter->settles = true;
     const bool settled = copy_settle(&slot->copy, &worker->adapter->copies, name, counts);
     worker->adapter->settles = false;
+    if (slot_serves(slot)) {
+        held_events_drop(slot); /* of a transaction that was aborted after its vote */
+    }
     slot_guard_events(worker, slot);
     if (settled) {
         listeners_used(worker, slot, &log, &(struct key_user){0});
@@ -319,18 +323,12 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     struct buf changes = {0};
     struct key_log log = {.buffer = &changes};
     log_changes(worker, slot, &head->name, &log);
-    struct prepared_effects effects = {.key_count = 0};
-    const struct messages_mark messages = worker_mark_messages(worker);
-    if (TORC_UNLIKELY(worker->events != NULL) && copy_pending_effects(&slot->copy, &effects)) {
-        copy_adapter_add_events(worker, slot, effects.effects);
-    }
     const bool decided = copy_decide(&slot->copy, &worker->adapter->copies, &head->name, head->hold,
                                      decision->prepared, decision->write_name, decision->reply);
     if (decided) {
+        held_events_release(worker, slot);
         slot_guard_events(worker, slot);
         listeners_used(worker, slot, &log, &(struct key_user){.writer = decision->writer});
-    } else {
-        worker_cut_messages(worker, messages);
     }
     buf_deinit(&changes);
     return decided;

@@ -35,20 +35,14 @@ WAITERS = 5
 WAITER_STEPS = 30  # then it is unblocked
 PIPELINE, MULTI, SCRIPT, WAIT = "pipeline", "MULTI", "script", "wait"
 MOVES = (b"BLMOVE", b"BRPOPLPUSH")
-PLAIN_EVENTS = (b"append hdel hincrby hset incrby linsert lpop lpush lrem lset ltrim rpop rpush sadd srem "
-                b"xdel zrem").split()
 GROUP_COMMANDS = b"XACK XAUTOCLAIM XCLAIM XGROUP XREADGROUP XSETID"
 
-# What a step has executed, served waiters included, and whether that was a transaction over several slots.
-Step = collections.namedtuple("Step", "commands over_slots")
-
 # Where Torc is known to differ: who sees it, why, and when(step, keys, what Redis shows, what Torc shows).
+# `step` has the commands that were executed, those of served waiters included.
 # What a client would see is not sent. All else must be the same.
 KNOWN = (
     ("client", "an MSET that lacks a value aborts MULTI; Redis executes the other commands",
-     lambda step, *_: any(words[0] == b"MSET" and len(words) % 2 == 0 for words in step.commands)),
-    ("subscriber", "a transaction over slots names its events after its effects, such as del and restore",
-     lambda step, keys, expected, got: step.over_slots and not keeps_its_events(step, keys, expected)),
+     lambda step, *_: any(words[0] == b"MSET" and len(words) % 2 == 0 for words in step)),
     ("subscriber watcher tracker", "Redis does not report that a BITFIELD which fails has grown the string",
      lambda step, keys, expected, got: has_command(step, b"BITFIELD", keys, b"FAIL")),
     ("tracker", "what a transaction over slots has read is invalidated at once, instead of being tracked",
@@ -116,21 +110,10 @@ def results_of(replies, way):
     return [maps_sorted(wrapped[1]) if wrapped[1:] else b"_" for wrapped in replies[-1][1:]]
 
 
-def is_over_slots(commands):
-    """SORT counts, because its patterns may name any keys."""
-    return len(tags_of(keys_of(*commands))) > 1 or any(words[0].startswith(b"SORT") for words in commands)
-
-
 def has_command(step, names, keys, *options):
     """True if the step has such a command on one of the keys."""
     return any(words[0] in names.split() and set(words) & set(keys) and set(options) <= set(words)
-               for words in step.commands)
-
-
-def keeps_its_events(step, keys, expected):
-    """True if all that has become of the keys has effects that are named as their events are."""
-    return (expected and all(event.split(b"@")[0] in PLAIN_EVENTS for event in expected) and
-            not has_command(step, b"DEL UNLINK SMOVE", keys))
+               for words in step)
 
 
 def is_known(observer, *seen):
@@ -351,9 +334,7 @@ class Round:
             for observer in self.observers:
                 observer.before(keys_of(*commands))
             yield
-            served = self.collect_waiters()
-            requests = [[words] for words in commands] if way == PIPELINE else [commands]
-            step = Step(commands + served, any(map(is_over_slots, requests + [[words] for words in served])))
+            step = commands + self.collect_waiters()
             self.admin.send([b"MSET", *(word for fence in self.fences for word in (fence, b"1"))])
             for observer in self.observers:
                 self.expect_seen(observer, step, *observer.after())
@@ -491,7 +472,7 @@ class Round:
                 words = family.next_wait()  # here it does not wait
             else:
                 words = family.next(unsent[way].pop() if unsent[way] and self.rng.random() < 0.2 else None)
-            if is_known("client", Step([words], False), (), None, None) or self.rewinds_waiter(words):
+            if is_known("client", [words], (), None, None) or self.rewinds_waiter(words):
                 words = [b"PING"]
             before = family.asked_before(words)
             commands += [words] if before is None else [before, words]

@@ -244,7 +244,32 @@ def test_events_of_transactions_over_slots(events):
         pipeline.incr(key)
     pipeline.execute()
     events[1].client().rename("a", "z")
-    listener.hear([("0:incrby", key) for key in "abcd"] + [("0:del", "a"), ("0:restore", "z")])
+    listener.hear([("0:incrby", key) for key in "abcd"] + [("0:rename_from", "a"), ("0:rename_to", "z")])
+    listener.close()
+
+
+def test_a_flush_in_a_transaction_has_no_events(events):
+    listener = Listener(events[0].port, events[1].port)
+    client = events[2].client()
+    client.pipeline().mset(dict.fromkeys("abcd", 1)).flushdb().lpush("a", 1).execute()
+    client.eval("redis.call('flushall') redis.call('sadd', 'a', 1)", 0)
+    listener.hear([("0:set", key) for key in "abcd"] + [("0:lpush", "a"), ("0:sadd", "a")])
+    listener.close()
+
+
+def test_an_aborted_transaction_over_slots_has_no_events(events):
+    listener = Listener(events[0].port, events[1].port)
+    client = events[2].client()
+    with client.pipeline() as aborted:
+        aborted.watch("z")
+        client.set("z", 1)
+        aborted.multi()
+        for key in "abcd":
+            aborted.lpush(key, 1)
+        with pytest.raises(redis.WatchError):
+            aborted.execute()
+    client.msetnx(dict.fromkeys("abcd", 1))
+    listener.hear([("0:set", key) for key in "zabcd"])
     listener.close()
 
 
