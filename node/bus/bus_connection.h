@@ -34,6 +34,7 @@ struct bus_connection {
     struct buf out;
     struct buf taken;          /* for `out` when there is room for more: see peer_intake.h */
     struct outgoing outgoing;  /* large responses, which leave in parts */
+    size_t unsent;             /* of both, as entered in the ledger */
     struct reservation intake; /* of the large message that `in` begins with */
     struct ledger_waiter read_waiter, parts_waiter; /* for room: see peer_intake.h */
     struct peer *peer;

@@ -104,6 +104,7 @@ static void link_break(struct link *link, int result)
     parts_deinit(&link->parts);
     buf_deinit(&link->taken);
     headroom_end(link->node, &link->headroom);
+    (void)headroom_await_replies(link->node, &link->held, false);
     if (link->lost != NULL) {
         link->lost(link);
     }
@@ -294,6 +295,14 @@ static void extend_deadline(const struct link *link, struct link_request *reques
     request->deadline_ms = deadline_ms > request->deadline_ms ? deadline_ms : request->deadline_ms;
 }
 
+/* The delay is not the peer's. */
+static void extend_all_deadlines(const struct link *link)
+{
+    for (struct link_request *at = link->first; at != NULL; at = at->next) {
+        extend_deadline(link, at);
+    }
+}
+
 static bool accept_frame(struct link *link, const struct frame *frame);
 
 /* Part of a response: see accept_frame. */
@@ -343,9 +352,7 @@ static void ask_for_parts(struct link *link)
     if (link->parts == NULL) {
         headroom_end(link->node, &link->headroom);
     } else if (!headroom_ask(link->node, &link->headroom, size - got)) {
-        for (struct link_request *at = link->first; at != NULL; at = at->next) {
-            extend_deadline(link, at); /* the delay is not the peer's */
-        }
+        extend_all_deadlines(link);
         return;
     }
     buf_append(&link->out, buf_head(&link->taken), buf_size(&link->taken));
@@ -401,9 +408,24 @@ static bool accept_frame(struct link *link, const struct frame *frame)
     return true;
 }
 
+/* Responses must not come faster than clients read them. A read that ends within a response shows
+ * that many bytes are coming. */
+static bool may_read(struct link *link)
+{
+    const bool waits = headroom_await_replies(link->node, &link->held, buf_size(&link->in) > 0);
+    transport_set_reading(&link->transport, !waits);
+    if (waits) {
+        extend_all_deadlines(link);
+    }
+    return !waits;
+}
+
 static bool find_room(void *context, struct io_call *call)
 {
     struct link *link = context;
+    if (TORC_UNLIKELY(ledger_is_under_pressure(&link->node->ledger)) && !may_read(link)) {
+        return false;
+    }
     if (!transport_room_in(&link->in, frame_room_wanted(buf_bytes(&link->in), READ_SIZE), call)) {
         break_off(link);
         return false;
@@ -420,6 +442,9 @@ static void on_received(void *context, ssize_t got)
     }
     buf_commit(&link->in, (size_t)got);
     link->received += (uint64_t)got;
+    if (TORC_UNLIKELY(got >= CONNECTION_READ_SIZE)) {
+        ledger_grow(link->node, (uint64_t)got);
+    }
     size_t used = 0;
     struct bytes all = buf_bytes(&link->in);
     for (;;) {
@@ -485,6 +510,9 @@ void link_expire(struct link *link, uint64_t now_ms)
     }
     if (TORC_UNLIKELY(buf_size(&link->taken) > 0)) {
         ask_for_parts(link);
+    }
+    if (TORC_UNLIKELY(link->held.waiter.since_ms != 0)) {
+        (void)may_read(link);
     }
     if (link->seen != link->sent + link->received) {
         link->seen = link->sent + link->received;

@@ -61,6 +61,7 @@ struct link {
     struct outgoing outgoing;    /* large requests, which leave in parts */
     struct parts *parts;         /* large responses, which come in parts */
     struct headroom headroom;    /* for them */
+    struct reply_waiter held;    /* nothing is read, because clients must read first */
     struct buf taken;            /* requests for further parts, kept back until there is room */
     struct link_request **table; /* by index, which is the low half of an id */
     uint32_t *generations;       /* the high half; makes late responses match no request */

@@ -105,6 +105,7 @@ struct call {
     bool from_replica;         /* a replica is read: change nothing, not even expired keys */
     bool no_touch;             /* CLIENT NO-TOUCH: reads do not count for eviction */
     bool may_defer;            /* see call_defer */
+    bool under_pressure;       /* the node is short of memory: see call_defer_copy */
     bool inner;                /* part of another command: see requests/inner_command.h */
     bool may_cross;            /* that command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases;    /* keys of other databases may have changed too */
@@ -252,12 +253,16 @@ static inline bool call_defer_bytes(struct call *call, uint64_t bytes)
 {
     return call_defer(call, bytes / CALL_STEP_BYTES);
 }
-/* The same for bytes that it is about to copy, into the reply or another key. On a helper, true
- * means that --memory has no room for them. */
+/* The same for bytes that it is about to copy, into the reply or another key. Only a helper can
+ * wait for memory, so under pressure it gets shorter replies too. There, true means that --memory
+ * has no room for them. */
+#define CALL_REPLY_SMALL (16u * 1024)
 static inline bool call_defer_copy(struct call *call, uint64_t bytes)
 {
     if (TORC_LIKELY(call->large == NULL || call->large->make_room == NULL)) {
-        return call_defer_bytes(call, bytes);
+        const bool must_wait = TORC_UNLIKELY(call->under_pressure) &&
+                               buf_size(call->reply->out) + bytes >= CALL_REPLY_SMALL;
+        return call_defer_bytes(call, must_wait ? UINT64_MAX : bytes);
     }
     call->outcome = call->large->make_room(call, bytes) ? CALL_REPLIED : CALL_TAKES_LONG;
     return call_is_deferred(call);

@@ -10,19 +10,28 @@
 
 #define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the margin */
 #define WAIT_MS 3000
-#define JUDGE_FIRST_MS 25 /* by then the workers have returned freed pages to the system */
+#define REPLIES_WAIT_MS 10000 /* for clients that read slowly */
+#define STARVING_MS 500       /* then those that read nothing are disconnected */
+#define JUDGE_FIRST_MS 25     /* by then the workers have returned freed pages to the system */
 #define JUDGE_MS 250
 #define LINGER_MS 1000
 #define PROTECTED_SIZE_MIN (1024u * 1024)
 #define LOOK_NS 2000000
 #define LEVEL_ROOM 1 /* feature level of torc.room */
 
-enum room { ROOM_YES, ROOM_SOON, ROOM_NEVER };
+enum room {
+    ROOM_YES,
+    ROOM_SOON,
+    ROOM_NEVER,
+    ROOM_BLOCKED, /* by replies that clients read too slowly */
+};
 
 struct need {
     uint64_t size;
     uint64_t kept; /* of the led slots, which cannot be evicted meanwhile */
     bool certain;  /* the copy is made in any case, so a part of the room is better than none */
+    bool is_reply; /* of a plain read, which holds up no replica by waiting */
+    bool is_local; /* it is made here. Links must not wait for other nodes, which wait for them */
 };
 
 static uint64_t one_percent(const struct node *node)
@@ -120,13 +129,66 @@ static enum room judge(struct node *node, struct headroom *claim, const struct n
     return waited_ms >= WAIT_MS || atomic_load(&node->stopping) ? ROOM_NEVER : ROOM_SOON;
 }
 
+static void pass_turn(struct node *node, struct headroom *claim)
+{
+    if (claim->reservation.bytes > 0) {
+        atomic_store(&node->ledger.led_ceiling, 0);
+        ledger_release(node, &claim->reservation);
+    }
+}
+
+/* ---- replies that are in the way ---- */
+
+static bool has_many_replies(const struct node *node, bool outgoing_too)
+{
+    const struct ledger *ledger = &node->ledger;
+    return ledger_balance(ledger, ACCOUNT_REPLIES) +
+               (outgoing_too ? ledger_balance(ledger, ACCOUNT_OUTGOING) : 0) >
+           one_percent(node);
+}
+
+bool headroom_lacks_for_replies(const struct node *node)
+{
+    return ledger_is_under_pressure(&node->ledger) && has_many_replies(node, false);
+}
+
+/* ROOM_YES without `must_wait`, and then the waiter is zeroed. */
+static enum room wait_for_replies(struct node *node, struct reply_waiter *waiter, bool must_wait)
+{
+    const uint64_t waited_ms = must_wait ? ledger_wait(node, &waiter->waiter) : 0;
+    if (waiter->starves != (waited_ms >= STARVING_MS)) {
+        waiter->starves = !waiter->starves;
+        atomic_fetch_add(&node->ledger.starving, waiter->starves ? 1 : (uint32_t)-1);
+    }
+    if (!must_wait) {
+        ledger_stop_waiting(node, &waiter->waiter);
+        return ROOM_YES;
+    }
+    return waited_ms >= REPLIES_WAIT_MS || atomic_load(&node->stopping) ? ROOM_BLOCKED : ROOM_SOON;
+}
+
+bool headroom_await_replies(struct node *node, struct reply_waiter *waiter, bool wanted)
+{
+    return wait_for_replies(node, waiter, wanted && headroom_lacks_for_replies(node)) == ROOM_SOON;
+}
+
+/* A reply for which nothing makes room waits without its turn, which others may need to end. */
 static enum room look(struct node *node, struct headroom *claim, const struct need *need)
 {
     count_copier(node, claim, true);
-    const enum room room = judge(node, claim, need);
+    const bool is_behind = claim->behind.waiter.since_ms != 0;
+    enum room room = is_behind ? ROOM_NEVER : judge(node, claim, need);
     if (room != ROOM_SOON) {
         ledger_stop_waiting(node, &claim->waiter);
         claim->judged_ms = 0;
+    }
+    const bool must_wait = room == ROOM_NEVER && need->is_reply &&
+                           has_many_replies(node, need->is_local) &&
+                           !ledger_has_room(node, need->size);
+    if (must_wait || is_behind) {
+        pass_turn(node, claim);
+        room = wait_for_replies(node, &claim->behind, must_wait);
+        return room == ROOM_YES ? ROOM_SOON : room; /* it is judged anew */
     }
     return room;
 }
@@ -138,10 +200,12 @@ static bool is_limited(const struct node *node)
 
 bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size)
 {
+    const struct need need = {.size = size, .certain = true, .is_reply = true};
     claim->granted = claim->granted || !is_limited(node) ||
                      size <= one_percent(node) * SMALL_PERCENT ||
-                     look(node, claim, &(struct need){.size = size, .certain = true}) != ROOM_SOON;
+                     look(node, claim, &need) != ROOM_SOON;
     if (claim->granted) {
+        (void)wait_for_replies(node, &claim->behind, false);
         ledger_stop_waiting(node, &claim->waiter); /* the rest may have become small meanwhile */
     }
     return claim->granted;
@@ -149,11 +213,9 @@ bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size)
 
 static void end_turn(struct node *node, struct headroom *claim)
 {
-    if (claim->reservation.bytes > 0) {
-        atomic_store(&node->ledger.led_ceiling, 0);
-        ledger_release(node, &claim->reservation);
-    }
+    pass_turn(node, claim);
     ledger_stop_waiting(node, &claim->waiter);
+    (void)wait_for_replies(node, &claim->behind, false);
     count_copier(node, claim, false);
 }
 
@@ -165,20 +227,40 @@ void headroom_end(struct node *node, struct headroom *claim)
 
 /* ---- helpers ---- */
 
-/* False: there will be no room. */
-static bool await_room(struct worker *helper, struct need need)
+static void sleep_briefly(void)
+{
+    nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+}
+
+/* Small copies fit into the margin, unless replies have used that up. */
+static enum room await_margin(struct node *node, struct headroom *claim, const struct need *need)
+{
+    enum room room = ROOM_YES;
+    while (need->is_reply &&
+           (room = wait_for_replies(node, &claim->behind,
+                                    ledger_is_under_pressure(&node->ledger) &&
+                                        has_many_replies(node, true))) == ROOM_SOON) {
+        sleep_briefly();
+    }
+    return room;
+}
+
+static enum room await_room(struct worker *helper, struct need need)
 {
     struct node *node = helper->node;
     struct headroom *claim = &helper->headroom;
     const uint64_t small = one_percent(node) * SMALL_PERCENT;
     claim->unasked += need.size;
-    if (claim->unasked <= small || !is_limited(node)) {
-        return true;
+    if (!is_limited(node) || claim->unasked < CALL_REPLY_SMALL) {
+        return ROOM_YES;
+    }
+    if (claim->unasked <= small) {
+        return await_margin(node, claim, &need);
     }
     need.size = need.size > small ? need.size : small;
     enum room room;
     while ((room = look(node, claim, &need)) == ROOM_SOON) {
-        nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
+        sleep_briefly();
     }
     claim->unasked = 0;
     claim->asked_ms = clock_monotonic_ms();
@@ -186,13 +268,14 @@ static bool await_room(struct worker *helper, struct need need)
         /* The copy may be a stored value, which needs no room twice. */
         atomic_fetch_add(&node->ledger.led_ceiling, (int64_t)need.size);
     }
-    return room == ROOM_YES;
+    return room;
 }
 
 bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept)
 {
     if (thread->is_helper && !thread->headroom.refused) {
-        thread->headroom.refused = !await_room(thread, (struct need){.size = size, .kept = kept});
+        thread->headroom.refused =
+            await_room(thread, (struct need){.size = size, .kept = kept}) != ROOM_YES;
     }
     return !thread->headroom.refused;
 }
@@ -224,8 +307,11 @@ static bool make_room(struct call *call, uint64_t size)
     if (helper->headroom.can_undo || (grows && !call->inner && !call->applying)) {
         return headroom_await(helper, size, kept);
     }
-    (void)await_room(helper, (struct need){size, kept, .certain = true});
-    return true;
+    const bool is_reply = (call->command->flags & COMMAND_READONLY) != 0 && !call->inner;
+    const struct need need = {size, kept, .certain = true, .is_reply = is_reply, .is_local = true};
+    const bool is_blocked = await_room(helper, need) == ROOM_BLOCKED;
+    helper->headroom.refused = helper->headroom.refused || is_blocked;
+    return !is_blocked;
 }
 
 /* What the command copies of its arguments: into the store, and into its effect. */

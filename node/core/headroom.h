@@ -6,7 +6,7 @@
  *
  * If there will be no room, a request that can fail as a whole is refused. Other copies are made
  * anyway: plain reads, and effects at a replica. For those, other nodes evict too if they must:
- * see memory/replica_room.h.
+ * see memory/replica_room.h. But such a read first waits until earlier replies have left.
  */
 #ifndef TORC_NODE_CORE_HEADROOM_H
 #define TORC_NODE_CORE_HEADROOM_H
@@ -25,10 +25,17 @@ struct worker;
     "OOM command not allowed when used memory > 'maxmemory': there is no room for the copies of "  \
     "its values"
 
+/* Somebody who waits until replies have left. Zeroed = it does not. */
+struct reply_waiter {
+    struct ledger_waiter waiter;
+    bool starves; /* it counts in ledger.starving */
+};
+
 /* The claim of one link or helper. Zeroed = none. */
 struct headroom {
     struct reservation reservation; /* while it is its turn */
     struct ledger_waiter waiter;
+    struct reply_waiter behind;
     uint64_t judged_ms; /* how long it had waited when it last set the ceiling for eviction */
     int64_t led;        /* node_led_memory at that time */
     bool copies;        /* it counts in ledger.copiers */
@@ -43,6 +50,12 @@ struct headroom {
 /* Asks the primaries to shrink this node's copies, which have `copied` bytes, by `lacking` bytes.
  * False: they cannot. Any thread. */
 bool headroom_shrink_copies(struct node *node, int64_t copied, int64_t lacking);
+
+/* True if replies that clients have not read have put the node under pressure. Any thread. */
+bool headroom_lacks_for_replies(const struct node *node);
+/* True if the waiter is to wait for that to end. Otherwise, or without `wanted`, its wait is over.
+ */
+bool headroom_await_replies(struct node *node, struct reply_waiter *waiter, bool wanted);
 
 /* For a link: true if the copy may be made now. Otherwise ask again soon. */
 bool headroom_ask(struct node *node, struct headroom *claim, uint64_t size) TORC_MUST_USE;

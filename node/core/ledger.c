@@ -8,9 +8,10 @@
 #include <assert.h>
 
 #define REQUESTS_PERCENT 30 /* of --memory, for each account of requests */
-#define SMALL_SHARE 64      /* of --memory: larger steps are measured one by one */
-#define MEASURE_SHARE 256   /* measure again after so small a part of --memory was filled, */
-#define MEASURE_US 2000     /* or after so long */
+#define BUFFERS_PERCENT 15
+#define SMALL_SHARE 64    /* of --memory: larger steps are measured one by one */
+#define MEASURE_SHARE 256 /* measure again after so small a part of --memory was filled, */
+#define MEASURE_US 2000   /* or after so long */
 /* Keys and values get at least this part of --memory, whatever the rest of the process uses. */
 #define DATA_SHARE_MIN 8
 
@@ -43,10 +44,76 @@ bool ledger_is_full(struct node *node)
     return is_full;
 }
 
+/* ---- the resident size ---- */
+
+uint64_t ledger_measure(struct node *node)
+{
+    struct ledger *ledger = &node->ledger;
+    const uint64_t most = ledger_mark(node, MARK_FULL);
+    atomic_store(&ledger->filled_since, 0);
+    const uint64_t resident = allocator_resident_bytes();
+    atomic_store(&ledger->resident, resident);
+    atomic_store(&ledger->resident_at_us, clock_monotonic_us());
+    const bool is_above = most != 0 && resident > most && allocator_is_known();
+    if (is_above != ledger_is_under_pressure(ledger)) {
+        atomic_store(&ledger->under_pressure, is_above);
+    }
+    return resident;
+}
+
+void ledger_grow(struct node *node, uint64_t bytes)
+{
+    const uint64_t most = ledger_mark(node, MARK_FULL);
+    if (most != 0 &&
+        atomic_fetch_add(&node->ledger.filled_since, bytes) + bytes > most / MEASURE_SHARE) {
+        (void)ledger_measure(node);
+    }
+}
+
+/* Measuring takes a system call. Small steps in quick succession share one. */
+static uint64_t resident_before(struct node *node, uint64_t step)
+{
+    struct ledger *ledger = &node->ledger;
+    if (step > ledger_mark(node, MARK_FULL) / SMALL_SHARE ||
+        clock_monotonic_us() > atomic_load(&ledger->resident_at_us) + MEASURE_US) {
+        return ledger_measure(node);
+    }
+    return atomic_load(&ledger->resident) + atomic_load(&ledger->filled_since);
+}
+
+bool ledger_has_room(struct node *node, uint64_t bytes)
+{
+    return resident_before(node, bytes) + bytes <= ledger_mark(node, MARK_FULL);
+}
+
+/* ---- quotas ---- */
+
+uint64_t ledger_buffers_max(const struct node *node)
+{
+    return ledger_mark(node, MARK_LIMIT) / 100 * BUFFERS_PERCENT;
+}
+
+/* Nothing is evicted for the size that a client claims. So buffers get the memory that is free and
+ * promised to nobody. */
+static uint64_t buffers_quota(struct node *node)
+{
+    const struct ledger *ledger = &node->ledger;
+    const uint64_t balance = ledger_balance(ledger, ACCOUNT_CLIENT_BUFFERS);
+    const uint64_t reserved = balance + ledger_requests(ledger) +
+                              ledger_balance(ledger, ACCOUNT_EFFECTS) +
+                              ledger_balance(ledger, ACCOUNT_COPIES);
+    const uint64_t filled = atomic_load(&ledger->filled);
+    const uint64_t taken = resident_before(node, 0) + (reserved > filled ? reserved - filled : 0);
+    const uint64_t mark = ledger_mark(node, MARK_FULL);
+    const uint64_t most = balance + (mark > taken ? mark - taken : 0);
+    return most < ledger_buffers_max(node) ? most : ledger_buffers_max(node);
+}
+
 /* What the reservations of an account may have together. One of them may overdraw it. */
-static uint64_t quota(const struct node *node, enum account account)
+static uint64_t quota(struct node *node, enum account account)
 {
     switch (account) {
+    case ACCOUNT_CLIENT_BUFFERS: return buffers_quota(node);
     case ACCOUNT_CLIENT_REQUESTS:
     case ACCOUNT_PEER_REQUESTS: return ledger_mark(node, MARK_LIMIT) / 100 * REQUESTS_PERCENT;
     case ACCOUNT_COPIES: return 0; /* one at a time: two would count on the same room */
@@ -59,16 +126,20 @@ static uint64_t quota(const struct node *node, enum account account)
 static void leave_queue_locked(struct ledger *ledger, struct ledger_waiter *waiter)
 {
     if (waiter->is_queued) {
-        LIST_REMOVE(ledger->accounts[waiter->account].queue, waiter, next, previous);
+        struct ledger_account *account = &ledger->accounts[waiter->account];
+        LIST_REMOVE(account->queue, waiter, next, previous);
+        atomic_store(&account->has_queue, account->queue != NULL);
         waiter->is_queued = false;
     }
 }
 
 /* A reservation that has begun goes before all others, and the first such may overdraw: so those
- * that hold bytes never all wait for each other. */
-static bool take_turn_locked(struct ledger_account *account, struct reservation *reservation,
+ * that hold bytes never all wait for each other. A new one may overdraw if the account is empty.
+ * Stalled clients may keep buffers, so there it is enough that those are within their maximum. */
+static bool take_turn_locked(struct node *node, enum account name, struct reservation *reservation,
                              uint64_t more, uint64_t most, const struct ledger_waiter *waiter)
 {
+    struct ledger_account *account = &node->ledger.accounts[name];
     const uint64_t balance = atomic_load(&account->bytes);
     const bool has_begun = reservation->bytes > 0;
     if (!has_begun && account->queue != NULL && account->queue != waiter) {
@@ -77,7 +148,8 @@ static bool take_turn_locked(struct ledger_account *account, struct reservation 
     if (balance + more <= most || reservation->overdraws) {
         return true;
     }
-    if (account->is_overdrawn || !(has_begun || balance == 0)) {
+    const uint64_t kept_max = name == ACCOUNT_CLIENT_BUFFERS ? ledger_buffers_max(node) : 0;
+    if (account->is_overdrawn || !(has_begun || balance <= kept_max)) {
         return false;
     }
     account->is_overdrawn = reservation->overdraws = true;
@@ -97,9 +169,10 @@ bool ledger_reserve(struct node *node, struct reservation *reservation, enum acc
     if (more == 0 && !waiter->is_queued) {
         return true;
     }
+    const uint64_t most = quota(node, account);
     spin_lock(&ledger->lock);
     const bool has_turn =
-        more == 0 || take_turn_locked(entry, reservation, more, quota(node, account), waiter);
+        more == 0 || take_turn_locked(node, account, reservation, more, most, waiter);
     if (has_turn) {
         leave_queue_locked(ledger, waiter);
         atomic_fetch_add(&entry->bytes, more);
@@ -109,6 +182,7 @@ bool ledger_reserve(struct node *node, struct reservation *reservation, enum acc
         waiter->is_queued = true;
         waiter->account = account;
         LIST_APPEND(entry->queue, waiter, next, previous);
+        atomic_store(&entry->has_queue, true);
     }
     spin_unlock(&ledger->lock);
     if (!has_turn) {
@@ -138,8 +212,11 @@ void ledger_fill(struct node *node, struct reservation *reservation, uint64_t by
     if (reservation->bytes > 0) {
         reservation->filled += bytes;
         atomic_fetch_add(&node->ledger.filled, bytes);
-        atomic_fetch_add(&node->ledger.filled_since, bytes);
+        if (reservation->account == ACCOUNT_CLIENT_BUFFERS) {
+            atomic_fetch_add(&node->ledger.buffered, bytes);
+        }
     }
+    ledger_grow(node, bytes);
 }
 
 struct reservation ledger_split(struct reservation *reservation, uint64_t bytes)
@@ -155,42 +232,47 @@ struct reservation ledger_split(struct reservation *reservation, uint64_t bytes)
     return part;
 }
 
-void ledger_release(struct node *node, struct reservation *reservation)
+static void give_back(struct node *node, struct reservation *reservation, uint64_t bytes)
 {
-    if (reservation->bytes == 0) {
-        return;
-    }
     struct ledger *ledger = &node->ledger;
     struct ledger_account *account = &ledger->accounts[reservation->account];
     spin_lock(&ledger->lock);
-    const uint64_t before = atomic_fetch_sub(&account->bytes, reservation->bytes);
-    assert(before >= reservation->bytes);
+    const uint64_t before = atomic_fetch_sub(&account->bytes, bytes);
+    assert(before >= bytes);
     account->is_overdrawn = account->is_overdrawn && !reservation->overdraws;
     const bool has_next = account->queue != NULL;
     spin_unlock(&ledger->lock);
-    atomic_fetch_sub(&ledger->filled, reservation->filled);
-    *reservation = (struct reservation){0};
+    reservation->bytes -= bytes;
+    reservation->overdraws = false;
     if (has_next) {
         workers_look_again(node);
     }
 }
 
-/* ---- waiting for room ---- */
-
-bool ledger_has_room(struct node *node, uint64_t bytes)
+void ledger_yield(struct node *node, struct reservation *reservation)
 {
-    struct ledger *ledger = &node->ledger;
-    const uint64_t most = ledger_mark(node, MARK_FULL);
-    const uint64_t now_us = clock_monotonic_us();
-    /* Measuring takes a system call. Small steps in quick succession share one. */
-    if (bytes > most / SMALL_SHARE || atomic_load(&ledger->filled_since) > most / MEASURE_SHARE ||
-        now_us > atomic_load(&ledger->resident_at_us) + MEASURE_US) {
-        atomic_store(&ledger->filled_since, 0);
-        atomic_store(&ledger->resident, allocator_resident_bytes());
-        atomic_store(&ledger->resident_at_us, now_us);
+    assert(reservation->filled > 0);
+    const uint64_t unfilled =
+        reservation->bytes > reservation->filled ? reservation->bytes - reservation->filled : 0;
+    if (unfilled > 0 || reservation->overdraws) {
+        give_back(node, reservation, unfilled);
     }
-    return atomic_load(&ledger->resident) + atomic_load(&ledger->filled_since) + bytes <= most;
 }
+
+void ledger_release(struct node *node, struct reservation *reservation)
+{
+    if (reservation->bytes == 0) {
+        return;
+    }
+    atomic_fetch_sub(&node->ledger.filled, reservation->filled);
+    if (reservation->account == ACCOUNT_CLIENT_BUFFERS) {
+        atomic_fetch_sub(&node->ledger.buffered, reservation->filled);
+    }
+    give_back(node, reservation, reservation->bytes);
+    *reservation = (struct reservation){0};
+}
+
+/* ---- waiting for room ---- */
 
 uint64_t ledger_wait(struct node *node, struct ledger_waiter *waiter)
 {

@@ -8,6 +8,9 @@
  *
  * A reservation waits for two things: for its turn in its account, first come first served; then
  * for the resident size to leave it room below MARK_FULL.
+ *
+ * What is too small to reserve is measured. Beyond MARK_FULL the node is under pressure: it reads
+ * little at a time, and each client has one batch of requests under way.
  */
 #ifndef TORC_NODE_CORE_LEDGER_H
 #define TORC_NODE_CORE_LEDGER_H
@@ -43,9 +46,11 @@ enum memory_mark {
 enum account {
     ACCOUNT_CLIENT_REQUESTS, /* large ones, from their first byte until they are executed */
     ACCOUNT_PEER_REQUESTS,   /* the same, passed on by another node */
+    ACCOUNT_CLIENT_BUFFERS,  /* the first mebibyte of a request, until it is answered */
     ACCOUNT_EFFECTS,         /* large ones, at a replica */
     ACCOUNT_COPIES,          /* of large values, which are about to be made: see headroom.h */
     ACCOUNT_REPLIES,         /* that clients have not read yet */
+    ACCOUNT_OUTGOING,        /* replies on their way from a helper, or to another node */
     ACCOUNTS
 };
 
@@ -67,6 +72,7 @@ struct ledger_waiter {
 
 struct ledger_account {
     _Atomic uint64_t bytes;
+    _Atomic bool has_queue;
     bool is_overdrawn;           /* the ledger's lock, as the next field */
     struct ledger_waiter *queue; /* the oldest first */
 };
@@ -75,8 +81,10 @@ struct ledger {
     struct spinlock lock; /* nothing else is taken under it */
     struct ledger_account accounts[ACCOUNTS];
     _Atomic uint64_t filled;        /* sum over all reservations */
+    _Atomic uint64_t buffered;      /* the same in ACCOUNT_CLIENT_BUFFERS */
     _Atomic uint64_t replies_whole; /* the size of unread replies before they began to leave */
     _Atomic uint32_t waiters;       /* while there are any, workers make room in haste */
+    _Atomic uint32_t starving;      /* those of them who have waited long for unread replies */
     _Atomic uint32_t copiers;       /* helpers and links that hold copies of large values */
     /* Copies outlive their helper's task: a transaction has yet to commit, a reply to leave. For so
      * many more milliseconds of measuring they do not count as overhead. */
@@ -85,7 +93,9 @@ struct ledger {
     /* The process, as last measured. */
     _Atomic uint64_t resident, resident_at_us; /* monotonic clock */
     _Atomic uint64_t filled_since;             /* bytes that have become resident since */
-    _Atomic int64_t overhead;                  /* resident bytes beyond the ledger's, averaged */
+    _Atomic bool under_pressure;               /* `resident` is beyond MARK_FULL */
+    _Atomic uint64_t settled; /* a resident size from which the node could give nothing back */
+    _Atomic int64_t overhead; /* resident bytes beyond the ledger's, averaged */
     _Atomic int64_t lasting_overhead; /* the same without what large values add for some seconds */
 
     /* The slots. The size of those that the node leads is all data, less `copied`, plus `led_base`:
@@ -107,10 +117,6 @@ struct ledger {
     /* Nodes that are full: see ledger_is_full. */
     _Atomic uint64_t full_bytes; /* the least that this node has kept since it is; 0 = it is not */
     _Atomic int32_t full_count;  /* one if it is, and one for each stream whose replica is */
-
-    /* Pausing its senders has not brought the node below MARK_FULL, so none is paused until it is.
-     */
-    _Atomic bool pauses_in_vain;
 
     /* Slots that change hands bring no new data into the cluster, so they should cost no keys. From
      * a new view until something needs room, the node keeps more than MARK_LIMIT. */
@@ -142,6 +148,21 @@ static inline uint64_t ledger_requests(const struct ledger *ledger)
     return ledger_balance(ledger, ACCOUNT_CLIENT_REQUESTS) +
            ledger_balance(ledger, ACCOUNT_PEER_REQUESTS);
 }
+static inline bool ledger_has_queue(const struct ledger *ledger, enum account account)
+{
+    return atomic_load_explicit(&ledger->accounts[account].has_queue, memory_order_relaxed);
+}
+static inline bool ledger_is_under_pressure(const struct ledger *ledger)
+{
+    return atomic_load_explicit(&ledger->under_pressure, memory_order_relaxed);
+}
+/* True while the node is under pressure, and may get out of it by itself: by eviction, by
+ * compaction, or by returning freed pages. That never depends on clients or on other nodes. */
+static inline bool ledger_is_reclaiming(const struct ledger *ledger)
+{
+    return ledger_is_under_pressure(ledger) &&
+           atomic_load(&ledger->resident) > atomic_load(&ledger->settled);
+}
 static inline bool ledger_has_waiters(const struct ledger *ledger)
 {
     return atomic_load_explicit(&ledger->waiters, memory_order_relaxed) > 0;
@@ -166,9 +187,18 @@ void ledger_adopt(struct node *node, struct reservation *reservation, enum accou
 void ledger_fill(struct node *node, struct reservation *reservation, uint64_t bytes);
 /* Takes the part for one request out of a reservation for several. */
 struct reservation ledger_split(struct reservation *reservation, uint64_t bytes);
+/* Gives up what is not filled yet, and the right to overdraw. Wakes the next in its account. */
+void ledger_yield(struct node *node, struct reservation *reservation);
 /* Ends the reservation, if there is one, and wakes the next in its account. */
 void ledger_release(struct node *node, struct reservation *reservation);
 
+/* The most that all reservations in ACCOUNT_CLIENT_BUFFERS may have. One of them may overdraw. */
+uint64_t ledger_buffers_max(const struct node *node);
+
+/* Measures the resident size, and returns it. */
+uint64_t ledger_measure(struct node *node);
+/* Notes that the process may have grown by so many bytes, which nobody has reserved. */
+void ledger_grow(struct node *node, uint64_t bytes);
 /* True if the process stays within MARK_FULL with so many bytes more. */
 bool ledger_has_room(struct node *node, uint64_t bytes);
 /* Notes that the waiter lacks room, so that the workers make it. Returns for how many milliseconds

@@ -2,10 +2,12 @@
 
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
+#include "node/os/allocator.h"
 
 #define REQUEST_WAIT_MS 30000 /* then the client gets an error */
 #define EFFECT_WAIT_MS 200    /* for each step; many writes may wait behind the effect */
-#define PAUSE_MS 1000         /* then waiting is taken to be of no use */
+#define YIELD_MS 20           /* without a byte from a client: then it loses its turn, */
+#define STALL_MS 1000         /* and then its request, if others need the memory */
 #define FREED_MS 300          /* what was freed has gone back to the system by then */
 #define ASKED_MS 5000         /* primaries that were asked for room have evicted by then */
 
@@ -100,17 +102,40 @@ enum intake_answer intake_ask(struct worker *worker, struct reservation *reserva
     return answer;
 }
 
-bool intake_must_pause(struct node *node, struct ledger_waiter *waiter)
+/* ---- buffers ---- */
+
+enum intake_answer intake_ask_for_buffer(struct node *node, struct reservation *buffer,
+                                         uint64_t size, uint64_t filled,
+                                         struct ledger_waiter *waiter)
 {
-    if (ledger_mark(node, MARK_LIMIT) == 0 || !node_may_evict(node)) {
-        return false;
+    const bool is_limited = ledger_mark(node, MARK_LIMIT) != 0 && allocator_is_known();
+    enum intake_answer answer = INTAKE_READ;
+    /* One that overdraws begins when the node has digested the one before. */
+    if (is_limited &&
+        (!ledger_reserve(node, buffer, ACCOUNT_CLIENT_BUFFERS, size, waiter) ||
+         (buffer->overdraws && buffer->filled == 0 && ledger_is_reclaiming(&node->ledger)))) {
+        if (ledger_wait(node, waiter) <= REQUEST_WAIT_MS) {
+            return INTAKE_WAIT;
+        }
+        answer = INTAKE_REFUSE;
     }
-    _Atomic bool *in_vain = &node->ledger.pauses_in_vain;
-    const bool was_in_vain = atomic_load_explicit(in_vain, memory_order_relaxed);
-    const bool has_room = ledger_has_room(node, 0);
-    const bool is_in_vain = !has_room && (was_in_vain || ledger_wait(node, waiter) > PAUSE_MS);
-    if (is_in_vain != was_in_vain) {
-        atomic_store_explicit(in_vain, is_in_vain, memory_order_relaxed);
+    if (buffer->bytes > 0 && buffer->filled == 0) {
+        ledger_fill(node, buffer, filled);
     }
-    return !has_room && !is_in_vain;
+    ledger_stop_waiting(node, waiter);
+    return answer;
+}
+
+bool intake_may_stall(struct node *node, struct reservation *buffer, uint64_t idle_ms,
+                      bool in_value)
+{
+    if (idle_ms < YIELD_MS) {
+        return true;
+    }
+    const bool refuses_writes = !node_may_evict(node) && memory_is_above(node);
+    if (!refuses_writes && atomic_load(&node->ledger.buffered) < ledger_buffers_max(node)) {
+        ledger_yield(node, buffer);
+        return true;
+    }
+    return idle_ms < STALL_MS && !(refuses_writes && in_value);
 }

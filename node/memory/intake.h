@@ -1,7 +1,8 @@
 /*
- * Large requests and effects while they arrive. With --memory, one of a megabyte and more is
- * reserved in the ledger, and read only as fast as eviction and compaction make room for it.
- * Smaller ones reserve nothing, but clients who send many bytes wait while the node is full.
+ * Requests and effects while they arrive, at a node with --memory. One of a mebibyte and more is
+ * reserved in the ledger, and read only as fast as eviction and compaction make room for it. Up to
+ * there a client reserves a buffer in memory that is free. Only a few KiB need no reservation, so
+ * that small commands always get through.
  */
 #ifndef TORC_NODE_MEMORY_INTAKE_H
 #define TORC_NODE_MEMORY_INTAKE_H
@@ -16,7 +17,8 @@ struct worker;
 
 #define INTAKE_SIZE_MIN (1024u * 1024) /* smaller requests need not ask */
 #define INTAKE_STEP (1024u * 1024)
-#define INTAKE_BURST (16u * 1024) /* whoever sends so much at once is paced */
+#define INTAKE_SMALL (4u * 1024) /* a request that needs no buffer; a read while memory is short   \
+                                  */
 
 /* The error for a request that is refused. */
 #define INTAKE_ERROR                                                                               \
@@ -34,8 +36,19 @@ enum intake_answer {
 enum intake_answer intake_ask(struct worker *worker, struct reservation *reservation,
                               enum account account, uint64_t size,
                               struct ledger_waiter *waiter) TORC_MUST_USE;
-/* True if a client that sends many smaller requests has to wait. Evicted keys free their pages only
- * after compaction, which a burst of writes would outrun. Call ledger_stop_waiting afterwards. */
-bool intake_must_pause(struct node *node, struct ledger_waiter *waiter) TORC_MUST_USE;
+/* The same for a client's buffer, which needs `size` bytes and has `filled` already. */
+enum intake_answer intake_ask_for_buffer(struct node *node, struct reservation *buffer,
+                                         uint64_t size, uint64_t filled,
+                                         struct ledger_waiter *waiter) TORC_MUST_USE;
+/* For a buffer whose client has sent nothing for `idle_ms`, while others wait for their turn. It
+ * may lose the part that it has not filled. False: it takes memory that cannot be made up for, so
+ * its request is to be refused. `in_value`: the client has stopped within a long argument. */
+bool intake_may_stall(struct node *node, struct reservation *buffer, uint64_t idle_ms,
+                      bool in_value) TORC_MUST_USE;
+/* True if clients are to be read INTAKE_SMALL bytes at a time. */
+static inline bool intake_is_short(const struct ledger *ledger)
+{
+    return ledger_is_under_pressure(ledger) || ledger_has_queue(ledger, ACCOUNT_CLIENT_BUFFERS);
+}
 
 #endif

@@ -55,12 +55,24 @@ static bool is_lenient(const struct node *node)
     return atomic_load_explicit(&node->ledger.is_lenient, memory_order_relaxed);
 }
 
+/* What clients' buffers take beyond the memory between MARK_LIMIT and MARK_FULL. Evicting for all
+ * of them would let more of them in, for which more would be evicted. */
+static int64_t buffers_beyond_margin(const struct node *node)
+{
+    const uint64_t buffered = atomic_load_explicit(&node->ledger.buffered, memory_order_relaxed);
+    if (TORC_LIKELY(buffered == 0)) {
+        return 0;
+    }
+    const uint64_t margin = ledger_mark(node, MARK_FULL) - limit_of(node);
+    return buffered > margin ? (int64_t)(buffered - margin) : 0;
+}
+
 /* Requests on their way in and replies on their way out. They come and go too quickly for an
  * average. */
 static int64_t passing(const struct node *node)
 {
-    return (int64_t)(ledger_requests(&node->ledger) +
-                     ledger_balance(&node->ledger, ACCOUNT_REPLIES));
+    return buffers_beyond_margin(node) + (int64_t)(ledger_requests(&node->ledger) +
+                                                   ledger_balance(&node->ledger, ACCOUNT_REPLIES));
 }
 
 static uint64_t data_limit(const struct node *node, uint64_t limit)
@@ -129,7 +141,8 @@ static int64_t led_limit(const struct node *node, struct budget budget)
     const int64_t read =
         (int64_t)atomic_load_explicit(&ledger->replies_whole, memory_order_relaxed);
     const int64_t spare = part > read + read / 4 ? part - read - read / 4 : 0;
-    int64_t left = part - (int64_t)ledger_requests(ledger) - (replies < spare ? replies : spare);
+    int64_t left = part - (int64_t)ledger_requests(ledger) - buffers_beyond_margin(node) -
+                   (replies < spare ? replies : spare);
     const int64_t ceiling = atomic_load_explicit(&ledger->led_ceiling, memory_order_relaxed);
     left = ceiling != 0 && ceiling < left ? ceiling : left;
     return left > 0 ? left : 0;
@@ -528,14 +541,27 @@ static void watch_fragmentation(struct node *node, bool pressed,
     start_compaction(node, false);
 }
 
+/* Senders wait for what the node can give back, but not for more. `purged`: freed pages are not in
+ * the resident size. */
+static void watch_pressure(struct node *node, uint64_t resident, bool purged)
+{
+    struct ledger *ledger = &node->ledger;
+    const uint64_t level = resident + ledger_mark(node, MARK_OVER) - limit_of(node);
+    const bool gives_back = !purged || compaction_goes_on(node) || node_freeing(node) > 0 ||
+                            atomic_load(&ledger->is_shrinking);
+    if (!gives_back || level < atomic_load(&ledger->settled)) {
+        atomic_store(&ledger->settled, level);
+    }
+}
+
 /* Measures how much memory the process uses beyond the ledger, so that --memory holds for the whole
  * process. Starts compaction when too much of the allocator's pages is unused. */
-static void watch_process(struct node *node)
+static void watch_process(struct node *node, bool purged)
 {
     if (!allocator_is_known()) {
         return;
     }
-    int64_t resident = (int64_t)allocator_resident_bytes();
+    int64_t resident = (int64_t)ledger_measure(node);
     int64_t limit = (int64_t)limit_of(node);
     int64_t needed = resident + (int64_t)ledger_balance(&node->ledger, ACCOUNT_COPIES);
     bool near = limit != 0 && needed > limit / 100 * NEAR_PERCENT;
@@ -555,6 +581,7 @@ static void watch_process(struct node *node)
         watch_fragmentation(node, pressed, &stats);
         watch_tables(node);
     }
+    watch_pressure(node, (uint64_t)resident, purged);
 }
 
 void memory_compact(struct worker *worker)
@@ -576,6 +603,9 @@ void memory_follow_config(struct node *node)
     if (limit < node->memory_watch.limit || node->memory_watch.limit == 0) {
         atomic_store(&node->ledger.is_lenient, false); /* the operator wants memory back */
     }
+    if (limit != node->memory_watch.limit) { /* nobody is to wait until all that is evicted */
+        watch_pressure(node, ledger_measure(node), true);
+    }
     node->memory_watch.limit = limit;
 }
 
@@ -587,8 +617,9 @@ static void watch(struct node *node, uint64_t now_ms)
     const bool is_due = now_ms >= watch->stock_at_ms;
     /* Pages that were freed a moment ago would count as overhead, and cause more evictions. */
     const bool moves = atomic_load(&ledger->awaited) + atomic_load(&ledger->leaving) > 0;
-    const bool purges = ledger_has_waiters(ledger) ? now_ms >= watch->purge_at_ms
-                                                   : is_due && moves && limit_of(node) != 0;
+    const bool is_awaited = ledger_has_waiters(ledger) || ledger_is_reclaiming(ledger);
+    const bool purges =
+        is_awaited ? now_ms >= watch->purge_at_ms : is_due && moves && limit_of(node) != 0;
     if (purges) {
         watch->purge_at_ms = now_ms + PURGE_MS;
         allocator_purge();
@@ -604,7 +635,7 @@ static void watch(struct node *node, uint64_t now_ms)
         }
     }
     if (is_due || purges) {
-        watch_process(node);
+        watch_process(node, purges);
     }
 }
 
@@ -626,6 +657,7 @@ bool memory_needs_haste(const struct worker *worker)
 {
     const struct node *node = worker->node;
     return ledger_has_waiters(&node->ledger) || ledger_is_behind(&node->ledger) ||
+           ledger_is_reclaiming(&node->ledger) ||
            (worker->index == 0 &&
             atomic_load_explicit(&node->evicts_for_replica, memory_order_relaxed)) ||
            (atomic_load_explicit(&worker->compacting, memory_order_relaxed) &&

@@ -30,10 +30,12 @@ static inline bool has_read(const struct connection *connection)
     return TORC_LIKELY(unread == 0) || unread_allows(connection->worker->node, unread);
 }
 
-/* True if the replies that the client waits for may come to too much. */
+/* True if the requests under way, or their replies, may come to too much. */
 static inline bool awaits_much(const struct connection *connection)
 {
-    return connection->pending_count * connection->reply_size >= CONNECTION_PENDING_BYTES;
+    return connection->pending_count > 0 &&
+           (connection->pending_count * connection->reply_size >= CONNECTION_PENDING_BYTES ||
+            ledger_is_under_pressure(&connection->worker->node->ledger));
 }
 
 static bool is_paused(const struct connection *connection)
@@ -154,6 +156,7 @@ static size_t execute_requests(struct connection *connection, struct prepared *b
         done++;
         if (TORC_UNLIKELY(buf_size(&worker->chunk.bytes) >= REPLIES_SENT_MIN)) {
             worker->made += buf_size(&worker->chunk.bytes);
+            ledger_grow(worker->node, buf_size(&worker->chunk.bytes));
             replies_seal(connection); /* so that the chunk does not grow with the batch */
             if (must_stop(connection)) {
                 break;
@@ -270,6 +273,9 @@ static void serve_input(struct client_input *input, struct prepared *batch)
     worker->made = input->made;
     const size_t done = execute_input(input, batch);
     input->made = worker->made;
+    if (TORC_UNLIKELY(connection->large.buffer.bytes > 0) && done + input->used > 0) {
+        connection->large.is_executed = true;
+    }
     if (TORC_UNLIKELY(done < input->count && !connection->session.close_after_reply)) {
         keep_rest(connection, batch + done, input->count - done, &rest);
         input->ended = true; /* what follows must not overtake them */

@@ -160,15 +160,20 @@ static bool is_finished(const struct connection *connection)
             connection->first == NULL && !connection->stalled);
 }
 
+static size_t blocked_input_max(const struct connection *connection)
+{
+    return ledger_is_under_pressure(&connection->worker->node->ledger) ? INTAKE_SMALL
+           : connection->session.anonymous                             ? ANONYMOUS_INPUT_MAX
+                                                                       : CONNECTION_BLOCKED_INPUT;
+}
+
 static bool wants_input(const struct connection *connection)
 {
     if (connection->half_closed || connection->large.waits) {
         return false;
     }
     return TORC_UNLIKELY(connection->blocked != NULL)
-               ? buf_size(&connection->in) < (connection->session.anonymous
-                                                  ? ANONYMOUS_INPUT_MAX
-                                                  : CONNECTION_BLOCKED_INPUT)
+               ? buf_size(&connection->in) < blocked_input_max(connection)
                : !connection->stalled && client_batch_accepts(connection);
 }
 
@@ -222,6 +227,9 @@ static bool on_sent(void *context, ssize_t size)
     if (buf_size(out) == 0) {
         buf_reset(out, CONNECTION_KEPT_BYTES);
     }
+    if (TORC_UNLIKELY(connection->large.is_executed)) {
+        large_request_note_sent(connection);
+    }
     if (connection->stalled) {
         client_batch_resume(connection);
     }
@@ -234,7 +242,7 @@ static bool on_sent(void *context, ssize_t size)
 /* The room for the next read: enough for the rest of a large request, so that it is read directly
  * into place, and never copied as it grows. But the size is the client's claim, so only a little is
  * reserved until a part of it has come. */
-static size_t room_wanted(const struct connection *connection)
+static size_t room_wanted(const struct connection *connection, size_t most)
 {
     const size_t room = buf_room(&connection->in);
     size_t size = buf_size(&connection->in);
@@ -242,6 +250,7 @@ static size_t room_wanted(const struct connection *connection)
     size_t end = parser->bulk_size > 0 ? parser->offset + (size_t)parser->bulk_size + 2 : 0;
     size_t claimed = end > size ? end - size : 0;
     size_t least = claimed > 0 && claimed < CONNECTION_READ_SIZE ? claimed : CONNECTION_READ_SIZE;
+    least = least < most ? least : most;
     if (room >= least) {
         return least;
     }
@@ -257,16 +266,16 @@ static size_t room_wanted(const struct connection *connection)
 static bool find_room(void *context, struct io_call *call)
 {
     struct connection *connection = context;
-    const struct large_request *large = &connection->large;
     connection_want_flush(connection);
-    if (TORC_UNLIKELY(buf_size(&connection->in) >= CONNECTION_READ_TRUST || large->skip > 0)) {
-        enum large_step step = large_request_step(connection);
-        if (step != LARGE_READ) {
-            call->size = large->skip < call->size ? (size_t)large->skip : call->size;
-            return step == LARGE_SKIP;
-        }
-    } else if (TORC_UNLIKELY(large->is_burst) && burst_must_pause(connection)) {
-        return false;
+    if (TORC_LIKELY(buf_size(&connection->in) == 0 && connection->large.skip == 0 &&
+                    !intake_is_short(&connection->worker->node->ledger))) {
+        return true;
+    }
+    size_t most = 0;
+    const enum large_step step = large_request_step(connection, &most);
+    if (step != LARGE_READ || buf_size(&connection->in) == 0) {
+        call->size = most < call->size ? most : call->size;
+        return step != LARGE_WAITS;
     }
     if (TORC_UNLIKELY(buf_size(&connection->in) > CONNECTION_INPUT_MAX)) {
         log_warning(&connection->worker->node->log, "%s: a request of over %zu bytes: closing it",
@@ -274,8 +283,9 @@ static bool find_room(void *context, struct io_call *call)
         connection_close(connection);
         return false;
     }
-    return buf_size(&connection->in) == 0 ||
-           transport_room_in(&connection->in, room_wanted(connection), call);
+    const bool has_room = transport_room_in(&connection->in, room_wanted(connection, most), call);
+    call->size = most < call->size ? most : call->size;
+    return has_room;
 }
 
 /* Notes the result of a receive. True if it has brought requests. May close the connection. */
@@ -300,13 +310,14 @@ static bool note_received(struct connection *connection, const struct transfer *
         connection_close(connection);
         return false;
     }
-    connection->large.is_burst =
-        got >= INTAKE_BURST || connection->parser.bulk_size >= INTAKE_BURST;
+    connection->large.is_burst = got >= INTAKE_SMALL;
     stat_add(&worker->stats.bytes_in, (uint64_t)got);
     stat_add(&connection->session.bytes_in, (uint64_t)got);
     if (!transfer->shared) {
         buf_commit(&connection->in, (size_t)got);
-        ledger_fill(worker->node, &connection->large.intake, (size_t)got);
+    }
+    if (!transfer->shared || connection->large.is_burst) {
+        large_request_note_read(connection, (size_t)got);
     }
     return true;
 }

@@ -24,14 +24,18 @@ struct large_copy;
 struct last_reads;
 struct request;
 
-/* A request of more than a megabyte, while it is read: see large_request.h. */
+/* A request of more than a few KiB, while it is read: see large_request.h. */
 struct large_request {
-    struct reservation intake;
-    struct ledger_waiter waiter; /* while it waits, it is in the worker's room_waiters */
+    struct reservation buffer; /* for its first mebibyte */
+    struct reservation intake; /* for all of it, if it has more */
+    struct ledger_waiter waiter;
     uint64_t skip;               /* bytes of a refused argument that are still to come */
+    uint64_t idle_ms, looked_ms; /* since the last read, as counted at that time */
     bool refused;                /* the request in the connection's input gets an error */
-    bool is_burst; /* the last read has brought INTAKE_BURST bytes, or a part of so many */
-    bool waits;    /* nothing is read until the next tick */
+    bool is_executed;            /* `buffer` is that of a request whose reply is awaited */
+    bool is_burst;               /* the last read has brought INTAKE_SMALL bytes or more */
+    bool waits;                  /* nothing is read until there is memory */
+    bool listed;                 /* in the worker's room_waiters: it waits, or has a buffer */
     struct connection *next, *previous;
 };
 
@@ -81,6 +85,7 @@ struct connection {
     struct connection *next, *previous;               /* of the worker */
     struct connection *unread_next, *unread_previous; /* see unread.h */
     uint64_t unread_most;                             /* since it has last read everything */
+    uint32_t unread_looks;       /* of the worker, since it has read anything */
     uint64_t over_soft_since_ms; /* above its soft output limit; monotonic clock; 0 = it is not */
     struct connection *id_next;  /* see client_index.h */
     uint64_t invalidated_all_at; /* where in the output the last "everything has changed" ended; see

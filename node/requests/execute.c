@@ -485,7 +485,10 @@ static inline __attribute__((always_inline)) void
 prepare_call(struct worker *worker, struct call *call, struct run run, struct large_value *large)
 {
     switch (run.mode) {
-    case RUN_REQUEST: call->may_defer = true; break;
+    case RUN_REQUEST:
+        call->may_defer = true;
+        call->under_pressure = ledger_is_under_pressure(&worker->node->ledger);
+        break;
     case RUN_LONG: lend_request(call, large); break;
     case RUN_WAITER: call->log.buffer = run.log; break;
     case RUN_STEP:
@@ -499,6 +502,7 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
     case RUN_REPLICA:
         call->effects = NULL;
         call->from_replica = true;
+        call->under_pressure = ledger_is_under_pressure(&worker->node->ledger);
         call->may_defer = !worker->is_helper && run.waiter == NULL;
         break;
     }

@@ -1,5 +1,5 @@
 /*
- * A client's request that has more than a megabyte, while it is read: it waits for room (see
+ * A client's request that has more than a few KiB, while it is read: it waits for memory (see
  * memory/intake.h), or is refused without being kept. One thread: the connection's worker.
  */
 #ifndef TORC_NODE_REQUESTS_LARGE_REQUEST_H
@@ -20,21 +20,23 @@ enum large_step {
     LARGE_WAITS, /* read nothing now; it is continued when there is room */
 };
 
-/* Call it before each read while the connection's input is large, or while `skip` is above 0. */
-enum large_step large_request_step(struct connection *connection) TORC_MUST_USE;
-/* Call it before each other read while large.is_burst. True: read nothing now; the connection is
- * continued when there is room. */
-bool burst_must_pause(struct connection *connection) TORC_MUST_USE;
+/* Call it before a read while the connection has input, `skip` is above 0, or intake_is_short. Sets
+ * *size to the most that may be read. */
+enum large_step large_request_step(struct connection *connection, size_t *size) TORC_MUST_USE;
+/* Call it after reading so many bytes, if they are many or go into the connection's input. */
+void large_request_note_read(struct connection *connection, size_t size);
+/* Call it after sending, while large.is_executed. */
+void large_request_note_sent(struct connection *connection);
 /* Replies to the refused request, which is complete now. */
 void large_request_refuse(struct connection *connection);
 /* Replies with an error if the request has more arguments than some node of the cluster accepts.
  * False if it has not. */
 bool large_request_must_wait_for_upgrade(struct connection *connection,
                                          size_t argument_count) TORC_MUST_USE;
-/* The request was executed, or the connection ends. */
+/* The connection ends. */
 void large_request_end(struct connection *connection);
-/* Continues the worker's requests that wait for room. Call it at each tick, and when the ledger
- * wakes the worker. */
+/* Continues the worker's requests that wait for memory, and takes it from those that stall. Call it
+ * at each tick, and when the ledger wakes the worker. */
 void large_requests_tick(struct worker *worker);
 
 #endif

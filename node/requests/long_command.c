@@ -16,6 +16,7 @@ struct long_command {
     void (*done)(struct request *request, enum long_result result);
     struct session session; /* what the handler may ask of it: the client may go meanwhile */
     enum executed executed;
+    int64_t reply_size; /* in the ledger, until the asker has the reply */
 };
 
 /* Before a command that locks one slot after the other: waits for the scripts that hold some now.
@@ -75,16 +76,22 @@ static void execute(struct long_command *command, struct worker *helper)
 static void run(struct offload *work, struct worker *helper, bool stopping)
 {
     if (!stopping) {
-        execute((struct long_command *)work, helper);
+        struct long_command *command = (struct long_command *)work;
+        execute(command, helper);
+        command->reply_size = (int64_t)buf_size(&work->request->answer.bytes);
+        ledger_enter(helper->node, ACCOUNT_OUTGOING, command->reply_size);
+        ledger_grow(helper->node, (uint64_t)command->reply_size);
     }
 }
 
 static void end(struct offload *work)
 {
     struct long_command *command = (struct long_command *)work;
+    struct node *node = work->request->worker->node;
     command->done(work->request, work->task.refused              ? LONG_REFUSED
                                  : command->executed == EXECUTED ? LONG_EXECUTED
                                                                  : LONG_UNEXECUTED);
+    ledger_enter(node, ACCOUNT_OUTGOING, -command->reply_size);
     free(command);
 }
 

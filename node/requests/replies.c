@@ -8,6 +8,7 @@
 #include "node/requests/connection.h"
 #include "node/requests/order.h"
 #include "node/requests/request.h"
+#include "node/requests/unread.h"
 
 #include <stdlib.h>
 
@@ -88,6 +89,9 @@ static void take_chunk(struct connection *connection)
         buf_consume(bytes, sent);
     }
     append_output(&connection->out, bytes);
+    if (TORC_UNLIKELY(buf_size(bytes) >= REPLIES_SENT_MIN)) {
+        unread_count(connection);
+    }
     answer_reset(chunk, CHUNK_KEPT);
 }
 
@@ -224,7 +228,8 @@ void replies_advance(struct connection *connection)
             connection->last = NULL;
         }
         connection->pending_count--;
-        connection->reply_size = (3 * connection->reply_size + buf_size(reply)) / 4;
+        const size_t size = buf_size(reply);
+        connection->reply_size = (3 * connection->reply_size + size) / 4;
         if (buf_size(out) == 0 && out->capacity < buf_size(reply) && !out->failed) {
             struct buf swapped = *out;
             *out = *reply;
@@ -233,6 +238,9 @@ void replies_advance(struct connection *connection)
             append_output(out, reply);
         }
         append_output(out, &request->following);
+        if (TORC_UNLIKELY(size >= REPLIES_SENT_MIN)) {
+            unread_count(connection);
+        }
         request_destroy(request);
     }
     if (connection->first == NULL || TORC_UNLIKELY(connection->order.deferred_count > 0)) {

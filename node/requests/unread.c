@@ -7,7 +7,8 @@
 #include "node/requests/connection.h"
 
 #define LOOK_MS 100
-#define PEAK_MS 4000 /* the recent maximum is that of the last one or two such periods */
+#define STALLED_LOOKS 10 /* so long without reading: the client has stopped */
+#define PEAK_MS 4000     /* the recent maximum is that of the last one or two such periods */
 
 /* Of --memory: from there on a client has to read everything before its next request, */
 #define TOTAL_SHARE 4
@@ -19,7 +20,8 @@ bool unread_allows(const struct node *node, size_t unread)
     uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
     uint64_t total = ledger_balance(&node->ledger, ACCOUNT_REPLIES);
     uint64_t total_max = limit == 0 ? CONNECTION_OUTPUT_TOTAL : limit / TOTAL_SHARE;
-    return unread == 0 || (unread < CONNECTION_OUTPUT_PAUSE && total < total_max);
+    return unread == 0 || (unread < CONNECTION_OUTPUT_PAUSE && total < total_max &&
+                           !ledger_is_under_pressure(&node->ledger));
 }
 
 static const struct output_limit *limit_of(const struct connection *connection)
@@ -82,6 +84,11 @@ static void set_unread(struct connection *connection, uint64_t unread)
         LIST_REMOVE(worker->unread, connection, unread_next, unread_previous);
     }
     ledger_enter(worker->node, ACCOUNT_REPLIES, (int64_t)unread - (int64_t)before);
+    if (unread > before) {
+        ledger_grow(worker->node, unread - before);
+    } else if (unread < before) {
+        connection->unread_looks = 0;
+    }
     if (unread == 0 || unread > connection->unread_most) {
         /* Unsigned numbers wrap, so this also subtracts. */
         atomic_fetch_add(&worker->node->ledger.replies_whole, unread - connection->unread_most);
@@ -90,24 +97,39 @@ static void set_unread(struct connection *connection, uint64_t unread)
     atomic_store_explicit(&connection->session.output_bytes, unread, memory_order_relaxed);
 }
 
+void unread_count(struct connection *connection)
+{
+    set_unread(connection, buf_size(&connection->out));
+}
+
 bool unread_note(struct connection *connection)
 {
-    uint64_t unread = buf_size(&connection->out);
-    set_unread(connection, unread);
-    raise_peak(connection->worker->node, unread);
+    unread_count(connection);
+    raise_peak(connection->worker->node, buf_size(&connection->out));
     return !is_over(connection);
+}
+
+/* Messages cannot wait for memory, as replies do. */
+static bool overfills_node(const struct node *node, size_t unread)
+{
+    return unread >= CONNECTION_TURN_BYTES && headroom_lacks_for_replies(node) &&
+           !node_may_evict(node);
 }
 
 bool unread_has_room(struct connection *connection, size_t size)
 {
     const uint64_t hard =
         atomic_load_explicit(&limit_of(connection)->hard_bytes, memory_order_relaxed);
-    if (TORC_LIKELY(hard == 0 || buf_size(&connection->out) + size < hard)) {
+    const size_t unread = buf_size(&connection->out);
+    const bool is_allowed = hard == 0 || unread + size < hard;
+    if (TORC_LIKELY(is_allowed && !overfills_node(connection->worker->node, unread))) {
         return true;
     }
     if (!atomic_exchange(&connection->session.kill_wanted, true)) {
-        set_unread(connection, buf_size(&connection->out));
-        log_closing(connection, "and the next message exceeds client-output-buffer-limit");
+        unread_count(connection);
+        log_closing(connection, is_allowed
+                                    ? "and the node has no memory for the next message"
+                                    : "and the next message exceeds client-output-buffer-limit");
         node_wake_worker(connection->worker->node, connection->worker->index);
     }
     return false;
@@ -140,6 +162,19 @@ static void keep_total(struct worker *worker, void (*disconnect)(struct connecti
     }
 }
 
+/* True if the client has stopped reading, and others starve for that memory. Logs that. */
+static bool starves_others(struct connection *connection)
+{
+    connection->unread_looks += connection->unread_looks < STALLED_LOOKS;
+    if (connection->unread_looks < STALLED_LOOKS ||
+        atomic_load(&connection->worker->node->ledger.starving) == 0 ||
+        buf_size(&connection->out) < CONNECTION_READ_SIZE) {
+        return false;
+    }
+    log_closing(connection, "and other replies wait for that memory");
+    return true;
+}
+
 static void turn_peaks(struct node *node, uint64_t now_ms)
 {
     if (now_ms >= node->unread_peaks_turn_ms) {
@@ -161,7 +196,7 @@ void unread_tick(struct worker *worker, uint64_t now_ms, void (*disconnect)(stru
     while (connection != NULL) {
         struct connection *next = connection->unread_next;
         raise_peak(worker->node, stat_read(&connection->session.output_bytes));
-        if (is_over(connection)) {
+        if (is_over(connection) || starves_others(connection)) {
             disconnect(connection);
         }
         connection = next;

@@ -108,31 +108,6 @@ START_TEST(what_other_nodes_send_does_not_wait_for_clients)
 }
 END_TEST
 
-static bool pauses_at(uint64_t limit, struct ledger_waiter *waiter)
-{
-    atomic_store(&fake->node.config.memory_bytes_max, limit);
-    return intake_must_pause(&fake->node, waiter);
-}
-
-/* A node that cannot get below its limit must not hold its clients up again and again. */
-START_TEST(a_burst_pauses_while_that_helps)
-{
-    const uint64_t exceeded = 4096;
-    struct ledger_waiter waiter = {0};
-    ck_assert(!pauses_at(UINT64_C(1) << 40, &waiter));
-    ck_assert(pauses_at(exceeded, &waiter));
-    ck_assert(ledger_has_waiters(&fake->node.ledger));
-    waiter.since_ms -= 2000;
-    ck_assert(!pauses_at(exceeded, &waiter));
-    ledger_stop_waiting(&fake->node, &waiter);
-    ck_assert(!pauses_at(exceeded, &waiter));
-    ck_assert(!pauses_at(UINT64_C(1) << 40, &waiter));
-    ck_assert(pauses_at(exceeded, &waiter));
-    ledger_stop_waiting(&fake->node, &waiter);
-    expect_empty_ledger();
-}
-END_TEST
-
 START_TEST(what_can_never_fit_is_refused)
 {
     struct upload upload = {0};
@@ -196,7 +171,6 @@ int main(void)
     tcase_add_test(tests, what_other_nodes_send_does_not_wait_for_clients);
     tcase_add_loop_test(tests, requests_have_their_turns_in_order, 0, 2);
     tcase_add_test(tests, a_node_that_leads_nothing_reads_what_it_may_pass_on);
-    tcase_add_test(tests, a_burst_pauses_while_that_helps);
     tcase_add_test(tests, what_can_never_fit_is_refused);
     tcase_add_test(tests, one_of_several_requests_takes_its_part_along);
     tcase_add_test(tests, the_last_step_needs_room_only_for_the_rest);
