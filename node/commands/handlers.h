@@ -334,6 +334,7 @@
     X(exec)                                                                                        \
     X(torc_batch)                                                                                  \
     X(torc_look)                                                                                   \
+    X(torc_slots)                                                                                  \
     X(torc_await)                                                                                  \
     X(torc_state)                                                                                  \
     X(torc_together)                                                                               \

@@ -368,9 +368,11 @@ static bool route(struct request *request)
 static bool redirect_blocked(struct request *request)
 {
     const struct connection *client = request->connection;
+    if (client == NULL || client->session.access != ACCESS_DIRECT || request->uncertain) {
+        return false;
+    }
     struct slot *slot = &request->worker->node->slots[request->slot];
-    if (client == NULL || client->session.access != ACCESS_DIRECT || request->uncertain ||
-        !slot_try_lock(slot)) {
+    if (!slot_try_lock(slot)) {
         return false;
     }
     const bool served = slot_serves(slot);
@@ -394,7 +396,7 @@ static bool hold(struct request *request, enum wait_reason reason)
 static inline bool step_ready(struct request *request)
 {
     struct worker *worker = request->worker;
-    const struct blocked *blocked = request->blocked;
+    struct blocked *blocked = request->blocked;
     if (TORC_UNLIKELY(request->gaps > 0 || request->deferred)) {
         return wait_for(request, request->gaps > 0 ? WAIT_ARGUMENTS : WAIT_ORDER);
     }
@@ -405,7 +407,8 @@ static inline bool step_ready(struct request *request)
         if (!blocked->gone && blocked->reason != UNBLOCK_NONE) {
             return end_empty(request);
         }
-        if (blocked->gone || redirect_blocked(request)) {
+        blocked->outdated = blocked->slots != NULL && blocking_has_moved_slot(request);
+        if (blocked->gone || blocked->outdated || redirect_blocked(request)) {
             return replied(request, STATE_EXECUTED);
         }
     }
@@ -550,8 +553,11 @@ static inline bool take_response(struct request *request, int result, const stru
     if (status == RESPONSE_NOTHING && request->blocked != NULL) {
         return nothing_came(request);
     }
-    if (link_crashed_peer(request->worker->links->by_peer[request->target_sent],
-                          &request->link_request)) {
+    struct link *link = request->worker->links->by_peer[request->target_sent];
+    if (request->blocked != NULL && request->blocked->slots != NULL && link->state == LINK_OPEN) {
+        link_cancel(link, &request->link_request); /* or values would be kept for it there */
+    }
+    if (link_crashed_peer(link, &request->link_request)) {
         request->uncertain = false; /* the asker must see this error, and not try again */
         return fail(request, CRASHED_ERROR);
     }
@@ -612,6 +618,9 @@ static bool is_misplaced(void *context, const struct link_request *sent)
     const struct view *view = worker->view;
     if (sent->done != on_response) {
         return false; /* a PING: see remote_reads.c */
+    }
+    if (request->blocked != NULL && request->blocked->slots != NULL) {
+        return blocking_has_moved_slot(request);
     }
     if (request->slot == FRAME_NO_SLOT || view_owners(view, request->slot, owners) == 0) {
         return false;
@@ -685,6 +694,18 @@ void blocking_end_early(struct request *request, enum unblock_reason reason)
     }
 }
 
+void blocking_executed_in_slots(struct request *request)
+{
+    if (!request->blocked->waiting) {
+        request_finish(request);
+        return;
+    }
+    (void)wait_for_value(request);
+    if (buf_size(&request->answer.bytes) > 0 || request->answer.bytes.failed) {
+        request->asker->deliver(request);
+    }
+}
+
 void blocking_collect(struct worker *worker)
 {
     struct mail *mail = mailbox_take(&worker->posted);
@@ -693,10 +714,17 @@ void blocking_collect(struct worker *worker)
         struct request *request = blocked->request;
         mail = mail->next;
         assert(request->worker == worker);
+        if (blocked->slots != NULL) {
+            /* A long command in one of its other slots must not delay the news. */
+            blocked->collected = true;
+            blocked->outdated = blocked->served == NULL;
+            request->asker->deliver(request);
+            continue;
+        }
         end_wait_for_value(request);
         if (blocked->superseded) {
             request->asker->drop(request); /* its request id is no longer in use */
-        } else if (!blocked->served) {
+        } else if (blocked->served == NULL) {
             blocked_forget_call(blocked);
             request_start(request);
         } else {

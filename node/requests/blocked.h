@@ -8,6 +8,7 @@
 #include "node/requests/waiters.h"
 
 #include <ev.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -16,40 +17,73 @@ struct request;
 
 enum unblock_reason { UNBLOCK_NONE, UNBLOCK_TIMEOUT, UNBLOCK_ERROR };
 
-struct blocked {
-    struct waiter waiter; /* slot lock */
-    struct value_waiter execution;
-
-    /* constant */
-    struct request *request;
-    uint64_t until_ms; /* monotonic; 0 = for ever */
-    bool again;        /* it has waited or was sent before, so a copy may be queued */
-
-    /* slot lock while queued; then the worker that took it out; then the request's worker */
+/* A command in the queues of one slot. Under that slot's lock while it is queued. */
+struct queued_command {
+    struct waiter waiter;
+    struct blocked *blocked;
     const struct command *command;
     struct bytes *argv; /* owned; the items borrow from the request's text */
     size_t argc;
     enum object_type type;
-    bool if_gone; /* see struct call_wait */
+    uint16_t slot;
+    bool if_gone;    /* see struct call_wait */
+    bool taken_back; /* the request's worker has seen that it is in no queue */
+};
+
+struct blocked {
+    struct value_waiter execution;
+
+    /* constant */
+    struct request *request;
+    uint64_t since_ms; /* monotonic; decides its place in a queue */
+    uint64_t until_ms; /* the same; 0 = for ever */
+    bool again;        /* it has waited or was sent before, so a copy may be queued */
+
+    /* Set by the first thread that serves it or takes it out, under the lock of one of its slots.
+     * That thread then owns the next fields, until it posts them to the request's worker. */
+    _Atomic bool claimed;
+    const struct queued_command *served; /* `answer` is its reply; NULL: it was only taken out */
     struct answer answer;
-    bool served;          /* the answer is valid; false: it was only taken out of the queues */
     bool superseded;      /* the same request has come again */
     struct blocked *next; /* in a list of those taken out together */
     struct mail mail;     /* for worker->posted */
 
     /* the request's worker */
-    bool waiting;                            /* queued or posted */
+    struct queued_command *queued; /* one for each slot in which it waits; `single`, or owned */
+    size_t queued_count;
+    struct queued_command single;
+    uint16_t *slots; /* of a node request, ascending; owned. NULL for other requests */
+    size_t slot_count;
+    bool outdated;  /* a node request has no reply, since its slots must be asked anew */
+    bool waiting;   /* queued or posted */
+    bool collected; /* its mail has come */
     void (*recall)(struct request *request); /* ends a wait in several slots */
     bool gone;                               /* nobody wants the reply any more */
     enum unblock_reason reason;
     ev_timer timer;
 };
 
+/* It is in no queue, and may wait again. */
 static inline void blocked_forget_call(struct blocked *blocked)
 {
-    free(blocked->argv);
-    blocked->argv = NULL;
+    for (size_t i = 0; i < blocked->queued_count; i++) {
+        free(blocked->queued[i].argv);
+    }
+    blocked->queued_count = 0;
+    blocked->served = NULL;
+    blocked->collected = false;
+    atomic_store_explicit(&blocked->claimed, false, memory_order_relaxed);
     answer_deinit(&blocked->answer);
+}
+
+static inline void blocked_destroy(struct blocked *blocked)
+{
+    blocked_forget_call(blocked);
+    if (blocked->queued != &blocked->single) {
+        free(blocked->queued);
+    }
+    free(blocked->slots);
+    free(blocked);
 }
 
 #endif

@@ -4,6 +4,7 @@
 #include "node/commands/stream_read_options.h"
 #include "node/commands/timeout.h"
 #include "node/core/listener.h"
+#include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/asker.h"
@@ -16,6 +17,7 @@
 #include <assert.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define KEPT_MS 100  /* enough for a transaction to take hold of the slot */
 #define KEPT_TURNS 3 /* so a value lies there for 0.3 s at most while somebody waits for it */
@@ -34,7 +36,8 @@ static int attach(struct request *request, uint64_t since_ms, uint64_t until_ms)
     blocked->request = request;
     blocked->execution.begin = begin;
     blocked->until_ms = until_ms;
-    blocked->waiter.since_ms = since_ms;
+    blocked->since_ms = since_ms;
+    blocked->queued = &blocked->single;
     request->blocked = blocked;
     /* It may be held for as long as it may wait: a slot that no node serves has no values. */
     request->deadline_ms =
@@ -67,39 +70,83 @@ int blocking_of_part(struct request *request, uint64_t since_ms, uint64_t until_
     return attach(request, since_ms, until_ms);
 }
 
-/* Counts a waiter who is also told when the value goes, in each of its queues. */
-static void count_if_gone(const struct blocked *blocked, int one)
+int blocking_set_slots(struct request *request, const uint16_t *slots, size_t count)
 {
-    for (size_t i = 0; blocked->if_gone && i < blocked->waiter.place_count; i++) {
-        waiters_kept(&blocked->waiter.places[i])->if_gone += (size_t)one;
+    struct blocked *blocked = request->blocked;
+    assert(request->slot == FRAME_NO_SLOT);
+    assert(blocked->slots == NULL);
+    blocked->slots = malloc(count * sizeof(*slots));
+    if (blocked->slots == NULL) {
+        return TORC_ENOMEM;
+    }
+    memcpy(blocked->slots, slots, count * sizeof(*slots));
+    blocked->slot_count = count;
+    if (request->target == PEER_NONE && (request->command->flags & COMMAND_BLOCKING) != 0) {
+        blocked->queued = malloc(count * sizeof(*blocked->queued));
+    }
+    return blocked->queued == NULL ? TORC_ENOMEM : TORC_OK;
+}
+
+bool blocking_has_moved_slot(const struct request *request)
+{
+    const struct blocked *blocked = request->blocked;
+    const struct view *view = request->worker->view;
+    const struct peer *target = peers_at(request->worker->node->peers, request->target);
+    for (size_t i = 0; i < blocked->slot_count; i++) {
+        uint16_t owners[COPIES_MAX];
+        if (view_owners(view, blocked->slots[i], owners) == 0 ||
+            !node_id_equal(&view->nodes[owners[0]].id, &target->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct queued_command *queued_at(const struct waiter_place *place)
+{
+    static_assert(offsetof(struct queued_command, waiter) == 0, "a waiter is its command");
+    return (struct queued_command *)place->waiter;
+}
+
+/* Counts a waiter who is also told when the value goes, in each of its queues. */
+static void count_if_gone(const struct queued_command *queued, int one)
+{
+    for (size_t i = 0; queued->if_gone && i < queued->waiter.place_count; i++) {
+        waiters_kept(&queued->waiter.places[i])->if_gone += (size_t)one;
     }
 }
 
 /* Slot lock held. */
-static void leave_queues(struct slot *slot, struct blocked *blocked)
+static void leave_queues(struct slot *slot, struct queued_command *queued)
 {
-    count_if_gone(blocked, -1);
-    waiters_remove(&slot->waiters, &blocked->waiter);
+    count_if_gone(queued, -1);
+    waiters_remove(&slot->waiters, &queued->waiter);
     if (slot->waiters == NULL) {
         slot->listened &= (uint8_t)~LISTENS_WAITERS;
     }
-    atomic_fetch_sub_explicit(&blocked->request->worker->node->waiting_commands, 1,
+    atomic_fetch_sub_explicit(&queued->blocked->request->worker->node->waiting_commands, 1,
                               memory_order_relaxed);
 }
 
 enum taken_back blocking_take_back(struct blocked *blocked)
 {
-    const struct request *request = blocked->request;
-    struct slot *slot = &request->worker->node->slots[request->slot];
-    if (!slot_try_lock(slot)) {
+    bool later = false;
+    for (size_t i = 0; i < blocked->queued_count; i++) {
+        struct queued_command *queued = &blocked->queued[i];
+        struct slot *slot = &blocked->request->worker->node->slots[queued->slot];
+        if (!queued->taken_back && slot_try_lock(slot)) {
+            if (queued->waiter.queued) {
+                leave_queues(slot, queued);
+            }
+            slot_unlock(slot);
+            queued->taken_back = true;
+        }
+        later = later || !queued->taken_back;
+    }
+    if (later) {
         return TAKE_BACK_LATER;
     }
-    const bool queued = blocked->waiter.queued;
-    if (queued) {
-        leave_queues(slot, blocked);
-    }
-    slot_unlock(slot);
-    return queued ? TAKEN_BACK : TAKEN_BY_OTHERS;
+    return atomic_load(&blocked->claimed) && !blocked->collected ? TAKEN_BY_OTHERS : TAKEN_BACK;
 }
 
 void blocking_hand_over(struct request *request, void *context,
@@ -124,7 +171,7 @@ struct wait_terms blocking_terms(const struct request *request, uint64_t now_ms,
 {
     const struct blocked *blocked = request->blocked;
     struct wait_terms terms = {.limit_ms = BLOCKING_TURN_MS,
-                               .waited_ms = now_ms - blocked->waiter.since_ms};
+                               .waited_ms = now_ms - blocked->since_ms};
     if (blocked->until_ms != 0 && blocked->until_ms < now_ms + BLOCKING_TURN_MS) {
         /* Ask even if no time is left, because the command may already have been executed. */
         terms.limit_ms = blocked->until_ms > now_ms ? (uint32_t)(blocked->until_ms - now_ms) : 1;
@@ -157,6 +204,23 @@ static void post(struct blocked *list, const struct worker *self)
     }
 }
 
+/* Takes the command out of this slot's queues. True if the caller is the first to do so in any of
+ * the request's slots, and so has to post it. */
+static bool claim(struct slot *slot, struct queued_command *queued)
+{
+    leave_queues(slot, queued);
+    return !atomic_exchange(&queued->blocked->claimed, true);
+}
+
+/* Takes it out without a reply, and adds it to a list of those to be posted. */
+static void take_out(struct slot *slot, struct queued_command *queued, struct blocked **list)
+{
+    if (claim(slot, queued)) {
+        queued->blocked->next = *list;
+        *list = queued->blocked;
+    }
+}
+
 /* Removes an earlier copy of the same request from the queue. A peer sends a request again when its
  * connection has broken; this node may not have noticed that yet. */
 static void put_out_namesake(struct slot *slot, const struct blocked *blocked,
@@ -165,17 +229,15 @@ static void put_out_namesake(struct slot *slot, const struct blocked *blocked,
     const struct write_name *name = &blocked->request->write_name;
     struct waiter_place *place =
         waiters_first(slot->waiters, blocked->request->database, keys[0], key_hash(keys[0]));
-    while (place != NULL) {
-        struct blocked *other = (struct blocked *)place->waiter;
+    for (; place != NULL; place = place->next) {
+        struct blocked *other = queued_at(place)->blocked;
         if (asker_is_peer(other->request->asker) && same_name(&other->request->write_name, name)) {
-            leave_queues(slot, other);
-            other->served = false;
-            other->next = NULL;
+            struct blocked *out = NULL;
             other->superseded = true;
-            post(other, NULL);
+            take_out(slot, queued_at(place), &out);
+            post(out, NULL);
             return;
         }
-        place = place->next;
     }
 }
 
@@ -185,51 +247,66 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
 {
     struct blocked *blocked =
         (struct blocked *)(void *)((char *)waiter - offsetof(struct blocked, execution));
+    const struct request *request = blocked->request;
     const struct bytes *keys = execution->argv + wait->first;
-    if (asker_is_peer(blocked->request->asker) && blocked->again) {
+    if (asker_is_peer(request->asker) && blocked->again && request->write_name.id != 0) {
         put_out_namesake(slot, blocked, keys);
     }
-    struct bytes *argv = malloc(execution->argc * sizeof(*argv));
-    if (argv == NULL) {
+    assert(blocked->queued_count < (blocked->slots == NULL ? 1 : blocked->slot_count));
+    struct queued_command *queued = &blocked->queued[blocked->queued_count];
+    *queued = (struct queued_command){.waiter.since_ms = blocked->since_ms,
+                                      .blocked = blocked,
+                                      .command = execution->command,
+                                      .argv = malloc(execution->argc * sizeof(*queued->argv)),
+                                      .argc = execution->argc,
+                                      .type = wait->type,
+                                      .slot = execution->slot,
+                                      .if_gone = wait->if_gone};
+    if (queued->argv == NULL || waiters_add(&slot->waiters, &queued->waiter, request->database,
+                                            keys, wait->count) != TORC_OK) {
+        free(queued->argv);
         return TORC_ENOMEM;
     }
-    if (waiters_add(&slot->waiters, &blocked->waiter, blocked->request->database, keys,
-                    wait->count) != TORC_OK) {
-        free(argv);
-        return TORC_ENOMEM;
-    }
-    atomic_fetch_add_explicit(&blocked->request->worker->node->waiting_commands, 1,
-                              memory_order_relaxed);
-    memcpy(argv, execution->argv, execution->argc * sizeof(*argv));
-    free(blocked->argv);
-    blocked->argv = argv;
+    memcpy(queued->argv, execution->argv, execution->argc * sizeof(*queued->argv));
+    atomic_fetch_add_explicit(&request->worker->node->waiting_commands, 1, memory_order_relaxed);
     slot->listened |= LISTENS_WAITERS;
-    blocked->argc = execution->argc;
-    blocked->command = execution->command;
-    blocked->type = wait->type;
-    blocked->if_gone = wait->if_gone;
-    count_if_gone(blocked, 1);
-    blocked->served = false;
+    count_if_gone(queued, 1);
+    blocked->queued_count++;
     blocked->waiting = true;
     blocked->again = true;
     return TORC_OK;
 }
 
-/* Executes a waiting command. True if it has its reply now. */
-static bool serve(struct worker *worker, struct slot *slot, struct blocked *blocked)
+enum served {
+    SERVED,           /* it has its reply, and the caller has to post it */
+    SERVED_ELSEWHERE, /* another of its slots was first; it has left this slot's queues */
+    NOT_SERVED,
+};
+
+/* Executes a waiting command. One that waits in several slots only reads, so two threads may
+ * execute it at once, and the second reply is dropped. */
+static enum served serve(struct worker *worker, struct slot *slot, struct queued_command *queued)
 {
+    struct blocked *blocked = queued->blocked;
+    struct answer answer = {0};
     struct execution execution = request_execution(blocked->request, &worker->peer_session);
-    execution.command = blocked->command;
-    execution.argv = blocked->argv;
-    execution.argc = blocked->argc;
-    execution.hash = key_hash(blocked->argv[blocked->command->first_key]);
-    execution.answer = &blocked->answer;
-    if (!execute_waiting(worker, slot, &execution)) {
-        return false;
+    execution.command = queued->command;
+    execution.argv = queued->argv;
+    execution.argc = queued->argc;
+    execution.slot = queued->slot;
+    execution.hash = key_hash(queued->argv[queued->command->first_key]);
+    execution.answer = &answer;
+    enum served served = NOT_SERVED;
+    if (atomic_load(&blocked->claimed) || execute_waiting(worker, slot, &execution)) {
+        served = claim(slot, queued) ? SERVED : SERVED_ELSEWHERE;
     }
-    blocked->served = true;
-    leave_queues(slot, blocked);
-    return true;
+    if (served == SERVED) {
+        blocked->served = queued;
+        answer_move(&blocked->answer, &answer);
+    }
+    assert(served != SERVED_ELSEWHERE || (queued->command->flags & COMMAND_WRITE) == 0);
+    answer_deinit(&answer);
+    return served;
 }
 
 /* How many waiters a key can serve. */
@@ -283,25 +360,25 @@ static struct blocked **serve_gone(struct worker *worker, struct slot *slot,
                                    struct waiter_place *place, struct blocked **end)
 {
     while (place != NULL) {
-        struct blocked *blocked = (struct blocked *)place->waiter;
+        struct queued_command *queued = queued_at(place);
         place = place->next;
-        if (blocked->if_gone && serve(worker, slot, blocked)) {
-            end = append_served(end, blocked);
+        if (queued->if_gone && serve(worker, slot, queued) == SERVED) {
+            end = append_served(end, queued->blocked);
         }
     }
     return end;
 }
 
 /* The group that a command reads for; data NULL: none. */
-static struct bytes group_of(const struct blocked *blocked)
+static struct bytes group_of(const struct queued_command *queued)
 {
-    if (!blocked->if_gone) {
+    if (!queued->if_gone) {
         return (struct bytes){NULL, 0};
     }
-    if ((blocked->command->flags & COMMAND_KEY_STREAMS) != 0) {
-        return blocked->argv[stream_read_places(blocked->argv, blocked->argc).group];
+    if ((queued->command->flags & COMMAND_KEY_STREAMS) != 0) {
+        return queued->argv[stream_read_places(queued->argv, queued->argc).group];
     }
-    const struct bytes type = blocked->argv[1];
+    const struct bytes type = queued->argv[1];
     return (struct bytes){type.data + GROUP_PREFIX.size, type.size - GROUP_PREFIX.size};
 }
 
@@ -329,21 +406,22 @@ static struct blocked **serve_key(struct worker *worker, struct slot *slot, uint
     /* A group that has had everything, or of which a reader was told. Others need not ask. */
     struct bytes finished = {NULL, 0};
     while (place != NULL && count_values(object) > kept) {
-        struct blocked *blocked = (struct blocked *)place->waiter;
-        const struct bytes group = group_of(blocked);
+        struct queued_command *queued = queued_at(place);
+        const struct bytes group = group_of(queued);
         place = place->next;
-        if (object_type(object) != blocked->type ||
+        if (object_type(object) != queued->type ||
             (group.data != NULL && finished.data != NULL && bytes_equal(group, finished))) {
             continue;
         }
-        if (serve(worker, slot, blocked)) {
+        const enum served served = serve(worker, slot, queued);
+        if (served == SERVED) {
             /* Entries of a stream are for all who read it, but for one reader of a group. */
-            const bool told = keeps && (blocked->command->flags & COMMAND_WRITE) == 0 &&
-                              (blocked->type != OBJECT_STREAM || blocked->if_gone);
+            const bool told = keeps && (queued->command->flags & COMMAND_WRITE) == 0 &&
+                              (queued->type != OBJECT_STREAM || queued->if_gone);
             kept += told;
             finished = told ? group : finished;
-            end = append_served(end, blocked);
-        } else {
+            end = append_served(end, queued->blocked);
+        } else if (served == NOT_SERVED) {
             finished = group;
         }
         object = keyspace_find(keys, key, hash);
@@ -357,14 +435,14 @@ static struct blocked **serve_key(struct worker *worker, struct slot *slot, uint
 
 /* Serves the commands that wait for a key of a blocked command. */
 static struct blocked **serve_keys_of(struct worker *worker, struct slot *slot,
-                                      const struct blocked *blocked, struct blocked **end)
+                                      const struct queued_command *queued, struct blocked **end)
 {
-    const struct command *command = blocked->command;
-    const struct bytes *argv = blocked->argv;
-    const size_t keys_end = command_keys_end(command, argv, blocked->argc);
+    const struct command *command = queued->command;
+    const struct bytes *argv = queued->argv;
+    const size_t keys_end = command_keys_end(command, argv, queued->argc);
     for (size_t i = (size_t)command->first_key; i < keys_end && slot->waiters != NULL;
          i = command_key_next(command, i)) {
-        end = serve_key(worker, slot, blocked->request->database, argv[i], end);
+        end = serve_key(worker, slot, queued->blocked->request->database, argv[i], end);
     }
     return end;
 }
@@ -375,8 +453,8 @@ static void end_serving(struct worker *worker, struct slot *slot, struct blocked
                         struct blocked **end)
 {
     for (const struct blocked *at = served; at != NULL; at = at->next) {
-        if ((at->command->flags & COMMAND_WRITE) != 0) {
-            end = serve_keys_of(worker, slot, at, end);
+        if ((at->served->command->flags & COMMAND_WRITE) != 0) {
+            end = serve_keys_of(worker, slot, at->served, end);
         }
     }
     worker->serves_waiters = false;
@@ -389,11 +467,7 @@ static void try_all_again(struct slot *slot)
     struct blocked *out = NULL;
     struct waiter *waiter;
     while ((waiter = waiters_any(slot->waiters)) != NULL) {
-        struct blocked *blocked = (struct blocked *)waiter;
-        leave_queues(slot, blocked);
-        blocked->served = false;
-        blocked->next = out;
-        out = blocked;
+        take_out(slot, (struct queued_command *)waiter, &out);
     }
     post(out, NULL);
 }
@@ -432,8 +506,7 @@ static bool look_again(struct worker *worker, struct slot *slot, uint64_t now_ms
     while (serves && (place = waiters_stop_keeping(slot->waiters, now_ms, &at, &later)) != NULL) {
         struct blocked *served = NULL;
         worker->serves_waiters = true;
-        struct blocked **end =
-            serve_keys_of(worker, slot, (struct blocked *)place->waiter, &served);
+        struct blocked **end = serve_keys_of(worker, slot, queued_at(place), &served);
         end_serving(worker, slot, served, end);
     }
     slot_unlock(slot);
@@ -468,13 +541,10 @@ static void on_gone(struct worker *worker, struct slot *slot, const struct keysp
     struct waiter_place *place =
         waiters_first(slot->waiters, (uint16_t)keyspace_number(keys), key, hash);
     while (place != NULL && (out != NULL || waiters_kept(place)->if_gone > 0)) {
-        struct blocked *blocked = (struct blocked *)place->waiter;
+        struct queued_command *queued = queued_at(place);
         place = place->next;
-        if (blocked->if_gone) {
-            leave_queues(slot, blocked);
-            blocked->served = false;
-            blocked->next = out;
-            out = blocked;
+        if (queued->if_gone) {
+            take_out(slot, queued, &out);
         }
     }
     post(out, NULL);

@@ -14,6 +14,10 @@
  * it (see transactions/waits.h). Until then the value is kept from those who have waited less, but
  * only for KEPT_MS. Then the next one has its turn, and after KEPT_TURNS turns everybody.
  *
+ * A node request stands for such a command in several slots of one node
+ * (transactions/slot_query.h). It has no slot of its own. At that node it is in the queues of all
+ * these slots, and the first slot that serves it claims it. The others then pass it over.
+ *
  * XREADGROUP is also executed when its stream or group goes, and then replies with an error.
  *
  * When a node stops serving a slot, it takes all waiting commands out of the slot's queues. Each is
@@ -43,6 +47,11 @@ int blocking_of_client(struct request *request, const struct bytes *argv,
 int blocking_of_peer(struct request *request, const struct wait_terms *terms) TORC_MUST_USE;
 /* The same for a part of a command that waits in several slots. */
 int blocking_of_part(struct request *request, uint64_t since_ms, uint64_t until_ms) TORC_MUST_USE;
+/* Then makes it a node request for these slots, which ascend. It has its command and its target. If
+ * that is this node, execute_blocking may be called once for each slot. 0 or TORC_ENOMEM. */
+int blocking_set_slots(struct request *request, const uint16_t *slots, size_t count) TORC_MUST_USE;
+/* True if the target of a node request does not lead all of its slots, by the worker's view. */
+bool blocking_has_moved_slot(const struct request *request);
 
 /* The terms to send along with it; *due_ms is the time by which the response must be there. */
 struct wait_terms blocking_terms(const struct request *request, uint64_t now_ms, uint64_t *due_ms);
@@ -55,9 +64,9 @@ void blocking_hand_back(struct request *request);
 enum taken_back {
     TAKEN_BACK,
     TAKEN_BY_OTHERS, /* another worker has served it or taken it out, and will post it */
-    TAKE_BACK_LATER, /* a long command has the slot */
+    TAKE_BACK_LATER, /* a long command has one of its slots */
 };
-/* Takes it out of the queues of its slot. */
+/* Takes it out of the queues of its slots. */
 enum taken_back blocking_take_back(struct blocked *blocked) TORC_MUST_USE;
 
 /* Worker 0 calls it at each tick: serves those from whom a value was kept for too long. */

@@ -325,6 +325,7 @@ static void begin_blocking(struct bus_connection *bus, const struct frame *frame
         request_fail(request, "ERR out of memory");
         return;
     }
+    request->crosses = request->slot == FRAME_NO_SLOT; /* a node request: see blocking.h */
     request_start(request);
 }
 
@@ -489,7 +490,8 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
         return false;
     }
     bool keyed = command->first_key > 0;
-    if (waits != (keyed && (command->flags & COMMAND_BLOCKING) != 0) ||
+    const bool has_slots = keyed || (command->flags & COMMAND_INTERNAL) != 0;
+    if (waits != (has_slots && (command->flags & COMMAND_BLOCKING) != 0) ||
         keyed != (frame->slot != FRAME_NO_SLOT) ||
         (keyed && slot_of_key(argv[command->first_key]) != frame->slot)) {
         return false;
@@ -696,9 +698,12 @@ static const struct transport_owner bus_owner = {.room = find_room,
 
 /* True if the request waits for a long command, or for replicas that may be receiving something
  * large. This node itself notices if they are silent. */
-static bool takes_long(const struct request *request)
+static bool takes_long(const struct request *request, uint64_t now_ms)
 {
     const struct node *node = request->worker->node;
+    if (request->slot == FRAME_NO_SLOT && request->blocked != NULL) {
+        return request->blocked->until_ms < now_ms; /* its children have their own deadlines */
+    }
     if (request->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[request->slot])) {
         return true; /* a helper may be writing its answer, so that must not be read */
     }
@@ -717,7 +722,7 @@ static void tell_of_long_requests(struct bus_connection *bus, uint64_t now_ms)
     bus->reported_ms = now_ms;
     bus->reported_sequence = bus->worker->last_sequence;
     for (const struct request *at = bus->first; at != NULL; at = at->next) {
-        if (at->sequence <= old && takes_long(at)) {
+        if (at->sequence <= old && takes_long(at, now_ms)) {
             struct frame frame = {
                 .kind = FRAME_WORKING, .slot = FRAME_NO_SLOT, .id = at->peer_request_id};
             frame_encode(&bus->out, &frame);

@@ -17,11 +17,18 @@ static void finish_if_complete(struct join *join)
     }
 }
 
+/* A node request replies from one slot while it still waits in the others. */
+static void release(struct request *child)
+{
+    child->join = NULL;
+    child->wait == WAIT_VALUE ? blocking_abandon(child) : request_destroy(child);
+}
+
 static void deliver(struct request *child)
 {
     struct join *join = child->join;
     if (join == NULL) { /* it was cancelled */
-        request_destroy(child);
+        release(child);
         return;
     }
     assert(child->worker == join->worker);
@@ -29,7 +36,7 @@ static void deliver(struct request *child)
     if (join->take_reply != NULL) {
         join->take_reply(join->owner, child);
     }
-    request_destroy(child);
+    release(child);
     finish_if_complete(join);
 }
 

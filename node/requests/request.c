@@ -117,8 +117,7 @@ void request_destroy(struct request *request)
     request_forget_name(request);
     if (TORC_UNLIKELY(request->blocked != NULL)) {
         assert(!request->blocked->waiting);
-        blocked_forget_call(request->blocked);
-        free(request->blocked);
+        blocked_destroy(request->blocked);
     }
     if (TORC_UNLIKELY(request->intake.bytes > 0)) {
         ledger_release(request->worker->node, &request->intake);

@@ -123,9 +123,21 @@ static void destroy_unused(struct waiters **waiters)
 /* The place after which to insert a waiter that has waited since then. NULL: at the front. */
 static struct waiter_place *place_before(const struct waiter_queue *queue, uint64_t since_ms)
 {
-    struct waiter_place *place = LIST_LAST(queue->first, previous);
-    while (place != NULL && place->waiter->since_ms > since_ms) {
-        place = place == queue->first ? NULL : place->previous;
+    struct waiter_place *first = queue->first;
+    if (first == NULL || since_ms < first->waiter->since_ms) {
+        return NULL;
+    }
+    struct waiter_place *place = LIST_LAST(first, previous);
+    const uint64_t first_ms = first->waiter->since_ms;
+    if (since_ms - first_ms >= (place->waiter->since_ms - first_ms) / 2) {
+        while (place->waiter->since_ms > since_ms) {
+            place = place->previous;
+        }
+        return place;
+    }
+    /* A waiter that was woken in vain comes back, and belongs near the front. */
+    for (place = first; place->next->waiter->since_ms <= since_ms;) {
+        place = place->next;
     }
     return place;
 }

@@ -126,6 +126,9 @@ const struct command cluster_rows[] = {
      torc_streamids_command, "Returns the last ids of streams.", "7.2.0", O_N_ARGUMENTS, NULL},
     {"torc.look", -3, READ | COMMAND_INTERNAL, ROUTE_SLOT, 2, -1, 1, GROUP_TRANSACTIONS,
      torc_look_command, "Returns which of some keys has a value.", "7.0.0", O_N_ARGUMENTS, NULL},
+    {"torc.slots", -3, BLOCKING | COMMAND_INTERNAL | COMMAND_LEVEL_TWO, ROUTE_LOCAL, NO_KEY,
+     GROUP_TRANSACTIONS, torc_slots_command, "Looks for values, or waits, in several slots.",
+     "7.0.0", O_N_ARGUMENTS, NULL},
     {"torc.state", -2, READ | COMMAND_INTERNAL, ROUTE_SPLIT_ARRAY, ALL_KEYS, GROUP_TRANSACTIONS,
      torc_state_command, "Returns what WATCH compares.", "7.0.0", O_N_ARGUMENTS, NULL},
 #define TOGETHER_ROW(name, flags)                                                                  \

@@ -8,6 +8,7 @@
 #include "node/requests/request.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
+#include "node/transactions/slot_query.h"
 #include "node/transactions/wait_parent.h"
 #include "ring/slot.h"
 
@@ -16,156 +17,162 @@
 
 #define ID_TEXT_SIZE 48 /* enough for the id of an entry */
 #define WORDS_BESIDE_KEYS 7
+#define FEW_SLOTS 4 /* a transaction over so many costs about as much as a request for each node   \
+                     */
 
 enum phase {
-    PHASE_IDS,  /* asks each slot for the last ids of the streams with "$" */
-    PHASE_LOOK, /* one child reads all streams */
-    PHASE_WAIT, /* each slot replies when it has entries */
+    PHASE_IDS,   /* asks each slot for the last ids of the streams with "$" */
+    PHASE_READ,  /* one child reads all streams */
+    PHASE_WAIT,  /* each slot replies when it has entries */
+    PHASE_BLOCK, /* all streams are in one slot, where one child waits and reads */
 };
 
 struct stream_waits {
     struct wait_parent parent;
+    struct slot_query query;
     enum phase phase;
-    struct bytes *argv;        /* of the client's request, from which the items borrow */
-    size_t keys, count;        /* index of the first key, and their number */
-    struct bytes limit;        /* COUNT; empty = none */
-    struct placed_key *placed; /* a child is known by the index of its first key here */
+    bool has_entries;   /* a slot has said so */
+    struct bytes *argv; /* of the client's request, from which the items borrow */
+    size_t keys, count; /* index of the first key, and their number */
+    struct bytes limit; /* COUNT; empty = none */
     size_t slot_count;
-    struct bytes *ids;           /* for each key; those for "$" are in `texts` */
-    char (*texts)[ID_TEXT_SIZE]; /* for each key */
-    struct bytes *words;         /* of a child's request */
+    struct bytes *ids; /* for each key; those for "$" are in `last_ids` */
+    struct last_id {
+        size_t key;
+        char text[ID_TEXT_SIZE];
+    } * last_ids;        /* for each key with "$" */
+    struct bytes *words; /* of a child's request */
 };
 
 static void destroy(void *owner)
 {
     struct stream_waits *waits = owner;
+    slot_query_deinit(&waits->query);
     free(waits->words);
-    free(waits->texts);
+    free(waits->last_ids);
     free(waits->ids);
-    free(waits->placed);
     free(waits->argv);
     free(waits);
 }
 
-/* Where in `placed` the keys of the next slot begin. */
-static size_t slot_end(const struct stream_waits *waits, size_t first)
-{
-    size_t end = first;
-    while (end < waits->count && waits->placed[end].slot == waits->placed[first].slot) {
-        end++;
-    }
-    return end;
-}
-
-static bool is_last(struct bytes id)
-{
-    return bytes_equal(id, BYTES_LITERAL("$"));
-}
-
 /* ---- requests ---- */
 
-/* Writes the request for placed[first..end), or in PHASE_LOOK for all keys in the client's order.
- * Returns the number of its words; 0 = there is nothing to ask. */
-static size_t write_words(const struct stream_waits *waits, size_t first, size_t end)
+/* Returns the number of words. */
+static size_t write_read(const struct stream_waits *waits)
 {
     struct bytes *words = waits->words;
+    const struct bytes limit = waits->phase == PHASE_WAIT ? BYTES_LITERAL("1") : waits->limit;
     size_t argc = 0;
-    if (waits->phase == PHASE_IDS) {
-        words[argc++] = BYTES_LITERAL("torc.streamids");
-        for (size_t i = first; i < end; i++) {
-            const size_t key = waits->placed[i].index;
-            if (is_last(waits->ids[key])) {
-                words[argc++] = waits->argv[waits->keys + key];
-            }
-        }
-        return argc > 1 ? argc : 0;
-    }
-    if (waits->phase == PHASE_LOOK) {
+    if (waits->phase == PHASE_READ) {
         words[argc++] = BYTES_LITERAL("torc.all.read");
         words[argc++] = waits->argv[waits->keys];
     }
     words[argc++] = BYTES_LITERAL("XREAD");
-    if (waits->limit.size > 0) {
+    if (limit.size > 0) {
         words[argc++] = BYTES_LITERAL("COUNT");
-        words[argc++] = waits->limit;
+        words[argc++] = limit;
     }
-    if (waits->phase == PHASE_WAIT) { /* for how long is said beside it */
+    if (waits->phase != PHASE_READ) { /* for how long is said beside it */
         words[argc++] = BYTES_LITERAL("BLOCK");
         words[argc++] = BYTES_LITERAL("0");
     }
     words[argc++] = BYTES_LITERAL("STREAMS");
-    const size_t count = end - first;
-    for (size_t i = 0; i < count; i++) {
-        const size_t key = waits->phase == PHASE_LOOK ? i : waits->placed[first + i].index;
-        words[argc + i] = waits->argv[waits->keys + key];
-        words[argc + count + i] = waits->ids[key];
-    }
-    return argc + 2 * count;
+    memcpy(words + argc, waits->argv + waits->keys, waits->count * sizeof(*words));
+    memcpy(words + argc + waits->count, waits->ids, waits->count * sizeof(*words));
+    return argc + 2 * waits->count;
 }
 
 static void begin_phase(struct stream_waits *waits, enum phase phase)
 {
     struct wait_parent *parent = &waits->parent;
     waits->phase = phase;
-    parent->blocks = phase == PHASE_WAIT;
-    for (size_t first = 0, end; first < waits->count && !parent->join.has_result; first = end) {
-        end = phase == PHASE_LOOK ? waits->count : slot_end(waits, first);
-        const struct wait_child child = {.argv = waits->words,
-                                         .argc = write_words(waits, first, end),
-                                         .slot = phase == PHASE_LOOK
-                                                     ? slot_of_key(waits->argv[waits->keys])
-                                                     : waits->placed[first].slot,
-                                         .index = first,
-                                         .protocol = parent->request->protocol,
-                                         .blocks = parent->blocks,
-                                         .until_ms = parent->request->blocked->until_ms};
-        if (child.argc > 0 && !wait_parent_start(parent, &child)) {
-            request_fail(wait_parent_end(parent), "ERR out of memory");
-            return;
+    waits->has_entries = false;
+    const size_t argc = write_read(waits);
+    if (phase == PHASE_WAIT) {
+        slot_query_start(&waits->query, waits->words, argc);
+        return;
+    }
+    parent->blocks = phase == PHASE_BLOCK;
+    const struct wait_child child = {.argv = waits->words,
+                                     .argc = argc,
+                                     .slot = slot_of_key(waits->argv[waits->keys]),
+                                     .protocol = parent->request->protocol,
+                                     .blocks = parent->blocks,
+                                     .until_ms = parent->request->blocked->until_ms};
+    wait_parent_start(parent, &child) ? join_wait(&parent->join)
+                                      : request_fail(wait_parent_end(parent), "ERR out of memory");
+}
+
+static void begin_reading(struct stream_waits *waits)
+{
+    begin_phase(waits, waits->slot_count == 1           ? PHASE_BLOCK
+                       : waits->slot_count <= FEW_SLOTS ? PHASE_READ
+                                                        : PHASE_WAIT);
+}
+
+static void ask_for_ids(struct stream_waits *waits)
+{
+    size_t count = 0;
+    waits->phase = PHASE_IDS;
+    waits->words[0] = BYTES_LITERAL("torc.streamids");
+    for (size_t key = 0; key < waits->count; key++) {
+        if (bytes_equal(waits->ids[key], BYTES_LITERAL("$"))) {
+            waits->last_ids[count++].key = key;
+            waits->words[count] = waits->argv[waits->keys + key];
         }
     }
-    join_wait(&parent->join);
+    count > 0 ? slot_query_start(&waits->query, waits->words, 1 + count) : begin_reading(waits);
 }
 
 /* ---- replies ---- */
 
-static bool is_error(struct bytes reply)
-{
-    return reply.size > 0 && *reply.data == '-';
-}
-
 /* Puts the ids of a slot's reply in the place of "$". */
-static void take_ids(struct stream_waits *waits, size_t first, struct bytes reply)
+static void take_ids(struct stream_waits *waits, const struct slot_reply *reply)
 {
-    const size_t end = slot_end(waits, first);
     struct bytes left;
-    (void)element_number(reply, &left);
-    for (size_t i = first; i < end; i++) {
-        const size_t key = waits->placed[i].index;
-        if (is_last(waits->ids[key])) {
-            const size_t size = element_size(left);
-            struct bytes id;
-            if (reply_read_bulk((struct bytes){left.data, size}, &id) && id.size <= ID_TEXT_SIZE) {
-                memcpy(waits->texts[key], id.data, id.size);
-                waits->ids[key] = (struct bytes){waits->texts[key], id.size};
-            }
-            left = (struct bytes){left.data + size, left.size - size};
+    (void)element_number(reply->bytes, &left);
+    for (size_t i = 0; i < reply->key_count; i++) {
+        struct last_id *last = &waits->last_ids[reply->keys[i].index];
+        const size_t size = element_size(left);
+        struct bytes id;
+        if (reply_read_bulk((struct bytes){left.data, size}, &id) && id.size <= ID_TEXT_SIZE) {
+            memcpy(last->text, id.data, id.size);
+            waits->ids[last->key] = (struct bytes){last->text, id.size};
         }
+        left = (struct bytes){left.data + size, left.size - size};
     }
 }
 
-/* The first child that replies with entries or an error ends the phase. */
+static bool is_wrong_type(struct bytes reply)
+{
+    const struct bytes code = BYTES_LITERAL("-WRONGTYPE ");
+    return reply.size >= code.size && memcmp(reply.data, code.data, code.size) == 0;
+}
+
+/* An error is the client's reply, unless it rests on a hint: the transaction will confirm that. */
+static void take_slot_reply(void *owner, const struct slot_reply *reply)
+{
+    struct stream_waits *waits = owner;
+    const bool is_error = *reply->bytes.data == '-';
+    if (waits->phase == PHASE_WAIT && (!is_error || is_wrong_type(reply->bytes))) {
+        waits->has_entries = true;
+    } else if (is_error) {
+        buf_append(&waits->parent.reply, reply->bytes.data, reply->bytes.size);
+        waits->parent.join.has_result = true;
+    } else {
+        take_ids(waits, reply);
+    }
+}
+
 static void take_reply(void *owner, struct request *child)
 {
     struct stream_waits *waits = owner;
     const struct bytes reply = buf_bytes(&child->answer.bytes);
     struct bytes body;
-    if (waits->phase == PHASE_IDS && !is_error(reply)) {
-        take_ids(waits, child->part, reply);
-    } else if (!waits->parent.join.has_result &&
-               (is_error(reply) || element_number(reply, &body) > 0)) {
+    if (waits->phase == PHASE_IDS || waits->phase == PHASE_WAIT) {
+        slot_query_take_child(&waits->query, child);
+    } else if ((reply.size > 0 && *reply.data == '-') || element_number(reply, &body) > 0) {
         wait_parent_keep(&waits->parent, child);
-        waits->parent.join.has_result = true;
     }
 }
 
@@ -173,18 +180,17 @@ static void end_phase(void *owner)
 {
     struct stream_waits *waits = owner;
     struct wait_parent *parent = &waits->parent;
-    const bool has_reply = buf_size(&parent->reply) > 0;
-    const bool saw_all = waits->phase == PHASE_LOOK || waits->slot_count == 1;
     if (wait_parent_end_if_unblocked(parent)) {
         return;
     }
-    if (is_error(buf_bytes(&parent->reply)) || (has_reply && saw_all)) {
+    if (buf_size(&parent->reply) > 0 || parent->reply.failed) {
         request_finish_untracked(wait_parent_end(parent));
-    } else if (waits->phase == PHASE_WAIT && !has_reply) {
-        wait_parent_time_out(parent);
+    } else if (waits->phase == PHASE_IDS) {
+        begin_reading(waits);
+    } else if (waits->phase == PHASE_READ) {
+        begin_phase(waits, PHASE_WAIT);
     } else {
-        buf_deinit(&parent->reply);
-        begin_phase(waits, saw_all ? PHASE_WAIT : PHASE_LOOK);
+        waits->has_entries ? begin_phase(waits, PHASE_READ) : wait_parent_time_out(parent);
     }
 }
 
@@ -204,12 +210,14 @@ static void read_options(struct stream_waits *waits, size_t argc)
 
 static bool place_keys(struct stream_waits *waits)
 {
-    waits->placed = keys_by_slot(waits->argv + waits->keys, waits->count, 1, &waits->slot_count);
+    struct placed_key *placed =
+        keys_by_slot(waits->argv + waits->keys, waits->count, 1, &waits->slot_count);
+    const bool has_slots = placed != NULL;
+    free(placed);
     waits->ids = malloc(waits->count * sizeof(*waits->ids));
-    waits->texts = malloc(waits->count * sizeof(*waits->texts));
+    waits->last_ids = malloc(waits->count * sizeof(*waits->last_ids));
     waits->words = malloc((2 * waits->count + WORDS_BESIDE_KEYS) * sizeof(*waits->words));
-    if (waits->placed == NULL || waits->ids == NULL || waits->texts == NULL ||
-        waits->words == NULL) {
+    if (!has_slots || waits->ids == NULL || waits->last_ids == NULL || waits->words == NULL) {
         return false;
     }
     memcpy(waits->ids, waits->argv + waits->keys + waits->count,
@@ -236,7 +244,8 @@ bool stream_waits_begin(struct request *request)
     }
     waits->parent = (struct wait_parent){
         .join = {.owner = waits, .take_reply = take_reply, .done = end_phase}, .destroy = destroy};
+    waits->query = (struct slot_query){.parent = &waits->parent, .take = take_slot_reply};
     wait_parent_begin(&waits->parent, request);
-    begin_phase(waits, PHASE_IDS);
+    ask_for_ids(waits);
     return true;
 }

@@ -4,6 +4,10 @@
  * streams in one transaction. If there is nothing yet it waits in each slot. When one has entries,
  * it reads all streams again: the same transaction may have added to the others.
  *
+ * To ask for ids or to wait takes one request for each node (slot_query.h), but a transaction takes
+ * some for each slot. So with many slots the wait comes first. It ends at once if there are
+ * entries.
+ *
  *      last ids (torc.streamids) ──► XREAD of all ◄──► XREAD BLOCK in each slot ──► timeout
  *                                       │ entries
  *                                       └────► the reply

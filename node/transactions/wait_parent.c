@@ -61,7 +61,7 @@ void wait_parent_begin(struct wait_parent *parent, struct request *request)
 bool wait_parent_start(struct wait_parent *parent, const struct wait_child *child)
 {
     const struct request *request = parent->request;
-    struct request *part = join_add(&parent->join, child->index);
+    struct request *part = join_add(&parent->join, 0);
     if (part == NULL) {
         return false;
     }
@@ -72,11 +72,14 @@ bool wait_parent_start(struct wait_parent *parent, const struct wait_child *chil
     part->protocol = child->protocol;
     request_append(&part->text, child->argc, child->argv);
     if (child->blocks &&
-        blocking_of_part(part, request->blocked->waiter.since_ms, child->until_ms) != TORC_OK) {
+        blocking_of_part(part, request->blocked->since_ms, child->until_ms) != TORC_OK) {
         request_fail(part, "ERR out of memory");
-    } else {
-        request_start(part);
+        return true;
     }
+    if (child->blocks) {
+        part->blocked->again = child->again;
+    }
+    request_start(part);
     return true;
 }
 

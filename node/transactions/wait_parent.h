@@ -1,6 +1,7 @@
 /*
  * A client's blocking command that does not wait itself: its children look, wait and pop in the
- * slots of its keys. What waits.c and stream_waits.c share. One thread: the client's worker.
+ * slots of its keys. What waits.c, stream_waits.c and node_request.c share. One thread: the
+ * request's worker.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WAIT_PARENT_H
 #define TORC_NODE_TRANSACTIONS_WAIT_PARENT_H
@@ -26,8 +27,8 @@ struct wait_child {
     const struct bytes *argv; /* borrowed until return */
     size_t argc;
     uint16_t slot;
-    size_t index; /* its `part` */
     int protocol;
+    bool again;        /* the wait has begun before, so it goes on while the slot has no leader */
     bool blocks;       /* it may wait for a value, in the client's place in the slot's queue, */
     uint64_t until_ms; /* so long; monotonic; 0 = for ever */
 };

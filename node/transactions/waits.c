@@ -12,7 +12,9 @@
 #include "node/requests/request.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
+#include "node/transactions/node_request.h"
 #include "node/transactions/scratch.h"
+#include "node/transactions/slot_query.h"
 #include "node/transactions/stream_waits.h"
 #include "node/transactions/wait_parent.h"
 #include "ring/slot.h"
@@ -31,6 +33,8 @@ enum phase {
 
 struct waits {
     struct wait_parent parent;
+    struct slot_query query;
+    struct buf type; /* what it waits for: see write_type */
     enum phase phase;
     bool failed;     /* a child that looks or waits has failed, or could not begin */
     size_t first;    /* of the keys that have a value; NO_KEY = none is known */
@@ -115,18 +119,17 @@ static bool needs_all_keys(const struct command *command)
     return command_moves_value(command) || is_group_read(command);
 }
 
-/* What the children wait for: see type_of. Of XREADGROUP with the group's name, written to `out`.
- */
-static struct bytes awaited_type(const struct command *command, const struct bytes *argv,
-                                 size_t argc, struct buf *out)
+/* What the children wait for: see type_of. Of XREADGROUP with the group's name. */
+static void write_type(struct buf *out, const struct command *command, const struct bytes *argv,
+                       size_t argc)
 {
-    if (!is_group_read(command)) {
-        return bytes_of(strchr(command->name, 'z') != NULL ? "zset" : "list");
+    if (is_group_read(command)) {
+        const struct bytes group = argv[stream_read_places(argv, argc).group];
+        buf_append(out, GROUP_PREFIX.data, GROUP_PREFIX.size);
+        buf_append(out, group.data, group.size);
+    } else {
+        buf_append_text(out, strchr(command->name, 'z') != NULL ? "zset" : "list");
     }
-    const struct bytes group = argv[stream_read_places(argv, argc).group];
-    buf_append(out, GROUP_PREFIX.data, GROUP_PREFIX.size);
-    buf_append(out, group.data, group.size);
-    return buf_bytes(out);
 }
 
 /* Keys that a value may come to. Of two lists only the first one gives. */
@@ -136,12 +139,6 @@ static size_t keys_to_wait_for(const struct command *command, const struct bytes
     return command_moves_value(command) ? 1 : command_keys_end(command, argv, argc) - first;
 }
 
-static void set_phase(struct waits *waits, enum phase phase)
-{
-    waits->phase = phase;
-    waits->parent.blocks = phase == PHASE_WAIT;
-}
-
 /* Asks each slot for values, or waits in each. */
 static void ask_slots(struct waits *waits, enum phase phase)
 {
@@ -149,72 +146,33 @@ static void ask_slots(struct waits *waits, enum phase phase)
     const struct command *command = request->command;
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
-    const struct bytes *keys = argv + command->first_key;
     const size_t count = keys_to_wait_for(command, argv, argc);
-    size_t slots = 0;
-    struct placed_key *placed = keys_by_slot(keys, count, 1, &slots);
     struct bytes *words = malloc((count + 2) * sizeof(*words));
-    struct bytes *own = malloc(count * sizeof(*own)); /* the list of arguments is used again */
-    struct buf type = {0};
-    const struct bytes awaited = awaited_type(command, argv, argc, &type);
-    set_phase(waits, phase);
-    waits->failed = placed == NULL || words == NULL || own == NULL || type.failed;
-    waits->first = NO_KEY;
-    if (!waits->failed) {
-        memcpy(own, keys, count * sizeof(*own));
+    if (words != NULL) {
         words[0] = bytes_of(phase == PHASE_LOOK ? "torc.look" : "torc.await");
-        words[1] = awaited;
-        for (size_t i = 0; i < count;) {
-            struct wait_child child = {.argv = words,
-                                       .argc = 2,
-                                       .slot = placed[i].slot,
-                                       .protocol = 2,
-                                       .blocks = phase == PHASE_WAIT,
-                                       .until_ms = request->blocked->until_ms};
-            for (; i < count && placed[i].slot == child.slot; i++) {
-                words[child.argc++] = own[placed[i].index];
-            }
-            if (!wait_parent_start(&waits->parent, &child)) {
-                waits->failed = true;
-                waits->parent.join.has_result = true;
-            }
-        }
+        words[1] = buf_bytes(&waits->type);
+        memcpy(words + 2, argv + command->first_key, count * sizeof(*words));
     }
-    buf_deinit(&type);
-    free(placed);
+    waits->phase = phase;
+    waits->failed = false;
+    waits->first = NO_KEY;
+    slot_query_start(&waits->query, words, count + 2);
     free(words);
-    free(own);
-    join_wait(&waits->parent.join);
 }
 
-/* The key with this index among the client's keys of that slot. */
-static size_t key_in_slot(struct request *request, uint16_t slot, size_t index)
+static void take_slot_reply(void *owner, const struct slot_reply *reply)
 {
-    size_t argc = 0;
-    const struct bytes *argv = request_arguments(request, request->worker, &argc);
-    size_t i = (size_t)request->command->first_key;
-    while (slot_of_key(argv[i]) != slot || index-- > 0) {
-        i++;
-    }
-    return i;
-}
-
-static void take_slot_reply(struct waits *waits, const struct request *child)
-{
+    struct waits *waits = owner;
     struct bytes body;
-    const struct bytes reply = buf_bytes(&child->answer.bytes);
-    if (reply.size == 0 || *reply.data != ':') {
-        /* Without an error, the time of a child that waits is over. */
-        waits->failed =
-            waits->failed || waits->phase == PHASE_LOOK || (reply.size > 0 && *reply.data == '-');
+    const uint64_t index = (uint64_t)element_number(reply->bytes, &body);
+    if (*reply->bytes.data != ':' || index >= reply->key_count) {
+        waits->failed = true;
         return;
     }
-    const int64_t index = element_number(reply, &body);
-    const size_t key =
-        index < 0 ? NO_KEY : key_in_slot(waits->parent.request, child->slot, (size_t)index);
+    const size_t key = (size_t)waits->parent.request->command->first_key + reply->keys[index].index;
     if (key < waits->first) {
         waits->first = key;
-        waits->chosen = child->slot;
+        waits->chosen = reply->slot;
     }
 }
 
@@ -261,7 +219,8 @@ static void pop(struct waits *waits)
     const bool in_one_slot = waits->first != NO_KEY && !waits->failed && !needs_all_keys(command);
     struct bytes *words = malloc((argc + 2) * sizeof(*words));
     bool started = false;
-    set_phase(waits, PHASE_POP);
+    waits->phase = PHASE_POP;
+    waits->parent.blocks = false;
     if (words != NULL) {
         const struct wait_child child = {
             .argv = words,
@@ -280,14 +239,19 @@ static void pop(struct waits *waits)
 
 /* ---- from phase to phase ---- */
 
+static void destroy(void *owner)
+{
+    struct waits *waits = owner;
+    slot_query_deinit(&waits->query);
+    buf_deinit(&waits->type);
+    free(waits);
+}
+
 static void take_reply(void *owner, struct request *child)
 {
     struct waits *waits = owner;
     if (waits->phase != PHASE_POP) {
-        take_slot_reply(waits, child);
-        /* An error ends the wait too, because no slot may go unwatched. */
-        waits->parent.join.has_result =
-            waits->phase == PHASE_WAIT && (waits->first != NO_KEY || waits->failed);
+        slot_query_take_child(&waits->query, child);
     } else if (!is_null(buf_bytes(&child->answer.bytes))) {
         wait_parent_keep(&waits->parent, child);
     }
@@ -356,6 +320,9 @@ static bool refuse(struct request *request)
 
 bool waits_begin(struct request *request)
 {
+    if (request->slot == FRAME_NO_SLOT) {
+        return node_request_serve(request);
+    }
     if (refuse(request)) {
         return true;
     }
@@ -366,12 +333,18 @@ bool waits_begin(struct request *request)
     if (waits == NULL) {
         return false;
     }
-    waits->parent = (struct wait_parent){
-        .join = {.owner = waits, .take_reply = take_reply, .done = end_phase}, .destroy = free};
-    wait_parent_begin(&waits->parent, request);
-    waits->first = NO_KEY;
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
+    write_type(&waits->type, request->command, argv, argc);
+    if (waits->type.failed) {
+        destroy(waits);
+        return false;
+    }
+    waits->parent = (struct wait_parent){
+        .join = {.owner = waits, .take_reply = take_reply, .done = end_phase}, .destroy = destroy};
+    waits->query = (struct slot_query){.parent = &waits->parent, .take = take_slot_reply};
+    wait_parent_begin(&waits->parent, request);
+    waits->first = NO_KEY;
     const bool whole = needs_all_keys(request->command);
     if (!whole && request->worker->transactions.pops_first && is_first_alone(request, argv, argc)) {
         waits->first = (size_t)request->command->first_key; /* a queue that others fill */

@@ -2,7 +2,8 @@
  * Blocking commands whose keys are in several slots, as BRPOP of several queues. The client's node
  * asks all slots which keys have values, and has the command executed in the slot of the first such
  * key. If there is none it waits in every slot, where nothing is taken for it. When a value comes,
- * it is kept from those who have waited less: see blocking.h.
+ * it is kept from those who have waited less: see blocking.h. To look or to wait takes one request
+ * for each node: see slot_query.h.
  *
  *      look in each slot (torc.look) ──► pop in one ──► the reply, if the value is still there
  *        ▲  │ nothing                        ▲

@@ -5,11 +5,12 @@
 #include <assert.h>
 #include <string.h>
 
-#define QUEUES 3
+#define QUEUES 4
 #define JOBS_MAX 4000
 #define POPS_MAX 2000
 #define WAKE_LIMIT (400 * MS) /* a value may be kept for another waiter for 0.3 s */
-#define TAKEN "queue:taken"   /* where BLMOVE puts jobs */
+#define IDLE_KEYS "idle:0 idle:1 idle:2 idle:3 idle:4 idle:5"
+#define TAKEN "queue:taken" /* where BLMOVE puts jobs */
 
 static struct pop {
     struct span span;
@@ -73,7 +74,7 @@ static void consume(struct client *client)
     const unsigned first = draw_index(QUEUES);
     const unsigned second = (first + 1) % QUEUES;
     const double timeout = (double)draw(1, chance(0.8) ? 60 : 600) / 1000;
-    const unsigned way = draw_index(5);
+    const unsigned way = draw_index(6);
     *pop = (struct pop){.span = span_begin(), .queues = 1u << first, .moves = way == 2};
     if (way == 0) {
         client_queue(client, "LPOP queue:%u", first);
@@ -83,6 +84,9 @@ static void consume(struct client *client)
         client_queue(client, "BLMOVE queue:%u " TAKEN " LEFT RIGHT %.3f", first, timeout);
     } else if (way == 3) {
         client_queue(client, "BLPOP queue:%u queue:%u %.3f", first, second, timeout);
+    } else if (way == 5) { /* so many that each node has several */
+        client_queue(client, "BLPOP " IDLE_KEYS " queue:3 queue:2 queue:1 queue:0 %.3f", timeout);
+        pop->queues = (1u << QUEUES) - 1;
     } else {
         client_queue(client, "BLMPOP %.3f 2 queue:%u queue:%u LEFT", timeout, first, second);
     }
@@ -102,7 +106,9 @@ static uint64_t rung_at = NEVER;
 
 static void sleep_until_rung(struct client *client)
 {
-    const char *const keys = chance(0.5) ? "bell:1" : "bell:0 bell:1";
+    const char *const keys = chance(0.3)   ? "bell:1"
+                             : chance(0.3) ? "bell:0 bell:1"
+                                           : IDLE_KEYS " bell:1";
     client->is_steady = true;
     for (bool has_woken = false; !has_woken;) {
         client_connect(client);

@@ -92,9 +92,11 @@ static void consume(struct client *client)
 
 static void follow(struct client *client)
 {
+    const bool many = chance(0.5); /* then each node has several */
     const struct reply *reply =
-        client_call(client, "XREAD BLOCK %u STREAMS stream:0 stream:1 %s %s",
-                    (unsigned)draw(1, 200), followed[0].id, followed[1].id);
+        client_call(client, "XREAD BLOCK %u STREAMS stream:0 stream:1%s %s %s%s",
+                    (unsigned)draw(1, 200), many ? " none:0 none:1 none:2 none:3 none:4" : "",
+                    followed[0].id, followed[1].id, many ? " $ 0 $ + $" : "");
     if (outcome_of(client, reply) != OUTCOME_DONE) {
         return;
     }

@@ -1,0 +1,17 @@
+/*
+ * Answers torc.slots, by which another node queries several slots of this one: see slot_query.h.
+ * One thread: the worker that has received it.
+ */
+#ifndef TORC_NODE_TRANSACTIONS_NODE_REQUEST_H
+#define TORC_NODE_TRANSACTIONS_NODE_REQUEST_H
+
+#include "base/attributes.h"
+
+#include <stdbool.h>
+
+struct request;
+
+/* Takes the request over. False: there is no memory. */
+bool node_request_serve(struct request *request) TORC_MUST_USE;
+
+#endif
