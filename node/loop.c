@@ -414,6 +414,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     }
     requests_tick(worker, now_ms);
     coordinators_tick(worker, now_ms);
+    script_worker_tick(worker, now_ms);
     bus_connections_tick(worker, now_ms);
     poll_streams(worker, now_ms);
     remote_reads_tick(worker, now_ms);

@@ -1,8 +1,8 @@
 /*
  * What commands of scripts have replied before. A script whose keys are in several slots goes on
- * with such a guess, and has the true replies later: see replay.h. A guess is worth something if
- * the reply is always the same, a number that counts up, or a part of the script's arguments; or if
- * the script does not care for it. Pure; one thread.
+ * with such a guess, and has the true replies later: see script_calls.h. A guess is worth something
+ * if the reply is always the same, a number that counts up, or a part of the script's arguments; or
+ * if the script does not care for it. Pure; one thread.
  */
 #ifndef TORC_NODE_CORE_GUESSES_H
 #define TORC_NODE_CORE_GUESSES_H

@@ -122,6 +122,7 @@ struct node {
     struct script_cache *scripts;
     struct pubsub *pubsub;                  /* see pubsub/pubsub.h */
     struct script_run script_runs[HELPERS]; /* by helper */
+    struct script_watches script_watches;
     _Atomic(struct watched_keys *) watched; /* NULL until a client watches a key */
     struct cluster_text *cluster_text;      /* see control/cluster_text.h */
     struct totals_base totals_base;

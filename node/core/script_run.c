@@ -1,10 +1,12 @@
 #include "node/core/script_run.h"
 
+#include "base/list.h"
 #include "node/os/clock.h"
 #include "node/resp/reply.h"
 
 #define SHOWN_ARGUMENTS 32
 #define SHOWN_BYTES 128 /* of each */
+#define KILLABLE_MS 100
 
 static void show(struct reply_writer *writer, struct bytes text)
 {
@@ -68,4 +70,36 @@ bool script_run_show(struct script_run *run, struct buf *out)
     reply_bulk_text(&writer, "duration_ms");
     reply_integer(&writer, (int64_t)(clock_monotonic_ms() - atomic_load(&run->started_ms)));
     return true;
+}
+
+void script_watch_begin(struct script_watches *all, struct script_watch *watch)
+{
+    watch->started_ms = clock_monotonic_ms();
+    spin_lock(&all->lock);
+    LIST_APPEND(all->first, watch, next, previous);
+    spin_unlock(&all->lock);
+}
+
+void script_watch_end(struct script_watches *all, struct script_watch *watch)
+{
+    spin_lock(&all->lock);
+    LIST_REMOVE(all->first, watch, next, previous);
+    spin_unlock(&all->lock);
+}
+
+unsigned script_watches_kill(struct script_watches *all, enum script_kind kind)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+    unsigned kinds = 0;
+    spin_lock(&all->lock);
+    for (struct script_watch *at = all->first; at != NULL; at = at->next) {
+        if (now_ms >= at->started_ms + KILLABLE_MS) {
+            kinds |= at->kinds;
+            if ((at->kinds & kind) != 0) {
+                atomic_store(&at->kill, true);
+            }
+        }
+    }
+    spin_unlock(&all->lock);
+    return kinds;
 }

@@ -1,6 +1,7 @@
 /*
  * The long scripts that this node's helpers execute, one for each helper: whose slot answers BUSY,
- * and what SCRIPT KILL and FUNCTION KILL end. Any thread.
+ * and what SCRIPT KILL and FUNCTION KILL end. These also end scripts across slots, which are mostly
+ * suspended. Any thread.
  */
 #ifndef TORC_NODE_CORE_SCRIPT_RUN_H
 #define TORC_NODE_CORE_SCRIPT_RUN_H
@@ -18,6 +19,8 @@
 /* The error for whoever would have to wait; `command` ends the script. */
 #define SCRIPT_BUSY(command)                                                                       \
     "BUSY Redis is busy running a script. You can only call " command " or SHUTDOWN NOSAVE."
+
+#define SCRIPT_KILLED "ERR Script killed by user with SCRIPT KILL..."
 
 struct script_run {
     _Atomic bool running;
@@ -46,6 +49,28 @@ void script_run_deinit(struct script_run *run);
 /* If a function is running, appends name, command and duration, each behind the word for it, as
  * RESP. False: none is. */
 bool script_run_show(struct script_run *run, struct buf *out);
+
+enum script_kind { KIND_SCRIPT = 1 << 0, KIND_FUNCTION = 1 << 1 };
+
+/* A transaction over slots that has scripts. */
+struct script_watch {
+    struct script_watch *next, *previous; /* lock of the list */
+    uint64_t started_ms;                  /* constant; monotonic clock */
+    unsigned kinds;                       /* constant; of enum script_kind */
+    _Atomic bool kill;                    /* it is to be undone */
+};
+
+/* Zeroed = none. */
+struct script_watches {
+    struct spinlock lock;
+    struct script_watch *first; /* lock */
+};
+
+void script_watch_begin(struct script_watches *all, struct script_watch *watch);
+void script_watch_end(struct script_watches *all, struct script_watch *watch);
+/* Sets `kill` of those that have lasted for a while: a queue's quick scripts are not meant. Returns
+ * the kinds of all such, also of those that it has left alone. */
+unsigned script_watches_kill(struct script_watches *all, enum script_kind kind);
 
 #define SCRIPT_ANYWHERE (SLOT_COUNT + 1)
 

@@ -35,7 +35,7 @@ struct client_index;
 struct guesses;
 struct connection;
 struct coordinators;
-struct replay;
+struct cross_script;
 struct remote_changes;
 struct remote_reads;
 struct replica_stream;
@@ -158,14 +158,14 @@ struct worker {
     struct answer chunk;      /* replies of the batch under way */
     struct buf early_reply;   /* of a filter or a refusal: see requests/refuse.h */
     struct worker_transactions transactions;
-    struct script_worker *scripts; /* see script_worker.h; NULL until needed */
-    struct replay *replay;        /* a script is executed that has keys in several slots; or NULL */
-    struct headroom headroom;     /* of a helper */
-    bool has_large_request;       /* it is under way, and has a batch of its own */
-    bool has_lease;               /* when the present batch began */
-    bool may_execute;             /* it has the lease, and the request is not a large one */
-    uint32_t missed_user_changes; /* of the node, when the present batch began */
-    uint64_t term;                /* when the present batch began */
+    struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
+    struct cross_script *cross_script; /* whose handler is being called; or NULL */
+    struct headroom headroom;          /* of a helper */
+    bool has_large_request;            /* it is under way, and has a batch of its own */
+    bool has_lease;                    /* when the present batch began */
+    bool may_execute;                  /* it has the lease, and the request is not a large one */
+    uint32_t missed_user_changes;      /* of the node, when the present batch began */
+    uint64_t term;                     /* when the present batch began */
     struct copy_adapter *adapter;
     struct refills *refills;
     struct copy_audit_walk *audit_walk;     /* its part in checking copies */

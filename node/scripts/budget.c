@@ -73,8 +73,8 @@ void budget_begin(struct engine *engine, const struct engine_limits *limits,
     engine->used_max = engine->used + limits->memory_max;
     engine->churn_left = limits->churn_max;
     /* Who allows much memory does not keep others waiting. */
-    engine->scan_max =
-        limits->memory_max > SCAN_BETWEEN_CHECKS ? limits->memory_max : SCAN_BETWEEN_CHECKS;
+    const bool is_alone = limits->memory_max > SCAN_BETWEEN_CHECKS && !host->shares_thread;
+    engine->scan_max = is_alone ? limits->memory_max : SCAN_BETWEEN_CHECKS;
     budget_switch(engine, engine->lua);
 }
 

@@ -495,11 +495,16 @@ static int collect_garbage(lua_State *lua)
     return 0;
 }
 
-static void tidy(struct engine *engine)
+bool engine_is_bloated(const struct engine *engine)
+{
+    return engine->used > 2 * engine->used_after_collection + GARBAGE_MAX;
+}
+
+static void tidy(struct engine *engine, bool may_collect)
 {
     lua_settop(engine->lua, 0);
     buf_reset(&engine->reply, REPLY_KEPT);
-    if (engine->used > 2 * engine->used_after_collection + GARBAGE_MAX) {
+    if (may_collect && engine_is_bloated(engine)) {
         (void)lua_cpcall(engine->lua, collect_garbage, NULL);
         lua_settop(engine->lua, 0);
         engine->used_after_collection = engine->used;
@@ -538,6 +543,6 @@ enum engine_result engine_guard(struct engine *engine, const struct engine_task 
     if (result != ENGINE_REPLIED) {
         out->end = out->start + start;
     }
-    tidy(engine);
+    tidy(engine, !task->host->shares_thread);
     return result;
 }

@@ -1,6 +1,7 @@
 /*
  * Runs Lua scripts as Redis does: one Lua state, with the sandbox, the libraries and the conversion
- * of values. It knows no node: what `redis.call` does is up to the host. One thread.
+ * of values. It knows no node: what `redis.call` does is up to the host. One thread at a time. The
+ * host may suspend a script within any of its functions, on a fiber that has the engine to itself.
  *
  *      engine_load ──► engine_run ──► host.call ... ──► one reply
  *
@@ -68,6 +69,9 @@ struct engine_host {
     bool (*knows)(void *context, const struct bytes *argv, size_t argc);
     /* True if the caller may run this known command. */
     bool (*permits)(void *context, const struct bytes *argv, size_t argc);
+    /* Others wait for the thread, although the limits are wide. So must_stop is asked as often as
+     * under narrow limits, and the script's garbage stays when it ends: see engine_is_bloated. */
+    bool shares_thread;
 };
 
 struct engine_limits {
@@ -84,6 +88,16 @@ struct engine_arguments {
 
 /* Bytes that scripts and libraries keep, when garbage was last collected. */
 size_t engine_memory(const struct engine *engine);
+/* True if it has grown by megabytes since then. To collect that takes long. */
+bool engine_is_bloated(const struct engine *engine);
+
+/* For host.call: what the script does with the reply. */
+enum reply_use {
+    REPLY_USED,
+    REPLY_CHECKED, /* redis.call, whose result is dropped: only an error matters */
+    REPLY_IGNORED, /* the same with redis.pcall */
+};
+enum reply_use engine_reply_use(const struct engine *engine);
 
 enum engine_result {
     ENGINE_REPLIED,

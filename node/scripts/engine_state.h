@@ -69,6 +69,7 @@ struct engine {
     bool has_keys;           /* KEYS and ARGV are there, from the last script */
     struct library *loading; /* registers its functions; else NULL */
     int protocol;            /* in which commands reply to the script */
+    bool raises;             /* the command under way was called by redis.call, not redis.pcall */
     uint64_t random;         /* state of math.random */
     struct json_options json;
     struct buf reply;   /* of the last command */

@@ -29,6 +29,7 @@
 #include "node/requests/rewrite.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
+#include "node/scripts/cross_execution.h"
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/run_script.h"
 #include "node/scripts/script_worker.h"
@@ -248,10 +249,11 @@ static void run_inner(struct call *call, const struct script_request *request)
         reply_error(call->reply, "TRYAGAIN this node does not have the cluster's functions yet");
         return;
     }
-    const enum script_result result = script_run(call, request, &key);
-    if (call->worker->replay != NULL) {
-        return; /* it has replied, or says there what it needs */
+    if (call->worker->cross_script != NULL) {
+        cross_execution_begin(call, request);
+        return;
     }
+    const enum script_result result = script_run(call, request, &key);
     if (result == SCRIPT_NEEDS_KEY) {
         reply_error(call->reply, "ERR a script in a transaction without keys must declare its own");
     } else if (result == SCRIPT_TOO_LONG) {
@@ -458,7 +460,11 @@ static void run_in_slot(struct call *call, bool is_function)
                                            .value_count = call->argc - KEYS_AT - all - 1,
                                            .caller = call->argv[call->argc - 1],
                                            .readonly = (call->command->flags & COMMAND_WRITE) == 0};
-    (void)!script_run(call, &request, &key); /* in a slot it replies or is deferred */
+    if (call->worker->cross_script != NULL) {
+        cross_execution_begin(call, &request);
+    } else {
+        (void)!script_run(call, &request, &key); /* in a slot it replies or is deferred */
+    }
 }
 
 void torc_eval_command(struct call *call)

@@ -1,7 +1,7 @@
 /*
  * How Lua 5.1.5 lays out its private structs. That release, of 2012, is the last of Lua 5.1; the
- * build accepts no other. Only for intern.c and table_steps.c, to which the linker sends some of
- * the calls within Lua's library (--wrap), because Lua has no interface for what they do.
+ * build accepts no other. Only for what Lua has no interface for: engine_reply_use, and intern.c
+ * and table_steps.c, to which the linker sends some of the calls within Lua's library (--wrap).
  */
 #ifndef TORC_NODE_SCRIPTS_LUA_LAYOUT_H
 #define TORC_NODE_SCRIPTS_LUA_LAYOUT_H
@@ -63,12 +63,30 @@ struct shared_state {
     unsigned char white; /* the mark of new objects */
 };
 
+/* The beginning of Lua's Closure. */
+struct function_head {
+    void *next;
+    unsigned char type, marks, is_c;
+};
+
+/* Lua's CallInfo: a call under way. That of its caller lies before it, in an array. */
+struct frame {
+    struct tagged *base, *function, *top;
+    const uint32_t *next_instruction; /* of a function in Lua, while it calls another one */
+    int results_wanted;               /* or LUA_MULTRET */
+    int tail_calls;
+};
+
+#define OPCODE_MASK 0x3f
+#define OPCODE_TAIL_CALL 29
+
 /* The beginning of lua_State. */
 struct thread_state {
     void *next;
     unsigned char type, marks, status;
     void *top, *base;
     struct shared_state *shared;
+    const struct frame *frame; /* of the function that runs */
 };
 
 static inline struct shared_state *shared_state_of(lua_State *lua)

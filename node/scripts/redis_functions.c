@@ -3,7 +3,7 @@
 #include "base/sha1.h"
 #include "node/config/version.h"
 #include "node/resp/number.h"
-#include "node/scripts/engine_state.h"
+#include "node/scripts/lua_layout.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -67,6 +67,7 @@ static int call_command(lua_State *lua, bool raises)
     }
     struct reply_writer reply = {.out = &engine->reply, .protocol = engine->protocol};
     buf_reset(&engine->reply, REPLY_KEPT_RUNNING);
+    engine->raises = raises;
     engine->host->call(engine->host->context, engine->argv, count, &reply);
     lua_settop(lua, 0); /* the arguments may fill the stack */
     engine_check(lua);
@@ -78,6 +79,24 @@ static int call_command(lua_State *lua, bool raises)
     (void)push_reply(lua, buf_head(&engine->reply));
     buf_reset(&engine->reply, REPLY_KEPT_RUNNING);
     return raises && failed ? lua_error(lua) : 1;
+}
+
+/* True if the frame's function is in Lua, and executes `return f(...)`. Lua replaces such a frame
+ * only if f is in Lua too. */
+static bool makes_tail_call(const struct frame *frame)
+{
+    const struct function_head *function = frame->function->pointer;
+    return frame->function->type == LUA_TFUNCTION && !function->is_c &&
+           (frame->next_instruction[-1] & OPCODE_MASK) == OPCODE_TAIL_CALL;
+}
+
+enum reply_use engine_reply_use(const struct engine *engine)
+{
+    const struct frame *frame = ((const struct thread_state *)engine->running)->frame;
+    if (frame->results_wanted == LUA_MULTRET && makes_tail_call(frame - 1)) {
+        frame--;
+    }
+    return frame->results_wanted != 0 ? REPLY_USED : engine->raises ? REPLY_CHECKED : REPLY_IGNORED;
 }
 
 static int call(lua_State *lua)

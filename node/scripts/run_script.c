@@ -4,11 +4,10 @@
 #include "base/limits.h"
 #include "node/access/script_access.h"
 #include "node/commands/command.h"
-#include "node/core/replay.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/inner_command.h"
-#include "node/resp/number.h"
+#include "node/scripts/called_script.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/databases.h"
 #include "ring/slot.h"
@@ -17,18 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TIME_US 1000 /* that a worker gives a script before a helper has to do it */
-#define LIBRARY_TIME_US                                                                            \
-    5000000 /* that a helper gives a library to load: it has loaded elsewhere                      \
-             */
-#define CHURN_SHORT (8u * 1024 * 1024) /* bytes that take about as long to fill */
-#define WANTED_KEPT (64 * 1024)        /* bytes of the buffer for the wanted key */
-#define QUICK_COMMANDS_MAX 16          /* before the clock is read again */
+#define WANTED_KEPT (64 * 1024) /* bytes of the buffer for the wanted key */
+#define QUICK_COMMANDS_MAX 16   /* before the clock is read again */
 
-/* What the commands of one script may add to the node's memory. Nothing else ends a loop that
- * writes, since SCRIPT KILL must not. */
-#define FOOTPRINT_MAX (2ull * 1024 * 1024 * 1024)
-#define FOOTPRINT_ERROR "OOM the commands of the script need more than 2 GiB of memory"
 #define SMALL_WRITE_SIZE 4096 /* commands ask for room by themselves before they copy more */
 
 /* The memory that grows with a script's commands, in bytes. */
@@ -39,80 +29,24 @@ struct footprint {
 
 /* A script that is being executed. */
 struct execution_of_script {
-    struct call *call;
-    const struct script_request *request;
-    const struct script *script;
+    struct called_script called; /* first: it is the context of the engine's host too */
+    struct call *call;           /* the same as there */
     struct script_worker *own;
-    const struct script_access *access;
-    struct script_run *run; /* of a helper; else NULL */
-    uint16_t slot;          /* SLOT_COUNT = none */
-    uint64_t ends_us;       /* monotonic clock; 0 = whenever it does */
-    bool readonly;
+    struct script_run *run;  /* of a helper; else NULL */
+    uint16_t slot;           /* SLOT_COUNT = none */
+    uint64_t ends_us;        /* monotonic clock; 0 = whenever it does */
     bool journaled;          /* there is a way back, to `before` */
     struct call before;      /* when the journal began */
     size_t effects_before;   /* bytes */
     unsigned quick_commands; /* executed since the clock was read */
     bool was_quick;          /* the command that was just executed */
-    bool has_written;
-    bool wants_key;   /* there is no slot, and own->wanted is asked for */
-    bool wants_reply; /* see worker->replay */
-    bool crosses;     /* it wants a key of another slot, and may have it */
+    bool wants_key;          /* there is no slot, and own->wanted is asked for */
+    bool crosses;            /* it wants a key of another slot, and may have it */
     bool killed, stopping, too_long, too_large;
     struct footprint first, last; /* of a helper: at the start, and after the last command */
 };
 
 /* ---- commands of a script ---- */
-
-static const struct command *find_command(const struct execution_of_script *execution,
-                                          const struct bytes *argv, size_t argc)
-{
-    const struct command_table *table = worker_node(execution->call->worker)->commands;
-    const struct command *command = command_find(table, argv[0]);
-    command = command == NULL ? NULL : command_resolve(command, argv, argc);
-    return command == NULL || command->handler == NULL || (command->flags & COMMAND_INTERNAL) != 0
-               ? NULL
-               : command;
-}
-
-/* Blocking commands may be called: as in a transaction, they do not wait. */
-static bool may_be_called(const struct call *call, const struct command *command)
-{
-    if (command->first_key == 0) {
-        const enum command_scope scope = command_scope_in_script(command);
-        return scope == SCOPE_SLOT
-                   ? command->group != GROUP_TRANSACTIONS
-                   : scope != SCOPE_NONE && node_feature_level(call->worker->node) >= LEVEL_SCOPES;
-    }
-    const bool is_debug = (command->flags & COMMAND_ADMIN) != 0 && command->group == GROUP_SERVER;
-    return (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) == 0 && !is_debug &&
-           command->group != GROUP_TRANSACTIONS && command->route != ROUTE_LOCAL;
-}
-
-/* Why the command is not executed; NULL if it is. */
-static const char *find_fault(const struct execution_of_script *execution,
-                              const struct command *command, size_t argc)
-{
-    if (command == NULL) {
-        return "ERR Unknown Redis command called from script";
-    }
-    if (!command_arity_ok(command, argc)) {
-        return "ERR Wrong number of args calling Redis command from script";
-    }
-    if (command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1) {
-        return "ERR wrong number of arguments for 'mset' command";
-    }
-    if (!may_be_called(execution->call, command)) {
-        return "ERR This Redis command is not allowed from script";
-    }
-    if ((command->flags & COMMAND_WRITE) != 0 && execution->readonly) {
-        return "ERR Write commands are not allowed from read-only scripts.";
-    }
-    if ((command->flags & COMMAND_DENYOOM) != 0 && execution->call->no_memory &&
-        !execution->has_written && (execution->script->flags & SCRIPT_ALLOW_OOM) == 0) {
-        return "OOM command not allowed when used memory > 'maxmemory'.";
-    }
-    return NULL;
-}
 
 /* True if the script may begin again as a transaction over several slots. */
 static bool may_begin_again(const struct call *call)
@@ -182,7 +116,7 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
 static bool prepare_way_back(struct execution_of_script *execution)
 {
     struct call *call = execution->call;
-    execution->has_written = true;
+    execution->called.has_written = true;
     if (execution->run != NULL) {
         atomic_store(&execution->run->has_written, true);
     }
@@ -211,17 +145,6 @@ static void go_back(struct execution_of_script *execution)
     }
 }
 
-/* Notes what a SELECT of a script whose keys are in several slots means for its next commands. */
-static void note_selection(struct replay *replay, const struct command *command,
-                           const struct bytes *argv, struct bytes reply)
-{
-    uint64_t database;
-    if (strcmp(command->name, "select") == 0 && *reply.data == '+' &&
-        parse_uint64(argv[1], &database)) {
-        replay->database = (uint16_t)database;
-    }
-}
-
 static bool make_room(void *context, size_t size)
 {
     const struct call *call = ((struct execution_of_script *)context)->call;
@@ -229,58 +152,18 @@ static bool make_room(void *context, size_t size)
                           call->keys == NULL ? 0 : databases_memory(call->keys));
 }
 
-/* A command of a script whose keys are in several slots. */
-static void call_elsewhere(struct execution_of_script *execution, const struct command *command,
-                           const struct bytes *argv, size_t argc, struct reply_writer *reply)
-{
-    struct replay *replay = execution->call->worker->replay;
-    const size_t before = buf_size(reply->out);
-    const struct replay_command asked = {.argv = argv,
-                                         .argc = argc,
-                                         .protocol = reply->protocol,
-                                         .writes = (command->flags & COMMAND_WRITE) != 0,
-                                         .here = command->first_key == 0 &&
-                                                 command_scope(command) != SCOPE_ALL_NODES};
-    if (!make_room(execution, replay_copies(replay, &asked))) {
-        return;
-    }
-    const bool splits = replay->splits && command_moves_value(command) &&
-                        (command->flags & COMMAND_BLOCKING) == 0 &&
-                        slot_of_key(argv[1]) != slot_of_key(argv[2]);
-    const enum replay_step step =
-        splits ? replay_move(replay, &asked, reply->out) : replay_next(replay, &asked, reply->out);
-    if (step == REPLAY_EXECUTE) {
-        inner_command_run(execution->call, command, argv, argc, reply, false);
-    }
-    const struct bytes text = {buf_head(reply->out) + before, buf_size(reply->out) - before};
-    if (step == REPLAY_ENDS || (step == REPLAY_EXECUTE && !replay_add(replay, text, false))) {
-        execution->wants_reply = true;
-        replay->interrupted = true;
-        return;
-    }
-    note_selection(replay, command, argv, text);
-}
-
 static void call_command(void *context, const struct bytes *argv, size_t argc,
                          struct reply_writer *reply)
 {
     struct execution_of_script *execution = context;
     struct call *call = execution->call;
-    const struct command *command = find_command(execution, argv, argc);
-    const char *fault = find_fault(execution, command, argc);
-    if (fault != NULL) {
-        reply_error(reply, "%s", fault);
+    const struct command *command = called_script_command(&execution->called, argv, argc, reply);
+    if (command == NULL) {
         return;
     }
     const struct invocation request = {command, argv, argc};
-    if (!script_access_permits(execution->access, &request)) {
-        const struct replay *replay = call->worker->replay;
-        script_access_refuse(execution->access, &request,
-                             replay == NULL || !replay_is_guessing(replay), reply);
-        return;
-    }
-    if (TORC_UNLIKELY(call->worker->replay != NULL)) {
-        call_elsewhere(execution, command, argv, argc, reply);
+    if (!script_access_permits(&execution->called.access, &request)) {
+        script_access_refuse(&execution->called.access, &request, true, reply);
         return;
     }
     if (!check_keys(execution, command, argv, argc, reply)) {
@@ -319,15 +202,10 @@ static void call_and_measure(void *context, const struct bytes *argv, size_t arg
 {
     struct execution_of_script *execution = context;
     struct worker *helper = execution->call->worker;
-    const struct replay *replay = helper->replay;
     call_command(execution, argv, argc, reply);
     const struct footprint now = measure(execution);
-    uint64_t total =
+    const uint64_t total =
         growth(execution->first.writes + execution->first.lists, now.writes + now.lists);
-    if (replay != NULL) {
-        total +=
-            buf_size(&replay->replies) + buf_size(&replay->wanted) + buf_size(&replay->messages);
-    }
     if (total > FOOTPRINT_MAX) {
         execution->too_large = helper->headroom.refused = true;
         return;
@@ -338,33 +216,18 @@ static void call_and_measure(void *context, const struct bytes *argv, size_t arg
     execution->last = now;
 }
 
-static bool knows_command(void *context, const struct bytes *argv, size_t argc)
-{
-    return find_command(context, argv, argc) != NULL;
-}
-
-static bool permits_command(void *context, const struct bytes *argv, size_t argc)
-{
-    const struct execution_of_script *execution = context;
-    const struct invocation request = {find_command(execution, argv, argc), argv, argc};
-    return script_access_permits(execution->access, &request);
-}
-
 static void write_log(void *context, int level, struct bytes text)
 {
     const struct execution_of_script *execution = context;
-    const struct replay *replay = execution->call->worker->replay;
-    if (replay == NULL || !replay_is_guessing(replay)) {
-        script_worker_log(execution->call->worker, level, text);
-    }
+    script_worker_log(execution->call->worker, level, text);
 }
 
 static bool must_stop(void *context)
 {
     struct execution_of_script *execution = context;
     const struct node *node = execution->call->worker->node;
-    if (call_is_deferred(execution->call) || execution->wants_key || execution->wants_reply ||
-        execution->crosses || execution->call->worker->headroom.refused) {
+    if (call_is_deferred(execution->call) || execution->wants_key || execution->crosses ||
+        execution->call->worker->headroom.refused) {
         return true;
     }
     if (execution->was_quick) { /* to read the clock would take as long again */
@@ -378,7 +241,7 @@ static bool must_stop(void *context)
     }
     activity_advance(&execution->call->worker->activity); /* it can be killed, so it is not stuck */
     headroom_pass_turn(execution->call->worker);
-    execution->killed = execution->run != NULL && !execution->has_written &&
+    execution->killed = execution->run != NULL && !execution->called.has_written &&
                         atomic_load_explicit(&execution->run->kill, memory_order_relaxed);
     execution->stopping = atomic_load_explicit(&node->stopping, memory_order_relaxed);
     return execution->killed || execution->stopping;
@@ -395,35 +258,11 @@ static uint16_t slot_of(const struct call *call)
     return (uint16_t)((const struct slot *)slot - call->worker->node->slots);
 }
 
-/* Lets SCRIPT KILL and clients of the slot know of a script that a helper executes. */
-static struct script_run *begin_run(const struct execution_of_script *execution)
-{
-    const struct call *call = execution->call;
-    const struct script_request *request = execution->request;
-    struct worker *worker = call->worker;
-    if (!worker->is_helper) {
-        return NULL;
-    }
-    struct script_run *run = &worker->node->script_runs[worker->index - worker->node->worker_count];
-    const struct script_command command = {.is_function = request->is_function,
-                                           .has_written = call->inner && call->changes > 0,
-                                           .slot = worker->replay != NULL ? worker->replay->home
-                                                                          : execution->slot,
-                                           .name = execution->script->name,
-                                           .command = request->readonly ? "fcall_ro" : "fcall",
-                                           .keys = request->keys,
-                                           .values = request->values,
-                                           .key_count = request->key_count,
-                                           .value_count = request->value_count};
-    script_run_begin(run, &command);
-    return run;
-}
-
 static enum script_result end_unfinished(struct execution_of_script *execution,
                                          enum engine_result result)
 {
     struct call *call = execution->call;
-    const char *name = execution->script->name;
+    const char *name = execution->called.script->name;
     if (call->worker->headroom.refused) {
         go_back(execution);
         reply_error(call->reply, "%s", execution->too_large ? FOOTPRINT_ERROR : HEADROOM_ERROR);
@@ -431,9 +270,6 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
     }
     if (execution->wants_key) {
         return SCRIPT_NEEDS_KEY;
-    }
-    if (execution->wants_reply) {
-        return SCRIPT_NEEDS_REPLY;
     }
     if (execution->crosses) {
         go_back(execution);
@@ -447,153 +283,61 @@ static enum script_result end_unfinished(struct execution_of_script *execution,
         return SCRIPT_DEFERRED;
     }
     if (call->keys == NULL && execution->ends_us != 0) {
-        if (call->worker->replay != NULL) {
-            call->worker->replay->too_long = true;
-        }
         return SCRIPT_TOO_LONG;
-    }
-    if (call->worker->replay != NULL) {
-        call->worker->replay->killed = execution->stopping || execution->killed;
     }
     if (execution->stopping) {
         go_back(execution);
-        reply_error(call->reply, "CLUSTERDOWN the node is stopping");
+        reply_error(call->reply, STOPPING_ERROR);
     } else if (execution->killed) {
-        reply_error(call->reply, "ERR Script killed by user with SCRIPT KILL... script: %s", name);
+        reply_error(call->reply, SCRIPT_KILLED " script: %s", name);
     } else if (execution->too_long) {
         reply_error(call->reply, "ERR out of memory"); /* there was none for a way back */
     } else {
-        reply_error(call->reply, "ERR the script needs more than %u MiB of memory script: %s",
-                    SCRIPT_MEMORY_MAX >> 20, name);
+        reply_error(call->reply, SCRIPT_MEMORY_ERROR, SCRIPT_MEMORY_MAX >> 20, name);
     }
     return SCRIPT_REPLIED;
 }
 
-/* Refuses what the script's first line rules out. True if it has replied. */
-static bool refuse(const struct execution_of_script *execution)
+static enum script_result run(struct execution_of_script *execution, struct bytes *key)
 {
-    const unsigned flags = execution->script->flags;
     struct call *call = execution->call;
-    if (execution->request->readonly && (flags & SCRIPT_HAS_SHEBANG) != 0 &&
-        (flags & SCRIPT_NO_WRITES) == 0) {
-        reply_error(call->reply,
-                    "ERR Can not execute a script with write flag using *_ro command.");
-        return true;
-    }
-    if ((flags & SCRIPT_NO_CLUSTER) != 0 && call->session != NULL &&
-        call->session->access == ACCESS_DIRECT) {
-        reply_error(call->reply, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
-        return true;
-    }
-    if (call->no_memory && (flags & SCRIPT_HAS_SHEBANG) != 0 &&
-        (flags & (SCRIPT_ALLOW_OOM | SCRIPT_NO_WRITES)) == 0) {
-        reply_error(call->reply, "OOM allow-oom flag is not set on the script, can not run it when "
-                                 "used memory > 'maxmemory'");
-        return true;
-    }
-    return false;
-}
-
-/* The script or the function's library takes long to load, or much memory. */
-static enum script_result end_unloaded(struct call *call, bool is_function)
-{
-    if (call->may_defer) {
-        call->outcome = CALL_TAKES_LONG;
-        return SCRIPT_DEFERRED;
-    }
-    if (call->keys == NULL && !call->worker->is_helper) {
-        if (call->worker->replay != NULL) {
-            call->worker->replay->too_long = true;
-        }
-        return SCRIPT_TOO_LONG;
-    }
-    reply_error(call->reply, "ERR the %s takes too long to load, or too much memory",
-                is_function ? "library of the function" : "script");
-    return SCRIPT_REPLIED;
-}
-
-/* Sets execution->script. False: the request ends with *outcome. */
-static bool load(struct execution_of_script *execution, const struct engine_limits *limits,
-                 enum script_result *outcome)
-{
-    const struct script_request *request = execution->request;
-    struct call *call = execution->call;
-    struct worker *worker = call->worker;
-    bool takes_long;
-    if (request->is_function) {
-        enum engine_result result;
-        execution->script = script_worker_function(worker, request->text, limits,
-                                                   worker->is_helper ? LIBRARY_TIME_US : TIME_US,
-                                                   call->reply, &result);
-        takes_long = result != ENGINE_REPLIED;
-    } else {
-        execution->script =
-            script_worker_compile(worker, request->text, execution->slot, call->reply, &takes_long);
-    }
-    *outcome = takes_long ? end_unloaded(call, request->is_function) : SCRIPT_REPLIED;
-    return execution->script != NULL;
-}
-
-static enum script_result run_as(const struct script_access *access, struct call *call,
-                                 const struct script_request *request, struct bytes *key)
-{
-    struct script_worker *own = script_worker_of(call->worker);
-    if (own == NULL) {
-        reply_error(call->reply, "ERR out of memory");
-        return SCRIPT_REPLIED;
-    }
-    struct execution_of_script execution = {
-        .call = call, .request = request, .own = own, .access = access};
+    struct script_worker *own = call->worker->scripts;
     const bool briefly = !call->worker->is_helper;
-    const struct engine_limits limits = {briefly ? SCRIPT_MEMORY_SHORT : SCRIPT_MEMORY_MAX,
-                                         briefly ? CHURN_SHORT : SIZE_MAX};
     enum script_result outcome = SCRIPT_REPLIED;
-    execution.slot = slot_of(call);
-    if (!load(&execution, &limits, &outcome) || refuse(&execution)) {
-        return outcome;
-    }
     struct keyspace *keys = call->keys;
-    const struct engine_host host = {.context = &execution,
+    const struct engine_host host = {.context = execution,
                                      .call = briefly ? call_command : call_and_measure,
                                      .must_stop = must_stop,
                                      .make_room = briefly ? NULL : make_room,
                                      .log = write_log,
-                                     .knows = knows_command,
-                                     .permits = permits_command};
-    const struct engine_arguments arguments = {.keys = request->keys,
-                                               .key_count = request->key_count,
-                                               .values = request->values,
-                                               .value_count = request->value_count,
-                                               .limits = limits,
-                                               .seed = call->worker->replay != NULL
-                                                           ? call->worker->replay->seed
-                                                           : prng_next(&call->worker->prng)};
-    execution.readonly = request->readonly || call->from_replica ||
-                         (execution.script->flags & SCRIPT_NO_WRITES) != 0;
-    execution.ends_us = briefly ? clock_monotonic_us() + TIME_US : 0;
-    execution.run = begin_run(&execution);
+                                     .knows = called_script_knows,
+                                     .permits = called_script_permits};
+    const struct engine_arguments arguments = called_script_arguments(
+        &execution->called, script_limits(call->worker), prng_next(&call->worker->prng));
+    execution->own = own;
+    execution->ends_us = briefly ? clock_monotonic_us() + SCRIPT_SLICE_US : 0;
+    execution->run = called_script_show(&execution->called, execution->slot);
     if (!briefly) {
-        execution.first = execution.last = measure(&execution);
+        execution->first = execution->last = measure(execution);
     }
     const struct messages_mark messages = worker_mark_messages(call->worker);
     const enum engine_result result =
-        engine_run(own->engine, execution.script, &arguments, &host, call->reply);
+        engine_run(own->engine, execution->called.script, &arguments, &host, call->reply);
     if (result != ENGINE_REPLIED) {
-        outcome = end_unfinished(&execution, result);
+        outcome = end_unfinished(execution, result);
         *key = buf_bytes(&own->wanted);
-        if ((outcome != SCRIPT_REPLIED || execution.stopping || call->worker->headroom.refused) &&
-            call->worker->replay == NULL) {
+        if (outcome != SCRIPT_REPLIED || execution->stopping || call->worker->headroom.refused) {
             worker_cut_messages(call->worker, messages); /* it was undone */
         }
     }
     if (engine_memory(own->engine) > LIBRARIES_MEMORY_MAX) {
         library_set_unload(&own->libraries, own->engine);
     }
-    if (execution.journaled) {
+    if (execution->journaled) {
         keyspace_journal_end(call->keys);
     }
-    if (execution.run != NULL) {
-        script_run_end(execution.run);
+    if (execution->run != NULL) {
+        script_run_end(execution->run);
     }
     call->keys = keys; /* what the script has selected, it has selected for itself */
     return outcome;
@@ -602,16 +346,25 @@ static enum script_result run_as(const struct script_access *access, struct call
 enum script_result script_run(struct call *call, const struct script_request *request,
                               struct bytes *key)
 {
-    struct script_access access;
-    if (!script_access_init(&access, call->worker->node, request->caller, call->reply)) {
-        return SCRIPT_REPLIED;
-    }
+    struct execution_of_script execution = {.call = call, .slot = slot_of(call)};
     struct headroom *room = &call->worker->headroom;
     const bool could_undo = room->can_undo;
     room->can_undo = true;
     call->may_consume = false; /* its commands get Lua's strings */
-    const enum script_result result = run_as(&access, call, request, key);
+    enum script_result result = SCRIPT_REPLIED;
+    const enum load_result loaded =
+        called_script_init(&execution.called, call, request, execution.slot);
+    if (loaded == LOAD_READY) {
+        result = run(&execution, key);
+    } else if (loaded == LOAD_TAKES_LONG && call->may_defer) {
+        call->outcome = CALL_TAKES_LONG;
+        result = SCRIPT_DEFERRED;
+    } else if (loaded == LOAD_TAKES_LONG && call->keys == NULL && !call->worker->is_helper) {
+        result = SCRIPT_TOO_LONG;
+    } else if (loaded == LOAD_TAKES_LONG) {
+        called_script_reply_unloaded(&execution.called);
+    }
+    called_script_deinit(&execution.called);
     room->can_undo = could_undo;
-    script_access_deinit(&access);
     return result;
 }

@@ -3,29 +3,20 @@
  * executed whole: nobody sees a part of it, and replicas get its effects as one.
  *
  * A worker gives it about a millisecond. If that is not enough, everything is undone, and a helper
- * executes it again, for as long as it takes (requests/long_command.h).
+ * executes it again, for as long as it takes (requests/long_command.h). For keys of several slots
+ * see cross_execution.h.
  */
 #ifndef TORC_NODE_SCRIPTS_RUN_SCRIPT_H
 #define TORC_NODE_SCRIPTS_RUN_SCRIPT_H
 
 #include "node/commands/call.h"
-#include "node/scripts/engine.h"
-
-struct script_request {
-    struct bytes text; /* of the script, or the function's name */
-    bool is_function;
-    const struct bytes *keys, *values;
-    size_t key_count, value_count;
-    bool readonly;
-    struct bytes caller; /* see script_access_caller */
-};
+#include "node/scripts/called_script.h"
 
 enum script_result {
     SCRIPT_REPLIED,
-    SCRIPT_DEFERRED,    /* call->outcome says why; nothing has changed */
-    SCRIPT_NEEDS_KEY,   /* without a slot: it has asked for *key, and nothing has changed */
-    SCRIPT_TOO_LONG,    /* without a slot: it needs a helper */
-    SCRIPT_NEEDS_REPLY, /* or a helper: see worker->replay */
+    SCRIPT_DEFERRED,  /* call->outcome says why; nothing has changed */
+    SCRIPT_NEEDS_KEY, /* without a slot: it has asked for *key, and nothing has changed */
+    SCRIPT_TOO_LONG,  /* without a slot: it needs a helper */
 };
 /* *key is borrowed until the next script. */
 enum script_result script_run(struct call *call, const struct script_request *request,

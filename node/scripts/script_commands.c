@@ -142,6 +142,14 @@ void scripts_kill(struct call *call, bool functions)
             ended++;
         }
     }
+    /* Scripts across slots may only be waiting for the one that was just ended. */
+    const enum script_kind kind = functions ? KIND_FUNCTION : KIND_SCRIPT;
+    const unsigned across = ended > 0 ? 0 : script_watches_kill(&node->script_watches, kind);
+    others += across != 0;
+    if ((across & kind) != 0) {
+        ended++;
+        workers_look_again(node);
+    }
     if (ended > 0) {
         reply_ok(call->reply);
     } else if (written > 0) {

@@ -1,16 +1,42 @@
 #include "node/scripts/script_worker.h"
 
 #include "base/limits.h"
-#include "node/core/replay.h"
+#include "node/core/cross_script.h"
+#include "node/core/helpers.h"
 #include "node/core/script_cache.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/os/fiber.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #define SHORT_TEXT_SIZE                                                                            \
     (16 * 1024)               /* of a script that compiles within milliseconds, whatever it says */
 #define COMPILE_TIME_US 50000 /* that a worker gives a longer one; it keeps the result */
+#define SPARE_MS 1000         /* for which an engine is kept that no script has needed */
+
+/* ---- life ---- */
+
+/* Also those behind it. NULL is allowed. */
+static void destroy(struct script_worker *own)
+{
+    while (own != NULL) {
+        struct script_worker *next = own->next;
+        library_set_deinit(&own->libraries, own->engine);
+        engine_destroy(own->engine);
+        fiber_destroy(own->fiber);
+        buf_deinit(&own->wanted);
+        free(own);
+        own = next;
+    }
+}
+
+void script_worker_destroy(struct worker *worker)
+{
+    destroy(worker->scripts);
+    worker->scripts = NULL;
+}
 
 struct script_worker *script_worker_of(struct worker *worker)
 {
@@ -23,6 +49,72 @@ struct script_worker *script_worker_of(struct worker *worker)
         worker->scripts = own;
     }
     return worker->scripts;
+}
+
+struct script_worker *script_worker_take(struct worker *worker)
+{
+    struct script_worker *own = worker->scripts;
+    if (own->fiber == NULL && (own->fiber = fiber_create(ENGINE_STACK_SIZE)) == NULL) {
+        return NULL;
+    }
+    worker->scripts = own->next;
+    own->next = NULL;
+    return own;
+}
+
+struct disposal {
+    struct task task;
+    struct script_worker *own;
+};
+
+static void dispose(struct task *task, struct worker *helper, bool stopping)
+{
+    (void)helper;
+    (void)stopping;
+    destroy(((struct disposal *)task)->own);
+}
+
+/* To free a large heap takes too long for a worker. */
+static void destroy_later(struct worker *worker, struct script_worker *own)
+{
+    struct disposal *disposal =
+        atomic_load(&worker->node->stopping) ? NULL : malloc(sizeof(*disposal));
+    if (disposal == NULL) {
+        destroy(own);
+        return;
+    }
+    *disposal = (struct disposal){{.slot = SLOT_COUNT, .run = dispose, .done = task_free}, own};
+    helpers_post(worker, &disposal->task);
+}
+
+void script_worker_return(struct worker *worker, struct script_worker *own)
+{
+    assert(own->next == NULL);
+    const bool is_bloated = engine_is_bloated(own->engine);
+    if (worker->is_helper && (is_bloated || worker->scripts != NULL)) {
+        destroy(own);
+    } else if (is_bloated) {
+        destroy_later(worker, own);
+    } else {
+        own->returned_ms = clock_monotonic_ms();
+        own->next = worker->scripts;
+        worker->scripts = own;
+    }
+}
+
+void script_worker_tick(struct worker *worker, uint64_t now_ms)
+{
+    if (worker->scripts == NULL) {
+        return;
+    }
+    struct script_worker **spare = &worker->scripts->next;
+    while (*spare != NULL && now_ms < (*spare)->returned_ms + SPARE_MS) {
+        spare = &(*spare)->next;
+    }
+    if (*spare != NULL) { /* and all behind it, which came back even earlier */
+        destroy_later(worker, *spare);
+        *spare = NULL;
+    }
 }
 
 struct library_set *script_worker_libraries(struct worker *worker)
@@ -89,10 +181,10 @@ static void reply_unfinished(struct worker *worker, enum engine_result result,
     } else if (atomic_load(&worker->node->stopping)) {
         reply_error(reply, "CLUSTERDOWN the node is stopping");
     } else {
-        reply_error(reply, "ERR Script killed by user with SCRIPT KILL...");
+        reply_error(reply, SCRIPT_KILLED);
     }
-    if (worker->replay != NULL) {
-        worker->replay->killed = true;
+    if (worker->cross_script != NULL) {
+        worker->cross_script->state = CROSS_FAILED;
     }
 }
 
@@ -195,16 +287,4 @@ const struct script *script_worker_function(struct worker *worker, struct bytes 
         reply_error(reply, "ERR Function not found");
     }
     return found;
-}
-
-void script_worker_destroy(struct worker *worker)
-{
-    struct script_worker *own = worker->scripts;
-    if (own != NULL) {
-        library_set_deinit(&own->libraries, own->engine);
-        engine_destroy(own->engine);
-        buf_deinit(&own->wanted);
-        free(own);
-        worker->scripts = NULL;
-    }
 }

@@ -1,4 +1,8 @@
-/* What a thread has for scripts: its Lua engine, and the libraries of functions. */
+/*
+ * What a thread has for scripts: its Lua engine, and the libraries of functions. A script across
+ * slots takes all of that away until it ends, so it shares nothing with the scripts that run while
+ * it is suspended. These get another engine: one that was returned, or a new one.
+ */
 #ifndef TORC_NODE_SCRIPTS_SCRIPT_WORKER_H
 #define TORC_NODE_SCRIPTS_SCRIPT_WORKER_H
 
@@ -6,6 +10,7 @@
 #include "node/scripts/engine.h"
 #include "node/scripts/library_set.h"
 
+struct fiber;
 struct worker;
 
 struct script_worker {
@@ -13,6 +18,9 @@ struct script_worker {
     struct library_set libraries; /* use script_worker_libraries */
     uint64_t settings_count;      /* node->settings_count when they were set */
     struct buf wanted;            /* the first key of a script without a slot */
+    struct fiber *fiber;          /* NULL until it is taken */
+    struct script_worker *next;   /* a spare one of the thread, which was returned earlier */
+    uint64_t returned_ms;         /* monotonic clock */
 };
 
 /* Both: of this thread. NULL if there is no memory. */
@@ -39,6 +47,12 @@ const struct script *script_worker_function(struct worker *worker, struct bytes 
 /* redis.log */
 void script_worker_log(struct worker *worker, int level, struct bytes text);
 
+/* Takes worker->scripts away, with a fiber. NULL if there is no memory. */
+struct script_worker *script_worker_take(struct worker *worker) TORC_MUST_USE;
+/* Gives it to a thread, which may be another one. */
+void script_worker_return(struct worker *worker, struct script_worker *own);
+/* Regularly, on a worker: frees the spare ones that nobody has needed. */
+void script_worker_tick(struct worker *worker, uint64_t now_ms);
 void script_worker_destroy(struct worker *worker);
 
 #endif

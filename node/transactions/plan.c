@@ -12,6 +12,7 @@
 #include "node/requests/read_keys.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
+#include "node/resp/request_text.h"
 #include "node/transactions/all_nodes.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/combine.h"
@@ -23,10 +24,12 @@
 #include <string.h>
 
 #define STEPS_UNINDEXED 64 /* a search through more costs more than an index */
+#define LIGHT_BYTES_MAX (REQUEST_LARGE / 4)
 
 struct plan {
-    struct plan_origin origin;
-    const struct bytes *argv; /* borrowed */
+    struct plan_origin origin; /* its worker is the thread that called plan_next last */
+    struct worker *owner;      /* its worker at first */
+    const struct bytes *argv;  /* borrowed */
     size_t argc;
     uint16_t database; /* of the present round */
     bool is_batch;
@@ -37,6 +40,7 @@ struct plan {
     struct step **by_slot;       /* NULL while the steps are few, or without memory */
     struct combine *combine;     /* the command under way whose keys are in several slots, */
     struct script_steps *script; /* or the script */
+    uint64_t written_bytes;      /* of the scripts before it */
     struct buf reply, messages;
     bool begun;
     bool flushes; /* the steps of this round empty slots, for one command */
@@ -56,6 +60,7 @@ struct plan *transaction_plan_create(const struct plan_origin *origin, const str
     if (plan != NULL) {
         const struct command *command = command_find(origin->worker->node->commands, *argv);
         plan->origin = *origin;
+        plan->owner = origin->worker;
         plan->argv = argv;
         plan->argc = argc;
         plan->is_batch = command != NULL && (command->flags & COMMAND_INTERNAL) != 0 &&
@@ -92,7 +97,7 @@ void transaction_plan_destroy(struct plan *plan)
     if (plan != NULL) {
         drop_steps(plan);
         combine_destroy(plan->combine);
-        script_steps_destroy(plan->script);
+        script_steps_destroy(plan->script, plan->owner);
         buf_deinit(&plan->items);
         buf_deinit(&plan->reply);
         buf_deinit(&plan->messages);
@@ -104,9 +109,10 @@ void plan_restart(struct plan *plan)
 {
     drop_steps(plan);
     combine_destroy(plan->combine);
-    script_steps_destroy(plan->script);
+    script_steps_destroy(plan->script, plan->owner);
     plan->combine = NULL;
     plan->script = NULL;
+    plan->written_bytes = 0;
     buf_reset(&plan->items, 0);
     buf_reset(&plan->reply, 0);
     buf_reset(&plan->messages, 0);
@@ -117,9 +123,16 @@ void plan_restart(struct plan *plan)
     }
 }
 
+/* The plan that has the present steps. */
+static const struct plan *innermost(const struct plan *plan)
+{
+    const struct plan *round = plan->script == NULL ? NULL : script_steps_round(plan->script);
+    return round != NULL ? round : plan;
+}
+
 struct step *plan_steps(const struct plan *plan)
 {
-    return plan->script != NULL ? script_steps_steps(plan->script) : plan->steps;
+    return innermost(plan)->steps;
 }
 
 static bool asks_all_nodes(const struct plan *plan)
@@ -133,14 +146,52 @@ bool plan_is_last_round(const struct plan *plan)
     const struct bytes *argv;
     size_t argc;
     /* Slots that have voted would wait for the transaction, and a step on all nodes for them. */
-    return !asks_all_nodes(plan) && plan->combine == NULL &&
+    return !asks_all_nodes(plan) && plan->combine == NULL && !plan_has_written_much(plan) &&
            (plan->script == NULL || script_steps_are_last(plan->script)) &&
            !(plan->is_batch && batch_next(&rest, &argv, &argc));
 }
 
 uint16_t plan_database(const struct plan *plan)
 {
-    return plan->script != NULL ? script_steps_database(plan->script) : plan->database;
+    return innermost(plan)->database;
+}
+
+bool plan_is_light(const struct plan *plan)
+{
+    const struct plan *round = innermost(plan);
+    return round != plan && plan_is_last_round(round) && !round->flushes &&
+           buf_size(&round->reply) + arguments_size(round->argv, round->argc) < LIGHT_BYTES_MAX;
+}
+
+bool plan_has_written_much(const struct plan *plan)
+{
+    return plan->written_bytes +
+               (plan->script == NULL ? 0 : script_steps_written_bytes(plan->script)) >=
+           REQUEST_LARGE;
+}
+
+static unsigned script_kind_of(const struct plan *plan, struct bytes name)
+{
+    const struct command *command = command_find(plan->origin.worker->node->commands, name);
+    return command == NULL || (command->flags & COMMAND_SCRIPT) == 0 ? 0
+           : strstr(command->name, "fcall") != NULL                  ? KIND_FUNCTION
+                                                                     : KIND_SCRIPT;
+}
+
+unsigned plan_script_kinds(const struct plan *plan)
+{
+    struct batch_reader reader = plan->reader;
+    struct bytes key;
+    struct key_state state;
+    const struct bytes *argv;
+    size_t argc;
+    unsigned kinds = plan->is_batch ? 0 : script_kind_of(plan, *plan->argv);
+    while (plan->is_batch && batch_next_watch(&reader, &key, &state)) {
+    }
+    while (plan->is_batch && batch_next(&reader, &argv, &argc)) {
+        kinds |= script_kind_of(plan, *argv);
+    }
+    return kinds;
 }
 
 struct buf *plan_reply(struct plan *plan)
@@ -500,9 +551,11 @@ static enum plan_state go_on_combining(struct plan *plan)
     if (plan->script != NULL) {
         const enum plan_state script =
             script_steps_next(plan->script, plan->origin.worker, &plan->reply);
-        plan->origin.misled += script == PLAN_AGAIN;
-        if (script == PLAN_DONE) {
-            script_steps_destroy(plan->script);
+        if (script == PLAN_AGAIN) {
+            plan->origin.caution = script_steps_caution(plan->script);
+        } else if (script == PLAN_DONE) {
+            plan->written_bytes += script_steps_written_bytes(plan->script);
+            script_steps_destroy(plan->script, plan->origin.worker);
             plan->script = NULL;
         }
         return script;

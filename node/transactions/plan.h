@@ -41,6 +41,14 @@ struct step {
 
 struct plan;
 
+/* What a script may assume instead of waiting for replies: see core/script_calls.h. It is less each
+ * time that it was misled. */
+enum script_caution {
+    CAUTION_NONE,
+    CAUTION_WHOLE_MOVES, /* see cross_script.splits_moves */
+    CAUTION_AWAITS_ALL,
+};
+
 /* Of a transaction. */
 struct plan_origin {
     struct worker *worker;
@@ -51,7 +59,7 @@ struct plan_origin {
     struct buf *messages;            /* where a script puts its own: see plan_messages */
     struct read_keys *reads;         /* gets the keys that it reads; may be NULL */
     struct session *direct; /* stands for a client of the direct port; NULL for any other */
-    unsigned misled;        /* so often a script was, by guesses: after two it makes none */
+    enum script_caution caution;
 };
 /* The session of the commands that the plan executes itself. */
 struct session *plan_session(const struct plan_origin *origin);
@@ -59,6 +67,7 @@ struct session *plan_session(const struct plan_origin *origin);
  * memory. */
 struct plan *transaction_plan_create(const struct plan_origin *origin, const struct bytes *argv,
                                      size_t argc) TORC_MUST_USE;
+/* This and the next: if the plan has a script, only on origin->worker. */
 void transaction_plan_destroy(struct plan *plan);
 /* Begins anew: what the steps have done before was undone. */
 void plan_restart(struct plan *plan);
@@ -66,14 +75,20 @@ void plan_restart(struct plan *plan);
 enum plan_state {
     PLAN_STEPS,      /* there are steps to do: plan_steps */
     PLAN_LONG,       /* the next part takes too long for a worker: call again on a helper */
-    PLAN_AGAIN,      /* a script has guessed wrong: undo everything, and call plan_restart */
+    PLAN_AGAIN,      /* a script was misled: undo everything, and call plan_restart */
     PLAN_AGAIN_LONG, /* the same, because a command takes too long: call only on helpers then */
     PLAN_DONE,       /* the reply is complete */
     PLAN_FAILED      /* nothing is to be kept of what was done; the reply says why */
 };
 /* Call it first, and when all steps of the last round have their replies. `thread` is the calling
- * worker or helper; after a helper, only helpers may call until plan_restart. */
+ * worker or helper; after a helper, only helpers may call until plan_restart or plan_is_light. */
 enum plan_state plan_next(struct plan *plan, struct worker *thread) TORC_MUST_USE;
+/* True if the steps are a small round of a script, after which a worker may call plan_next. */
+bool plan_is_light(const struct plan *plan);
+/* True if its scripts have written as much as a large request does. */
+bool plan_has_written_much(const struct plan *plan);
+/* The scripts among its commands, as bits of enum script_kind. Before plan_next. */
+unsigned plan_script_kinds(const struct plan *plan);
 /* About how often the rest of the plan copies the values that it has been given. */
 unsigned plan_copies(const struct plan *plan);
 /* Makes this error the reply. Returns PLAN_FAILED. */

@@ -4,8 +4,8 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/messages.h"
+#include "node/core/cross_script.h"
 #include "node/core/guesses.h"
-#include "node/core/replay.h"
 #include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/resp/element.h"
@@ -14,20 +14,25 @@
 #include "node/store/list.h"
 #include "ring/slot.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
 #define FORESEEN_BYTES_MAX (16u * 1024)
+#define NO_MEMORY "ERR out of memory"
 
 struct script_steps {
     struct plan_origin origin;
     const struct bytes *argv; /* borrowed */
     size_t argc;
-    struct replay replay;
-    struct buf wanted;              /* the commands under way, as a batch, */
+    struct cross_script shared;
+    bool has_ended;             /* the script has replied, but may have assumed replies for that */
+    struct call call;           /* of its execution, */
+    struct reply_writer writer; /* which writes */
+    struct buf reply;           /* this */
+    struct buf batch;           /* the commands of the round, */
     struct argument_list arguments; /* its arguments, */
-    struct plan *inner;             /* and how it is executed; NULL = none */
-    struct buf reply;
+    struct plan *round;             /* and how it is executed; NULL = none */
 };
 
 /* NULL: there is no memory, and nothing is guessed. */
@@ -41,7 +46,7 @@ static struct guesses *guesses_of(struct worker *worker)
 
 /* What a job queue pops differs from run to run. But if this node leads the list's slot, it can
  * look at the list. */
-static bool foresee_pop(void *context, const struct replay_command *command, struct buf *out)
+static bool foresee_pop(void *context, const struct script_call *command, struct buf *out)
 {
     const struct script_steps *script = context;
     const struct bytes key = command->argv[1];
@@ -54,7 +59,7 @@ static bool foresee_pop(void *context, const struct replay_command *command, str
         return false;
     }
     struct keyspace *keys =
-        slot_leads(slot) ? keyspace_find_in(slot_keys(slot), script->replay.database) : NULL;
+        slot_leads(slot) ? keyspace_find_in(slot_keys(slot), command->database) : NULL;
     const struct object *list = keys == NULL ? NULL : keyspace_find(keys, key, key_hash(key));
     struct reply_writer writer = {.out = out, .protocol = command->protocol};
     bool known = keys != NULL && list == NULL;
@@ -77,81 +82,126 @@ struct script_steps *script_steps_create(const struct plan_origin *origin, const
                                          size_t argc)
 {
     struct script_steps *script = calloc(1, sizeof(*script));
-    if (script != NULL) {
-        script->origin = *origin;
-        script->replay.home = origin->home;
-        script->replay.begins_in = origin->database;
-        script->replay.script = XXH3_64bits(argv[1].data, argv[1].size);
-        script->replay.seed = prng_next(&origin->worker->prng);
-        script->replay.foresee = foresee_pop;
-        script->replay.context = script;
-        script->replay.argv = argv;
-        script->replay.argc = argc;
-        script->replay.splits = origin->misled == 0;
-        script->replay.guesses =
-            origin->misled > 1 || origin->worker->is_helper ? NULL : guesses_of(origin->worker);
-        script->argv = argv;
-        script->argc = argc;
+    if (script == NULL) {
+        return NULL;
     }
+    const bool awaits_all = origin->caution == CAUTION_AWAITS_ALL;
+    script->origin = *origin;
+    script->argv = argv;
+    script->argc = argc;
+    script->shared = (struct cross_script){
+        .calls = {.guesses =
+                      awaits_all || origin->worker->is_helper ? NULL : guesses_of(origin->worker),
+                  .foresee = foresee_pop,
+                  .context = script,
+                  .script = XXH3_64bits(argv[1].data, argv[1].size),
+                  .awaits_all = awaits_all},
+        .seed = prng_next(&origin->worker->prng),
+        .home = origin->home,
+        .splits_moves = origin->caution == CAUTION_NONE};
     return script;
 }
 
-void script_steps_destroy(struct script_steps *script)
+/* What the script does from now on, it does on this thread. */
+static void move_to(struct script_steps *script, struct worker *thread)
+{
+    struct script_calls *calls = &script->shared.calls;
+    script->origin.worker = thread;
+    script->call.worker = thread;
+    script->call.prng = &thread->prng;
+    script->call.session = plan_session(&script->origin);
+    if (thread->is_helper) {
+        calls->guesses = NULL; /* they belong to the worker */
+    } else if (calls->guesses != NULL) {
+        guesses_begin(calls->guesses, script->argv, script->argc);
+    }
+}
+
+static void abandon(struct script_steps *script)
+{
+    if (script->shared.resume != NULL) {
+        script->shared.resume(script->shared.execution, true);
+    }
+    assert(script->shared.resume == NULL);
+    script->has_ended = false;
+}
+
+void script_steps_destroy(struct script_steps *script, struct worker *thread)
 {
     if (script == NULL) {
         return;
     }
-    transaction_plan_destroy(script->inner);
-    buf_deinit(&script->wanted);
+    move_to(script, thread);
+    abandon(script);
+    transaction_plan_destroy(script->round);
+    buf_deinit(&script->batch);
     argument_list_deinit(&script->arguments);
-    replay_deinit(&script->replay);
+    script_calls_deinit(&script->shared.calls);
+    buf_deinit(&script->shared.messages);
     buf_deinit(&script->reply);
     free(script);
 }
 
-struct step *script_steps_steps(const struct script_steps *script)
+enum script_caution script_steps_caution(const struct script_steps *script)
 {
-    return script->inner == NULL ? NULL : plan_steps(script->inner);
+    return script->origin.caution == CAUTION_NONE && !script->shared.calls.has_failed
+               ? CAUTION_WHOLE_MOVES
+               : CAUTION_AWAITS_ALL;
+}
+
+const struct plan *script_steps_round(const struct script_steps *script)
+{
+    return script->round;
 }
 
 bool script_steps_are_last(const struct script_steps *script)
 {
-    return script->inner != NULL && !script->replay.interrupted &&
-           plan_is_last_round(script->inner);
+    return script->round != NULL && script->has_ended && plan_is_last_round(script->round);
 }
 
-uint16_t script_steps_database(const struct script_steps *script)
+uint64_t script_steps_written_bytes(const struct script_steps *script)
 {
-    return script->inner == NULL ? 0 : plan_database(script->inner);
+    return script->shared.calls.written_bytes;
 }
 
 /* ---- executing the script ---- */
 
-static void execute(struct script_steps *script, struct buf *reply)
+/* From its beginning. */
+static void execute(struct script_steps *script)
 {
-    struct worker *worker = script->origin.worker;
-    struct replay *replay = &script->replay;
-    const struct command *command = command_find(worker->node->commands, *script->argv);
-    struct reply_writer writer = {.out = reply, .protocol = script->origin.protocol};
-    struct call call = {.command = command,
-                        .argv = script->argv,
-                        .argc = script->argc,
-                        .reply = &writer,
-                        .session = plan_session(&script->origin),
-                        .worker = worker,
-                        .prng = &worker->prng,
-                        .inner = true};
-    const size_t messages_before = buf_size(&worker->messages);
-    call_set_clock(&call, script->origin.clock);
-    replay_begin(replay);
-    buf_reset(reply, SIZE_MAX);
-    worker->replay = replay;
-    command->handler(&call);
-    worker->replay = NULL;
-    messages_move(&worker->messages, messages_before, &replay->messages);
+    struct worker *thread = script->origin.worker;
+    struct cross_script *shared = &script->shared;
+    script->writer =
+        (struct reply_writer){.out = &script->reply, .protocol = script->origin.protocol};
+    script->call = (struct call){.command = command_find(thread->node->commands, *script->argv),
+                                 .argv = script->argv,
+                                 .argc = script->argc,
+                                 .reply = &script->writer,
+                                 .inner = true};
+    move_to(script, thread);
+    call_set_clock(&script->call, script->origin.clock);
+    buf_reset(&script->reply, WORKER_BUFFER_KEPT);
+    buf_reset(&shared->messages, WORKER_BUFFER_KEPT);
+    script_calls_begin(&shared->calls);
+    shared->database = script->origin.database;
+    shared->state = CROSS_ENDED; /* the handler may refuse it */
+    thread->cross_script = shared;
+    script->call.command->handler(&script->call);
+    thread->cross_script = NULL;
 }
 
-/* ---- the steps ---- */
+/* Finds out what replies the script does not care for. */
+static void learn(struct script_steps *script)
+{
+    if (script_calls_learn(&script->shared.calls)) {
+        execute(script);
+        const bool has_ended = script->shared.state == CROSS_ENDED;
+        abandon(script);
+        script_calls_judge(&script->shared.calls, has_ended);
+    }
+}
+
+/* ---- the rounds ---- */
 
 static enum plan_state fail(struct buf *reply, const char *error)
 {
@@ -160,116 +210,109 @@ static enum plan_state fail(struct buf *reply, const char *error)
     return PLAN_FAILED;
 }
 
-/* The commands that the script wants become a plan. */
-static enum plan_state begin_wanted(struct script_steps *script, struct buf *reply)
+static enum plan_state fail_with(struct buf *reply, const struct buf *error)
+{
+    buf_reset(reply, 0);
+    buf_append(reply, buf_head(error), buf_size(error));
+    return PLAN_FAILED;
+}
+
+/* The commands that the script has called become a plan. False: there is no memory. */
+static bool begin_round(struct script_steps *script)
 {
     /* See batch.h. Its name and the keys in front say nothing to a plan. */
-    struct buf *batch = &script->wanted;
+    const struct script_calls *calls = &script->shared.calls;
+    struct buf *batch = &script->batch;
     struct reply_writer writer = {.out = batch, .protocol = 2};
-    reply_array(&writer, 3 + script->replay.wanted_arguments);
+    reply_array(&writer, 3 + calls->round_arguments);
     reply_bulk_text(&writer, "torc.batch.grow");
     reply_bulk_text(&writer, "0");
     reply_bulk_text(&writer, "0");
-    buf_append_consuming(batch, buf_head(&script->replay.wanted), buf_size(&script->replay.wanted));
+    buf_append_consuming(batch, buf_head(&calls->round), buf_size(&calls->round));
     if (!batch->failed &&
         request_parse_whole(buf_head(batch), buf_size(batch), &script->arguments)) {
         struct plan_origin origin = script->origin;
-        origin.protocol = script->replay.protocol;
-        origin.database = script->replay.database;
-        script->inner =
+        origin.protocol = calls->protocol;
+        origin.database = calls->database;
+        script->round =
             transaction_plan_create(&origin, script->arguments.items, script->arguments.count);
     }
-    return script->inner == NULL ? fail(reply, "ERR out of memory") : PLAN_STEPS;
+    return script->round != NULL;
 }
 
-/* Takes the replies to all commands of a round, which are an array. */
-static bool take_replies(struct script_steps *script)
+/* PLAN_DONE: the round is over, and the script has its replies. */
+static enum plan_state go_on_with_round(struct script_steps *script, struct buf *reply)
 {
-    struct bytes replies;
-    (void)element_number(buf_bytes(plan_reply(script->inner)), &replies);
-    return replay_add(&script->replay, replies, true);
-}
-
-/* Finds out what replies the script does not care for. */
-static void learn(struct script_steps *script)
-{
-    struct buf ignored = {0};
-    if (replay_learn(&script->replay)) {
-        execute(script, &ignored);
-        replay_judge(&script->replay);
+    const enum plan_state state = plan_next(script->round, script->origin.worker);
+    if (state != PLAN_DONE) {
+        return state == PLAN_FAILED ? fail_with(reply, plan_reply(script->round)) : state;
     }
-    buf_deinit(&ignored);
+    struct bytes replies; /* the elements of an array */
+    (void)element_number(buf_bytes(plan_reply(script->round)), &replies);
+    const enum round_result result = script_calls_take(&script->shared.calls, replies);
+    transaction_plan_destroy(script->round);
+    script->round = NULL;
+    buf_reset(&script->batch, WORKER_BUFFER_KEPT);
+    if (script_calls_lack_memory(&script->shared.calls)) {
+        return fail(reply, NO_MEMORY);
+    }
+    if (result == ROUND_REPEAT) {
+        abandon(script);
+    }
+    return result == ROUND_INCOMPLETE ? fail(reply, "ERR a node has replied nothing")
+           : result == ROUND_MISLED   ? PLAN_AGAIN
+                                      : PLAN_DONE;
 }
 
-/* The script was executed, and wants nothing more. */
-static enum plan_state end(struct script_steps *script, struct buf *reply)
+/* PLAN_DONE: the script has ended, or wants a round. */
+static enum plan_state go_on_with_script(struct script_steps *script, struct buf *reply)
 {
-    if (!replay_end(&script->replay)) {
-        return PLAN_AGAIN;
+    struct cross_script *shared = &script->shared;
+    if (shared->resume != NULL) {
+        shared->resume(shared->execution, false);
+    } else {
+        execute(script);
     }
-    messages_move(&script->replay.messages, 0, script->origin.messages);
-    learn(script);
-    buf_append_consuming(reply, buf_head(&script->reply), buf_size(&script->reply));
-    return PLAN_DONE;
+    if (script->origin.worker->headroom.refused) {
+        return fail(reply, HEADROOM_ERROR);
+    }
+    if (script_calls_lack_memory(&shared->calls) || script->reply.failed) {
+        return fail(reply, NO_MEMORY);
+    }
+    if (shared->state == CROSS_FAILED) {
+        return fail_with(reply, &script->reply);
+    }
+    if (shared->state == CROSS_ENDED) {
+        script->has_ended = true;
+        script_calls_end(&shared->calls);
+    }
+    return shared->calls.misled                  ? PLAN_AGAIN
+           : shared->state == CROSS_WANTS_HELPER ? PLAN_LONG
+                                                 : PLAN_DONE;
 }
 
 enum plan_state script_steps_next(struct script_steps *script, struct worker *thread,
                                   struct buf *reply)
 {
-    script->origin.worker = thread;
-    if (thread->is_helper) {
-        script->replay.guesses = NULL; /* they belong to the worker */
-    }
+    move_to(script, thread);
     for (;;) {
-        if (script->inner != NULL) {
-            const enum plan_state state = plan_next(script->inner, thread);
-            if (state != PLAN_DONE && state != PLAN_FAILED) {
-                return state;
-            }
-            struct buf *result = plan_reply(script->inner);
-            if (state == PLAN_FAILED) {
-                buf_reset(reply, 0);
-                buf_append(reply, buf_head(result), buf_size(result));
-                return PLAN_FAILED;
-            }
-            if (!take_replies(script)) {
-                return fail(reply, replay_lacks_memory(&script->replay)
-                                       ? "ERR out of memory"
-                                       : "ERR a node has replied nothing");
-            }
-            transaction_plan_destroy(script->inner);
-            script->inner = NULL;
-            buf_reset(&script->wanted, WORKER_BUFFER_KEPT);
+        enum plan_state state = script->round == NULL ? PLAN_DONE : go_on_with_round(script, reply);
+        if (state == PLAN_DONE && !script->has_ended) {
+            state = go_on_with_script(script, reply);
         }
-        execute(script, &script->reply);
-        if (thread->headroom.refused) {
-            return fail(reply, HEADROOM_ERROR);
-        }
-        if (replay_lacks_memory(&script->replay) || script->reply.failed) {
-            return fail(reply, "ERR out of memory");
-        }
-        if (script->replay.diverged) {
-            return fail(reply,
-                        "ERR the script uses keys of several slots, and does not do the same "
-                        "when it is executed again");
-        }
-        if (script->replay.misled) {
-            return PLAN_AGAIN;
-        }
-        if (script->replay.killed) {
-            buf_reset(reply, 0);
-            buf_append(reply, buf_head(&script->reply), buf_size(&script->reply));
-            return PLAN_FAILED;
-        }
-        if (script->replay.too_long) {
-            return PLAN_LONG;
-        }
-        if (buf_size(&script->replay.wanted) == 0) {
-            return end(script, reply);
-        }
-        const enum plan_state state = begin_wanted(script, reply);
-        if (state != PLAN_STEPS) {
+        if (state != PLAN_DONE) {
             return state;
         }
+        if (script->shared.calls.round_count == 0) {
+            break;
+        }
+        if (!begin_round(script)) {
+            return fail(reply, NO_MEMORY);
+        }
     }
+    assert(script->has_ended);
+    messages_move(&script->shared.messages, 0, script->origin.messages);
+    buf_append_consuming(reply, buf_head(&script->reply), buf_size(&script->reply));
+    learn(script);
+    return PLAN_DONE;
 }

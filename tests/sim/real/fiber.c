@@ -50,7 +50,8 @@ static void switch_stacks(jmp_buf from, struct fiber *to)
     if (_setjmp(from) == 0) {
         if (__sanitizer_start_switch_fiber != NULL) {
             __sanitizer_start_switch_fiber(&saved, to == NULL ? fibers.scheduler_stack : to->stack,
-                                           to == NULL ? fibers.scheduler_stack_size : STACK_BYTES);
+                                           to == NULL ? fibers.scheduler_stack_size
+                                                      : to->stack_size);
         }
         if (to != NULL && !to->has_begun) {
             setcontext(&to->beginning);
@@ -58,7 +59,8 @@ static void switch_stacks(jmp_buf from, struct fiber *to)
         _longjmp(to == NULL ? fibers.scheduler : to->place, 1);
     }
     if (__sanitizer_finish_switch_fiber != NULL) {
-        __sanitizer_finish_switch_fiber(saved, NULL, NULL);
+        __sanitizer_finish_switch_fiber(saved, to == NULL ? NULL : &to->stack,
+                                        to == NULL ? NULL : &to->stack_size);
     }
     errno = error;
 }
@@ -135,9 +137,10 @@ struct fiber *fiber_start(struct process *process, const char *name, void *(*run
                             .process = process,
                             .run = run,
                             .argument = argument,
-                            .stack = memory + GUARD_BYTES};
+                            .stack = memory + GUARD_BYTES,
+                            .stack_size = STACK_BYTES};
     getcontext(&fiber->beginning);
-    fiber->beginning.uc_stack = (stack_t){.ss_sp = fiber->stack, .ss_size = STACK_BYTES};
+    fiber->beginning.uc_stack = (stack_t){.ss_sp = memory + GUARD_BYTES, .ss_size = STACK_BYTES};
     makecontext(&fiber->beginning, begin, 0);
     if (process != NULL) {
         fiber->next_thread = process->threads;

@@ -46,7 +46,8 @@ struct fiber {
     bool has_begun;
     ucontext_t beginning;
     jmp_buf place;
-    char *stack;
+    const void *stack; /* the one that it is on: its own, or that of a script (node/os/fiber.h) */
+    size_t stack_size;
 };
 
 /* `every`: one in about so many locks, mailboxes and looks at the clock preempts; 0 = none does. */

@@ -1,0 +1,37 @@
+/*
+ * A script whose keys are in several slots: what its transaction (transactions/script_steps.h) and
+ * its execution (scripts/cross_execution.h) share. One thread at a time, but not always the same.
+ *
+ * The transaction sets worker->cross_script, and calls the handler of the script's command. That
+ * returns when the script has ended or is suspended.
+ */
+#ifndef TORC_NODE_CORE_CROSS_SCRIPT_H
+#define TORC_NODE_CORE_CROSS_SCRIPT_H
+
+#include "node/core/script_calls.h"
+
+enum cross_state {
+    CROSS_ENDED,        /* it has replied, or was misled; a round may remain */
+    CROSS_FAILED,       /* nothing that it has written is to stay; the reply says why */
+    CROSS_WANTS_ROUND,  /* it is suspended until the round of its calls is done */
+    CROSS_WANTS_HELPER, /* it takes too long for a worker, and is suspended or has not begun */
+};
+
+struct cross_script {
+    struct script_calls calls;
+    enum cross_state state;
+    struct buf messages; /* that this execution has sent */
+    uint64_t seed;       /* of math.random: the same in all executions */
+    uint16_t home;       /* slot where the transaction is decided */
+    uint16_t database;   /* that the script has selected */
+    /* RPOPLPUSH and LMOVE between two slots become a pop and a push. The push need not be awaited,
+     * but if it fails the script was misled. */
+    bool splits_moves;
+
+    /* Lets the script go on, on the thread that its call names by now. With `abandons` it ends at
+     * once, and frees all that it has. NULL unless it is suspended. */
+    void (*resume)(void *execution, bool abandons);
+    void *execution;
+};
+
+#endif

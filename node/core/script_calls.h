@@ -1,0 +1,128 @@
+/*
+ * The commands of a script whose keys are in several slots. They are collected, and executed in
+ * rounds. The script waits for a round only if it needs a reply that is not known:
+ *
+ * - If it drops the reply, it goes on at once. The command is assumed to succeed.
+ * - Among its first calls, it also goes on if the reply can be guessed (guesses.h).
+ *
+ * If the round contradicts an assumption, the script is repeated with a log of the true replies.
+ * That is done a few times at most, and only while the log is short, so the cost stays linear. If
+ * the script cannot be repeated, or has written what it does not write then, it was *misled*: its
+ * transaction is undone, and begins again with fewer assumptions.
+ *
+ * Pure; one thread at a time.
+ */
+#ifndef TORC_NODE_CORE_SCRIPT_CALLS_H
+#define TORC_NODE_CORE_SCRIPT_CALLS_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "base/bytes.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define GUESSED_CALLS_MAX 64    /* only so many of a script's first calls are guessed */
+#define SCRIPT_EXECUTIONS_MAX 8 /* in one attempt of its transaction */
+#define ROUND_COMMANDS_MAX 256
+
+struct guesses;
+
+/* What the script needs to know of a reply. */
+enum call_need {
+    NEEDS_REPLY,
+    NEEDS_SUCCESS, /* it drops the reply, but an error would be raised */
+    NEEDS_NOTHING,
+};
+
+struct script_call {
+    const struct bytes *argv;
+    size_t argc;
+    int protocol; /* of the reply */
+    uint16_t database;
+    bool writes;
+    enum call_need need;
+};
+
+/* Zeroed = the script has not begun. */
+struct script_calls {
+    /* set by the owner */
+    struct guesses *guesses; /* NULL = nothing is guessed */
+    /* Optional. Appends the reply that the present values would give. False: it is not known. */
+    bool (*foresee)(void *context, const struct script_call *call, struct buf *out);
+    void *context;
+    uint64_t script; /* a hash of its text */
+    bool awaits_all; /* it waits even for replies that it drops */
+
+    /* the next round */
+    struct buf round;       /* of each command the number of arguments, and the arguments; as bulk
+                               strings of RESP. Size 0 = there is none */
+    size_t round_arguments; /* bulk strings in `round` */
+    size_t round_count;     /* commands */
+    int protocol;
+    uint16_t database;
+    struct buf asked;    /* of struct entry: the same commands, each with its guess */
+    struct buf *awaited; /* gets the reply of the last one; NULL = the script has gone on */
+    bool has_guessed;    /* the script has got a reply that may be wrong */
+    bool must_repeat;    /* also if all guesses are right */
+
+    /* the log */
+    struct buf log;     /* of struct entry: all commands so far, each with its reply */
+    size_t at;          /* offset of the next reply to give */
+    bool log_is_closed; /* the script cannot be repeated any more */
+    unsigned executions;
+    size_t count;         /* calls of this execution */
+    uint64_t place;       /* see guesses.h */
+    struct bytes altered; /* see script_calls_learn; size 0 = none: it replaces one reply */
+    size_t altered_at;    /* offset of that reply */
+
+    uint64_t written_bytes; /* about what its writes take in the slots */
+    bool no_memory;         /* a command or a reply is missing here */
+    bool has_failed;        /* a command that was assumed to succeed has not */
+    bool misled;
+};
+
+void script_calls_deinit(struct script_calls *calls);
+/* Before each execution of the script. */
+void script_calls_begin(struct script_calls *calls);
+
+enum call_step {
+    CALL_ANSWERED,    /* `out` has the reply, a guess, or a stand-in for a reply that is dropped */
+    CALL_AWAITS,      /* `out` gets the reply when the round is done; borrowed until then */
+    CALL_AFTER_ROUND, /* the command was not taken: call again when the round is done */
+    CALL_MISLED,      /* the script has to end */
+};
+enum call_step script_calls_add(struct script_calls *calls, const struct script_call *call,
+                                struct buf *out) TORC_MUST_USE;
+/* The bytes that script_calls_add is about to copy: the command, and its reply if it is logged. */
+size_t script_calls_copies(const struct script_calls *calls, const struct script_call *call);
+/* Before the script does what cannot be undone, such as writing to the log of the node. False: it
+ * must not, because it runs on guesses. It will then be repeated. */
+bool script_calls_may_report(struct script_calls *calls) TORC_MUST_USE;
+/* The script has ended. This may set `misled`, and a round may remain. */
+void script_calls_end(struct script_calls *calls);
+
+/* True if an allocation has failed. What the script has done since must not count. */
+static inline bool script_calls_lack_memory(const struct script_calls *calls)
+{
+    return calls->no_memory || calls->log.failed || calls->round.failed || calls->asked.failed;
+}
+
+enum round_result {
+    ROUND_AS_ASSUMED, /* the script goes on, or its reply stands */
+    ROUND_REPEAT,     /* abandon this execution, and begin another one */
+    ROUND_MISLED,
+    ROUND_INCOMPLETE, /* replies are missing */
+};
+/* Takes the replies to all commands of the round, one after the other; they are consumed
+ * (base/consume.h). */
+enum round_result script_calls_take(struct script_calls *calls, struct bytes replies) TORC_MUST_USE;
+
+/* When the script's reply stands: learns from the log. True: execute the script once more, with a
+ * reply that was guessed before, only to see whether it does the same; then call the next. */
+bool script_calls_learn(struct script_calls *calls) TORC_MUST_USE;
+/* `has_ended`: that execution came to its end. */
+void script_calls_judge(struct script_calls *calls, bool has_ended);
+
+#endif

@@ -1,0 +1,201 @@
+#include "node/scripts/called_script.h"
+
+#include "base/limits.h"
+#include "node/commands/command.h"
+#include "node/core/worker.h"
+#include "node/requests/inner_command.h"
+#include "node/scripts/script_worker.h"
+
+#define LIBRARY_TIME_US 5000000        /* that a helper gives a library: it has loaded elsewhere */
+#define CHURN_SHORT (8u * 1024 * 1024) /* bytes that take about SCRIPT_SLICE_US to fill */
+
+/* ---- its commands ---- */
+
+static const struct command *find_command(const struct called_script *called,
+                                          const struct bytes *argv, size_t argc)
+{
+    const struct command_table *table = worker_node(called->call->worker)->commands;
+    const struct command *command = command_find(table, argv[0]);
+    command = command == NULL ? NULL : command_resolve(command, argv, argc);
+    return command == NULL || command->handler == NULL || (command->flags & COMMAND_INTERNAL) != 0
+               ? NULL
+               : command;
+}
+
+/* Blocking commands may be called: as in a transaction, they do not wait. */
+static bool may_be_called(const struct call *call, const struct command *command)
+{
+    if (command->first_key == 0) {
+        const enum command_scope scope = command_scope_in_script(command);
+        return scope == SCOPE_SLOT
+                   ? command->group != GROUP_TRANSACTIONS
+                   : scope != SCOPE_NONE && node_feature_level(call->worker->node) >= LEVEL_SCOPES;
+    }
+    const bool is_debug = (command->flags & COMMAND_ADMIN) != 0 && command->group == GROUP_SERVER;
+    return (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) == 0 && !is_debug &&
+           command->group != GROUP_TRANSACTIONS && command->route != ROUTE_LOCAL;
+}
+
+/* Why the command is not executed; NULL if it is. */
+static const char *find_fault(const struct called_script *called, const struct command *command,
+                              size_t argc)
+{
+    if (command == NULL) {
+        return "ERR Unknown Redis command called from script";
+    }
+    if (!command_arity_ok(command, argc)) {
+        return "ERR Wrong number of args calling Redis command from script";
+    }
+    if (command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1) {
+        return "ERR wrong number of arguments for 'mset' command";
+    }
+    if (!may_be_called(called->call, command)) {
+        return "ERR This Redis command is not allowed from script";
+    }
+    if ((command->flags & COMMAND_WRITE) != 0 && called->readonly) {
+        return "ERR Write commands are not allowed from read-only scripts.";
+    }
+    if ((command->flags & COMMAND_DENYOOM) != 0 && called->call->no_memory &&
+        !called->has_written && (called->script->flags & SCRIPT_ALLOW_OOM) == 0) {
+        return "OOM command not allowed when used memory > 'maxmemory'.";
+    }
+    return NULL;
+}
+
+const struct command *called_script_command(const struct called_script *called,
+                                            const struct bytes *argv, size_t argc,
+                                            struct reply_writer *reply)
+{
+    const struct command *command = find_command(called, argv, argc);
+    const char *fault = find_fault(called, command, argc);
+    if (fault != NULL) {
+        reply_error(reply, "%s", fault);
+        return NULL;
+    }
+    return command;
+}
+
+bool called_script_knows(void *context, const struct bytes *argv, size_t argc)
+{
+    return find_command(context, argv, argc) != NULL;
+}
+
+bool called_script_permits(void *context, const struct bytes *argv, size_t argc)
+{
+    const struct called_script *called = context;
+    const struct invocation request = {find_command(called, argv, argc), argv, argc};
+    return script_access_permits(&called->access, &request);
+}
+
+/* ---- the script ---- */
+
+/* Refuses what the script's first line rules out. True if it has replied. */
+static bool refuse(const struct called_script *called)
+{
+    const unsigned flags = called->script->flags;
+    struct call *call = called->call;
+    if (called->request.readonly && (flags & SCRIPT_HAS_SHEBANG) != 0 &&
+        (flags & SCRIPT_NO_WRITES) == 0) {
+        reply_error(call->reply,
+                    "ERR Can not execute a script with write flag using *_ro command.");
+        return true;
+    }
+    if ((flags & SCRIPT_NO_CLUSTER) != 0 && call->session != NULL &&
+        call->session->access == ACCESS_DIRECT) {
+        reply_error(call->reply, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
+        return true;
+    }
+    if (call->no_memory && (flags & SCRIPT_HAS_SHEBANG) != 0 &&
+        (flags & (SCRIPT_ALLOW_OOM | SCRIPT_NO_WRITES)) == 0) {
+        reply_error(call->reply, "OOM allow-oom flag is not set on the script, can not run it when "
+                                 "used memory > 'maxmemory'");
+        return true;
+    }
+    return false;
+}
+
+struct engine_limits script_limits(const struct worker *thread)
+{
+    return thread->is_helper ? (struct engine_limits){SCRIPT_MEMORY_MAX, SIZE_MAX}
+                             : (struct engine_limits){SCRIPT_MEMORY_SHORT, CHURN_SHORT};
+}
+
+/* Sets called->script if it is LOAD_READY. */
+static enum load_result load(struct called_script *called, uint16_t slot)
+{
+    struct call *call = called->call;
+    struct worker *worker = call->worker;
+    const struct bytes text = called->request.text;
+    bool takes_long;
+    if (called->request.is_function) {
+        const struct engine_limits limits = script_limits(worker);
+        const uint64_t time_us = worker->is_helper ? LIBRARY_TIME_US : SCRIPT_SLICE_US;
+        enum engine_result result;
+        called->script =
+            script_worker_function(worker, text, &limits, time_us, call->reply, &result);
+        takes_long = result != ENGINE_REPLIED;
+    } else {
+        called->script = script_worker_compile(worker, text, slot, call->reply, &takes_long);
+    }
+    return called->script != NULL ? LOAD_READY : takes_long ? LOAD_TAKES_LONG : LOAD_REFUSED;
+}
+
+enum load_result called_script_init(struct called_script *called, struct call *call,
+                                    const struct script_request *request, uint16_t slot)
+{
+    *called = (struct called_script){.call = call, .request = *request};
+    if (!script_access_init(&called->access, call->worker->node, request->caller, call->reply)) {
+        return LOAD_REFUSED;
+    }
+    const enum load_result result = load(called, slot);
+    if (result != LOAD_READY) {
+        return result;
+    }
+    called->readonly =
+        request->readonly || call->from_replica || (called->script->flags & SCRIPT_NO_WRITES) != 0;
+    return refuse(called) ? LOAD_REFUSED : LOAD_READY;
+}
+
+void called_script_deinit(struct called_script *called)
+{
+    script_access_deinit(&called->access);
+}
+
+void called_script_reply_unloaded(const struct called_script *called)
+{
+    reply_error(called->call->reply, "ERR the %s takes too long to load, or too much memory",
+                called->request.is_function ? "library of the function" : "script");
+}
+
+struct engine_arguments called_script_arguments(const struct called_script *called,
+                                                struct engine_limits limits, uint64_t seed)
+{
+    return (struct engine_arguments){.keys = called->request.keys,
+                                     .key_count = called->request.key_count,
+                                     .values = called->request.values,
+                                     .value_count = called->request.value_count,
+                                     .limits = limits,
+                                     .seed = seed};
+}
+
+struct script_run *called_script_show(const struct called_script *called, uint16_t slot)
+{
+    const struct call *call = called->call;
+    const struct script_request *request = &called->request;
+    struct worker *worker = call->worker;
+    if (!worker->is_helper) {
+        return NULL;
+    }
+    struct script_run *run = &worker->node->script_runs[worker->index - worker->node->worker_count];
+    const struct script_command command = {.is_function = request->is_function,
+                                           .has_written = call->inner && call->changes > 0,
+                                           .slot = slot,
+                                           .name = called->script->name,
+                                           .command = request->readonly ? "fcall_ro" : "fcall",
+                                           .keys = request->keys,
+                                           .values = request->values,
+                                           .key_count = request->key_count,
+                                           .value_count = request->value_count};
+    script_run_begin(run, &command);
+    return run;
+}

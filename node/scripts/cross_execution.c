@@ -1,0 +1,335 @@
+#include "node/scripts/cross_execution.h"
+
+#include "base/limits.h"
+#include "node/commands/command.h"
+#include "node/commands/messages.h"
+#include "node/core/cross_script.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/os/fiber.h"
+#include "node/requests/inner_command.h"
+#include "node/resp/number.h"
+#include "node/resp/request_text.h"
+#include "node/scripts/script_worker.h"
+#include "ring/slot.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HELPER_SLICE_US 10000 /* then a helper too has the calls so far executed */
+
+/* Why a script ends before its time. */
+enum stop {
+    STOP_NONE,
+    STOP_ABANDONED,
+    STOP_KILLED,
+    STOP_NODE_STOPS,
+    STOP_TOO_LARGE, /* see FOOTPRINT_MAX */
+};
+
+struct cross_execution {
+    struct called_script called; /* first: it is the context of the engine's host too */
+    struct cross_script *script;
+    struct script_worker *own;
+    struct script_run *run; /* while a helper runs it; else NULL */
+    uint64_t slice_ends_us; /* monotonic clock */
+    enum stop stop;
+    enum engine_result result;
+};
+
+/* It may be another one after each suspension. */
+static struct worker *thread_of(const struct cross_execution *self)
+{
+    return self->called.call->worker;
+}
+
+/* ---- on the fiber ---- */
+
+static bool has_to_end(const struct cross_execution *self)
+{
+    return self->stop != STOP_NONE || self->script->calls.misled ||
+           thread_of(self)->headroom.refused;
+}
+
+/* False: the script has to end. */
+static bool suspend(struct cross_execution *self, enum cross_state state)
+{
+    if (!has_to_end(self)) {
+        self->script->state = state;
+        fiber_suspend(self->own->fiber);
+    }
+    return !has_to_end(self);
+}
+
+static bool make_room(void *context, size_t size)
+{
+    struct cross_execution *self = context;
+    if (!thread_of(self)->is_helper &&
+        (size >= SCRIPT_MEMORY_SHORT || engine_is_bloated(self->own->engine)) &&
+        !suspend(self, CROSS_WANTS_HELPER)) {
+        return false;
+    }
+    return headroom_await(thread_of(self), size, 0);
+}
+
+static void look_for_kill(struct cross_execution *self)
+{
+    if (self->stop == STOP_NONE && atomic_load_explicit(&self->run->kill, memory_order_relaxed)) {
+        self->stop = STOP_KILLED;
+    }
+}
+
+static bool must_stop(void *context)
+{
+    struct cross_execution *self = context;
+    struct worker *thread = thread_of(self);
+    if (self->run != NULL) {
+        activity_advance(&thread->activity); /* it can be killed, so it is not stuck */
+        headroom_pass_turn(thread);
+        look_for_kill(self);
+        if (atomic_load_explicit(&thread->node->stopping, memory_order_relaxed)) {
+            self->stop = STOP_NODE_STOPS;
+        }
+    }
+    /* The script may be in a loop only because of a reply that it has assumed. */
+    const bool assumes = self->script->calls.round_count > 0;
+    if ((assumes || !thread->is_helper) && clock_monotonic_us() >= self->slice_ends_us) {
+        return !suspend(self, assumes ? CROSS_WANTS_ROUND : CROSS_WANTS_HELPER);
+    }
+    return has_to_end(self);
+}
+
+static void check_footprint(struct cross_execution *self)
+{
+    const struct cross_script *script = self->script;
+    if (self->stop == STOP_NONE &&
+        script->calls.written_bytes + buf_size(&script->messages) > FOOTPRINT_MAX) {
+        self->stop = STOP_TOO_LARGE;
+    }
+}
+
+/* A command that the transaction executes. False: the script has to end. */
+static bool call_in_round(struct cross_execution *self, const struct script_call *call,
+                          struct buf *out)
+{
+    struct script_calls *calls = &self->script->calls;
+    if (!make_room(self, script_calls_copies(calls, call))) {
+        return false;
+    }
+    enum call_step step = script_calls_add(calls, call, out);
+    if (step == CALL_AFTER_ROUND && suspend(self, CROSS_WANTS_ROUND)) {
+        step = script_calls_add(calls, call, out);
+    }
+    calls->no_memory = calls->no_memory || out->failed;
+    check_footprint(self);
+    return step == CALL_AWAITS ? suspend(self, CROSS_WANTS_ROUND) : !has_to_end(self);
+}
+
+/* The end of a list that LMOVE names: 'L' or 'R'; 0 = none. */
+static int read_end(struct bytes word)
+{
+    return bytes_equal_nocase(word, "left") ? 'L' : bytes_equal_nocase(word, "right") ? 'R' : 0;
+}
+
+/* RPOPLPUSH or LMOVE, as a pop and a push. False: its arguments are wrong, and nothing was done. */
+static bool move_value(struct cross_execution *self, const struct script_call *move,
+                       struct buf *out)
+{
+    const int from = move->argc == 5 ? read_end(move->argv[3]) : 'R';
+    const int to = move->argc == 5 ? read_end(move->argv[4]) : 'L';
+    if (from == 0 || to == 0) {
+        return false;
+    }
+    struct script_call call = *move;
+    struct bytes argv[3] = {bytes_of(from == 'L' ? "LPOP" : "RPOP"), move->argv[1]};
+    call.argv = argv;
+    call.argc = 2;
+    call.need = NEEDS_REPLY;
+    if (!call_in_round(self, &call, out) || !reply_read_bulk(buf_bytes(out), &argv[2])) {
+        return true;
+    }
+    argv[0] = bytes_of(to == 'L' ? "LPUSH" : "RPUSH");
+    argv[1] = move->argv[2];
+    call.argc = 3;
+    call.need = NEEDS_SUCCESS;
+    struct buf pushed = {0};
+    if (call_in_round(self, &call, &pushed) && buf_size(&pushed) > 0 && *buf_head(&pushed) == '-') {
+        self->script->calls.misled = true; /* the value should have stayed where it was */
+    }
+    buf_deinit(&pushed);
+    return true;
+}
+
+/* A command without keys. It changes nothing but the script's messages and database, so it need not
+ * wait for the commands before it. */
+static void call_here(struct cross_execution *self, const struct invocation *request,
+                      struct reply_writer *reply)
+{
+    struct cross_script *script = self->script;
+    uint64_t database;
+    if (!make_room(self, arguments_size(request->argv, request->argc))) {
+        return;
+    }
+    struct buf *messages = &thread_of(self)->messages;
+    const size_t before = buf_size(messages);
+    inner_command_run(self->called.call, request->command, request->argv, request->argc, reply,
+                      false);
+    messages_move(messages, before, &script->messages);
+    check_footprint(self);
+    if (strcmp(request->command->name, "select") == 0 && buf_size(reply->out) > 0 &&
+        *buf_head(reply->out) == '+' && parse_uint64(request->argv[1], &database)) {
+        script->database = (uint16_t)database;
+    }
+}
+
+static void call_command(void *context, const struct bytes *argv, size_t argc,
+                         struct reply_writer *reply)
+{
+    static const enum call_need needs[] = {[REPLY_USED] = NEEDS_REPLY,
+                                           [REPLY_CHECKED] = NEEDS_SUCCESS,
+                                           [REPLY_IGNORED] = NEEDS_NOTHING};
+    struct cross_execution *self = context;
+    const struct command *command = called_script_command(&self->called, argv, argc, reply);
+    const struct invocation request = {command, argv, argc};
+    if (command == NULL) {
+        return;
+    }
+    if (!script_access_permits(&self->called.access, &request)) {
+        script_access_refuse(&self->called.access, &request,
+                             script_calls_may_report(&self->script->calls), reply);
+        return;
+    }
+    if (command->first_key == 0 && command_scope(command) != SCOPE_ALL_NODES) {
+        call_here(self, &request, reply);
+        return;
+    }
+    const struct script_call call = {.argv = argv,
+                                     .argc = argc,
+                                     .protocol = reply->protocol,
+                                     .database = self->script->database,
+                                     .writes = (command->flags & COMMAND_WRITE) != 0,
+                                     .need = needs[engine_reply_use(self->own->engine)]};
+    const bool splits = self->script->splits_moves && call.writes &&
+                        (command->flags & COMMAND_BLOCKING) == 0 && command_moves_value(command) &&
+                        slot_of_key(argv[1]) != slot_of_key(argv[2]);
+    if (!splits || !move_value(self, &call, reply->out)) {
+        (void)call_in_round(self, &call, reply->out);
+    }
+}
+
+static void write_log(void *context, int level, struct bytes text)
+{
+    struct cross_execution *self = context;
+    if (script_calls_may_report(&self->script->calls)) {
+        script_worker_log(thread_of(self), level, text);
+    }
+}
+
+static void run(void *context)
+{
+    struct cross_execution *self = context;
+    const struct engine_host host = {.context = self,
+                                     .call = call_command,
+                                     .must_stop = must_stop,
+                                     .make_room = make_room,
+                                     .log = write_log,
+                                     .knows = called_script_knows,
+                                     .permits = called_script_permits,
+                                     .shares_thread = true};
+    const struct engine_arguments arguments = called_script_arguments(
+        &self->called, (struct engine_limits){SCRIPT_MEMORY_MAX, SIZE_MAX}, self->script->seed);
+    self->result = engine_run(self->own->engine, self->called.script, &arguments, &host,
+                              self->called.call->reply);
+}
+
+/* ---- outside of it ---- */
+
+/* The script has not replied. */
+static enum cross_state end_unfinished(const struct cross_execution *self)
+{
+    struct reply_writer *reply = self->called.call->reply;
+    struct script_calls *calls = &self->script->calls;
+    const char *name = self->called.script->name;
+    if (self->stop == STOP_KILLED) {
+        reply_error(reply, SCRIPT_KILLED " script: %s", name);
+    } else if (self->stop == STOP_NODE_STOPS) {
+        reply_error(reply, STOPPING_ERROR);
+    } else if (thread_of(self)->headroom.refused) {
+        reply_error(reply, HEADROOM_ERROR);
+    } else if (self->stop == STOP_ABANDONED || calls->misled || calls->has_guessed) {
+        calls->misled = calls->misled || self->stop != STOP_ABANDONED;
+        return CROSS_ENDED;
+    } else if (self->stop == STOP_TOO_LARGE) {
+        reply_error(reply, FOOTPRINT_ERROR);
+    } else {
+        reply_error(reply, SCRIPT_MEMORY_ERROR, SCRIPT_MEMORY_MAX >> 20, name);
+    }
+    return CROSS_FAILED;
+}
+
+static void destroy(struct cross_execution *self)
+{
+    if (self->own != NULL) {
+        script_worker_return(thread_of(self), self->own);
+    }
+    called_script_deinit(&self->called);
+    free(self);
+}
+
+static void resume(void *context, bool abandons)
+{
+    struct cross_execution *self = context;
+    struct cross_script *script = self->script;
+    const bool on_helper = thread_of(self)->is_helper;
+    if (abandons) {
+        self->stop = STOP_ABANDONED;
+    } else if (!on_helper && engine_is_bloated(self->own->engine)) {
+        script->state = CROSS_WANTS_HELPER; /* one step of its collector may take long */
+        return;
+    } else {
+        self->run = called_script_show(&self->called, script->home);
+    }
+    self->slice_ends_us = clock_monotonic_us() + (on_helper ? HELPER_SLICE_US : SCRIPT_SLICE_US);
+    const bool has_ended = fiber_resume(self->own->fiber);
+    assert(has_ended || !abandons);
+    if (self->run != NULL) {
+        script_run_end(self->run);
+        look_for_kill(self); /* else the next helper would not know */
+        self->run = NULL;
+    }
+    if (has_ended) {
+        script->state = self->result == ENGINE_REPLIED ? CROSS_ENDED : end_unfinished(self);
+        script->resume = NULL;
+        destroy(self);
+    }
+}
+
+void cross_execution_begin(struct call *call, const struct script_request *request)
+{
+    struct cross_script *script = call->worker->cross_script;
+    struct cross_execution *self = calloc(1, sizeof(*self));
+    assert(script->resume == NULL);
+    if (self == NULL) {
+        script->calls.no_memory = true;
+        return;
+    }
+    const enum load_result loaded = called_script_init(&self->called, call, request, SLOT_COUNT);
+    if (loaded == LOAD_READY) {
+        self->own = script_worker_take(call->worker);
+        script->calls.no_memory = script->calls.no_memory || self->own == NULL;
+    } else if (loaded == LOAD_TAKES_LONG && !call->worker->is_helper) {
+        script->state = CROSS_WANTS_HELPER;
+    } else if (loaded == LOAD_TAKES_LONG) {
+        called_script_reply_unloaded(&self->called);
+    }
+    if (self->own == NULL) {
+        destroy(self);
+        return;
+    }
+    self->script = script;
+    script->resume = resume;
+    script->execution = self;
+    fiber_prepare(self->own->fiber, run, self);
+    resume(self, false);
+}
