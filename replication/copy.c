@@ -55,6 +55,7 @@ void copy_deinit(struct copy *copy)
     forget_transactions(&copy->transactions);
     forget_transactions(&copy->incoming_transactions);
     copy_free_hold(copy);
+    copy_free_claims(copy);
 }
 
 static void forget_members(struct copy *copy)
@@ -279,7 +280,7 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
     }
     uint8_t stage = copy->stage;
     if (!goes_on) {
-        copy_drop_hold(copy, host);
+        copy_drop_locks(copy, host);
         /* Until whoever led it before has answered, and so stopped, what it has under way is taken.
          */
         bool listens = copy->role == COPY_FOLLOWER && !installed->demoted &&
@@ -310,7 +311,7 @@ static void install_follower(struct copy *copy, const struct copy_host *host,
      * lead again now. */
     bool listened = copy->stage == COPY_ASKING && copy->attached;
     bool was_primary = copy->role == COPY_PRIMARY && !listened;
-    copy_drop_hold(copy, host);
+    copy_drop_locks(copy, host);
     forget_members(copy);
     copy->role = COPY_FOLLOWER;
     if (leader != copy->leader || was_primary || installed->demoted) {
@@ -331,7 +332,7 @@ static void install_follower(struct copy *copy, const struct copy_host *host,
 static void install_none(struct copy *copy, const struct copy_host *host,
                          const struct copy_view *installed, bool is_led)
 {
-    copy_drop_hold(copy, host);
+    copy_drop_locks(copy, host);
     forget_members(copy);
     stop_receiving(copy, host);
     if (copy->role != COPY_NONE) {

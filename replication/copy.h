@@ -4,7 +4,7 @@
  * the data and the streams through callbacks (struct copy_host). The caller holds the slot's lock.
  *
  *   primary    ASKING ─► (FETCHING) ─► JOINING ─► SERVING ─► (acting)
- *                                                 HELD: serves one transaction alone
+ *                                                 HELD: transactions have locked it
  *              acting: the view gives the slot to another node, which has not asked for it yet
  *     member   WANTED ─► REFILLING ─► FOLLOWING ─► ATTACHED        an owner, or a learner
  *   follower   listens to its source
@@ -61,7 +61,7 @@ enum copy_stage { /* of a primary */
                   COPY_FETCHING, /* another copy goes further, and is being sent here */
                   COPY_JOINING,  /* attaches the owners */
                   COPY_SERVING,
-                  COPY_HELD, /* as COPY_SERVING, but for one transaction: see copy_transaction.h */
+                  COPY_HELD, /* as COPY_SERVING, but transactions have locked it: see copy_lock.h */
 };
 
 enum member_stage {
@@ -123,7 +123,8 @@ struct copy {
     struct transactions *transactions; /* over several slots; owned; NULL = none */
     struct transactions *incoming_transactions;
     struct hold *hold;  /* primary: the transaction that executes here; owned; NULL = none */
-    uint64_t last_hold; /* the number of the last one */
+    struct claims *claims; /* primary: those that share it or wait; owned; NULL = none */
+    uint64_t last_hold; /* the number of the last hold or share */
 };
 
 /* What a replica has said about the operations in a range of positions. */
@@ -226,6 +227,10 @@ struct copy_host {
     bool break_vote_unheld;         /* votes although the hold was lost */
     bool break_open_prepared;       /* serves a slot that has voted, before the decision */
     bool break_keep_executed;       /* a deposed primary keeps what a transaction has changed */
+    bool break_read_held;           /* lets reads see what a transaction has written */
+    bool break_read_prepared;       /* lets reads miss what a transaction has prepared */
+    bool break_keep_shares;         /* keeps shares although a transaction writes */
+    bool break_wait_after_vote;     /* lets a transaction wait that nobody can take a slot from */
 };
 
 void copy_init(struct copy *copy, uint16_t index);

@@ -6,6 +6,7 @@
 
 #include "replication/copy.h"
 #include "replication/copy_transaction.h"
+#include "replication/key_index.h"
 
 /* A transaction that executes in a slot. */
 struct hold {
@@ -14,15 +15,35 @@ struct hold {
     uint64_t number;
     uint64_t clock; /* see copy_set_hold_clock; 0 = none yet */
     bool fixed;     /* see copy_fix_hold */
+    bool follows;   /* see struct lock_request */
+    bool is_repeated;   /* the transaction has had another clock before */
+    bool was_read;      /* a read has passed at this clock */
+    bool was_overtaken; /* see copy_was_overtaken */
+    bool bars_reads;    /* they could overtake it for ever */
     size_t key_count;
     struct buf keys; /* that it may have changed; bytes32 each */
+    struct key_index index; /* of those */
     struct buf effects;
 };
+
+static inline bool copy_has_hold(const struct copy *copy, const struct transaction_name *name)
+{
+    return copy->hold != NULL && transaction_name_equal(&copy->hold->name, name);
+}
+/* `number` 0 = any. */
+bool copy_has_share(const struct copy *copy, const struct transaction_name *name, uint64_t number);
 /* The copy is no longer a primary's, or must be as its members: undoes what the transaction that
- * executes here has done, and frees the hold. The stage is the caller's to set. */
-void copy_drop_hold(struct copy *copy, const struct copy_host *host);
-/* The same when the data is gone, or stays as it is. */
+ * executes here has done, and frees hold, shares and queue. The stage is the caller's to set. */
+void copy_drop_locks(struct copy *copy, const struct copy_host *host);
+/* The same in two parts, when the data is gone or stays as it is. */
 void copy_free_hold(struct copy *copy);
+void copy_free_claims(struct copy *copy);
+/* The transactions that share the slot will find that they have lost it. */
+void copy_drop_shares(struct copy *copy, const struct copy_host *host);
+/* The transaction that holds its home slot is decided: those that wait there follow it. */
+void copy_pass_age_on(struct copy *copy);
+/* After a transaction has left the slot. */
+void copy_open_again(struct copy *copy);
 /* COPY_HELD if a transaction has the slot, else COPY_SERVING. */
 uint8_t copy_serving_stage(const struct copy *copy);
 

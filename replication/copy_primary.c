@@ -429,7 +429,7 @@ bool copy_step(struct copy *copy, const struct copy_host *host, size_t budget)
     if (!copy_leads(copy)) {
         /* The hold blocks the refill that the slot needs, and a slot that is not served ends no
          * transaction. The transaction begins again. */
-        copy_drop_hold(copy, host);
+        copy_drop_locks(copy, host);
     }
     return more;
 }

@@ -4,39 +4,10 @@
 #include "base/error.h"
 #include "replication/copy_internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
-/* ---- holding ---- */
-
-static bool is_older(const struct transaction_age *a, const struct transaction_age *b)
-{
-    return a->count != b->count ? a->count < b->count : a->run < b->run;
-}
-
-void copy_free_hold(struct copy *copy)
-{
-    if (copy->hold != NULL) {
-        buf_deinit(&copy->hold->keys);
-        buf_deinit(&copy->hold->effects);
-        free(copy->hold);
-        copy->hold = NULL;
-    }
-}
-
-void copy_drop_hold(struct copy *copy, const struct copy_host *host)
-{
-    if (copy->hold != NULL) {
-        host->data_journal_end(host->context, copy->index, !host->break_keep_executed);
-        copy_free_hold(copy);
-    }
-}
-
-uint8_t copy_serving_stage(const struct copy *copy)
-{
-    struct prepared_effects prepared;
-    bool held = copy->hold != NULL || transactions_prepared(copy->transactions, &prepared);
-    return held ? COPY_HELD : COPY_SERVING;
-}
+/* ---- executing ---- */
 
 bool copy_pending_effects(const struct copy *copy, struct prepared_effects *out)
 {
@@ -51,60 +22,16 @@ bool copy_pending_effects(const struct copy *copy, struct prepared_effects *out)
     return true;
 }
 
-/* After the last transaction has left the slot. */
-static void open_again(struct copy *copy)
-{
-    if (copy->stage == COPY_HELD) {
-        copy->stage = copy_serving_stage(copy);
-    }
-}
-
-enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
-                           const struct transaction_name *name, const struct transaction_age *age,
-                           uint64_t *hold)
-{
-    if (!copy_leads(copy) || copy->acting) {
-        return HOLD_ELSEWHERE;
-    }
-    if (copy->hold != NULL && !copy->hold->fixed && is_older(age, &copy->hold->age)) {
-        copy_drop_hold(copy, host);
-        open_again(copy);
-    }
-    if (copy->stage == COPY_HELD) {
-        return HOLD_WAITS;
-    }
-    struct hold *made = calloc(1, sizeof(*made));
-    if (made == NULL || !host->data_journal_begin(host->context, copy->index)) {
-        free(made);
-        return HOLD_WAITS;
-    }
-    /* Only one node gives such numbers under a view, and it counts. */
-    uint64_t first = copy->epoch << 24;
-    copy->last_hold = copy->last_hold < first ? first + 1 : copy->last_hold + 1;
-    *made = (struct hold){.name = *name, .age = *age, .number = copy->last_hold};
-    copy->hold = made;
-    copy->stage = COPY_HELD;
-    *hold = made->number;
-    return HOLD_GRANTED;
-}
-
-bool copy_is_held(const struct copy *copy, const struct transaction_name *name, uint64_t hold)
-{
-    return copy->stage == COPY_HELD && copy->hold != NULL && copy->hold->number == hold &&
-           transaction_name_equal(&copy->hold->name, name);
-}
-
 bool copy_is_held_at(const struct copy *copy, const struct transaction_name *name, uint64_t clock)
 {
-    return copy->hold != NULL && copy->hold->clock == clock &&
-           transaction_name_equal(&copy->hold->name, name);
+    return copy_has_hold(copy, name) && copy->hold->clock == clock;
 }
 
 void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
                          const struct transaction_name *name, uint64_t clock)
 {
     struct hold *hold = copy->hold;
-    if (hold == NULL || !transaction_name_equal(&hold->name, name)) {
+    if (!copy_has_hold(copy, name)) {
         return;
     }
     const bool is_outdated = hold->clock != 0 && hold->clock != clock;
@@ -113,23 +40,41 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
         return;
     }
     host->data_journal_end(host->context, copy->index, true);
-    buf_reset(&hold->keys, 0);
     buf_reset(&hold->effects, 0);
-    hold->key_count = 0;
+    /* Its keys stay unfinished: it will write them again, and reads must not overtake it again. */
+    hold->is_repeated = true;
+    hold->was_read = hold->was_overtaken = false;
     if (!host->data_journal_begin(host->context, copy->index)) {
         copy_free_hold(copy);
-        open_again(copy);
+        copy_open_again(copy);
     }
 }
 
-void copy_note_effects(struct copy *copy, const struct effects *effects)
+/* Before the key joins those that the transaction has written. */
+static void look_for_reads(struct hold *hold, struct bytes key)
+{
+    if (hold->was_read && !key_index_may_have(&hold->index, buf_bytes(&hold->keys), key)) {
+        hold->was_overtaken = true;
+        hold->bars_reads = hold->is_repeated; /* it writes other keys each time */
+    }
+}
+
+bool copy_was_overtaken(const struct copy *copy, const struct transaction_name *name)
+{
+    return copy_has_hold(copy, name) && copy->hold->was_overtaken;
+}
+
+void copy_note_effects(struct copy *copy, const struct copy_host *host,
+                       const struct effects *effects)
 {
     struct hold *hold = copy->hold;
+    copy_drop_shares(copy, host);
     buf_append(&hold->effects, effects->text.data, effects->value_at);
     buf_append(&hold->effects, effects->value.data, effects->value.size);
     buf_append_consuming(&hold->effects, effects->text.data + effects->value_at,
                          effects->text.size - effects->value_at);
-    for (size_t i = 0; i < effects->key_count; i++) {
+    for (size_t i = 0; i < effects->key_count && !hold->keys.failed; i++) {
+        look_for_reads(hold, effects->keys[i]);
         write_bytes32(&hold->keys, effects->keys[i]);
     }
     hold->key_count += effects->key_count;
@@ -141,19 +86,10 @@ void copy_note_effects(struct copy *copy, const struct effects *effects)
 bool copy_fix_hold(struct copy *copy, const struct transaction_name *name, uint64_t hold)
 {
     bool held = copy_is_held(copy, name, hold);
-    if (held) {
+    if (held && copy_has_hold(copy, name)) {
         copy->hold->fixed = true;
     }
     return held;
-}
-
-void copy_release(struct copy *copy, const struct copy_host *host,
-                  const struct transaction_name *name)
-{
-    if (copy->hold != NULL && transaction_name_equal(&copy->hold->name, name)) {
-        copy_drop_hold(copy, host);
-        open_again(copy);
-    }
 }
 
 /* ---- telling the members ---- */
@@ -218,15 +154,19 @@ static void keep_unapplied(struct copy *copy, const struct copy_host *host)
 enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
                                    const struct transaction_name *name, uint64_t hold, bool early)
 {
+    if (copy_has_share(copy, name, hold)) {
+        copy_release(copy, host, name);
+        return VOTE_READ;
+    }
     if (!copy_is_held(copy, name, hold == 0 && copy->hold != NULL ? copy->hold->number : hold)) {
         return host->break_vote_unheld ? VOTE_READ : VOTE_NO;
     }
     const bool waits = early || buf_size(&copy->hold->effects) > 0;
     if (waits) {
         keep_unapplied(copy, host);
+        copy_drop_shares(copy, host); /* the slot is to be served as soon as it settles */
     }
-    copy_drop_hold(copy, host);
-    open_again(copy);
+    copy_release(copy, host, name);
     if (host->break_open_prepared) {
         copy->stage = COPY_SERVING;
     }
@@ -251,25 +191,8 @@ bool copy_settle(struct copy *copy, const struct copy_host *host,
     }
     tell_name(copy, host, counts ? OP_STEP_APPLY : OP_STEP_DROP, name, counts ? &prepared : NULL);
     transactions_unprepare(&copy->transactions);
-    open_again(copy);
+    copy_open_again(copy);
     return true;
-}
-
-bool copy_awaits_decision(const struct copy *copy, struct transaction_name *name)
-{
-    struct prepared_effects prepared;
-    if (!copy_leads(copy)) {
-        return false;
-    }
-    if (transactions_prepared(copy->transactions, &prepared)) {
-        *name = prepared.name;
-        return true;
-    }
-    if (copy->hold != NULL && copy->hold->name.home != copy->index) {
-        *name = copy->hold->name;
-        return true;
-    }
-    return false;
 }
 
 /* ---- the home slot ---- */
@@ -281,6 +204,11 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
     bool held = copy_is_held(copy, name, hold);
     if (!held && !(host->break_decide_unheld && copy_serves(copy))) {
         return false;
+    }
+    if (held && !copy_has_hold(copy, name)) {
+        assert(prepared.size == 0);
+        copy_release(copy, host, name);
+        return true;
     }
     struct prepared_effects effects = {.key_count = 0};
     (void)copy_pending_effects(copy, &effects);
@@ -299,9 +227,13 @@ bool copy_decide(struct copy *copy, const struct copy_host *host,
     }
     if (held) {
         host->data_journal_end(host->context, copy->index, false);
+        if (effects.effects.size > 0) {
+            copy_drop_shares(copy, host); /* those who wait for its values are served at once */
+        }
+        copy_pass_age_on(copy);
         copy_free_hold(copy);
     }
-    open_again(copy);
+    copy_open_again(copy);
     return true;
 }
 
@@ -315,7 +247,7 @@ enum transaction_state copy_find_transaction(const struct copy *copy,
     if (transactions_decided(copy->transactions, name, &decided)) {
         return TRANSACTION_DECIDED;
     }
-    return copy->hold != NULL && transaction_name_equal(&copy->hold->name, name)
+    return copy_has_hold(copy, name) || copy_has_share(copy, name, 0)
                ? TRANSACTION_RUNNING
                : TRANSACTION_UNKNOWN;
 }

@@ -5,38 +5,16 @@
  *      copy_hold ─► copy_note_effects ... ─► copy_prepare ─► copy_settle       any slot
  *      copy_hold ─► copy_note_effects ... ─► copy_decide  ─► copy_forget       the home slot
  *
- * A slot that is held serves nobody else (copy->stage is COPY_HELD). What the transaction changes
- * is changed at once, with a journal that can undo it. A slot that votes to commit goes back by its
- * journal, and keeps the effects unapplied, as all of its members do. So a copy is never ahead of
- * the decision.
- *
- * Two transactions never wait for each other in a circle: an older one takes a slot from a younger
- * one, which begins again and keeps its age. A younger one waits.
+ * What the transaction changes is changed at once, with a journal that can undo it. A slot that votes
+ * to commit goes back by its journal, and keeps the effects unapplied, as all of its members do. So a
+ * copy is never ahead of the decision. A transaction that only reads takes the same steps, with a
+ * share in place of each hold: see copy_lock.h.
  */
 #ifndef TORC_REPLICATION_COPY_TRANSACTION_H
 #define TORC_REPLICATION_COPY_TRANSACTION_H
 
-#include "replication/copy.h"
-#include "replication/transactions.h"
+#include "replication/copy_lock.h"
 
-/* Of a transaction, whatever its attempts are named. The one with the lower count is older. */
-struct transaction_age {
-    uint64_t count; /* every node counts above what it hears */
-    uint64_t run;   /* of the node that counted, if counts are equal */
-};
-
-enum hold_result {
-    HOLD_GRANTED,
-    HOLD_WAITS,     /* an older transaction has the slot, or one that may be decided: ask again */
-    HOLD_ELSEWHERE, /* this node does not lead the slot now */
-};
-/* Takes the slot for the transaction. *hold is the number of this hold, which all later calls must
- * name: a hold that was lost and taken again is another one. */
-enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
-                           const struct transaction_name *name, const struct transaction_age *age,
-                           uint64_t *hold) TORC_MUST_USE;
-/* True if the transaction still has the slot, and may execute commands there. */
-bool copy_is_held(const struct copy *copy, const struct transaction_name *name, uint64_t hold);
 /* True if the changes in the slot are those of this transaction, executed at this clock. */
 bool copy_is_held_at(const struct copy *copy, const struct transaction_name *name, uint64_t clock);
 /* Says at which clock the transaction executes, if it has the slot. What it has done here at
@@ -45,7 +23,11 @@ void copy_set_hold_clock(struct copy *copy, const struct copy_host *host,
                          const struct transaction_name *name, uint64_t clock);
 /* Notes what a command of the transaction has changed, after it was executed. The text is consumed
  * (base/consume.h). */
-void copy_note_effects(struct copy *copy, const struct effects *effects);
+void copy_note_effects(struct copy *copy, const struct copy_host *host,
+                       const struct effects *effects);
+/* True if the transaction has written a key that a read may have seen since its clock was set. It
+ * then comes after that read, and must not act on an earlier time. */
+bool copy_was_overtaken(const struct copy *copy, const struct transaction_name *name);
 
 /* From now on no older transaction may take the slot: the votes of the others are asked for. False:
  * the hold is lost. For the home slot. */
@@ -93,11 +75,6 @@ enum transaction_state copy_find_transaction(const struct copy *copy,
  * not now, ask again. */
 bool copy_settle(struct copy *copy, const struct copy_host *host,
                  const struct transaction_name *name, bool counts) TORC_MUST_USE;
-/* Gives a hold up and undoes what the transaction has done, if it is still held and has not voted.
- * The slot may do that at any time, and must if nobody serves the home slot: refills of this slot
- * wait for it, and a node that is to lead the home slot may need one first. */
-void copy_release(struct copy *copy, const struct copy_host *host,
-                  const struct transaction_name *name);
 /* Every prepared slot has settled: the home slot forgets the decision. */
 void copy_forget(struct copy *copy, const struct copy_host *host,
                  const struct transaction_name *name);
@@ -105,8 +82,5 @@ void copy_forget(struct copy *copy, const struct copy_host *host,
 /* What the transaction that has the slot has changed, or will change if it counts; borrowed until
  * the slot changes. False: there is none. */
 bool copy_pending_effects(const struct copy *copy, struct prepared_effects *out);
-
-/* The transaction that the slot waits for, and cannot end by itself. False: there is none. */
-bool copy_awaits_decision(const struct copy *copy, struct transaction_name *name);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "base/limits.h"
+#include "replication/key_index.h"
 
 #include <stdlib.h>
 
@@ -10,6 +11,8 @@
  * a few round trips, so a search is short. */
 struct transactions {
     struct buf prepared; /* size 0 = none */
+    struct bytes keys;   /* in `prepared` */
+    struct key_index index; /* of those */
     struct buf decided;  /* one after the other */
 };
 
@@ -97,6 +100,7 @@ void transactions_destroy(struct transactions *transactions)
 {
     if (transactions != NULL) {
         buf_deinit(&transactions->prepared);
+        key_index_deinit(&transactions->index);
         buf_deinit(&transactions->decided);
         free(transactions);
     }
@@ -108,9 +112,27 @@ bool transactions_empty(const struct transactions *transactions)
            buf_size(&transactions->prepared) + buf_size(&transactions->decided) == 0;
 }
 
+bool transactions_has_prepared(const struct transactions *transactions)
+{
+    return transactions != NULL && buf_size(&transactions->prepared) > 0;
+}
+
+bool transactions_prepared_name(const struct transactions *transactions,
+                                struct transaction_name *out)
+{
+    struct bytes encoded = transactions == NULL ? (struct bytes){NULL, 0} : buf_bytes(&transactions->prepared);
+    return encoded.size > 0 && transaction_name_decode(&encoded, out) == TORC_OK;
+}
+
+bool transactions_may_change(struct transactions *transactions, struct bytes key)
+{
+    return transactions_has_prepared(transactions) &&
+           key_index_may_have(&transactions->index, transactions->keys, key);
+}
+
 bool transactions_prepared(const struct transactions *transactions, struct prepared_effects *out)
 {
-    return transactions != NULL && buf_size(&transactions->prepared) > 0 &&
+    return transactions_has_prepared(transactions) &&
            prepared_decode(buf_bytes(&transactions->prepared), out) == TORC_OK;
 }
 
@@ -170,14 +192,18 @@ void transactions_prepare(struct transactions **transactions,
     struct buf *list = &get(transactions)->prepared;
     buf_reset(list, 0);
     prepared_encode_head(list, prepared);
+    const size_t keys_at = buf_size(list) - prepared->keys.size;
     buf_append_consuming(list, prepared->effects.data, prepared->effects.size);
     check_memory(list);
+    (*transactions)->keys = (struct bytes){buf_head(list) + keys_at, prepared->keys.size};
+    key_index_deinit(&(*transactions)->index);
 }
 
 void transactions_unprepare(struct transactions **transactions)
 {
     if (*transactions != NULL) {
         buf_reset(&(*transactions)->prepared, 0);
+        key_index_deinit(&(*transactions)->index);
         drop_empty(transactions);
     }
 }

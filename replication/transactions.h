@@ -3,7 +3,7 @@
  * the same. Pure; the slot's lock.
  *
  *      prepared   effects that are not applied until the transaction is decided. While a slot has
- *                 them it is not served, so there are never two
+ *                 them it takes no write, so there are never two
  *      decided    in the *home slot*: a transaction that counts. Each prepared slot must still hear
  *                 of it; then it is forgotten
  */
@@ -64,6 +64,12 @@ struct transactions;
 void transactions_destroy(struct transactions *transactions);
 /* True if there is nothing in it. */
 bool transactions_empty(const struct transactions *transactions);
+bool transactions_has_prepared(const struct transactions *transactions);
+/* The name of the transaction that has prepared. False: there is none. */
+bool transactions_prepared_name(const struct transactions *transactions,
+                                struct transaction_name *out);
+/* False only if no prepared effect changes the key. */
+bool transactions_may_change(struct transactions *transactions, struct bytes key);
 /* The prepared effects, borrowed. False: there are none. */
 bool transactions_prepared(const struct transactions *transactions, struct prepared_effects *out);
 /* The transaction of that name, if it is decided. `slots` is borrowed. */

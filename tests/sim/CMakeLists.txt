@@ -98,10 +98,6 @@ add_test(NAME sim/cluster_settings_second_leader COMMAND sim_cluster --settings 
 # Transactions over several slots happen as if one after the other, whatever fails.
 add_test(NAME sim/cluster_transactions
          COMMAND sim_cluster --transactions --seeds ${transaction_seeds})
-# Two slots waited for each other: one for a refill, the other for the home slot's new primary.
-add_test(NAME sim/cluster_transactions_refill COMMAND sim_cluster --transactions --seed 2117)
-# A slot that had lost an owner kept its hold, and the owner's refill waited for that.
-add_test(NAME sim/cluster_transactions_joining COMMAND sim_cluster --transactions --seed 8697)
 if(NOT TORC_SANITIZE)
   # Every deliberate mistake is seen by some checker within the seeds above. variants.txt remembers
   # where; after a change of what is drawn make it anew:

@@ -57,6 +57,10 @@ static const char *const variant_names[VARIANT_COUNT] = {
     [VARIANT_VOTE_UNHELD] = "vote-unheld",
     [VARIANT_KEEP_EXECUTED] = "keep-executed",
     [VARIANT_EARLY_VOTE_FREES] = "early-vote-frees",
+    [VARIANT_READ_HELD] = "read-held",
+    [VARIANT_READ_PREPARED] = "read-prepared",
+    [VARIANT_KEEP_SHARES] = "keep-shares",
+    [VARIANT_WAIT_AFTER_VOTE] = "wait-after-vote",
 };
 
 const char *variant_name(enum variant variant)

@@ -607,7 +607,9 @@ void sim_request(struct sim_node *node, const struct packet *packet)
     const struct copy *copy = &node->copies[cluster_slot(asked->key)];
     uint64_t now_ms = node->stale_now_ms != 0 ? node->stale_now_ms : sim_now_ms(node);
     bool leased = now_ms < quorum_lease_until_ms(node->quorum);
-    if (!copy_serves(copy) || !leased) {
+    const bool takes_locks = asked->kind == OPERATION_TRANSACTION && asked->step_count > 1;
+    if (!leased || !copy_leads(copy) ||
+        !(copy_serves(copy) || takes_locks || sim_may_read(node, asked))) {
         answer_now(node, packet, REPLY_ELSEWHERE, 0);
         node->cluster->seen.refused++;
         return;

@@ -79,6 +79,10 @@ void sim_host_init(struct sim_node *node)
         .break_vote_unheld = variant == VARIANT_VOTE_UNHELD,
         .break_open_prepared = variant == VARIANT_OPEN_EARLY,
         .break_keep_executed = variant == VARIANT_KEEP_EXECUTED,
+        .break_read_held = variant == VARIANT_READ_HELD,
+        .break_read_prepared = variant == VARIANT_READ_PREPARED,
+        .break_keep_shares = variant == VARIANT_KEEP_SHARES,
+        .break_wait_after_vote = variant == VARIANT_WAIT_AFTER_VOTE,
     };
     sim_host_init_data(&node->host);
 }

@@ -4,40 +4,12 @@
 #include "base/error.h"
 #include "replication/ballot.h"
 #include "replication/copy_sink.h"
-#include "replication/copy_transaction.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_streams.h"
+#include "tests/sim/cluster_locks.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define AGAIN_US 10000   /* until something that could not be done is tried again */
-#define SILENCE_US 60000 /* a slot asks the home slot after that */
-#define UNANSWERED_MAX 5
-#define ANSWER_US 400000 /* a message without an answer is lost */
-#define LIMIT_US 1000000 /* a client does not wait longer */
-#define AGE_US 100000    /* VARIANT_FORGET_BY_AGE */
-
-enum message_kind { MESSAGE_RUN, MESSAGE_PREPARE, MESSAGE_SETTLE, MESSAGE_ASK };
-
-/* What the node that leads a slot is asked, and what it answers. */
-struct message {
-    uint8_t kind; /* enum message_kind */
-    bool is_answer;
-    bool counts;    /* settle */
-    bool early;     /* prepare */
-    uint8_t step;   /* run: its number */
-    uint8_t status; /* answer: enum hold_result, transaction_vote, transaction_state, or a bool */
-    uint16_t slot;  /* that is asked */
-    uint16_t about; /* ask: the slot that wants to know */
-    struct transaction_name name;
-    struct transaction_age age;
-    uint64_t hold;          /* run: 0 = take the slot first */
-    uint32_t number;        /* run: of the transaction, for the list */
-    struct sim_step what;   /* run */
-    struct sim_seen result; /* answer to run */
-};
 
 enum step_state { STEP_TODO, STEP_SENT, STEP_DONE };
 
@@ -49,6 +21,8 @@ struct running {
     struct transaction_age age;
     struct ballot ballot;
     uint64_t home_hold; /* 0 = the home slot is not held yet */
+    enum lock_mode mode;
+    bool follows; /* see struct lock_request */
     bool voting;
     bool votes_early;             /* votes were asked for with the last steps */
     bool is_cautious;             /* it does not try that */
@@ -67,24 +41,6 @@ struct telling {
     uint64_t begun_us, next_us;
     bool used;
 };
-
-struct asking {
-    struct transaction_name name;
-    uint64_t since_us;
-    unsigned unanswered;
-};
-
-struct sim_transactions {
-    struct running *running;
-    struct telling *telling;
-    struct asking asking[SLOT_COUNT];
-    uint64_t run, last_number, clock;
-};
-
-static uint64_t now(const struct sim_node *node)
-{
-    return node->cluster->network.now_us;
-}
 
 /* ---- life ---- */
 
@@ -118,87 +74,11 @@ void sim_transactions_end(struct sim_node *node)
         self->telling = telling->next;
         free(telling);
     }
+    if (self != NULL) {
+        slots_end(self);
+    }
     free(self);
     node->transactions = NULL;
-}
-
-/* ---- messages ---- */
-
-/* The node that leads the slot by the view that is installed here; -1: none. */
-static int leader_of(const struct sim_node *node, uint16_t slot)
-{
-    uint16_t owners[COPIES_MAX];
-    const struct sim_node *leader = NULL;
-    if (node->view != NULL && view_owners(node->view, slot, owners) > 0) {
-        leader = sim_find(node->cluster, &node->view->nodes[owners[0]].id);
-    }
-    return leader == NULL ? -1 : leader->index;
-}
-
-static struct packet *make_packet(const struct sim_node *node, int to,
-                                  const struct message *message)
-{
-    struct packet head = {.from = node->index, .to = (uint16_t)to, .kind = PACKET_TRANSACTION};
-    return network_packet(&head, (struct bytes){(const char *)message, sizeof(*message)});
-}
-
-static void send(struct sim_node *node, const struct message *message)
-{
-    int to = leader_of(node, message->slot);
-    if (to >= 0) {
-        sim_post(node, make_packet(node, to, message));
-    }
-}
-
-/* It leaves when the slot's members have acknowledged all that it may rest on. */
-static void send_guarded(struct sim_node *node, uint16_t slot, int to,
-                         const struct message *message)
-{
-    if (to >= 0) {
-        sim_reply_later(node, slot, make_packet(node, to, message));
-    }
-}
-
-/* ---- lists ---- */
-
-static struct bytes list_name(unsigned tag, char text[24])
-{
-    int size = snprintf(text, 24, "list{t%u}", tag);
-    return (struct bytes){text, (size_t)size};
-}
-
-struct bytes sim_list(const struct sim_node *node, unsigned tag, char scratch[OBJECT_SCRATCH_SIZE])
-{
-    char text[24];
-    struct bytes name = list_name(tag, text);
-    const struct object *object =
-        keyspace_find(node->keys[cluster_slot(tag * CLUSTER_KEYS_PER_TAG)], name, key_hash(name));
-    return object == NULL ? (struct bytes){NULL, 0} : sim_text(object, scratch);
-}
-
-/* Does one step. What it has changed goes into `effects`. */
-static struct sim_seen do_step(struct sim_node *node, const struct sim_step *step, uint32_t number,
-                               struct buf *effects)
-{
-    char scratch[OBJECT_SCRATCH_SIZE];
-    char text[24];
-    struct bytes list = sim_list(node, step->tag, scratch);
-    struct sim_seen seen = {.length = (uint32_t)(list.size / sizeof(number))};
-    if (list.size > 0) {
-        memcpy(&seen.last, list.data + list.size - sizeof(number), sizeof(number));
-    }
-    if (step->append) {
-        struct buf longer = {0};
-        buf_append(&longer, list.data, list.size);
-        buf_append(&longer, &number, sizeof(number));
-        sim_write_effect(effects, list_name(step->tag, text), buf_bytes(&longer));
-        buf_deinit(&longer);
-        uint16_t slot = cluster_slot(step->tag * CLUSTER_KEYS_PER_TAG);
-        if (node->host.data_apply(node, slot, buf_bytes(effects)) != APPLY_DONE) {
-            abort();
-        }
-    }
-    return seen;
 }
 
 static uint16_t slot_of(const struct sim_step *step)
@@ -206,104 +86,15 @@ static uint16_t slot_of(const struct sim_step *step)
     return cluster_slot(step->tag * CLUSTER_KEYS_PER_TAG);
 }
 
-/* ---- a slot that takes part ---- */
-
-static void run_step(struct sim_node *node, const struct message *asked, struct message *answer)
-{
-    struct copy *copy = &node->copies[asked->slot];
-    answer->status = HOLD_GRANTED;
-    answer->hold = asked->hold;
-    if (!sim_has_lease(node)) {
-        answer->status = HOLD_ELSEWHERE;
-        return;
-    }
-    if (asked->hold == 0) {
-        answer->status =
-            (uint8_t)copy_hold(copy, &node->host, &asked->name, &asked->age, &answer->hold);
-    } else if (!copy_is_held(copy, &asked->name, asked->hold)) {
-        answer->hold = 0; /* lost */
-        return;
-    }
-    if (answer->status == HOLD_GRANTED) {
-        char text[24];
-        struct buf effects = {0};
-        struct bytes key = list_name(asked->what.tag, text);
-        answer->result = do_step(node, &asked->what, asked->number, &effects);
-        if (buf_size(&effects) > 0) {
-            const struct effects whole = {
-                .text = buf_bytes(&effects), .keys = &key, .key_count = 1};
-            copy_note_effects(copy, &whole);
-        }
-        buf_deinit(&effects);
-    }
-}
-
-static uint8_t find_transaction(const struct sim_node *node, const struct message *asked)
-{
-    const struct copy *copy = &node->copies[asked->slot];
-    enum transaction_state state = copy_find_transaction(copy, &asked->name);
-    struct decided decided;
-    if (state == TRANSACTION_ELSEWHERE && node->cluster->variant == VARIANT_ANYBODY_ANSWERS) {
-        state = transactions_decided(copy->transactions, &asked->name, &decided)
-                    ? TRANSACTION_DECIDED
-                    : TRANSACTION_UNKNOWN;
-    }
-    return (uint8_t)state;
-}
-
-static void take_request(struct sim_node *node, const struct packet *packet,
-                         const struct message *asked)
-{
-    struct copy *copy = &node->copies[asked->slot];
-    struct message answer = *asked;
-    answer.is_answer = true;
-    switch ((enum message_kind)asked->kind) {
-    case MESSAGE_RUN:
-        run_step(node, asked, &answer);
-        sim_post(node, make_packet(node, packet->from, &answer));
-        return;
-    case MESSAGE_PREPARE:
-        answer.status =
-            (uint8_t)copy_prepare(copy, &node->host, &asked->name, asked->hold, asked->early);
-        break;
-    case MESSAGE_SETTLE:
-        answer.status = copy_settle(copy, &node->host, &asked->name, asked->counts);
-        break;
-    case MESSAGE_ASK: answer.status = find_transaction(node, asked); break;
-    }
-    send_guarded(node, asked->slot, packet->from, &answer);
-}
-
-/* A slot that waits for a transaction asks what has become of it. */
-static void ask_home(struct sim_node *node, uint16_t slot)
-{
-    struct asking *asking = &node->transactions->asking[slot];
-    struct transaction_name name;
-    if (!copy_awaits_decision(&node->copies[slot], &name)) {
-        asking->name.number = 0;
-        return;
-    }
-    if (!transaction_name_equal(&asking->name, &name)) {
-        *asking = (struct asking){.name = name, .since_us = now(node)};
-    } else if (asking->unanswered == UNANSWERED_MAX) {
-        copy_release(&node->copies[slot], &node->host, &name);
-        asking->unanswered = 0;
-    } else if (now(node) > asking->since_us + SILENCE_US) {
-        asking->since_us = now(node);
-        asking->unanswered++;
-        send(node, &(struct message){
-                       .kind = MESSAGE_ASK, .slot = name.home, .about = slot, .name = name});
-    }
-}
-
 /* ---- the home slot ---- */
 
 static void release_all(struct sim_node *node, const struct running *running)
 {
-    for (size_t i = 0; i < running->ballot.count; i++) {
-        send(node, &(struct message){.kind = MESSAGE_SETTLE,
-                                     .slot = running->ballot.parts[i].slot,
-                                     .name = running->name});
+    for (size_t i = 0; i < running->asked.step_count && running->home_hold != 0; i++) {
+        const uint16_t slot = slot_of(&running->asked.steps[i]);
+        if (slot != running->name.home) {
+            message_send(node, &(struct message){.kind = MESSAGE_SETTLE, .slot = slot, .name = running->name});
+        }
     }
     copy_release(&node->copies[running->name.home], &node->host, &running->name);
 }
@@ -314,6 +105,7 @@ static void begin_again(struct sim_node *node, struct running *running)
     if (running->name.number != 0) {
         release_all(node, running);
         node->cluster->seen.begun_again++;
+        running->mode = running->mode == LOCK_EXCLUSIVE ? LOCK_EXCLUSIVE : LOCK_SHARED;
     }
     ballot_deinit(&running->ballot);
     running->ballot.break_decide_early = node->cluster->variant == VARIANT_DECIDE_EARLY;
@@ -357,7 +149,7 @@ static void ask_votes(struct sim_node *node, struct running *running, bool early
     early = early && node->cluster->variant != VARIANT_EARLY_VOTE_FREES;
     for (size_t i = 0; i < running->ballot.count; i++) {
         const struct ballot_part *part = &running->ballot.parts[i];
-        send(node, &(struct message){.kind = MESSAGE_PREPARE,
+        message_send(node, &(struct message){.kind = MESSAGE_PREPARE,
                                      .early = early && part->slot != last,
                                      .slot = part->slot,
                                      .name = running->name,
@@ -365,17 +157,12 @@ static void ask_votes(struct sim_node *node, struct running *running, bool early
     }
 }
 
-/* Asks for the votes if the last steps are under way. */
+/* The last steps were just sent. */
 static void ask_early_votes(struct sim_node *node, struct running *running)
 {
     const struct sim_request *asked = &running->asked;
     unsigned sent = 0;
     uint16_t last = SLOT_COUNT;
-    if (memchr(running->steps, STEP_TODO, asked->step_count) != NULL ||
-        memchr(running->steps, STEP_SENT, asked->step_count) == NULL ||
-        !copy_fix_hold(&node->copies[running->name.home], &running->name, running->home_hold)) {
-        return;
-    }
     for (size_t i = 0; i < asked->step_count; i++) {
         if (running->steps[i] == STEP_SENT) {
             sent++;
@@ -386,7 +173,6 @@ static void ask_early_votes(struct sim_node *node, struct running *running)
             }
         }
     }
-    running->votes_early = true;
     ask_votes(node, running, true, sent == 1 ? last : SLOT_COUNT);
 }
 
@@ -404,6 +190,25 @@ static bool is_due(const struct running *running, size_t step)
     return running->steps[step] == STEP_TODO;
 }
 
+/* True if all steps that are left can be sent now, and the votes be asked for with them. A share
+ * ends with its vote, so a transaction that only reads must have all of its other slots by then. */
+static bool may_vote_early(struct sim_node *node, const struct running *running)
+{
+    const struct sim_request *asked = &running->asked;
+    unsigned left = 0;
+    for (size_t i = 0; i < asked->step_count; i++) {
+        if (running->steps[i] != STEP_DONE &&
+            (!is_due(running, i) || slot_of(&asked->steps[i]) == running->name.home)) {
+            return false;
+        }
+        left += running->steps[i] != STEP_DONE;
+    }
+    return !running->is_cautious && left > 0 &&
+           (left == 1 || running->mode == LOCK_EXCLUSIVE ||
+            node->cluster->variant == VARIANT_EARLY_VOTE_FREES) &&
+           copy_fix_hold(&node->copies[running->name.home], &running->name, running->home_hold);
+}
+
 static void take_run_answer(struct sim_node *node, struct running *running,
                             const struct message *answer);
 
@@ -418,6 +223,9 @@ static void do_due_steps(struct sim_node *node, struct running *running)
         const struct ballot_part *part = ballot_find(&running->ballot, slot);
         bool home = slot == running->name.home;
         struct message message = {.kind = MESSAGE_RUN,
+                                  .early = running->votes_early,
+                                  .follows = running->follows,
+                                  .mode = (uint8_t)running->mode,
                                   .step = (uint8_t)i,
                                   .slot = slot,
                                   .name = running->name,
@@ -430,12 +238,12 @@ static void do_due_steps(struct sim_node *node, struct running *running)
         running->steps[i] = STEP_SENT;
         if (home) {
             struct message answer = message;
-            run_step(node, &message, &answer);
+            slots_run_step(node, &message, false, &answer);
             take_run_answer(node, running, &answer);
             return;
         }
         running->lost_us = now(node) + ANSWER_US;
-        send(node, &message);
+        message_send(node, &message);
     }
 }
 
@@ -452,8 +260,16 @@ static bool is_all_done(const struct running *running)
 static void take_home(struct sim_node *node, struct running *running)
 {
     struct copy *home = &node->copies[running->name.home];
-    if (sim_has_lease(node)) {
-        (void)!copy_hold(home, &node->host, &running->name, &running->age, &running->home_hold);
+    struct lock_request request = {.name = running->name,
+                                   .age = running->age,
+                                   .mode = running->mode,
+                                   .follows = running->follows,
+                                   .queues = true};
+    struct lock_grant grant;
+    if (sim_has_lease(node) && copy_hold(home, &node->host, &request, &grant) == HOLD_GRANTED) {
+        running->home_hold = grant.number;
+        running->age = request.age;
+        running->follows = request.follows;
     }
     running->next_us = running->home_hold == 0 ? now(node) + AGAIN_US : 0;
 }
@@ -487,11 +303,12 @@ static bool go_on(struct sim_node *node, struct running *running)
         begin_again(node, running);
         return true;
     }
-    if (!running->voting) {
+    if (!running->voting && !running->votes_early) {
+        running->votes_early = may_vote_early(node, running);
         do_due_steps(node, running);
-    }
-    if (!running->voting && !running->votes_early && !running->is_cautious) {
-        ask_early_votes(node, running);
+        if (running->votes_early) {
+            ask_early_votes(node, running);
+        }
     }
     if (!running->voting && is_all_done(running)) {
         bool fixed = copy_fix_hold(home, &running->name, running->home_hold);
@@ -588,7 +405,12 @@ void sim_transactions_request(struct sim_node *node, const struct sim_request *a
     if (running == NULL) {
         abort();
     }
+    bool writes = false;
+    for (size_t i = 0; i < asked->step_count; i++) {
+        writes = writes || asked->steps[i].append;
+    }
     *running = (struct running){.asked = *asked,
+                                .mode = writes ? LOCK_EXCLUSIVE : LOCK_SHARED_BESIDE,
                                 .name = {.run = self->run, .home = cluster_slot(asked->key)},
                                 .age = {.count = ++self->clock, .run = self->run},
                                 .is_cautious = asked->transaction % 2 == 0,
@@ -656,9 +478,9 @@ static void tell(void *context, const struct decided *decided)
             continue;
         }
         if (node->cluster->variant == VARIANT_TOLD_EARLY) {
-            send(node, &message);
+            message_send(node, &message);
         } else {
-            send_guarded(node, tell->home, leader_of(node, message.slot), &message);
+            message_send_guarded(node, tell->home, message_receiver(node, message.slot), &message);
         }
     }
 }
@@ -731,20 +553,7 @@ static void take_answer(struct sim_node *node, const struct message *answer)
         }
         return;
     case MESSAGE_SETTLE: take_settled(node, answer); return;
-    case MESSAGE_ASK:
-        if (answer->status == TRANSACTION_RUNNING) {
-            node->transactions->asking[answer->about].unanswered = 0;
-        } else if (answer->status == TRANSACTION_ELSEWHERE) {
-            copy_release(&node->copies[answer->about], &node->host, &answer->name);
-        } else {
-            (void)!copy_settle(&node->copies[answer->about], &node->host, &answer->name,
-                               answer->status == TRANSACTION_DECIDED);
-            cluster_note(node->cluster, "node %u hears in slot %u that %llu of slot %u %s",
-                         node->index, answer->about, (unsigned long long)answer->name.number,
-                         answer->slot,
-                         answer->status == TRANSACTION_DECIDED ? "is decided" : "is unknown");
-        }
-        return;
+    case MESSAGE_ASK: slots_take_state(node, answer); return;
     }
 }
 
@@ -757,8 +566,9 @@ void sim_transactions_packet(struct sim_node *node, const struct packet *packet)
     if (message.is_answer) {
         take_answer(node, &message);
     } else {
-        take_request(node, packet, &message);
+        slots_take_request(node, packet->from, &message);
     }
+    slots_go_on(node);
     go_on_all(node);
 }
 
@@ -767,8 +577,7 @@ void sim_transactions_tick(struct sim_node *node)
     if (node->transactions != NULL) {
         go_on_all(node);
         tell_all(node);
-        for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
-            ask_home(node, slot);
-        }
+        slots_go_on(node);
+        slots_tick(node);
     }
 }

@@ -15,8 +15,12 @@ void sim_transactions_start(struct sim_node *node);
 void sim_transactions_end(struct sim_node *node);
 void sim_transactions_tick(struct sim_node *node);
 void sim_transactions_packet(struct sim_node *node, const struct packet *packet);
-/* A client asks for a transaction whose home slot is served here. */
+/* A client asks for a transaction whose home slot is led here. */
 void sim_transactions_request(struct sim_node *node, const struct sim_request *asked);
+
+/* cluster_locks.c */
+/* True if the request, which needs one slot, only reads what no transaction has written there. */
+bool sim_may_read(struct sim_node *node, const struct sim_request *asked);
 /* The list of a tag, u32 each; borrowed until its slot changes. */
 struct bytes sim_list(const struct sim_node *node, unsigned tag, char scratch[OBJECT_SCRATCH_SIZE]);
 

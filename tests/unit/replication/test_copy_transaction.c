@@ -50,10 +50,57 @@ static void teardown(void)
 
 static uint64_t hold(const struct transaction_name *name, const struct transaction_age *age)
 {
-    uint64_t number = 0;
-    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), name, age, &number), HOLD_GRANTED);
+    struct lock_request request = {.name = *name, .age = *age};
+    struct lock_grant grant;
+    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &request, &grant), HOLD_GRANTED);
     ck_assert(copy_leads(copy_at(0)) && !copy_serves(copy_at(0)));
-    return number;
+    return grant.number;
+}
+
+static void expect_refused(const struct transaction_name *name, const struct transaction_age *age)
+{
+    struct lock_request request = {.name = *name, .age = *age};
+    struct lock_grant grant;
+    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &request, &grant), HOLD_REFUSED);
+}
+
+/* A transaction that is `age` old, and has a home slot of its own. */
+static struct lock_request aged(uint16_t age, enum lock_mode mode)
+{
+    return (struct lock_request){.name = {.run = 9, .number = age, .home = (uint16_t)(slot + age)},
+                                 .age = {.count = age},
+                                 .mode = mode,
+                                 .queues = true};
+}
+
+static enum hold_result ask(struct lock_request *request)
+{
+    struct lock_grant grant;
+    const enum hold_result result = copy_hold(copy_at(0), host_at(0), request, &grant);
+    request->is_queued = result == HOLD_WAITS;
+    return result;
+}
+
+static enum transaction_vote vote(const struct lock_request *request)
+{
+    return copy_prepare(copy_at(0), host_at(0), &request->name, 0, false);
+}
+
+static bool may_read(uint16_t node, const char *key)
+{
+    return copy_may_read(copy_at(node), host_at(node), bytes_of(key));
+}
+
+static void count_first(void *count, const struct transaction_name *name)
+{
+    *(int *)count += transaction_name_equal(name, &first);
+}
+
+static bool awaits_first(uint16_t node)
+{
+    int count = 0;
+    copy_each_awaited(copy_at(node), count_first, &count);
+    return count == 1;
 }
 
 /* The transaction that has the slot sets a key. */
@@ -62,7 +109,7 @@ static void execute(const char *effect)
     const struct bytes key = {effect, 1};
     const struct effects effects = {.text = bytes_of(effect), .keys = &key, .key_count = 1};
     ck_assert(host_at(0)->data_apply(host_at(0)->context, slot, effects.text) == APPLY_DONE);
-    copy_note_effects(copy_at(0), &effects);
+    copy_note_effects(copy_at(0), host_at(0), &effects);
 }
 
 static void expect_open(char expected)
@@ -79,7 +126,6 @@ static void expect_open(char expected)
 
 START_TEST(prepared_effects_are_applied_when_it_counts)
 {
-    struct transaction_name waits;
     const uint64_t number = hold(&first, &old);
     execute("a2");
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number, false), VOTE_PREPARED);
@@ -87,7 +133,7 @@ START_TEST(prepared_effects_are_applied_when_it_counts)
     ck_assert_int_eq(value(0), '1'); /* nobody has applied them */
     ck_assert_int_eq(value(1), '1');
     ck_assert(!copy_serves(copy_at(0)));
-    ck_assert(copy_awaits_decision(copy_at(0), &waits) && transaction_name_equal(&waits, &first));
+    ck_assert(awaits_first(0));
     ck_assert(copy_settle(copy_at(0), host_at(0), &second, false)); /* another one: nothing to do */
     ck_assert(!copy_serves(copy_at(0)));
     ck_assert(copy_settle(copy_at(0), host_at(0), &first, _i == 0));
@@ -107,12 +153,11 @@ END_TEST
 
 START_TEST(a_slot_that_votes_early_waits_even_if_it_was_only_read)
 {
-    uint64_t number;
     (void)hold(&second, &young);
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, 0, true), VOTE_NO);
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &second, 0, true), VOTE_PREPARED);
     ck_assert(!copy_serves(copy_at(0)));
-    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &first, &old, &number), HOLD_WAITS);
+    expect_refused(&first, &old);
     ck_assert(copy_settle(copy_at(0), host_at(0), &second, _i == 0));
     expect_open('1');
 }
@@ -120,18 +165,17 @@ END_TEST
 
 START_TEST(an_older_transaction_takes_the_slot)
 {
-    uint64_t number;
     const uint64_t lost = hold(&second, &young);
     execute("a9");
     const uint64_t taken = hold(&first, &old);
     ck_assert_int_eq(value(0), '1'); /* undone */
     ck_assert(!copy_is_held(copy_at(0), &second, lost));
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &second, lost, false), VOTE_NO);
-    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &second, &young, &number), HOLD_WAITS);
+    expect_refused(&second, &young);
     execute("a2");
     ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, taken, false), VOTE_PREPARED);
     const struct transaction_age oldest = {.count = 1};
-    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &second, &oldest, &number), HOLD_WAITS);
+    expect_refused(&second, &oldest);
     ck_assert(copy_settle(copy_at(0), host_at(0), &first, true));
     expect_open('2');
 }
@@ -165,10 +209,9 @@ END_TEST
 
 START_TEST(a_fixed_hold_stays)
 {
-    uint64_t number;
     const uint64_t kept = hold(&second, &young);
     ck_assert(copy_fix_hold(copy_at(0), &second, kept));
-    ck_assert_int_eq(copy_hold(copy_at(0), host_at(0), &first, &old, &number), HOLD_WAITS);
+    expect_refused(&first, &old);
     copy_release(copy_at(0), host_at(0), &second);
     ck_assert(!copy_fix_hold(copy_at(0), &second, kept));
     expect_open('1');
@@ -196,10 +239,10 @@ START_TEST(a_primary_that_is_replaced_undoes_what_was_not_prepared)
     ck_assert(copy_resolve(copy_at(1), host_at(1), &nothing));
     fake_join(&cluster, 1, slot);
     /* The successor knows what was prepared, and waits for the decision. */
-    struct transaction_name waits;
     ck_assert(copy_leads(copy_at(1)));
     ck_assert_int_eq(copy_serves(copy_at(1)), _i == 0);
-    ck_assert_int_eq(copy_awaits_decision(copy_at(1), &waits), _i == 1);
+    ck_assert_int_eq(awaits_first(1), _i == 1);
+    ck_assert(_i == 0 || (!may_read(1, "a") && may_read(1, "b")));
     ck_assert(copy_settle(copy_at(1), host_at(1), &first, true));
     ck_assert(copy_serves(copy_at(1)));
     ck_assert_int_eq(value(1), _i == 0 ? '1' : '2');
@@ -244,6 +287,142 @@ START_TEST(a_refill_brings_what_is_prepared_and_decided)
     copy_forget(copy_at(0), host_at(0), &own);
     expect_open('3');
     buf_deinit(&slots);
+}
+END_TEST
+
+START_TEST(reads_pass_unless_their_key_is_unfinished)
+{
+    const uint64_t number = hold(&first, &old);
+    ck_assert(may_read(0, "a") && copy_may_read_all(copy_at(0)));
+    execute("a2");
+    ck_assert(!may_read(0, "a") && may_read(0, "b") && !copy_may_read_all(copy_at(0)));
+    execute("b2");
+    ck_assert(!may_read(0, "b") && may_read(0, "c"));
+    ck_assert_int_eq(copy_prepare(copy_at(0), host_at(0), &first, number, false), VOTE_PREPARED);
+    ck_assert(!may_read(0, "a") && !may_read(0, "b") && may_read(0, "c"));
+    ck_assert(!copy_may_read_all(copy_at(0)));
+}
+END_TEST
+
+START_TEST(reads_overtake_a_transaction_at_most_twice)
+{
+    (void)hold(&first, &old);
+    copy_set_hold_clock(copy_at(0), host_at(0), &first, 100);
+    execute("a2");
+    ck_assert(may_read(0, "b"));
+    execute("a3");
+    ck_assert(!copy_was_overtaken(copy_at(0), &first)); /* no read has seen that key */
+    execute("b2");
+    ck_assert(copy_was_overtaken(copy_at(0), &first));
+    copy_set_hold_clock(copy_at(0), host_at(0), &first, 200);
+    ck_assert(!may_read(0, "b") && may_read(0, "c"));
+    execute("b2");
+    ck_assert(!copy_was_overtaken(copy_at(0), &first));
+    execute("c2");
+    ck_assert(copy_was_overtaken(copy_at(0), &first));
+    copy_set_hold_clock(copy_at(0), host_at(0), &first, 300);
+    ck_assert(!may_read(0, "d"));
+}
+END_TEST
+
+START_TEST(readers_share_a_slot_and_a_younger_writer_waits)
+{
+    struct lock_request readers[] = {aged(1, LOCK_SHARED), aged(2, LOCK_SHARED)};
+    struct lock_request writer = aged(3, LOCK_EXCLUSIVE);
+    struct lock_request late = aged(4, LOCK_SHARED);
+    ck_assert(ask(&readers[1]) == HOLD_GRANTED && ask(&readers[0]) == HOLD_GRANTED);
+    ck_assert(!copy_serves(copy_at(0)) && may_read(0, "a"));
+    ck_assert(ask(&writer) == HOLD_WAITS && ask(&late) == HOLD_WAITS);
+    ck_assert(vote(&readers[0]) == VOTE_READ && ask(&writer) == HOLD_WAITS);
+    ck_assert(vote(&readers[1]) == VOTE_READ && ask(&late) == HOLD_WAITS);
+    ck_assert(ask(&writer) == HOLD_GRANTED && vote(&writer) == VOTE_READ);
+    ck_assert(ask(&late) == HOLD_GRANTED && vote(&late) == VOTE_READ);
+    expect_open('1');
+    ck_assert_ptr_null(copy_at(0)->claims);
+}
+END_TEST
+
+START_TEST(an_older_writer_ends_the_shares)
+{
+    struct lock_request reader = aged(2, LOCK_SHARED);
+    struct lock_request writer = aged(1, LOCK_EXCLUSIVE);
+    ck_assert(ask(&reader) == HOLD_GRANTED && ask(&writer) == HOLD_GRANTED);
+    ck_assert_int_eq(vote(&reader), VOTE_NO);
+}
+END_TEST
+
+START_TEST(a_share_beside_a_hold_lasts_until_that_writes)
+{
+    struct lock_request writer = aged(1, LOCK_EXCLUSIVE);
+    struct lock_request reader = aged(2, LOCK_SHARED_BESIDE);
+    ck_assert_int_eq(ask(&writer), HOLD_GRANTED);
+    execute("a2");
+    ck_assert_int_eq(ask(&reader), HOLD_GRANTED);
+    if (_i == 1) {
+        execute("b2");
+    }
+    ck_assert_int_eq(vote(&reader), _i == 1 ? VOTE_NO : VOTE_READ);
+    ck_assert_int_eq(vote(&writer), VOTE_PREPARED);
+    ck_assert_int_eq(ask(&reader), HOLD_WAITS);
+}
+END_TEST
+
+START_TEST(the_oldest_in_the_queue_is_next)
+{
+    struct lock_request all[] = {aged(1, LOCK_EXCLUSIVE), aged(2, LOCK_EXCLUSIVE),
+                                 aged(3, LOCK_EXCLUSIVE), aged(4, LOCK_EXCLUSIVE)};
+    ck_assert_int_eq(ask(&all[0]), HOLD_GRANTED);
+    ck_assert(ask(&all[3]) == HOLD_WAITS && ask(&all[1]) == HOLD_WAITS);
+    ck_assert_int_eq(vote(&all[0]), VOTE_READ);
+    ck_assert(ask(&all[2]) == HOLD_WAITS && ask(&all[3]) == HOLD_WAITS);
+    copy_release(copy_at(0), host_at(0), &all[1].name);
+    ck_assert_int_ne(ask(&all[1]), HOLD_GRANTED); /* it has been given up */
+    ck_assert(ask(&all[3]) == HOLD_WAITS && ask(&all[2]) == HOLD_GRANTED);
+}
+END_TEST
+
+START_TEST(one_that_has_voted_waits_only_for_its_predecessor)
+{
+    struct lock_request before = aged(1, LOCK_EXCLUSIVE);
+    struct lock_request next = aged(2, LOCK_EXCLUSIVE);
+    ck_assert_int_eq(ask(&before), HOLD_GRANTED);
+    execute("a2");
+    ck_assert_int_eq(vote(&before), VOTE_PREPARED);
+    next.has_voted = true;
+    ck_assert_int_eq(ask(&next), HOLD_REFUSED);
+    next.name.home = before.name.home;
+    ck_assert_int_eq(ask(&next), HOLD_WAITS);
+    ck_assert(copy_settle(copy_at(0), host_at(0), &before.name, true));
+    ck_assert_int_eq(ask(&next), HOLD_GRANTED);
+}
+END_TEST
+
+START_TEST(a_transaction_gives_way_to_commands_unless_they_wait_for_a_younger_one)
+{
+    struct lock_request all[] = {aged(1, LOCK_SHARED), aged(2, LOCK_SHARED), aged(3, LOCK_SHARED)};
+    all[0].gives_way = all[1].gives_way = all[2].gives_way = true;
+    ck_assert_int_eq(ask(&all[1]), HOLD_WAITS);
+    ck_assert(copy_serves(copy_at(0)));
+    all[1].gives_way = false;
+    ck_assert_int_eq(ask(&all[1]), HOLD_GRANTED);
+    ck_assert(ask(&all[2]) == HOLD_WAITS && ask(&all[0]) == HOLD_GRANTED);
+}
+END_TEST
+
+START_TEST(those_that_wait_at_home_follow_as_one_group)
+{
+    struct lock_request all[] = {aged(1, LOCK_EXCLUSIVE), aged(2, LOCK_EXCLUSIVE),
+                                 aged(3, LOCK_EXCLUSIVE), aged(4, LOCK_EXCLUSIVE)};
+    const struct bytes none = {NULL, 0};
+    all[0].name.home = all[2].name.home = all[3].name.home = slot;
+    ck_assert_int_eq(ask(&all[0]), HOLD_GRANTED);
+    ck_assert(ask(&all[1]) == HOLD_WAITS && ask(&all[2]) == HOLD_WAITS);
+    ck_assert(copy_decide(copy_at(0), host_at(0), &all[0].name, copy_at(0)->last_hold, none, NULL, none));
+    ck_assert(ask(&all[1]) == HOLD_WAITS && ask(&all[2]) == HOLD_GRANTED);
+    ck_assert(all[2].follows && all[2].age.count == 1);
+    ck_assert_int_eq(ask(&all[3]), HOLD_WAITS); /* it has come too late */
+    ck_assert(copy_decide(copy_at(0), host_at(0), &all[2].name, copy_at(0)->last_hold, none, NULL, none));
+    ck_assert(ask(&all[3]) == HOLD_WAITS && ask(&all[1]) == HOLD_GRANTED);
 }
 END_TEST
 
@@ -308,6 +487,15 @@ int main(void)
     tcase_add_loop_test(tests, a_slot_that_must_refill_an_owner_drops_its_hold, 0, 2);
     tcase_add_loop_test(tests, a_primary_that_is_replaced_undoes_what_was_not_prepared, 0, 2);
     tcase_add_test(tests, a_refill_brings_what_is_prepared_and_decided);
+    tcase_add_test(tests, reads_pass_unless_their_key_is_unfinished);
+    tcase_add_test(tests, reads_overtake_a_transaction_at_most_twice);
+    tcase_add_test(tests, readers_share_a_slot_and_a_younger_writer_waits);
+    tcase_add_test(tests, an_older_writer_ends_the_shares);
+    tcase_add_loop_test(tests, a_share_beside_a_hold_lasts_until_that_writes, 0, 2);
+    tcase_add_test(tests, the_oldest_in_the_queue_is_next);
+    tcase_add_test(tests, one_that_has_voted_waits_only_for_its_predecessor);
+    tcase_add_test(tests, a_transaction_gives_way_to_commands_unless_they_wait_for_a_younger_one);
+    tcase_add_test(tests, those_that_wait_at_home_follow_as_one_group);
     tcase_add_loop_test(tests, it_is_decided_when_all_have_voted_yes, 0, 2);
     tcase_add_test(tests, malformed_steps_are_refused);
     suite_add_tcase(suite, tests);

@@ -1,0 +1,407 @@
+#include "replication/copy_lock.h"
+
+#include "replication/copy_internal.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A share, or a place in the queue. */
+struct claim {
+    struct transaction_name name;
+    struct transaction_age age;
+    uint64_t number; /* of a share */
+    bool is_shared;
+    bool follows;
+};
+
+struct claim_list {
+    struct claim *items;
+    size_t count, capacity;
+};
+
+/* It exists while either list has a claim. */
+struct claims {
+    struct claim_list shares;
+    struct claim_list queue; /* the oldest first; of the same age, in the order of arrival */
+};
+
+static bool is_older(const struct transaction_age *a, const struct transaction_age *b)
+{
+    return a->count != b->count ? a->count < b->count : a->run < b->run;
+}
+
+/* ---- lists of claims ---- */
+
+static const struct claim_list no_claims;
+
+static const struct claim_list *shares_of(const struct copy *copy)
+{
+    return copy->claims == NULL ? &no_claims : &copy->claims->shares;
+}
+
+static const struct claim_list *queue_of(const struct copy *copy)
+{
+    return copy->claims == NULL ? &no_claims : &copy->claims->queue;
+}
+
+/* list->count if there is none. */
+static size_t find(const struct claim_list *list, const struct transaction_name *name)
+{
+    size_t at = 0;
+    while (at < list->count && !transaction_name_equal(&list->items[at].name, name)) {
+        at++;
+    }
+    return at;
+}
+
+/* Where a claim of that age belongs. */
+static size_t place_for(const struct claim_list *list, const struct transaction_age *age)
+{
+    size_t at = list->count;
+    while (at > 0 && is_older(age, &list->items[at - 1].age)) {
+        at--;
+    }
+    return at;
+}
+
+static void remove_at(struct claim_list *list, size_t at)
+{
+    if (at < list->count) {
+        list->count--;
+        memmove(list->items + at, list->items + at + 1, (list->count - at) * sizeof(*list->items));
+    }
+}
+
+/* By its age. False: there is no memory. */
+static bool insert(struct claim_list *list, const struct claim *claim)
+{
+    if (list->count == list->capacity) {
+        const size_t capacity = 2 * list->capacity + 1;
+        struct claim *items = realloc(list->items, capacity * sizeof(*items));
+        if (items == NULL) {
+            return false;
+        }
+        list->items = items;
+        list->capacity = capacity;
+    }
+    const size_t at = place_for(list, &claim->age);
+    memmove(list->items + at + 1, list->items + at, (list->count++ - at) * sizeof(*list->items));
+    list->items[at] = *claim;
+    return true;
+}
+
+static bool add_claim(struct copy *copy, const struct claim *claim)
+{
+    if (copy->claims == NULL) {
+        copy->claims = calloc(1, sizeof(*copy->claims));
+    }
+    return copy->claims != NULL &&
+           insert(claim->number != 0 ? &copy->claims->shares : &copy->claims->queue, claim);
+}
+
+void copy_free_claims(struct copy *copy)
+{
+    if (copy->claims != NULL) {
+        free(copy->claims->shares.items);
+        free(copy->claims->queue.items);
+        free(copy->claims);
+        copy->claims = NULL;
+    }
+}
+
+/* ---- unlocking ---- */
+
+uint8_t copy_serving_stage(const struct copy *copy)
+{
+    const bool held = copy->hold != NULL || shares_of(copy)->count > 0 ||
+                      transactions_has_prepared(copy->transactions);
+    return held ? COPY_HELD : COPY_SERVING;
+}
+
+void copy_open_again(struct copy *copy)
+{
+    if (shares_of(copy)->count + queue_of(copy)->count == 0) {
+        copy_free_claims(copy);
+    }
+    if (copy->stage == COPY_HELD) {
+        copy->stage = copy_serving_stage(copy);
+    }
+}
+
+void copy_free_hold(struct copy *copy)
+{
+    if (copy->hold != NULL) {
+        buf_deinit(&copy->hold->keys);
+        buf_deinit(&copy->hold->effects);
+        key_index_deinit(&copy->hold->index);
+        free(copy->hold);
+        copy->hold = NULL;
+    }
+}
+
+static void drop_hold(struct copy *copy, const struct copy_host *host)
+{
+    if (copy->hold != NULL) {
+        host->data_journal_end(host->context, copy->index, !host->break_keep_executed);
+        copy_free_hold(copy);
+    }
+}
+
+void copy_drop_locks(struct copy *copy, const struct copy_host *host)
+{
+    drop_hold(copy, host);
+    copy_free_claims(copy);
+}
+
+void copy_drop_shares(struct copy *copy, const struct copy_host *host)
+{
+    if (copy->claims != NULL && !host->break_keep_shares) {
+        copy->claims->shares.count = 0;
+    }
+}
+
+void copy_release(struct copy *copy, const struct copy_host *host,
+                  const struct transaction_name *name)
+{
+    if (copy->hold != NULL && transaction_name_equal(&copy->hold->name, name)) {
+        drop_hold(copy, host);
+    } else if (copy->claims != NULL) {
+        remove_at(&copy->claims->shares, find(&copy->claims->shares, name));
+        remove_at(&copy->claims->queue, find(&copy->claims->queue, name));
+    }
+    copy_open_again(copy);
+}
+
+void copy_pass_age_on(struct copy *copy)
+{
+    const struct hold *hold = copy->hold;
+    for (size_t i = 0; !hold->follows && i < queue_of(copy)->count; i++) {
+        struct claim_list *queue = &copy->claims->queue;
+        struct claim claim = queue->items[i];
+        if (claim.name.home == copy->index && !claim.is_shared && is_older(&hold->age, &claim.age)) {
+            claim.age = hold->age;
+            claim.follows = true;
+            remove_at(queue, i);
+            const bool fits = insert(queue, &claim); /* no later than where it was */
+            assert(fits);
+        }
+    }
+}
+
+/* ---- locking ---- */
+
+/* The transaction that has the hold or the prepared effects; NULL = none. */
+static const struct transaction_name *find_writer(const struct copy *copy,
+                                                  struct transaction_name *storage)
+{
+    return copy->hold != NULL                                      ? &copy->hold->name
+           : transactions_prepared_name(copy->transactions, storage) ? storage
+                                                                   : NULL;
+}
+
+/* What stands between a transaction and the slot. */
+enum obstacle {
+    OBSTACLE_NONE,
+    OBSTACLE_PASSES, /* it goes away whatever other transactions do */
+    OBSTACLE_TRANSACTION,
+};
+
+/* `place`: of the transaction in the queue, or where it would be. */
+static enum obstacle find_obstacle(const struct copy *copy, const struct lock_request *request,
+                                   size_t place)
+{
+    const struct claim_list *shares = shares_of(copy);
+    const bool is_shared = request->mode != LOCK_EXCLUSIVE;
+    const bool may_wound = copy->hold != NULL && !copy->hold->fixed &&
+                           is_older(&request->age, &copy->hold->age);
+    for (size_t i = 0; i < place; i++) {
+        if (!is_shared || !queue_of(copy)->items[i].is_shared) {
+            return OBSTACLE_TRANSACTION;
+        }
+    }
+    if (!is_shared && shares->count > 0 && !is_older(&request->age, &shares->items[0].age)) {
+        return OBSTACLE_TRANSACTION;
+    }
+    struct transaction_name storage;
+    const struct transaction_name *writer = find_writer(copy, &storage);
+    if (writer != NULL && !may_wound) {
+        /* A writer has its home slot for itself, so an earlier one from there is over. */
+        return !is_shared && writer->home == request->name.home ? OBSTACLE_PASSES
+                                                                : OBSTACLE_TRANSACTION;
+    }
+    /* The commands wait for the shares. So it must not wait for them if it is older than one. */
+    const bool has_younger =
+        shares->count > 0 && is_older(&request->age, &shares->items[shares->count - 1].age);
+    if (request->gives_way && writer == NULL && !has_younger) {
+        return shares->count > 0 ? OBSTACLE_TRANSACTION : OBSTACLE_PASSES;
+    }
+    return OBSTACLE_NONE;
+}
+
+/* False if it is certainly not the turn of a transaction in the queue. That takes no time, however
+ * long the queue is. */
+static bool may_be_next(const struct copy *copy, const struct lock_request *request)
+{
+    const struct claim_list *queue = queue_of(copy);
+    return queue->count > 0 && (transaction_name_equal(&queue->items[0].name, &request->name) ||
+                                (queue->items[0].is_shared && request->mode != LOCK_EXCLUSIVE));
+}
+
+static bool joins_hold(const struct copy *copy, const struct lock_request *request)
+{
+    return request->mode == LOCK_SHARED_BESIDE && copy->hold != NULL && !copy->hold->fixed;
+}
+
+/* Takes the slot from the younger transactions that are in the way. */
+static void wound(struct copy *copy, const struct copy_host *host,
+                  const struct lock_request *request, struct lock_grant *out)
+{
+    if (copy->hold != NULL) {
+        out->wounds_at_home = copy->hold->name.home == copy->index;
+        drop_hold(copy, host);
+    }
+    if (request->mode == LOCK_EXCLUSIVE) {
+        copy_drop_shares(copy, host);
+    }
+}
+
+/* False: there is no memory. */
+static bool grant(struct copy *copy, const struct copy_host *host, struct claim *claim)
+{
+    /* Only one node gives such numbers under a view, and it counts. */
+    const uint64_t first = copy->epoch << 24;
+    claim->number = copy->last_hold = copy->last_hold < first ? first + 1 : copy->last_hold + 1;
+    if (claim->is_shared) {
+        return add_claim(copy, claim);
+    }
+    struct hold *made = calloc(1, sizeof(*made));
+    if (made == NULL || !host->data_journal_begin(host->context, copy->index)) {
+        free(made);
+        return false;
+    }
+    *made = (struct hold){
+        .name = claim->name, .age = claim->age, .number = claim->number, .follows = claim->follows};
+    copy->hold = made;
+    return true;
+}
+
+enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
+                           struct lock_request *request, struct lock_grant *out)
+{
+    *out = (struct lock_grant){0};
+    if (!copy_leads(copy) || copy->acting) {
+        return HOLD_ELSEWHERE;
+    }
+    if (request->is_queued && !request->has_voted && !may_be_next(copy, request)) {
+        return HOLD_WAITS;
+    }
+    const struct claim_list *queue = queue_of(copy);
+    const size_t at = find(queue, &request->name);
+    const bool is_queued = at < queue->count;
+    if (request->is_queued && !is_queued) {
+        return HOLD_REFUSED; /* it was released */
+    }
+    struct claim claim = is_queued ? queue->items[at]
+                                   : (struct claim){.name = request->name,
+                                                    .age = request->age,
+                                                    .is_shared = request->mode != LOCK_EXCLUSIVE,
+                                                    .follows = request->follows};
+    request->age = claim.age;
+    request->follows = claim.follows;
+    const bool joins = joins_hold(copy, request);
+    const enum obstacle obstacle =
+        joins ? OBSTACLE_NONE
+              : find_obstacle(copy, request, is_queued ? at : place_for(queue, &claim.age));
+    const bool is_refused = obstacle == OBSTACLE_TRANSACTION && request->has_voted &&
+                            !claim.is_shared && !host->break_wait_after_vote;
+    enum hold_result result = is_refused ? HOLD_REFUSED : HOLD_WAITS;
+    if (is_queued && (obstacle == OBSTACLE_NONE || is_refused)) {
+        remove_at(&copy->claims->queue, at);
+    }
+    if (obstacle == OBSTACLE_NONE) {
+        if (!joins) {
+            wound(copy, host, request, out);
+        }
+        result = grant(copy, host, &claim) ? HOLD_GRANTED : HOLD_REFUSED;
+        out->number = claim.number;
+        copy->stage = COPY_HELD;
+    } else if (!is_refused && !is_queued && !(request->queues && add_claim(copy, &claim))) {
+        result = HOLD_REFUSED;
+    }
+    copy_open_again(copy);
+    return result;
+}
+
+/* ---- who has it ---- */
+
+bool copy_has_share(const struct copy *copy, const struct transaction_name *name, uint64_t number)
+{
+    const struct claim_list *shares = shares_of(copy);
+    const size_t at = find(shares, name);
+    return at < shares->count && (number == 0 || shares->items[at].number == number);
+}
+
+bool copy_is_held(const struct copy *copy, const struct transaction_name *name, uint64_t hold)
+{
+    if (copy->stage != COPY_HELD || hold == 0) {
+        return false;
+    }
+    return copy_has_hold(copy, name) ? copy->hold->number == hold : copy_has_share(copy, name, hold);
+}
+
+bool copy_is_queued(const struct copy *copy, const struct transaction_name *name)
+{
+    return find(queue_of(copy), name) < queue_of(copy)->count;
+}
+
+bool copy_has_queue(const struct copy *copy)
+{
+    return queue_of(copy)->count > 0;
+}
+
+void copy_each_awaited(const struct copy *copy, transaction_visitor *visit, void *context)
+{
+    struct transaction_name storage;
+    const struct transaction_name *writer = copy_leads(copy) ? find_writer(copy, &storage) : NULL;
+    if (writer != NULL && (writer->home != copy->index || copy->hold == NULL)) {
+        visit(context, writer);
+    }
+    const struct claim_list *lists[] = {shares_of(copy), queue_of(copy)};
+    for (size_t list = 0; list < 2; list++) {
+        for (size_t i = 0; i < lists[list]->count; i++) {
+            if (lists[list]->items[i].name.home != copy->index) {
+                visit(context, &lists[list]->items[i].name);
+            }
+        }
+    }
+}
+
+/* ---- reads beside a transaction ---- */
+
+bool copy_may_read(struct copy *copy, const struct copy_host *host, struct bytes key)
+{
+    struct hold *hold = copy->hold;
+    assert(copy->stage == COPY_HELD);
+    if (hold == NULL) {
+        return host->break_read_prepared || !transactions_may_change(copy->transactions, key);
+    }
+    if (hold->bars_reads ||
+        (key_index_may_have(&hold->index, buf_bytes(&hold->keys), key) && !host->break_read_held)) {
+        return false;
+    }
+    hold->was_read = true;
+    return true;
+}
+
+bool copy_may_read_all(struct copy *copy)
+{
+    struct hold *hold = copy->hold;
+    assert(copy->stage == COPY_HELD);
+    if (hold == NULL) {
+        return !transactions_has_prepared(copy->transactions);
+    }
+    const bool may = hold->key_count == 0 && !hold->bars_reads;
+    hold->was_read = hold->was_read || may;
+    return may;
+}
