@@ -122,9 +122,9 @@ struct copy {
     struct outcomes *incoming;         /* the same, of the refill under way */
     struct transactions *transactions; /* over several slots; owned; NULL = none */
     struct transactions *incoming_transactions;
-    struct hold *hold;  /* primary: the transaction that executes here; owned; NULL = none */
+    struct hold *hold;     /* primary: the transaction that executes here; owned; NULL = none */
     struct claims *claims; /* primary: those that share it or wait; owned; NULL = none */
-    uint64_t last_hold; /* the number of the last hold or share */
+    uint64_t last_hold;    /* the number of the last hold or share */
 };
 
 /* What a replica has said about the operations in a range of positions. */
@@ -257,10 +257,15 @@ static inline bool copy_serves(const struct copy *copy)
 {
     return copy->stage == COPY_SERVING;
 }
-/* The same, but a transaction may have the slot for itself. */
+/* The same, but transactions may have locked the slot. */
 static inline bool copy_leads(const struct copy *copy)
 {
     return copy->stage >= COPY_SERVING;
+}
+/* True if the copy has anything of a transaction over several slots. */
+static inline bool copy_knows_transactions(const struct copy *copy)
+{
+    return copy->hold != NULL || copy->claims != NULL || copy->transactions != NULL;
 }
 static inline struct standing copy_standing(const struct copy *copy)
 {

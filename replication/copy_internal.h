@@ -13,15 +13,15 @@ struct hold {
     struct transaction_name name;
     struct transaction_age age;
     uint64_t number;
-    uint64_t clock; /* see copy_set_hold_clock; 0 = none yet */
-    bool fixed;     /* see copy_fix_hold */
-    bool follows;   /* see struct lock_request */
+    uint64_t clock;     /* see copy_set_hold_clock; 0 = none yet */
+    bool fixed;         /* see copy_fix_hold */
+    bool follows;       /* see struct lock_request */
     bool is_repeated;   /* the transaction has had another clock before */
     bool was_read;      /* a read has passed at this clock */
     bool was_overtaken; /* see copy_was_overtaken */
     bool bars_reads;    /* they could overtake it for ever */
     size_t key_count;
-    struct buf keys; /* that it may have changed; bytes32 each */
+    struct buf keys;        /* that it may have changed; bytes32 each */
     struct key_index index; /* of those */
     struct buf effects;
 };

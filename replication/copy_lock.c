@@ -114,9 +114,7 @@ void copy_free_claims(struct copy *copy)
 
 uint8_t copy_serving_stage(const struct copy *copy)
 {
-    const bool held = copy->hold != NULL || shares_of(copy)->count > 0 ||
-                      transactions_has_prepared(copy->transactions);
-    return held ? COPY_HELD : COPY_SERVING;
+    return copy_has_writer(copy) || shares_of(copy)->count > 0 ? COPY_HELD : COPY_SERVING;
 }
 
 void copy_open_again(struct copy *copy)
@@ -179,7 +177,8 @@ void copy_pass_age_on(struct copy *copy)
     for (size_t i = 0; !hold->follows && i < queue_of(copy)->count; i++) {
         struct claim_list *queue = &copy->claims->queue;
         struct claim claim = queue->items[i];
-        if (claim.name.home == copy->index && !claim.is_shared && is_older(&hold->age, &claim.age)) {
+        if (claim.name.home == copy->index && !claim.is_shared &&
+            is_older(&hold->age, &claim.age)) {
             claim.age = hold->age;
             claim.follows = true;
             remove_at(queue, i);
@@ -195,9 +194,9 @@ void copy_pass_age_on(struct copy *copy)
 static const struct transaction_name *find_writer(const struct copy *copy,
                                                   struct transaction_name *storage)
 {
-    return copy->hold != NULL                                      ? &copy->hold->name
+    return copy->hold != NULL                                        ? &copy->hold->name
            : transactions_prepared_name(copy->transactions, storage) ? storage
-                                                                   : NULL;
+                                                                     : NULL;
 }
 
 /* What stands between a transaction and the slot. */
@@ -213,8 +212,8 @@ static enum obstacle find_obstacle(const struct copy *copy, const struct lock_re
 {
     const struct claim_list *shares = shares_of(copy);
     const bool is_shared = request->mode != LOCK_EXCLUSIVE;
-    const bool may_wound = copy->hold != NULL && !copy->hold->fixed &&
-                           is_older(&request->age, &copy->hold->age);
+    const bool may_wound =
+        copy->hold != NULL && !copy->hold->fixed && is_older(&request->age, &copy->hold->age);
     for (size_t i = 0; i < place; i++) {
         if (!is_shared || !queue_of(copy)->items[i].is_shared) {
             return OBSTACLE_TRANSACTION;
@@ -347,7 +346,8 @@ bool copy_is_held(const struct copy *copy, const struct transaction_name *name, 
     if (copy->stage != COPY_HELD || hold == 0) {
         return false;
     }
-    return copy_has_hold(copy, name) ? copy->hold->number == hold : copy_has_share(copy, name, hold);
+    return copy_has_hold(copy, name) ? copy->hold->number == hold
+                                     : copy_has_share(copy, name, hold);
 }
 
 bool copy_is_queued(const struct copy *copy, const struct transaction_name *name)

@@ -7,12 +7,12 @@
  *      the queue  of those that wait for either, the oldest first
  *
  * While a slot is locked or has prepared effects, its stage is COPY_HELD: other writes wait, and no
- * key is removed. Reads go on, except those of *unfinished* keys, which the transaction has written.
- * Such a read comes before the transaction.
+ * key is removed. Reads go on, except those of *unfinished* keys, which the transaction has
+ * written. Such a read comes before the transaction.
  *
  * Transactions never wait for each other in a circle (wound-wait; Rosenkrantz, Stearns and Lewis
- * 1978). A younger one waits for an older one. An older one takes the slot from a younger one, which
- * begins again and keeps its age. It waits only if the younger one is about to end.
+ * 1978). A younger one waits for an older one. An older one takes the slot from a younger one,
+ * which begins again and keeps its age. It waits only if the younger one is about to end.
  *
  * Transactions that are decided in different slots and want the same ones would meet at every turn.
  * So those that wait in the same home slot get the age of the one that ends there, and follow it as
@@ -24,6 +24,8 @@
 #include "replication/copy.h"
 #include "replication/transactions.h"
 
+#define LEVEL_LOCK_QUEUES 2 /* feature level: older nodes neither share nor leave a queue */
+
 /* Of a transaction, whatever its attempts are named. The one with the lower count is older. */
 struct transaction_age {
     uint64_t count; /* every node counts above what it hears */
@@ -33,8 +35,8 @@ struct transaction_age {
 enum lock_mode {
     LOCK_EXCLUSIVE,
     LOCK_SHARED,
-    /* Also beside a hold whose transaction is still executing. The share is lost as soon as that one
-     * writes or votes here. */
+    /* Also beside a hold whose transaction is still executing. The share is lost as soon as that
+     * one writes or votes here. */
     LOCK_SHARED_BESIDE,
 };
 
@@ -42,11 +44,11 @@ struct lock_request {
     struct transaction_name name;
     struct transaction_age age;
     enum lock_mode mode;
-    bool follows;    /* it has the age of the transaction before it in its home slot */
-    bool queues;     /* if it has to wait, it keeps its place until it gets the slot or is released */
-    bool is_queued;  /* it has asked before: without a place in the queue it gets nothing */
-    bool has_voted;  /* no older one can take its other slots, so it must not wait for one */
-    bool gives_way;  /* to commands that wait for the slot, and are not part of a transaction */
+    bool follows; /* it has the age of the transaction before it in its home slot */
+    bool queues;  /* if it has to wait, it keeps its place until it gets the slot or is released */
+    bool is_queued; /* it has asked before: without a place in the queue it gets nothing */
+    bool has_voted; /* no older one can take its other slots, so it must not wait for one */
+    bool gives_way; /* to commands that wait for the slot, and are not part of a transaction */
 };
 
 enum hold_result {
@@ -66,7 +68,12 @@ enum hold_result copy_hold(struct copy *copy, const struct copy_host *host,
                            struct lock_request *request, struct lock_grant *out) TORC_MUST_USE;
 /* True if the transaction still has its hold or share, and may execute commands here. */
 bool copy_is_held(const struct copy *copy, const struct transaction_name *name, uint64_t hold);
-/* True if it has a place in the queue. */
+/* True if a transaction has the hold, or prepared effects. */
+static inline bool copy_has_writer(const struct copy *copy)
+{
+    return copy->hold != NULL || transactions_has_prepared(copy->transactions);
+}
+/* True if the transaction has a place in the queue. */
 bool copy_is_queued(const struct copy *copy, const struct transaction_name *name);
 /* True if any transaction has. */
 bool copy_has_queue(const struct copy *copy);
@@ -84,7 +91,8 @@ bool copy_may_read(struct copy *copy, const struct copy_host *host, struct bytes
 bool copy_may_read_all(struct copy *copy) TORC_MUST_USE;
 
 typedef void transaction_visitor(void *context, const struct transaction_name *name);
-/* Visits the transactions that the slot waits for or keeps a place for, and cannot end by itself. */
+/* Visits the transactions that the slot waits for or keeps a place for, and cannot end by itself.
+ */
 void copy_each_awaited(const struct copy *copy, transaction_visitor *visit, void *context);
 
 #endif

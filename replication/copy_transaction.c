@@ -247,9 +247,8 @@ enum transaction_state copy_find_transaction(const struct copy *copy,
     if (transactions_decided(copy->transactions, name, &decided)) {
         return TRANSACTION_DECIDED;
     }
-    return copy_has_hold(copy, name) || copy_has_share(copy, name, 0)
-               ? TRANSACTION_RUNNING
-               : TRANSACTION_UNKNOWN;
+    return copy_has_hold(copy, name) || copy_has_share(copy, name, 0) ? TRANSACTION_RUNNING
+                                                                      : TRANSACTION_UNKNOWN;
 }
 
 void copy_forget(struct copy *copy, const struct copy_host *host,

@@ -5,10 +5,10 @@
  *      copy_hold ─► copy_note_effects ... ─► copy_prepare ─► copy_settle       any slot
  *      copy_hold ─► copy_note_effects ... ─► copy_decide  ─► copy_forget       the home slot
  *
- * What the transaction changes is changed at once, with a journal that can undo it. A slot that votes
- * to commit goes back by its journal, and keeps the effects unapplied, as all of its members do. So a
- * copy is never ahead of the decision. A transaction that only reads takes the same steps, with a
- * share in place of each hold: see copy_lock.h.
+ * What the transaction changes is changed at once, with a journal that can undo it. A slot that
+ * votes to commit goes back by its journal, and keeps the effects unapplied, as all of its members
+ * do. So a copy is never ahead of the decision. A transaction that only reads takes the same steps,
+ * with a share in place of each hold: see copy_lock.h.
  */
 #ifndef TORC_REPLICATION_COPY_TRANSACTION_H
 #define TORC_REPLICATION_COPY_TRANSACTION_H

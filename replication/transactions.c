@@ -10,10 +10,10 @@
 /* Both lists hold encoded entries. There is at most one that is prepared, and decided ones last for
  * a few round trips, so a search is short. */
 struct transactions {
-    struct buf prepared; /* size 0 = none */
-    struct bytes keys;   /* in `prepared` */
+    struct buf prepared;    /* size 0 = none */
+    struct bytes keys;      /* in `prepared` */
     struct key_index index; /* of those */
-    struct buf decided;  /* one after the other */
+    struct buf decided;     /* one after the other */
 };
 
 void transaction_name_encode(struct buf *out, const struct transaction_name *name)
@@ -120,7 +120,8 @@ bool transactions_has_prepared(const struct transactions *transactions)
 bool transactions_prepared_name(const struct transactions *transactions,
                                 struct transaction_name *out)
 {
-    struct bytes encoded = transactions == NULL ? (struct bytes){NULL, 0} : buf_bytes(&transactions->prepared);
+    struct bytes encoded =
+        transactions == NULL ? (struct bytes){NULL, 0} : buf_bytes(&transactions->prepared);
     return encoded.size > 0 && transaction_name_decode(&encoded, out) == TORC_OK;
 }
 

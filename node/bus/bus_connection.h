@@ -26,6 +26,7 @@ struct bus_connection {
     struct worker *worker;
     struct transport transport;
     enum bus_state state;
+    bool names_clients;  /* the ids of its requests do: see FRAME_CLIENT_SHIFT */
     bool paused;         /* requests: too many replies are unsent; `in` may hold further requests */
     struct parts *parts; /* requests or operations that come in parts; owned: see parts.h */
     bool input_taken;    /* stream: `in` was moved: see stream_receiver.c */

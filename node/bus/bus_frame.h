@@ -22,6 +22,11 @@
 #define FRAME_HEADER_SIZE 16
 #define FRAME_NO_SLOT UINT16_MAX
 
+/* The id of a request has a number of the client that has sent it; from LEVEL_CLIENT_IN_ID on, the
+ * receiver may rely on that. It is below CLIENT_NUMBERS. */
+#define FRAME_CLIENT_SHIFT 20
+#define LEVEL_CLIENT_IN_ID 2
+
 enum frame_kind {
     FRAME_HELLO = 1,
     FRAME_WELCOME = 2,

@@ -28,9 +28,18 @@ void link_init(struct link *link, struct node *node, struct peer *peer, struct t
     link->trunks = trunks;
 }
 
+/* Of a request in the table. */
+static uint32_t index_of(uint64_t id)
+{
+    return id % (1u << FRAME_CLIENT_SHIFT);
+}
+
 static int table_grow(struct link *link)
 {
     uint32_t size = link->table_size == 0 ? 64 : 2 * link->table_size;
+    if (size > 1u << FRAME_CLIENT_SHIFT) {
+        return TORC_ENOMEM;
+    }
     struct link_request **table = realloc(link->table, size * sizeof(struct link_request *));
     if (table == NULL) {
         return TORC_ENOMEM;
@@ -64,14 +73,15 @@ static int register_request(struct link *link, struct link_request *request)
     }
     uint32_t index = link->unused[--link->unused_count];
     link->table[index] = request;
-    request->id = ((uint64_t)link->generations[index] << 32) | index;
+    const uint64_t client = request->client;
+    request->id = (uint64_t)link->generations[index] << 32 | client << FRAME_CLIENT_SHIFT | index;
     LIST_APPEND(link->first, request, next, previous);
     return TORC_OK;
 }
 
 static void unregister_request(struct link *link, struct link_request *request)
 {
-    uint32_t index = (uint32_t)request->id;
+    uint32_t index = index_of(request->id);
     assert(link->table[index] == request);
     link->table[index] = NULL;
     link->generations[index]++;
@@ -110,7 +120,7 @@ static void link_break(struct link *link, int result)
     }
     struct link_request *orphans = link->first;
     for (struct link_request *at = orphans; at != NULL; at = at->next) {
-        uint32_t index = (uint32_t)at->id;
+        uint32_t index = index_of(at->id);
         link->table[index] = NULL;
         link->generations[index]++;
         link->unused[link->unused_count++] = index;
@@ -261,7 +271,7 @@ static struct bytes next_output(void *context)
     uint64_t left = UINT64_MAX;
     if (TORC_UNLIKELY(link->outgoing.first != NULL) && buf_size(&link->out) == 0 &&
         outgoing_next(&link->outgoing, &link->out, &left) && left != UINT64_MAX) {
-        link->table[(uint32_t)left]->end = link->sent + buf_size(&link->out);
+        link->table[index_of(left)]->end = link->sent + buf_size(&link->out);
     }
     return buf_bytes(&link->out);
 }
@@ -309,7 +319,7 @@ static bool accept_frame(struct link *link, const struct frame *frame);
 static bool accept_part(struct link *link, const struct frame *part)
 {
     struct frame whole;
-    const uint32_t index = (uint32_t)part->id;
+    const uint32_t index = index_of(part->id);
     struct link_request *request = index < link->table_size ? link->table[index] : NULL;
     const struct frame taken = {.kind = FRAME_TAKEN, .slot = FRAME_NO_SLOT, .id = part->id};
     frame_encode(&link->taken, &taken);
@@ -392,7 +402,7 @@ static bool accept_frame(struct link *link, const struct frame *frame)
         outgoing_taken(&link->outgoing);
         return true;
     }
-    uint32_t index = (uint32_t)frame->id;
+    uint32_t index = index_of(frame->id);
     const bool working = frame->kind == FRAME_WORKING;
     if ((frame->kind != FRAME_RESPONSE && !working) || index >= link->table_size) {
         log_warning(&link->node->log, "bus: unexpected frame of kind %u", frame->kind);

@@ -36,6 +36,7 @@ struct peer;
 struct link_request {
     uint64_t deadline_ms; /* monotonic */
     void (*done)(struct link_request *request, int result, const struct frame *frame);
+    uint16_t client; /* goes into the id: see FRAME_CLIENT_SHIFT */
     /* for the link alone */
     uint64_t id;
     uint64_t end; /* of its bytes, in all that the connection sends; UINT64_MAX: not known yet */

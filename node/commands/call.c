@@ -13,7 +13,10 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
                                                        struct bytes key, uint64_t hash)
 {
     const bool expired = object_expired_at(keyspace_expire_at_ms(call->keys, object), call->now_ms);
-    if (call->from_replica) {
+    if (call->must_wait != NULL && !expired) {
+        *call->must_wait = true; /* handlers rely on it that expired fields are removed */
+    }
+    if (call->from_replica || call->must_wait != NULL) {
         return expired ? NULL : object; /* gone for the client; the primary deletes it */
     }
     if (!expired) {

@@ -33,11 +33,15 @@ struct transaction_name;
 struct worker;
 
 /* How a handler has ended. With any but the first it has written no reply that counts. */
+/* Which call of a request without keys this is. Each but the last may end with CALL_WAITS. */
+enum call_attempt { ATTEMPT_FIRST, ATTEMPT_AGAIN, ATTEMPT_LAST };
+
 enum call_outcome {
     CALL_REPLIED,
     CALL_BLOCKS,        /* it waits for a value: see call_wait */
     CALL_TAKES_LONG,    /* a helper is to call it again: see call_defer */
     CALL_NEEDS_SLOTS,   /* a script wants a key of another slot, and was undone */
+    CALL_WAITS,         /* for a slot that a transaction has locked: it is called again */
     CALL_REWRITTEN,     /* another command is executed in its place: see requests/rewrite.h */
     CALL_REPLIES_LATER, /* see requests/async_reply.h */
 };
@@ -111,6 +115,8 @@ struct call {
     bool changes_databases;    /* keys of other databases may have changed too */
     bool no_memory;            /* for COMMAND_SCRIPT: the node is over --memory */
     bool may_consume;          /* nobody needs its arguments again: see base/consume.h */
+    uint8_t attempt;           /* enum call_attempt */
+    bool *must_wait;           /* NULL unless it reads a locked slot: see requests/locked_read.h */
     struct call_wait *wait;    /* for blocking commands; otherwise NULL */
     struct answer *answer;     /* where `keys` is NULL: what the reply has to wait for */
     union call_sequel *sequel; /* likewise; NULL unless a client of this node asks */
@@ -122,7 +128,8 @@ struct call {
 /* True if the handler has changed nothing, and is to be called again elsewhere. */
 static inline bool call_is_deferred(const struct call *call)
 {
-    return call->outcome == CALL_TAKES_LONG || call->outcome == CALL_NEEDS_SLOTS;
+    return call->outcome == CALL_TAKES_LONG || call->outcome == CALL_NEEDS_SLOTS ||
+           call->outcome == CALL_WAITS;
 }
 
 /* Makes the call a part of that transaction. */

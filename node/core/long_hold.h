@@ -1,7 +1,7 @@
 /*
- * Marks slots that a long transaction holds (transactions/coordinator.h), so that requests for them
- * do not time out. The mark is only a hint, and expires in case the transaction's node is gone. Any
- * thread.
+ * Marks slots whose transaction (transactions/coordinator.h) is worth waiting for, so that requests
+ * for them do not time out. The marks are only hints, and expire in case the transaction's node is
+ * gone. Any thread.
  */
 #ifndef TORC_NODE_CORE_LONG_HOLD_H
 #define TORC_NODE_CORE_LONG_HOLD_H
@@ -10,7 +10,11 @@
 #include "node/os/clock.h"
 
 #define LONG_HOLD_SECONDS 300
+#define PROGRESS_MS                                                                                \
+    1000 /* in that time a slot asks the home slot several times: see settling.h                   \
+          */
 
+/* Helpers work for the transaction. */
 static inline void long_hold_mark(struct slot *slot)
 {
     atomic_store(&slot->long_until_s, (uint32_t)(clock_monotonic_ms() / 1000 + LONG_HOLD_SECONDS));
@@ -25,6 +29,20 @@ static inline bool long_hold_is_marked(const struct slot *slot)
 {
     const uint32_t until_s = atomic_load_explicit(&slot->long_until_s, memory_order_relaxed);
     return until_s != 0 && clock_monotonic_ms() / 1000 < until_s;
+}
+
+/* The slot's transaction has taken a step, here or elsewhere; or it is through, and the next one
+ * comes. */
+static inline void slot_note_progress(struct slot *slot, uint64_t now_ms)
+{
+    atomic_store_explicit(&slot->progress_until_ms, now_ms + PROGRESS_MS, memory_order_relaxed);
+}
+
+/* True if either mark is there. */
+static inline bool slot_makes_progress(const struct slot *slot)
+{
+    const uint64_t until_ms = atomic_load_explicit(&slot->progress_until_ms, memory_order_relaxed);
+    return (until_ms != 0 && clock_monotonic_ms() < until_ms) || long_hold_is_marked(slot);
 }
 
 #endif

@@ -280,7 +280,7 @@ static inline bool node_has_busy_slots(const struct node *node)
 static inline void node_note_transaction(struct node *node, const struct slot *slot)
 {
     const uint16_t index = slot->copy.index;
-    if (slot->copy.hold != NULL || slot->copy.transactions != NULL) {
+    if (copy_knows_transactions(&slot->copy)) {
         atomic_fetch_or_explicit(&node->transacting[index / 64], UINT64_C(1) << index % 64,
                                  memory_order_relaxed);
     }

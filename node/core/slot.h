@@ -46,7 +46,10 @@ struct slot {
     struct tracked *tracked;   /* keys that clients cache; NULL = none, as always while the slot is
                                   not served here: see tracking.h */
 
-    _Atomic uint32_t long_until_s; /* any thread; see long_hold.h */
+    _Atomic uint32_t long_until_s;      /* any thread; see long_hold.h */
+    _Atomic uint64_t progress_until_ms; /* the same */
+    _Atomic uint32_t commands_waiting;  /* any thread; see slot_turns.h */
+    _Atomic bool gave_way;              /* the same */
     struct spinlock effects_lock;
     struct long_effect *long_effect; /* effects_lock; a helper applies it: see long_effect.h */
 
@@ -106,7 +109,7 @@ static inline bool slot_serves(const struct slot *slot)
     return copy_serves(&slot->copy);
 }
 
-/* Slot lock held. The same, but a transaction may have the slot for itself. */
+/* Slot lock held. The same, but transactions may have locked the slot. */
 static inline bool slot_leads(const struct slot *slot)
 {
     return copy_leads(&slot->copy);

@@ -70,6 +70,8 @@ struct names {
     struct request *first; /* requests with such a name, oldest first */
 };
 
+#define CLIENT_NUMBERS 4096u /* see request->client. Several clients may have the same number */
+
 /* What a worker knows of forwarding to one slot. It is together, so that it costs one cache miss.
  */
 struct slot_route {
@@ -199,7 +201,11 @@ struct worker {
     struct slot_route routes[SLOT_COUNT];
     bool knows_leaders; /* otherwise no route has one */
     uint32_t held_count[SLOT_COUNT];
-    uint64_t last_sequence; /* of the last request that began */
+    uint32_t coordinated[SLOT_COUNT]; /* those of a route's `sent` that are transactions here */
+    uint32_t
+        client_waits[CLIENT_NUMBERS]; /* requests that are held or are transactions: see admit.h */
+    uint64_t looks;                   /* how often it has tried the held requests again */
+    uint64_t last_sequence;           /* of the last request that began */
     struct worker_tracking tracking;
     uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;    /* where the expiry sweep goes on */

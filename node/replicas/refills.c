@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "node/core/peers.h"
+#include "node/core/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
@@ -143,6 +144,22 @@ static void charge(const struct receivers *receivers, const struct slot *slot)
 
 /* ---- taking steps ---- */
 
+/* A hold keeps the keys from being sent. The refill gets its turn before the next one. Slot lock
+ * held. */
+static void await_hold(struct worker *worker, struct slot *slot, bool wants_turn)
+{
+    struct refills *refills = worker->refills;
+    const bool is_held = slot->copy.hold != NULL;
+    if (refills->awaited == NULL && is_held && wants_turn) {
+        refills->awaited = slot;
+        slot_count_waiter(slot, 1);
+    } else if (refills->awaited == slot && !is_held) {
+        refills->awaited = NULL;
+        slot_count_waiter(slot, -1);
+        slot_end_turn(worker->node, slot);
+    }
+}
+
 /* Does the next step for one slot, and sends a slice of bytes if `may_send`. Returns how many bytes
  * were sent. */
 static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
@@ -174,6 +191,8 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
         atomic_store(&worker->view_came, true); /* operations may be held for this slot */
         handover_stats_note_taken(&worker->node->handovers, clock_monotonic_us());
     }
+    await_hold(worker, slot, may_send && pending);
+    pending = pending || refills->awaited == slot;
     slot_unlock(slot);
     set_put(&refills->pending, place, pending);
     set_put(&refills->urgent, place, urgent);
@@ -279,6 +298,9 @@ void refills_step(struct worker *worker)
     bool asked = is_asked(worker, now_us);
     bool may_begin = refills->allowance > 0 && !ledger_is_behind(&worker->node->ledger) &&
                      !(asked && now_us < refills->rest_until_us);
+    if (refills->awaited != NULL) {
+        (void)step_slot(worker, refills->awaited->copy.index / worker->node->worker_count, true);
+    }
     if (now_us >= refills->look_at_us || atomic_load(&worker->view_came)) {
         look_at(worker, &refills->waiting);
         refills->look_at_us = now_us + LOOK_US;

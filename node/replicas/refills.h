@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 struct node;
+struct slot;
 struct worker;
 
 #define REFILL_PLACES SLOT_COUNT
@@ -54,7 +55,8 @@ struct refills {
     uint64_t sent_us;        /* when something was last sent */
     uint64_t asked_until_us; /* until then the worker counts as having clients */
     uint64_t commands_seen;
-    bool holds_back; /* in this round: keep the streams short */
+    struct slot *awaited; /* a hold keeps its refill from going on: see slot_turns.h; NULL = none */
+    bool holds_back;      /* in this round: keep the streams short */
 };
 
 /* True if some slot may have members to attach. */

@@ -30,6 +30,23 @@ static inline enum wait_reason admit(const struct worker *worker, const struct c
     return WAIT_NOTHING;
 }
 
+/* A slot keeps the order of all its requests, which is more than clients are promised. But a
+ * transaction may take long, and so may those that wait for it. So a request passes the
+ * transactions of other clients, and a read also their held requests. */
+static inline bool may_pass_others(const struct request *request)
+{
+    return request->worker->client_waits[request->client] == 0;
+}
+
+/* True if the request must stay behind earlier ones for its slot that are under way. */
+static inline bool is_behind(const struct request *request)
+{
+    const struct worker *worker = request->worker;
+    return worker_is_behind(worker, request->slot) &&
+           !(worker->routes[request->slot].sent == worker->coordinated[request->slot] &&
+             may_pass_others(request) && node_feature_level(worker->node) >= LEVEL_CLIENT_IN_ID);
+}
+
 /* True if this node's part of a command for all nodes would lack slots that it is taking over. */
 static inline bool lacks_slots(const struct worker *worker, const struct command *command)
 {

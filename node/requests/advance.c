@@ -30,6 +30,7 @@
 #define UNANSWERED                                                                                 \
     "UNCERTAIN the owner of the slot went away or did not answer in time; the write may or may "   \
     "not have been made"
+#define STEP_WAIT_MS 50 /* see call_attempt; less than the shortest --proxy-timeout-ms */
 #define TRY_AGAIN_SECONDS 0.01
 
 static const char unacknowledged[] = "UNCERTAIN the replicas did not acknowledge in time, or this "
@@ -244,6 +245,8 @@ static enum executed execute(struct request *request)
             return EXECUTE_BY_HELPER;
         }
         execution.argv = request_arguments(request, worker, &execution.argc);
+        execution.attempt =
+            clock_coarse_ms() < request->began_ms + STEP_WAIT_MS ? ATTEMPT_AGAIN : ATTEMPT_LAST;
         return execute_local(worker, &execution);
     }
     if (request_is_large(buf_size(&request->text)) && request->blocked == NULL) {
@@ -291,7 +294,7 @@ static bool find_leader(struct request *request)
     }
     const struct node_id *owner = &view->nodes[owners[0]].id;
     if (node_id_equal(owner, &worker->node->id)) {
-        const enum wait_reason reason = worker_is_behind(worker, request->slot) ? WAIT_EARLIER
+        const enum wait_reason reason = is_behind(request) ? WAIT_EARLIER
                                         : is_locked(&worker->node->slots[request->slot])
                                             ? WAIT_SLOT
                                             : WAIT_LEADER;
@@ -313,6 +316,10 @@ static bool try_here(struct request *request)
     const struct request_origin outer = activity_serve(activity, request->origin);
     const enum executed executed = execute(request);
     activity_serve(activity, outer);
+    if (request->slot != FRAME_NO_SLOT && executed != EXECUTE_LATER &&
+        executed != EXECUTE_ELSEWHERE && (request->command->flags & COMMAND_TOGETHER) == 0) {
+        slot_end_turn(request->worker->node, &request->worker->node->slots[request->slot]);
+    }
     switch (executed) {
     case EXECUTED: return replied(request, STATE_EXECUTED);
     case EXECUTE_BLOCKS: return wait_for_value(request);
@@ -361,7 +368,7 @@ static bool route(struct request *request)
         return wait_for(request, WAIT_LEADER);
     }
     /* Execute nothing here while earlier requests for the slot are in flight to its old leader. */
-    return worker_is_behind(worker, request->slot) ? find_leader(request) : try_here(request);
+    return is_behind(request) ? find_leader(request) : try_here(request);
 }
 
 /* True if it has replied with MOVED to a blocking command on the direct port. */
@@ -413,6 +420,10 @@ static inline bool step_ready(struct request *request)
         }
     }
     enum wait_reason reason = admit(worker, request->command, request->slot, is_first(request));
+    if (reason == WAIT_EARLIER && (request->command->flags & COMMAND_WRITE) == 0 &&
+        may_pass_others(request)) {
+        reason = WAIT_NOTHING;
+    }
     if (reason == WAIT_NOTHING && request->slot != FRAME_NO_SLOT &&
         worker->routes[request->slot].recalled) {
         reason = WAIT_EARLIER;
@@ -846,8 +857,8 @@ static bool check_deadline(struct request *request, uint64_t now_ms)
     const struct node *node = request->worker->node;
     if (request->slot != FRAME_NO_SLOT) {
         const struct slot *slot = &node->slots[request->slot];
-        if (request->blocked == NULL && (slot_is_busy(slot) || long_hold_is_marked(slot))) {
-            /* Its time counts from when the long command ends. */
+        if (request->blocked == NULL && (slot_is_busy(slot) || slot_makes_progress(slot))) {
+            /* Its time counts from when the long command ends, or the transactions stall. */
             request->deadline_ms = now_ms + request_timeout_ms(request->worker);
         }
         const struct script_run *run = find_endless_script(node, request->slot, now_ms);
@@ -873,6 +884,7 @@ static void refuse_waiting_tasks(struct worker *worker, uint64_t now_ms)
 void requests_tick(struct worker *worker, uint64_t now_ms)
 {
     refuse_waiting_tasks(worker, now_ms);
+    worker->looks++;
     struct request *next;
     for (struct request *at = wake_held(&worker->waits); at != NULL; at = next) {
         next = at->wait_next;

@@ -263,6 +263,18 @@ static bool on_sent(void *context, ssize_t size)
 
 /* ---- requests ---- */
 
+/* For an older peer, all of its clients are one. */
+static uint16_t client_of(struct bus_connection *bus, const struct frame *frame)
+{
+    /* While the level rises, a client's requests would have two numbers. */
+    bus->names_clients =
+        bus->names_clients ||
+        (bus->first == NULL && node_feature_level(bus->worker->node) >= LEVEL_CLIENT_IN_ID);
+    const uint64_t spread = bus->number * 1021; /* the clients of all peers count from 1 */
+    return (uint16_t)((spread + (bus->names_clients ? frame->id >> FRAME_CLIENT_SHIFT : 0)) %
+                      CLIENT_NUMBERS);
+}
+
 /* NULL after replying that there is no memory. */
 static struct request *add_request(struct bus_connection *bus, const struct frame *frame,
                                    const struct execution *execution)
@@ -274,6 +286,7 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
     }
     request->bus = bus;
     request->peer_request_id = frame->id;
+    request->client = client_of(bus, frame);
     request->command = execution->command;
     request->slot = frame->slot;
     request->database = execution->database;
@@ -707,7 +720,9 @@ static bool takes_long(const struct request *request, uint64_t now_ms)
     if (request->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[request->slot])) {
         return true; /* a helper may be writing its answer, so that must not be read */
     }
-    return request->answer.acks.count > 0 || long_hold_is_marked(&node->slots[request->slot]);
+    /* This node says when a wait for a transaction has been too long. */
+    return request->answer.acks.count > 0 || request->wait == WAIT_SLOT ||
+           request->wait == WAIT_TRANSACTION || slot_makes_progress(&node->slots[request->slot]);
 }
 
 /* Tells the peer which of its requests take long, so that it goes on waiting. */

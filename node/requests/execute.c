@@ -11,8 +11,10 @@
 #include "node/memory/intake.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
+#include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/requests/fingerprint.h"
+#include "node/requests/locked_read.h"
 #include "node/requests/read_keys.h"
 #include "node/store/databases.h"
 #include "replication/copy_transaction.h"
@@ -455,7 +457,7 @@ static void note_effects(struct worker *worker, struct slot *slot, const struct 
     }
     struct bytes *keys = changed_keys(worker, call, &effects.key_count);
     effects.keys = keys;
-    copy_note_effects(&slot->copy, &effects);
+    copy_note_effects(&slot->copy, &worker->adapter->copies, &effects);
     free(keys);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
 }
@@ -478,12 +480,14 @@ struct run {
     struct transaction_clock *clock; /* RUN_STEP */
     const struct key_events *events; /* RUN_STEP: they wait for the decision */
     struct buf *log;                 /* RUN_WAITER: the worker's is in use */
+    bool *must_wait;                 /* see struct call */
 };
 
 /* What differs between the modes before the handler is called. */
 static inline __attribute__((always_inline)) void
 prepare_call(struct worker *worker, struct call *call, struct run run, struct large_value *large)
 {
+    call->must_wait = run.must_wait;
     switch (run.mode) {
     case RUN_REQUEST:
         call->may_defer = true;
@@ -603,6 +607,10 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         return CALL_REPLIED;
     }
     call_handler(worker, &call);
+    if (run.must_wait != NULL) {
+        assert(call.changes == 0);
+        call.outcome = *run.must_wait ? CALL_WAITS : call.outcome;
+    }
     if (TORC_UNLIKELY(call.outcome != CALL_REPLIED)) {
         suspend(slot, execution, &call, run, before);
     } else if (run.mode != RUN_STEP && run.mode != RUN_WAITER) {
@@ -644,12 +652,34 @@ bool execute_waiting(struct worker *worker, struct slot *slot, const struct exec
     return outcome == CALL_REPLIED;
 }
 
-bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution,
-                  struct transaction_clock *clock)
+/* For a command that may only read, since others have the slot too. */
+static enum call_outcome read_locked(struct worker *worker, struct slot *slot,
+                                     const struct execution *execution, struct run run)
 {
-    const struct run run = {
-        .mode = RUN_STEP, .clock = clock, .events = held_events_open(worker, slot)};
-    return run_in_any_mode(worker, slot, execution, run) == CALL_REPLIED;
+    if (!locked_read_may_run(worker, slot->copy.index, execution->command, execution->argv,
+                             execution->argc)) {
+        return CALL_WAITS;
+    }
+    const struct messages_mark messages = worker_mark_messages(worker);
+    bool must_wait = false;
+    run.must_wait = &must_wait;
+    const enum call_outcome outcome = run_in_any_mode(worker, slot, execution, run);
+    if (must_wait) {
+        worker_cut_messages(worker, messages);
+    }
+    return outcome;
+}
+
+enum call_outcome execute_held(struct worker *worker, struct slot *slot,
+                               const struct execution *execution, struct transaction_clock *clock,
+                               bool is_shared)
+{
+    struct run run = {.mode = RUN_STEP, .clock = clock};
+    if (is_shared) {
+        return read_locked(worker, slot, execution, run);
+    }
+    run.events = held_events_open(worker, slot);
+    return run_in_any_mode(worker, slot, execution, run);
 }
 
 /* ---- requests, which have to lock the slot first ---- */
@@ -659,6 +689,7 @@ static inline enum executed executed_after(enum call_outcome outcome)
     return outcome == CALL_TAKES_LONG    ? EXECUTE_BY_HELPER
            : outcome == CALL_NEEDS_SLOTS ? EXECUTE_OVER_SLOTS
            : outcome == CALL_BLOCKS      ? EXECUTE_BLOCKS
+           : outcome == CALL_WAITS       ? EXECUTE_LATER
                                          : EXECUTED;
 }
 
@@ -666,7 +697,11 @@ static inline enum executed executed_after(enum call_outcome outcome)
 static enum executed place_of_large(const struct worker *worker, struct slot *slot,
                                     const struct execution *execution)
 {
-    if ((slot_serves(slot) && worker->has_lease) || may_read_replica(slot, execution)) {
+    /* A transaction over slots takes its place in the slot's queue, unless it may be banned. */
+    const bool queues = (execution->command->flags & COMMAND_TOGETHER) != 0 && slot_leads(slot) &&
+                        node_feature_level(worker->node) >= LEVEL_LOCK_QUEUES &&
+                        !fingerprint_any_banned(worker->node);
+    if (((slot_serves(slot) || queues) && worker->has_lease) || may_read_replica(slot, execution)) {
         return EXECUTE_BY_HELPER;
     }
     slot->wanted = slot->wanted || slot_leads(slot);
@@ -684,11 +719,19 @@ enum executed execute_place_large(struct worker *worker, const struct execution 
     return where;
 }
 
-/* This thread cannot execute the request as the slot's primary. Slot lock held. */
+/* The slot is locked, or this thread cannot execute the request as its primary. Slot lock held. */
 static enum executed run_unserved(struct worker *worker, struct slot *slot,
                                   const struct execution *execution, struct run run)
 {
     const bool large = worker->has_lease && !worker->may_execute;
+    if (worker->may_execute && slot_leads(slot) &&
+        (execution->command->flags & COMMAND_TOGETHER) == 0) {
+        const enum call_outcome outcome = read_locked(worker, slot, execution, run);
+        if (outcome != CALL_WAITS) {
+            slot->commands += outcome == CALL_REPLIED || outcome == CALL_BLOCKS;
+            return executed_after(outcome);
+        }
+    }
     if (large || !may_read_replica(slot, execution)) {
         return place_of_large(worker, slot, execution);
     }
@@ -767,6 +810,7 @@ enum call_outcome execute_for_client(struct worker *worker, const struct executi
                         .may_defer = !worker->is_helper && (flags & COMMAND_BATCH) == 0,
                         .may_consume = worker->is_helper && (flags & COMMAND_ECHOES) != 0,
                         .answer = execution->answer,
+                        .attempt = execution->attempt,
                         .sequel = sequel};
     if (command_is_node_wide(execution->command)) {
         answer_guard(execution->answer, worker->term);
@@ -778,7 +822,7 @@ enum call_outcome execute_for_client(struct worker *worker, const struct executi
     if (TORC_UNLIKELY(call_is_deferred(&call))) {
         assert(!worker->is_helper);
         drop_reply(execution, before);
-        return CALL_TAKES_LONG;
+        return call.outcome == CALL_WAITS ? CALL_WAITS : CALL_TAKES_LONG;
     }
     take_messages(worker, execution);
     count_call(worker, &call, before);

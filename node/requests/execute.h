@@ -22,7 +22,7 @@ enum executed {
     EXECUTED,
     EXECUTE_BLOCKS,     /* it waits for a value now: see execute_blocking */
     EXECUTE_ELSEWHERE,  /* this node does not serve the slot now, or has no lease */
-    EXECUTE_LATER,      /* a long command holds the slot */
+    EXECUTE_LATER,      /* a long command holds the slot; or a step waits for its slot */
     EXECUTE_BY_HELPER,  /* it would take long: see long_command.h */
     EXECUTE_OVER_SLOTS, /* a script wants keys of other slots: see transactions/coordinator.h */
 };
@@ -48,11 +48,13 @@ enum executed execute_blocking(struct worker *worker, const struct execution *ex
  * False: it still has to wait, and there is no reply. */
 bool execute_waiting(struct worker *worker, struct slot *slot,
                      const struct execution *execution) TORC_MUST_USE;
-/* Executes a command for the transaction that holds the slot (replication/copy_transaction.h). Its
- * effects are noted there, and not published. Slot lock held. False: it takes too long for a
- * worker. A part may have been executed, so give up the hold. */
-bool execute_held(struct worker *worker, struct slot *slot, const struct execution *execution,
-                  struct transaction_clock *clock) TORC_MUST_USE;
+/* Executes a command for a transaction that has locked the slot (replication/copy_transaction.h).
+ * Its effects are noted there, and not published. Slot lock held. CALL_WAITS: a share is not
+ * enough. Any other outcome but CALL_REPLIED: it takes too long for a worker. A part may have been
+ * executed then, so give up the hold. */
+enum call_outcome execute_held(struct worker *worker, struct slot *slot,
+                               const struct execution *execution, struct transaction_clock *clock,
+                               bool is_shared) TORC_MUST_USE;
 /* True if a named write was made before, has crashed a node, or has no room for its name: then it
  * has replied. Slot lock held. */
 bool execute_answer_again(struct node *node, const struct slot *slot,

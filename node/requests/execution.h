@@ -37,8 +37,9 @@ struct execution {
     const struct asker *asker;  /* who gets the reply first; NULL = the client */
     struct read_keys *reads;    /* gets the keys that were read; may be NULL */
     uint16_t database;
-    uint8_t rank;  /* of a client's request: see order.h */
-    bool deferred; /* likewise */
+    uint8_t rank;    /* of a client's request: see order.h */
+    bool deferred;   /* likewise */
+    uint8_t attempt; /* enum call_attempt */
 };
 
 #endif

@@ -119,6 +119,7 @@ bool forward_send(struct request *request, struct peer *peer)
         return false;
     }
     request->link_request.deadline_ms = request->deadline_ms;
+    request->link_request.client = request->client;
     request->target_sent = peer->index;
     const uint8_t flags = write_head(request, before);
     const bool sent =

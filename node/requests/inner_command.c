@@ -3,6 +3,7 @@
 #include "node/core/headroom.h"
 #include "node/core/slot.h"
 #include "node/core/worker.h"
+#include "node/requests/locked_read.h"
 #include "node/store/databases.h"
 
 #include <string.h>
@@ -28,6 +29,12 @@ static void log_keys(struct call *call)
 void inner_command_run(struct call *call, const struct command *command, const struct bytes *argv,
                        size_t argc, struct reply_writer *reply, bool may_defer)
 {
+    if (TORC_UNLIKELY(call->must_wait != NULL) &&
+        !locked_read_may_run(call->worker, call->copy->index, command, argv, argc)) {
+        *call->must_wait = true;
+        call->outcome = CALL_WAITS;
+        return;
+    }
     struct call_wait wait = {0};
     struct call one = *call;
     one.command = command;

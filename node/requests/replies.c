@@ -58,6 +58,7 @@ void replies_publish_unasked(struct worker *worker, struct buf *messages)
 static void append_request(struct connection *connection, struct request *request)
 {
     request->connection = connection;
+    request->client = connection->session.id % CLIENT_NUMBERS;
     if (connection->last != NULL) {
         connection->last->next = request;
     } else {

@@ -17,6 +17,7 @@
 #include "node/commands/command.h"
 #include "node/core/answer.h"
 #include "node/core/ledger.h"
+#include "node/core/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/requests/execution.h"
 #include "node/requests/read_keys.h"
@@ -58,7 +59,7 @@ enum wait_reason {
     WAIT_ORDER,     /* an earlier request of its connection: see order.h */
     WAIT_PAUSE,     /* CLIENT PAUSE WRITE */
     WAIT_EARLIER,   /* an earlier request for its slot, which is held or may come back */
-    WAIT_SLOT,      /* a long command has the slot */
+    WAIT_SLOT,      /* a long command has the slot, or transactions have locked it */
     WAIT_LEADER,    /* nobody serves the slot now, or this node cannot ask who does */
     /* STATE_UNDER_WAY */
     WAIT_PEER,        /* the node to which it was sent */
@@ -109,9 +110,10 @@ struct request {
         uint64_t awaited_read; /* a deferred write: the sequence of the last read before it; or 0 */
     };
     int protocol;
-    uint16_t slot;          /* FRAME_NO_SLOT: see `target` */
-    uint16_t target;        /* without a slot: the peer that executes it; PEER_NONE = this node */
-    uint16_t database;      /* that the client had selected when it sent the command */
+    uint16_t slot;     /* FRAME_NO_SLOT: see `target` */
+    uint16_t target;   /* without a slot: the peer that executes it; PEER_NONE = this node */
+    uint16_t database; /* that the client had selected when it sent the command */
+    uint16_t client; /* below CLIENT_NUMBERS; the same for all requests of a client: see admit.h */
     uint16_t data_slots;    /* where it writes data that later requests may refer to: see order.h */
     uint8_t rank;           /* enum command_rank, as its keys and its script make it */
     bool deferred;          /* its turn on the connection has not come: see order.h */
@@ -224,6 +226,10 @@ static inline void request_count_wait(const struct request *request, enum wait_r
         worker->lazy_count += (size_t)(change * request->answer.lazy);
     } else if (wait_is_held(reason) && slot != FRAME_NO_SLOT) {
         worker->held_count[slot] += (uint32_t)change;
+        worker->client_waits[request->client] += (uint32_t)change;
+        if (reason == WAIT_SLOT) {
+            slot_count_waiter(&worker->node->slots[slot], change);
+        }
     } else if (reason >= WAIT_PEER && reason <= WAIT_TRANSACTION && slot != FRAME_NO_SLOT &&
                request->blocked == NULL) {
         /* Later requests for the slot stay behind it. A blocking command may be away for long, and
@@ -231,6 +237,10 @@ static inline void request_count_wait(const struct request *request, enum wait_r
         struct slot_route *route = &worker->routes[slot];
         worker->sent_total += (uint32_t)change;
         route->sent += (uint32_t)change;
+        if (reason == WAIT_TRANSACTION) {
+            worker->coordinated[slot] += (uint32_t)change;
+            worker->client_waits[request->client] += (uint32_t)change;
+        }
         if (change < 0 && route->sent == 0) {
             route->recalled = false;
         }

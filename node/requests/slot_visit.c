@@ -4,6 +4,7 @@
 #include "node/core/helpers.h"
 #include "node/core/long_hold.h"
 #include "node/core/node.h"
+#include "node/core/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/store/databases.h"
@@ -46,7 +47,7 @@ static bool wait_a_moment(struct slot_visit *visit, const struct slot *slot, boo
         return false;
     }
     const uint64_t now_ms = clock_monotonic_ms();
-    if (visit->ends_ms == 0 || long_hold_is_marked(slot)) {
+    if (visit->ends_ms == 0 || slot_makes_progress(slot)) {
         visit->ends_ms = now_ms + node->config.proxy_timeout_ms;
     }
     if (now_ms >= visit->ends_ms || atomic_load(&node->stopping)) {
@@ -83,7 +84,10 @@ static bool is_primary_in_view(const struct worker *thread, const struct slot *s
            node_id_equal(&thread->view->nodes[owners[0]].id, &thread->node->id);
 }
 
-bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
+/* `only_reads`: then it need not wait for transactions that have written nothing here. *waits: it
+ * counts among those who wait for the slot. */
+static bool lock_when_free(struct slot_visit *visit, struct slot *slot, bool only_reads,
+                           bool *waits)
 {
     struct call *call = visit->call;
     const bool in_transaction = call->transaction != NULL;
@@ -98,9 +102,14 @@ bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
         const bool is_leaving =
             !in_transaction && slot->copy.acting && slot->copy.level >= LEVEL_WAIT_FOR_HAND_OVER;
         if (!visit->is_own || (slot_serves(slot) && !is_leaving) ||
-            (in_transaction && slot->copy.hold != NULL)) {
+            (in_transaction && !transactions_has_prepared(slot->copy.transactions)) ||
+            (only_reads && !is_leaving && copy_may_read_all(&slot->copy))) {
             follow_clock(visit, slot);
             return true;
+        }
+        if (!*waits) {
+            *waits = true;
+            slot_count_waiter(slot, 1);
         }
         slot_unlock(slot);
         if (!wait_a_moment(visit, slot, is_leaving)) {
@@ -110,11 +119,27 @@ bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
     return false;
 }
 
+static bool lock(struct slot_visit *visit, struct slot *slot, bool only_reads)
+{
+    bool waits = false;
+    const bool locked = lock_when_free(visit, slot, only_reads, &waits);
+    if (TORC_UNLIKELY(waits)) {
+        slot_count_waiter(slot, -1);
+        slot_end_turn(visit->call->worker->node, slot);
+    }
+    return locked;
+}
+
+bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
+{
+    return lock(visit, slot, false);
+}
+
 /* False: the call is deferred, or has replied. */
 static bool view_keys(struct slot_visit *visit, const struct slot *slot, struct keyspace *keys)
 {
     struct call *call = visit->call;
-    if (TORC_LIKELY(slot_serves(slot)) ||
+    if (TORC_LIKELY(slot->copy.hold == NULL) || call->transaction == NULL ||
         copy_is_held_at(&slot->copy, call->transaction, call->clock->now_us)) {
         key_view_init(&visit->keys, keys);
         return true;
@@ -131,7 +156,7 @@ static bool view_keys(struct slot_visit *visit, const struct slot *slot, struct 
 
 bool slot_visit_read(struct slot_visit *visit, struct slot *slot, unsigned database)
 {
-    if (!slot_visit_lock(visit, slot)) {
+    if (!lock(visit, slot, true)) {
         return false;
     }
     struct keyspace *keys = visit->is_own ? keyspace_find_in(slot_keys(slot), database) : NULL;

@@ -124,15 +124,17 @@ static void run_with_way_back(struct call *call, struct batch_reader *reader)
     const size_t effects = call->effects == NULL ? 0 : buf_size(call->effects);
     const struct messages_mark messages = worker_mark_messages(call->worker);
     const struct call before = *call;
-    if (keyspace_journal_begin(call->keys) != TORC_OK) {
+    const bool has_journal = call->must_wait == NULL; /* else it writes nothing */
+    if (has_journal && keyspace_journal_begin(call->keys) != TORC_OK) {
         (void)run_all(call, reader, false);
         return;
     }
     call->may_cross = !before.inner;
-    if (run_all(call, reader, before.may_defer)) {
-        keyspace_journal_end(call->keys);
-    } else {
-        keyspace_journal_undo(call->keys);
+    const bool is_done = run_all(call, reader, before.may_defer);
+    if (has_journal) {
+        is_done ? keyspace_journal_end(call->keys) : keyspace_journal_undo(call->keys);
+    }
+    if (!is_done) {
         worker_cut_messages(call->worker, messages);
         if (call->effects != NULL) {
             call->effects->end = call->effects->start + effects;
@@ -174,7 +176,7 @@ void torc_batch_command(struct call *call)
     }
     struct keyspace *keys = call->keys;
     reply_array(call->reply, survey.count);
-    if (call->keys != NULL && call->copy->hold != NULL) {
+    if (call->keys != NULL && call->clock != NULL) {
         (void)run_all(call, &reader, call->may_defer); /* the hold has the way back */
     } else if (call->keys != NULL &&
                ((survey.has_scripts && !call->inner) ||

@@ -32,6 +32,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#define QUEUED_MS 50    /* between two checks that it still has its place in the queue */
 #define SILENCE_MS 1000 /* without an answer the transaction begins again */
 
 struct coordinators {
@@ -152,9 +153,13 @@ bool transaction_coordinate(struct request *request)
     self->rpcs.take_reply = take_reply;
     self->head = (struct transaction_head){
         .name = {.run = node_run(worker->node), .home = request->slot}, .slot = request->slot};
+    /* Else those of a node that hears of few others would always be the oldest. */
+    transactions_hear(worker->node, worker->now_wall_us);
     self->head.age =
         (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
                                  .run = self->head.name.run};
+    self->needs_holds = (request->command->flags & COMMAND_WRITE) != 0 ||
+                        node_feature_level(worker->node) < LEVEL_LOCK_QUEUES;
     self->is_long = request_is_large(buf_size(&request->text));
     LIST_PREPEND(all->first, self, next, previous);
     return true;
@@ -201,16 +206,16 @@ static void ask_helper(struct coordinator *self,
 static bool release_home(struct coordinator *self)
 {
     struct slot *slot = home_of(self);
-    if (self->head.hold == 0) {
+    if (self->head.hold == 0 && !self->is_queued) {
         return true;
     }
     if (!slot_try_lock(slot)) {
         return false;
     }
-    copy_release(&slot->copy, &self->worker->adapter->copies, &self->head.name);
-    slot_release_waiters(self->worker->node, slot);
+    slot_release(self->worker, slot, &self->head.name);
     slot_unlock(slot);
     self->head.hold = 0;
+    self->is_queued = false;
     return true;
 }
 
@@ -230,8 +235,8 @@ static bool release_all(struct coordinator *self)
         abort_in(self, self->ballot.parts[i].slot);
     }
     for (const struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
-        if (at->asked && at->command == NULL && ballot_find(&self->ballot, at->slot) == NULL) {
-            abort_in(self, at->slot);
+        if (at->command == NULL && ballot_find(&self->ballot, at->slot) == NULL) {
+            abort_in(self, at->slot); /* also one that was refused has a place in the queue */
         }
     }
     ballot_deinit(&self->ballot);
@@ -251,7 +256,11 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     }
     self->head.name.number =
         ++self->worker->transactions.last_attempt * WORKERS_MAX + self->worker->index;
-    self->long_attempts += self->is_long || self->plans_on_helper;
+    /* Beside a writer it may lose its shares again and again, however old it is. */
+    self->head.mode = self->needs_holds     ? LOCK_EXCLUSIVE
+                      : self->attempts == 0 ? LOCK_SHARED_BESIDE
+                                            : LOCK_SHARED;
+    self->attempts++;
     self->votes_last = self->votes_last || self->votes_early;
     self->votes_early = false;
     self->lost = false;
@@ -266,7 +275,9 @@ static void end(struct coordinator *self, bool executed)
     self->request = NULL;
     set_stage(self, STAGE_OVER);
     request_returned(request, executed);
-    if (executed && (!self->decided || buf_size(&self->prepared) == 0)) {
+    /* Without queues the next transaction would be refused by the slots that have yet to settle. */
+    if (executed && (!self->decided || buf_size(&self->prepared) == 0 ||
+                     node_feature_level(self->worker->node) >= LEVEL_LOCK_QUEUES)) {
         requests_retry_slot(self->worker, self->head.slot); /* else settling.c does */
     }
 }
@@ -283,10 +294,37 @@ static void begin_execution(struct coordinator *self, bool shares_clock)
     self->checked_bytes = 0;
 }
 
+/* Slot lock held. */
+static enum hold_result lock_home(struct coordinator *self, uint64_t now_ms)
+{
+    struct lock_request request = {.name = self->head.name,
+                                   .age = self->head.age,
+                                   .mode = self->head.mode,
+                                   .follows = self->follows,
+                                   .is_queued =
+                                       self->is_queued && now_ms < self->queued_ms + QUEUED_MS};
+    const enum hold_result result =
+        slot_lock_for(self->worker, home_of(self), &request, &self->head.hold);
+    self->queued_ms = request.is_queued ? self->queued_ms : now_ms;
+    if (result == HOLD_GRANTED) {
+        /* It may meet the next one of those that it has waited for. Early votes would hold that up.
+         */
+        self->votes_last = self->votes_last || (self->is_queued && !request.follows);
+        self->head.age = request.age;
+        self->follows = request.follows;
+    }
+    self->is_queued = result == HOLD_WAITS || (self->is_queued && result == HOLD_REFUSED);
+    return result;
+}
+
 static void take_home(struct coordinator *self, uint64_t now_ms)
 {
     struct worker *worker = self->worker;
     struct slot *slot = home_of(self);
+    if (self->is_queued && self->looks == worker->looks && now_ms < self->queued_ms + QUEUED_MS) {
+        return; /* the slot wakes the workers when it is free */
+    }
+    self->looks = worker->looks;
     self->next_ms = now_ms + AGAIN_MS;
     if (slot_is_worth_waiting(worker->node, slot)) {
         extend_deadline(self);
@@ -294,33 +332,43 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     if (!slot_try_lock(slot)) {
         return;
     }
-    enum hold_result result = HOLD_ELSEWHERE;
-    if (worker->has_lease) {
-        result = copy_hold(&slot->copy, &worker->adapter->copies, &self->head.name, &self->head.age,
-                           &self->head.hold);
-    }
+    const enum hold_result result = lock_home(self, now_ms);
     bool made = false;
     if (result == HOLD_GRANTED) {
         /* The request may have come before, and have been carried out meanwhile. */
         const struct execution execution = execution_of(self);
         made = execute_answer_again(worker->node, slot, &execution);
         read_keys_reset(&self->request->reads, !made && request_reads(self->request) != NULL);
-        if (made) {
-            copy_release(&slot->copy, &worker->adapter->copies, &self->head.name);
-            slot_collect_all_acks(slot, &self->request->answer.acks);
-            answer_guard(&self->request->answer, worker->term);
-            slot_release_waiters(worker->node, slot);
-        }
-        node_note_transaction(worker->node, slot);
+    }
+    if (made) {
+        slot_collect_all_acks(slot, &self->request->answer.acks);
+        answer_guard(&self->request->answer, worker->term);
+    }
+    if (result == HOLD_ELSEWHERE || made) {
+        slot_release(worker, slot, &self->head.name);
     }
     slot_unlock(slot);
     if (result == HOLD_ELSEWHERE || made) {
         end(self, made);
+    } else if (result == HOLD_WAITS) {
+        self->next_ms = 0;
     } else if (result == HOLD_GRANTED) {
         self->next_ms = 0;
+        self->answer_ms = now_ms;
         self->epoch = worker->view_epoch;
         set_stage(self, STAGE_STEPS);
         begin_execution(self, node_feature_level(worker->node) >= LEVEL_ONE_CLOCK);
+    }
+}
+
+/* If an older transaction has taken the home slot, it must not keep others waiting elsewhere. */
+static void look_at_home(struct coordinator *self)
+{
+    struct slot *slot = home_of(self);
+    if (self->looks != self->worker->looks && slot_try_lock(slot)) {
+        self->looks = self->worker->looks;
+        self->lost = self->lost || !copy_is_held(&slot->copy, &self->head.name, self->head.hold);
+        slot_unlock(slot);
     }
 }
 
@@ -351,13 +399,14 @@ static struct transaction_head head_of(const struct coordinator *self, const str
     return head;
 }
 
-static void ask_step(struct coordinator *self, struct step *step)
+/* `is_last`: the request for the votes may follow. */
+static void ask_step(struct coordinator *self, struct step *step, bool is_last)
 {
     const struct transaction_head head = head_of(self, step);
     step->asked = true;
     const struct rpc rpc = {.command = step->command != NULL ? "torc.txn.visit"
                                        : self->is_long       ? "torc.txn.run.long"
-                                       : self->votes_early   ? "torc.txn.run.last"
+                                       : is_last             ? "torc.txn.run.last"
                                                              : "torc.txn.run",
                             .head = &head,
                             .argv = step->argv,
@@ -380,7 +429,7 @@ static bool do_steps(struct coordinator *self)
     for (struct step *step = plan_steps(self->plan); step != NULL && !self->lost;
          step = step->next) {
         if (!step->asked) {
-            ask_step(self, step);
+            ask_step(self, step, self->votes_early);
         }
         all = all && step->replied;
     }
@@ -392,30 +441,33 @@ static bool do_steps(struct coordinator *self)
  * the round writes anyway. */
 static void begin_last_round(struct coordinator *self)
 {
-    const struct step *remote = NULL;
-    size_t remote_count = 0;
+    const struct step *open = NULL; /* has not replied */
+    size_t open_count = 0;
+    bool any_remote = false;
     bool writes = false;
     bool refused = false;
     for (struct step *at = plan_steps(self->plan); at != NULL && !self->lost; at = at->next) {
         bool here;
         (void)rpc_leader(self->worker, at->slot, &here);
         writes = writes || (at->batch->flags & COMMAND_WRITE) != 0;
+        any_remote = any_remote || !here;
         if (here) {
-            ask_step(self, at);
-            refused = refused || !at->asked;
-        } else {
-            remote = at;
-            remote_count++;
-            refused = refused || at->slot == self->head.slot;
+            ask_step(self, at, true);
+        }
+        if (!at->replied) {
+            open = at;
+            open_count++;
+            refused = refused || (here && !at->asked) || at->slot == self->head.slot;
         }
     }
-    if (self->lost || refused || self->is_long || remote_count == 0 ||
-        (remote_count > 1 && !writes) || !decision_fix_home(self)) {
+    self->next_ms = 0; /* a step that was refused takes its place in the queue at once */
+    if (self->lost || refused || self->is_long || !any_remote || (open_count > 1 && !writes) ||
+        !decision_fix_home(self)) {
         return;
     }
     self->votes_early = true;
     (void)do_steps(self);
-    decision_ask_early_votes(self, remote_count == 1 ? remote : NULL, writes);
+    decision_ask_early_votes(self, open_count == 1 ? open : NULL, writes);
 }
 
 /* False if the copies that the plan will make cannot fit into --memory. To find that out midway
@@ -649,6 +701,9 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     if (awaits_nodes(self) && self->epoch != self->worker->view_epoch) {
         self->lost = true;
     }
+    if (self->stage == STAGE_STEPS && self->help == HELP_NONE) {
+        look_at_home(self);
+    }
     /* Long RPCs need no watch: they time out when their node stops working on them. */
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
         ((awaits_nodes(self) || (self->is_long && self->rpcs.children != NULL)) && !self->lost &&
@@ -690,7 +745,7 @@ static uint64_t due_ms(const struct coordinator *self, uint64_t now_ms)
         (self->lost || self->next_ms > now_ms || self->stage == STAGE_RELEASE)) {
         return self->next_ms > now_ms ? self->next_ms : now_ms + AGAIN_MS;
     }
-    return now_ms + SILENCE_MS;
+    return now_ms + (self->is_queued ? QUEUED_MS : SILENCE_MS);
 }
 
 void coordinators_go_on(struct worker *worker)

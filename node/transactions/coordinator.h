@@ -7,6 +7,8 @@
  * The first attempt asks for the votes together with its last steps. If one of these finds its slot
  * taken, or a script wants more, the transaction begins again and asks afterwards.
  *
+ * One that only reads shares its slots with others. A step that finds its slot taken waits there.
+ *
  * If a slot is lost before the decision, the transaction begins again. After the decision the
  * client gets its reply, and the other slots get the commit.
  *

@@ -7,6 +7,7 @@
 
 #include "node/commands/call.h"
 #include "node/core/helpers.h"
+#include "node/core/long_hold.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/execute.h"
@@ -18,8 +19,8 @@
 
 #include <assert.h>
 
-#define AGAIN_MS 1          /* until a slot that was taken is asked for again */
-#define LONG_ATTEMPTS_MAX 3 /* then long steps do not extend the deadline any more */
+#define AGAIN_MS 1              /* until a slot that has refused is asked for again */
+#define EXTENDED_ATTEMPTS_MAX 4 /* then progress does not extend the deadline any more */
 
 /*
  *      PARSE ──► HOME ──► STEPS ──► VOTES ──► OVER
@@ -60,6 +61,11 @@ struct coordinator {
     bool crashed;       /* a step has crashed its node: do not begin again */
     bool votes_early;   /* votes were asked for with the last steps: it must not wait for a slot */
     bool votes_last;    /* it asks for votes only after the last steps have replied */
+    bool needs_holds;   /* it only reads, but shares were not enough */
+    bool is_queued;     /* for the home slot */
+    bool follows;       /* see struct lock_request */
+    uint64_t looks;     /* of the worker, when it last looked at the home slot */
+    uint64_t queued_ms; /* when it last made sure of its place in the queue */
     uint64_t next_ms;   /* nothing is done before; monotonic clock */
     uint64_t answer_ms; /* when the last answer came */
     uint64_t deadline_ms; /* for so long the client waits for slots that others have */
@@ -67,7 +73,7 @@ struct coordinator {
     size_t checked_bytes; /* of its values, when it last looked whether their copies fit */
     bool plans_on_helper; /* a script or its values are too large for the worker */
     bool is_long;         /* helpers do the work in the slots too */
-    unsigned long_attempts;
+    unsigned attempts;
     enum help help;
     void (*long_work)(struct task *task, struct worker *helper, bool stopping);
     enum plan_state state;
@@ -97,11 +103,23 @@ static inline struct slot *home_of(const struct coordinator *self)
     return &self->worker->node->slots[self->head.slot];
 }
 
-/* The time so far went into long work, its own or that of others. */
+/* The time so far went into work, its own or that of others. */
 static inline void extend_deadline(struct coordinator *self)
 {
-    if (self->long_attempts <= LONG_ATTEMPTS_MAX) {
+    if (self->attempts <= EXTENDED_ATTEMPTS_MAX) {
         self->deadline_ms = clock_monotonic_ms() + request_timeout_ms(self->worker);
+    }
+}
+
+/* It has taken a step, or waits for a transaction that has. Then neither it times out, nor whoever
+ * waits for it; unless it seems to be endless. */
+static inline void note_progress(struct coordinator *self)
+{
+    const uint64_t now_ms = self->answer_ms;
+    extend_deadline(self);
+    if (self->attempts <= EXTENDED_ATTEMPTS_MAX &&
+        now_ms < self->request->began_ms + LONG_HOLD_SECONDS * UINT64_C(1000)) {
+        slot_note_progress(home_of(self), now_ms);
     }
 }
 

@@ -18,6 +18,7 @@ void transaction_head_encode(struct buf *out, const struct transaction_head *hea
     if (head->latest_us != 0) {
         write_u64(out, head->clock_us);
         write_u64(out, head->latest_us);
+        write_u8(out, (uint8_t)head->mode);
     }
 }
 
@@ -35,7 +36,10 @@ int transaction_head_decode(struct bytes encoded, struct transaction_head *out)
     const bool has_clock = reader_left(&reader) > 0;
     out->clock_us = has_clock ? read_u64(&reader) : 0;
     out->latest_us = has_clock ? read_u64(&reader) : 0;
-    return out->slot < SLOT_COUNT ? reader_finish(&reader) : TORC_ECORRUPT;
+    const uint8_t mode = has_clock ? read_u8(&reader) : LOCK_EXCLUSIVE;
+    out->mode = (enum lock_mode)mode;
+    return out->slot < SLOT_COUNT && mode <= LOCK_SHARED_BESIDE ? reader_finish(&reader)
+                                                                : TORC_ECORRUPT;
 }
 
 void step_times_append(struct buf *reply, const struct step_times *times)

@@ -19,11 +19,15 @@ struct transaction_head {
     uint16_t slot; /* that is asked */
     uint64_t hold; /* see copy_hold; 0 = take the slot first */
     /* Wall clock. Both are 0 below LEVEL_ONE_CLOCK, where each step takes its node's clock. */
-    uint64_t clock_us;  /* at which the commands are executed */
-    uint64_t latest_us; /* of that, and of the clocks of the slots that it has taken so far */
+    uint64_t clock_us;   /* at which the commands are executed */
+    uint64_t latest_us;  /* of that, and of the clocks of the slots that it has taken so far */
+    enum lock_mode mode; /* LOCK_EXCLUSIVE below LEVEL_LOCK_QUEUES */
 };
 
 #define LEVEL_ONE_CLOCK 2 /* feature level */
+
+/* The reply of torc.txn.find for TRANSACTION_RUNNING, if it makes progress. LEVEL_LOCK_QUEUES. */
+#define TRANSACTION_ADVANCING 4
 
 /* What a step replies about time, if its head has a clock. */
 struct step_times {
@@ -36,8 +40,9 @@ enum step_refusal {
     STEP_LOST = 0, /* the hold */
     STEP_WAITS = HOLD_WAITS,
     STEP_ELSEWHERE = HOLD_ELSEWHERE,
-    STEP_WAITS_LONG, /* for a long command or transaction */
+    STEP_WAITS_LONG, /* for a long command, or for transactions that make progress */
     STEP_IS_LONG,    /* the hold is given up: begin again as a long transaction */
+    STEP_NEEDS_HOLD, /* a share is not enough: begin again with holds */
 };
 
 void transaction_head_encode(struct buf *out, const struct transaction_head *head);

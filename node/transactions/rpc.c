@@ -29,14 +29,15 @@ uint16_t rpc_leader(const struct worker *worker, uint16_t slot, bool *here)
     return *here || peer == NULL ? PEER_NONE : peer->index;
 }
 
-static void execute_here(struct request *request, const struct rpc *rpc)
+/* False: it has to wait for a slot, as a request like any other. */
+static bool execute_here(struct request *request, const struct rpc *rpc)
 {
     struct bytes *argv = malloc((rpc->argc + 2) * sizeof(*argv));
     transaction_head_encode(&request->text, rpc->head);
     if (argv == NULL || request->text.failed) {
         free(argv);
         request_fail(request, "ERR out of memory");
-        return;
+        return true;
     }
     argv[0] = bytes_of(request->command->name);
     argv[1] = buf_bytes(&request->text);
@@ -51,9 +52,14 @@ static void execute_here(struct request *request, const struct rpc *rpc)
                                         .protocol = request->protocol,
                                         .answer = &request->answer};
     const enum executed executed = execute_local(request->worker, &execution);
-    assert(executed == EXECUTED); /* a step that would take long says so in its reply */
     free(argv);
+    if (executed == EXECUTE_LATER) {
+        buf_reset(&request->text, REQUEST_BUFFER_KEPT);
+        return false;
+    }
+    assert(executed == EXECUTED); /* a step that would take long says so in its reply */
     request_finish(request);
+    return true;
 }
 
 void rpc_encode(struct buf *out, const struct rpc *rpc)
@@ -87,8 +93,7 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
     child->protocol = rpc->protocol == 0 ? 2 : rpc->protocol;
     child->database = rpc->database;
     child->target = peer;
-    if (here && (child->command->flags & COMMAND_LONG) == 0) {
-        execute_here(child, rpc);
+    if (here && (child->command->flags & COMMAND_LONG) == 0 && execute_here(child, rpc)) {
         return true;
     }
     if (rpc->encoded != NULL && buf_size(rpc->encoded) > 0) {

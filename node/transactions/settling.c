@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "node/core/long_hold.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
@@ -19,7 +20,7 @@
 #define LOOK_MS 100      /* between two looks at the slots */
 #define SILENCE_MS 200   /* after that a slot asks, and a commit is sent again */
 #define UNANSWERED_MAX 5 /* then a slot that has not voted gives the transaction up */
-#define SEEN_LISTS 251   /* one SORT may hold all slots; a prime spreads those of each worker */
+#define SEEN_LISTS 251   /* a prime spreads the numbers of attempts */
 
 /* A decision on its way to the slots. */
 struct commit {
@@ -31,20 +32,21 @@ struct commit {
     char slots[]; /* u16 each */
 };
 
-/* Something that a slot knew of a transaction at the last looks. */
+/* A transaction that slots knew of at the last looks. */
 struct seen {
     struct seen *next;
-    uint16_t slot;
-    bool decided; /* else the slot waits for the decision */
+    bool decided; /* in its home slot, which is here; else slots wait for it */
     bool still;   /* it is there at this look */
     unsigned unanswered;
     uint64_t since_ms;
     struct transaction_name name;
+    struct buf
+        slots; /* that wait, u16 each. One question serves all: a script may have thousands */
 };
 
 struct settling {
     struct worker *worker;
-    struct seen *seen[SEEN_LISTS]; /* by slot */
+    struct seen *seen[SEEN_LISTS]; /* by the number in the name */
     uint64_t look_at_ms;
     struct join queries; /* to home slots */
 };
@@ -69,6 +71,7 @@ void settling_destroy(struct settling *settling)
         while (settling->seen[i] != NULL) {
             struct seen *seen = settling->seen[i];
             settling->seen[i] = seen->next;
+            buf_deinit(&seen->slots);
             free(seen);
         }
     }
@@ -106,7 +109,6 @@ static void send_commit(void *owner)
 {
     struct commit *commit = owner;
     struct reader slots;
-    /* Not earlier: the next transaction would find the other slots still taken. */
     requests_retry_slot(commit->join.worker, commit->head.name.home);
     commit->join.take_reply = take_settled;
     commit->join.done = end_commit;
@@ -139,72 +141,86 @@ void settling_commit(struct worker *worker, const struct transaction_head *head,
 
 /* ---- what was left behind ---- */
 
-/* Remembers what the slot knows; returns it if it has been there for a while. */
-static struct seen *look(struct settling *settling, uint16_t slot, bool decided,
-                         const struct transaction_name *name, uint64_t now_ms)
+static struct seen **find_seen(struct settling *settling, bool decided,
+                               const struct transaction_name *name)
 {
-    struct seen **list = &settling->seen[slot % SEEN_LISTS];
-    struct seen *seen = *list;
-    while (seen != NULL && !(seen->slot == slot && seen->decided == decided &&
-                             transaction_name_equal(&seen->name, name))) {
-        seen = seen->next;
+    struct seen **at = &settling->seen[name->number % SEEN_LISTS];
+    while (*at != NULL &&
+           !((*at)->decided == decided && transaction_name_equal(&(*at)->name, name))) {
+        at = &(*at)->next;
     }
-    if (seen == NULL) {
-        seen = calloc(1, sizeof(*seen));
-        if (seen == NULL) {
-            return NULL;
+    return at;
+}
+
+/* Remembers that the transaction is there at this look. NULL without memory. */
+static struct seen *see(struct settling *settling, bool decided,
+                        const struct transaction_name *name, uint64_t now_ms)
+{
+    struct seen **at = find_seen(settling, decided, name);
+    if (*at == NULL && (*at = malloc(sizeof(**at))) != NULL) {
+        **at = (struct seen){.decided = decided, .since_ms = now_ms, .name = *name};
+    }
+    if (*at != NULL && !(*at)->still) {
+        (*at)->still = true;
+        buf_reset(&(*at)->slots, SIZE_MAX);
+    }
+    return *at;
+}
+
+/* True once in each while. */
+static bool is_due(struct seen *seen, uint64_t now_ms)
+{
+    const bool due = now_ms >= seen->since_ms + SILENCE_MS;
+    seen->since_ms = due ? now_ms : seen->since_ms;
+    return due;
+}
+
+/* Tells the slots that wait for the transaction what its home slot has said. */
+static void tell_slots(struct worker *worker, const struct seen *seen, int64_t state)
+{
+    struct reader slots;
+    reader_init(&slots, buf_bytes(&seen->slots));
+    while (state != TRANSACTION_RUNNING && reader_left(&slots) > 0) {
+        struct slot *slot = &worker->node->slots[read_u16(&slots)];
+        if (state == TRANSACTION_ADVANCING) {
+            slot_note_progress(slot, clock_monotonic_ms());
+        } else if (slot_try_lock(slot)) {
+            if (state != TRANSACTION_ELSEWHERE) {
+                slot_advance_clock(slot, clock_wall_us());
+                (void)slot_settle(worker, slot, &seen->name, state == TRANSACTION_DECIDED);
+            }
+            slot_release(worker, slot, &seen->name);
+            slot_unlock(slot);
         }
-        *seen = (struct seen){
-            .next = *list, .slot = slot, .decided = decided, .since_ms = now_ms, .name = *name};
-        *list = seen;
     }
-    seen->still = true;
-    if (now_ms < seen->since_ms + SILENCE_MS) {
-        return NULL;
-    }
-    seen->since_ms = now_ms;
-    return seen;
 }
 
 static void take_state(void *owner, struct request *child)
 {
     struct settling *settling = owner;
     const struct bytes reply = rpc_reply(child);
-    struct worker *worker = settling->worker;
-    struct transaction_head *about = child->context; /* the slot that wants to know */
-    struct slot *slot = &worker->node->slots[about->slot];
+    struct seen *seen = *find_seen(settling, false, child->context);
     struct bytes body;
-    const int64_t state =
-        reply.size > 0 && *reply.data == ':' ? element_number(reply, &body) : TRANSACTION_ELSEWHERE;
-    for (struct seen *seen = settling->seen[about->slot % SEEN_LISTS]; seen != NULL;
-         seen = seen->next) {
-        if (reply.size > 0 && seen->slot == about->slot) {
-            seen->unanswered = 0;
-        }
+    if (seen != NULL && reply.size > 0) {
+        seen->unanswered = 0;
+        tell_slots(settling->worker, seen,
+                   *reply.data == ':' ? element_number(reply, &body) : TRANSACTION_ELSEWHERE);
     }
-    if (state != TRANSACTION_RUNNING && slot_try_lock(slot)) {
-        if (state != TRANSACTION_ELSEWHERE) {
-            slot_advance_clock(slot, clock_wall_us());
-            (void)slot_settle(worker, slot, &about->name, state == TRANSACTION_DECIDED);
-        } else if (reply.size > 0) {
-            copy_release(&slot->copy, &worker->adapter->copies, &about->name);
-        }
-        slot_release_waiters(worker->node, slot);
-        slot_unlock(slot);
-    }
-    free(about);
+    free(child->context);
 }
 
-/* Asks the home slot what has become of the transaction that the slot waits for. */
+/* Asks the home slot what has become of the transaction. */
 static void ask(struct settling *settling, struct seen *seen)
 {
-    struct transaction_head *about = calloc(1, sizeof(*about));
+    struct transaction_name *about = malloc(sizeof(*about));
     const struct transaction_head head = {.name = seen->name, .slot = seen->name.home};
+    if (seen->unanswered++ >= UNANSWERED_MAX) {
+        tell_slots(settling->worker, seen, TRANSACTION_ELSEWHERE);
+    }
     if (about == NULL) {
         return;
     }
-    *about = (struct transaction_head){.name = seen->name, .slot = seen->slot};
-    seen->unanswered++;
+    *about = seen->name;
     if (!rpc_send(&settling->queries,
                   &(struct rpc){.command = "torc.txn.find", .head = &head, .context = about})) {
         free(about);
@@ -221,9 +237,18 @@ struct looking {
 static void look_at_decided(void *context, const struct decided *decided)
 {
     struct looking *looking = context;
-    if (look(looking->settling, looking->slot->copy.index, true, &decided->name, looking->now_ms) !=
-        NULL) {
+    struct seen *seen = see(looking->settling, true, &decided->name, looking->now_ms);
+    if (seen != NULL && is_due(seen, looking->now_ms)) {
         decided_encode(&looking->unsettled, decided);
+    }
+}
+
+static void look_at_awaited(void *context, const struct transaction_name *name)
+{
+    const struct looking *looking = context;
+    struct seen *seen = see(looking->settling, false, name, looking->now_ms);
+    if (seen != NULL) {
+        write_u16(&seen->slots, looking->slot->copy.index);
     }
 }
 
@@ -245,14 +270,12 @@ static void commit_again(struct looking *looking, const struct answer *answer)
 
 static void look_at_slot(struct settling *settling, struct slot *slot, uint64_t now_ms)
 {
-    struct transaction_name name;
     struct looking looking = {.settling = settling, .slot = slot, .now_ms = now_ms};
     struct answer answer = {.count = 1};
-    struct seen *silent = NULL;
     if (!slot_try_lock(slot)) {
         return;
     }
-    if (slot->copy.hold == NULL && slot->copy.transactions == NULL) {
+    if (!copy_knows_transactions(&slot->copy)) {
         atomic_fetch_and_explicit(&settling->worker->node->transacting[slot->copy.index / 64],
                                   ~(UINT64_C(1) << slot->copy.index % 64), memory_order_relaxed);
         slot_unlock(slot);
@@ -263,32 +286,28 @@ static void look_at_slot(struct settling *settling, struct slot *slot, uint64_t 
         slot_collect_all_acks(slot, &answer.acks);
         answer_guard(&answer, settling->worker->term);
     }
-    if (copy_awaits_decision(&slot->copy, &name)) {
-        silent = look(settling, slot->copy.index, false, &name, now_ms);
-        if (silent != NULL && silent->unanswered >= UNANSWERED_MAX) {
-            copy_release(&slot->copy, &settling->worker->adapter->copies, &name);
-            slot_release_waiters(settling->worker->node, slot);
-        }
-    }
+    copy_each_awaited(&slot->copy, look_at_awaited, &looking);
     slot_unlock(slot);
     commit_again(&looking, &answer);
     answer_deinit(&answer);
-    if (silent != NULL) {
-        ask(settling, silent);
-    }
 }
 
-static void forget_gone(struct seen **at)
+/* After a look: forgets the transactions that are gone, and asks about those that stay. */
+static void end_look(struct settling *settling, struct seen **at, uint64_t now_ms)
 {
     while (*at != NULL) {
         struct seen *seen = *at;
-        if (seen->still) {
-            seen->still = false;
-            at = &seen->next;
-        } else {
+        if (!seen->still) {
             *at = seen->next;
+            buf_deinit(&seen->slots);
             free(seen);
+            continue;
         }
+        seen->still = false;
+        if (!seen->decided && is_due(seen, now_ms)) {
+            ask(settling, seen);
+        }
+        at = &seen->next;
     }
 }
 
@@ -310,6 +329,6 @@ void settling_tick(struct settling *settling, uint64_t now_ms)
         }
     }
     for (size_t i = 0; i < SEEN_LISTS; i++) {
-        forget_gone(&settling->seen[i]);
+        end_look(settling, &settling->seen[i], now_ms);
     }
 }

@@ -8,6 +8,7 @@
 #include "node/core/helpers.h"
 #include "node/core/listener.h"
 #include "node/core/long_hold.h"
+#include "node/core/slot_turns.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
@@ -44,9 +45,42 @@ void slot_leave(struct worker *thread, struct slot *slot)
 
 bool slot_is_worth_waiting(const struct node *node, const struct slot *slot)
 {
-    return (slot_is_busy(slot) || long_hold_is_marked(slot)) &&
+    return (slot_is_busy(slot) || slot_makes_progress(slot)) &&
            script_runs_long(node->script_runs, HELPERS, (uint16_t)(slot - node->slots),
                             clock_monotonic_ms(), 1) == NULL;
+}
+
+enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
+                               struct lock_request *request, uint64_t *hold)
+{
+    struct lock_grant grant = {0};
+    request->queues = node_feature_level(thread->node) >= LEVEL_LOCK_QUEUES;
+    request->gives_way = request->queues && slot_must_give_way(slot);
+    const enum hold_result result =
+        thread->has_lease ? copy_hold(&slot->copy, &thread->adapter->copies, request, &grant)
+                          : HOLD_ELSEWHERE;
+    node_note_transaction(thread->node, slot);
+    if (result == HOLD_GRANTED) {
+        *hold = grant.number;
+    }
+    if (grant.wounds_at_home) {
+        workers_look_again(thread->node); /* so that its coordinator gives its other slots up */
+    }
+    return result;
+}
+
+void slot_release(struct worker *thread, struct slot *slot, const struct transaction_name *name)
+{
+    copy_release(&slot->copy, &thread->adapter->copies, name);
+    slot_release_waiters(thread->node, slot);
+}
+
+/* A transaction is through with the slot. Who waits behind many is not to time out. */
+static void note_turnover(struct slot *slot)
+{
+    if (slot->wanted || copy_has_queue(&slot->copy)) {
+        slot_note_progress(slot, clock_monotonic_ms());
+    }
 }
 
 /* False: it has replied. */
@@ -130,8 +164,7 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
                                         .answer = call->answer};
     struct buf *out = call->reply->out;
     const size_t before = buf_size(out);
-    node_note_transaction(worker->node, slot);
-    if (worker->is_helper) {
+    if (worker->is_helper && head->mode == LOCK_EXCLUSIVE) {
         long_hold_mark(slot);
     }
     const bool has_clock = head->clock_us != 0;
@@ -141,26 +174,38 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     reply_integer(call->reply, (int64_t)head->hold);
     const size_t reply_at = buf_size(out);
     worker->headroom.can_undo = true;
-    const bool executed = has_room && execute_held(worker, slot, &execution, &clock);
+    const enum call_outcome outcome =
+        has_room ? execute_held(worker, slot, &execution, &clock, head->mode != LOCK_EXCLUSIVE)
+                 : CALL_REPLIED;
     worker->headroom.can_undo = false;
     if (!has_room) {
         call_reply_no_memory(call);
     } else if (worker->headroom.refused) {
         out->end = out->start + reply_at; /* the error of a whole step ends the transaction */
         reply_error(call->reply, HEADROOM_ERROR);
-    } else if (!executed) {
-        copy_release(&slot->copy, &worker->adapter->copies, &head->name);
-        slot_release_waiters(worker->node, slot);
+    } else if (outcome != CALL_REPLIED) {
+        slot_release(worker, slot, &head->name);
         out->end = out->start + before;
-        reply_integer(call->reply, STEP_IS_LONG);
+        reply_integer(call->reply, outcome == CALL_WAITS ? STEP_NEEDS_HOLD : STEP_IS_LONG);
         return;
+    }
+    if (copy_was_overtaken(&slot->copy, &head->name)) {
+        slot_us = slot->clock_us;
     }
     if (has_clock) {
         step_times_append(out, &(struct step_times){slot_us, clock.same_until_us});
     }
 }
 
-void torc_transaction_run_command(struct call *call)
+/* A request of a transaction waits here for a while, so that it goes on the moment the slot is
+ * free. Then it is answered, and its coordinator asks again. */
+static bool may_wait(const struct call *call)
+{
+    return !call->worker->is_helper && call->attempt != ATTEMPT_LAST;
+}
+
+/* `has_voted`: see struct lock_request. */
+static void run_step(struct call *call, bool has_voted)
 {
     struct transaction_head head;
     if (!read_head(call, &head)) {
@@ -168,8 +213,6 @@ void torc_transaction_run_command(struct call *call)
     }
     struct slot *slot = &worker_node(call->worker)->slots[head.slot];
     const struct command *command = find_command(call, head.slot);
-    const struct copy_host *host = &call->worker->adapter->copies;
-    enum hold_result result = HOLD_ELSEWHERE;
     if (command == NULL) {
         reply_error(call->reply, "ERR the slot's node does not know this command");
         return;
@@ -183,26 +226,57 @@ void torc_transaction_run_command(struct call *call)
         return;
     }
     const uint64_t slot_us = head.hold == 0 ? slot->clock_us : 0;
-    if (call->worker->has_lease) {
-        result = head.hold == 0 ? copy_hold(&slot->copy, host, &head.name, &head.age, &head.hold)
-                                : HOLD_GRANTED;
-    }
+    struct lock_request request = {.name = head.name,
+                                   .age = head.age,
+                                   .mode = head.mode,
+                                   .is_queued = call->attempt != ATTEMPT_FIRST,
+                                   .has_voted = has_voted};
+    const enum hold_result result = head.hold == 0
+                                        ? slot_lock_for(call->worker, slot, &request, &head.hold)
+                                    : call->worker->has_lease ? HOLD_GRANTED
+                                                              : HOLD_ELSEWHERE;
     if (result == HOLD_GRANTED) {
         follow_clock(call->worker, slot, &head);
     }
     if (result == HOLD_GRANTED && copy_is_held(&slot->copy, &head.name, head.hold)) {
         run(call, slot, &head, command, has_room, slot_us);
+    } else if (result == HOLD_WAITS && may_wait(call)) {
+        call->outcome = CALL_WAITS;
     } else {
-        reply_integer(call->reply, result == HOLD_WAITS ? waits : result);
+        reply_integer(call->reply, result == HOLD_GRANTED     ? STEP_LOST
+                                   : result == HOLD_ELSEWHERE ? STEP_ELSEWHERE
+                                                              : waits);
     }
     slot_leave(call->worker, slot);
+}
+
+void torc_transaction_run_command(struct call *call)
+{
+    run_step(call, false);
 }
 
 /* The request for the votes follows, so the replicas are sent nothing for this reply alone. */
 void torc_transaction_run_last_command(struct call *call)
 {
-    torc_transaction_run_command(call);
+    run_step(call, true);
     call->answer->lazy = true;
+}
+
+/* True if a step that the request for votes has followed still waits for its slot. */
+static bool awaits_step(struct call *call)
+{
+    struct transaction_head head;
+    bool awaits = false;
+    for (size_t i = 1; i < call->argc && !awaits; i++) {
+        if (transaction_head_decode(call->argv[i], &head) == TORC_OK && head.hold == 0) {
+            struct slot *slot = &worker_node(call->worker)->slots[head.slot];
+            if (slot_try_lock(slot)) {
+                awaits = copy_is_queued(&slot->copy, &head.name);
+                slot_unlock(slot);
+            }
+        }
+    }
+    return awaits;
 }
 
 /* Several slots vote in one reply, so that it leaves once. */
@@ -210,6 +284,10 @@ static void reply_votes(struct call *call, bool early)
 {
     struct transaction_head head;
     struct slot *slot;
+    if (may_wait(call) && awaits_step(call)) {
+        call->outcome = CALL_WAITS;
+        return;
+    }
     if (call->argc > 2) {
         reply_array(call->reply, 2 * (call->argc - 1));
     }
@@ -222,6 +300,9 @@ static void reply_votes(struct call *call, bool early)
             follow_clock(call->worker, slot, &head);
             vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold,
                                 early);
+            if (vote != VOTE_NO) {
+                note_turnover(slot);
+            }
             end_guarded(call, slot);
         }
         if (call->argc > 2) {
@@ -326,7 +407,10 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     const bool decided = copy_decide(&slot->copy, &worker->adapter->copies, &head->name, head->hold,
                                      decision->prepared, decision->write_name, decision->reply);
     if (decided) {
-        held_events_release(worker, slot);
+        note_turnover(slot);
+        if (head->mode == LOCK_EXCLUSIVE) { /* else they are of a writer beside it */
+            held_events_release(worker, slot);
+        }
         slot_guard_events(worker, slot);
         listeners_used(worker, slot, &log, &(struct key_user){.writer = decision->writer});
     }
@@ -352,18 +436,21 @@ void torc_transaction_find_command(struct call *call)
     struct transaction_head head;
     struct slot *slot = begin(call, &head, TRANSACTION_RUNNING);
     if (slot != NULL) {
-        reply_integer(call->reply, copy_find_transaction(&slot->copy, &head.name));
+        const enum transaction_state state = copy_find_transaction(&slot->copy, &head.name);
+        const bool advances = state == TRANSACTION_RUNNING && slot_makes_progress(slot) &&
+                              node_feature_level(call->worker->node) >= LEVEL_LOCK_QUEUES;
+        reply_integer(call->reply, advances ? TRANSACTION_ADVANCING : (int64_t)state);
         end_guarded(call, slot);
     }
 }
 
 void slot_release_waiters(struct node *node, struct slot *slot)
 {
-    if (slot_leads(slot) && !slot_serves(slot)) {
+    if (slot_leads(slot) && copy_has_writer(&slot->copy)) {
         return;
     }
     long_hold_clear(slot);
-    if (slot->wanted) {
+    if (slot->wanted || copy_has_queue(&slot->copy)) {
         slot->wanted = false;
         workers_look_again(node);
     }

@@ -1,6 +1,7 @@
 /*
- * Ends a transaction in a slot that this node leads. What was changed is told to listeners, and the
- * requests that have waited for the slot go on. The caller holds the slot's lock.
+ * Begins and ends a transaction in a slot that this node leads. What was changed is told to
+ * listeners, and the requests that have waited for the slot go on. The caller holds the slot's
+ * lock.
  */
 #ifndef TORC_NODE_TRANSACTIONS_SLOT_STEPS_H
 #define TORC_NODE_TRANSACTIONS_SLOT_STEPS_H
@@ -16,6 +17,12 @@ bool slot_enter(struct worker *thread, struct slot *slot) TORC_MUST_USE;
 void slot_leave(struct worker *thread, struct slot *slot);
 /* True if the slot is occupied for long, by something that will end. Without the lock too. */
 bool slot_is_worth_waiting(const struct node *node, const struct slot *slot);
+
+/* See copy_hold; it sets `queues` and `gives_way`. HOLD_ELSEWHERE without a lease. */
+enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
+                               struct lock_request *request, uint64_t *hold) TORC_MUST_USE;
+/* See copy_release. */
+void slot_release(struct worker *thread, struct slot *slot, const struct transaction_name *name);
 
 /* See copy_settle. A worker leaves a long transaction to a helper, and returns false. */
 bool slot_settle(struct worker *worker, struct slot *slot, const struct transaction_name *name,

@@ -1,6 +1,5 @@
 /* How a coordinator takes the replies to its steps. */
 #include "base/error.h"
-#include "node/core/long_hold.h"
 #include "node/requests/long_command.h"
 #include "node/resp/element.h"
 #include "node/transactions/coordinator_state.h"
@@ -13,14 +12,16 @@
 
 static void take_refusal(struct coordinator *self, struct step *step, int64_t why)
 {
-    if (why == STEP_LOST || why == STEP_IS_LONG || self->votes_early) {
+    if (why == STEP_NEEDS_HOLD) {
+        self->needs_holds = true;
+    }
+    if (why == STEP_LOST || why == STEP_IS_LONG || why == STEP_NEEDS_HOLD || self->votes_early) {
         self->is_long = self->is_long || why == STEP_IS_LONG;
         self->lost = true;
         return;
     }
     if (why == STEP_WAITS_LONG) {
-        extend_deadline(self);
-        long_hold_mark(home_of(self));
+        note_progress(self);
     }
     step->asked = false; /* another transaction has the slot, or it changes hands */
     self->next_ms = self->answer_ms + AGAIN_MS;
@@ -51,9 +52,7 @@ static void count_reply(struct coordinator *self, struct step *step, size_t size
     self->reply_bytes += size;
     self->plans_on_helper = self->plans_on_helper || self->reply_bytes > WORKER_BYTES_MAX;
     self->is_long = self->is_long || request_is_large(self->reply_bytes);
-    if (self->is_long) {
-        extend_deadline(self);
-    }
+    note_progress(self);
 }
 
 /* An error about the arguments is the command's reply. Any other means that a part is missing. */

@@ -73,10 +73,10 @@ enum variant {
     VARIANT_VOTE_UNHELD,      /* a slot votes although it was lost meanwhile */
     VARIANT_KEEP_EXECUTED,    /* a deposed primary keeps what a transaction has changed */
     VARIANT_EARLY_VOTE_FREES, /* a slot that was read is freed before all others are held */
-    VARIANT_READ_HELD, /* a read sees what a transaction has written, and not decided */
-    VARIANT_READ_PREPARED, /* a read misses what a transaction has prepared */
-    VARIANT_KEEP_SHARES, /* readers keep a slot in which a transaction writes */
-    VARIANT_WAIT_AFTER_VOTE, /* a transaction waits for a slot although it has prepared others */
+    VARIANT_READ_HELD,        /* a read sees what a transaction has written, and not decided */
+    VARIANT_READ_PREPARED,    /* a read misses what a transaction has prepared */
+    VARIANT_KEEP_SHARES,      /* readers keep a slot in which a transaction writes */
+    VARIANT_WAIT_AFTER_VOTE,  /* a transaction waits for a slot although it has prepared others */
     VARIANT_COUNT,
 };
 const char *variant_name(enum variant variant);

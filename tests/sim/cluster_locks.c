@@ -37,7 +37,7 @@ void message_send(struct sim_node *node, const struct message *message)
 }
 
 void message_send_guarded(struct sim_node *node, uint16_t slot, int to,
-                         const struct message *message)
+                          const struct message *message)
 {
     if (to >= 0) {
         sim_reply_later(node, slot, make_packet(node, to, message));
@@ -62,7 +62,7 @@ struct bytes sim_list(const struct sim_node *node, unsigned tag, char scratch[OB
 }
 
 struct sim_seen do_step(struct sim_node *node, const struct sim_step *step, uint32_t number,
-                               struct buf *effects)
+                        struct buf *effects)
 {
     char scratch[OBJECT_SCRATCH_SIZE];
     char text[24];

@@ -1,6 +1,6 @@
 /*
- * What the slots of a simulated node do for transactions, and the messages that they get for it. The
- * coordinator is in cluster_transactions.c.
+ * What the slots of a simulated node do for transactions, and the messages that they get for it.
+ * The coordinator is in cluster_transactions.c.
  */
 #ifndef TORC_TESTS_SIM_CLUSTER_LOCKS_H
 #define TORC_TESTS_SIM_CLUSTER_LOCKS_H

@@ -5,8 +5,8 @@
 #include "replication/ballot.h"
 #include "replication/copy_sink.h"
 #include "tests/sim/check_history.h"
-#include "tests/sim/cluster_streams.h"
 #include "tests/sim/cluster_locks.h"
+#include "tests/sim/cluster_streams.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -93,7 +93,8 @@ static void release_all(struct sim_node *node, const struct running *running)
     for (size_t i = 0; i < running->asked.step_count && running->home_hold != 0; i++) {
         const uint16_t slot = slot_of(&running->asked.steps[i]);
         if (slot != running->name.home) {
-            message_send(node, &(struct message){.kind = MESSAGE_SETTLE, .slot = slot, .name = running->name});
+            message_send(node, &(struct message){
+                                   .kind = MESSAGE_SETTLE, .slot = slot, .name = running->name});
         }
     }
     copy_release(&node->copies[running->name.home], &node->host, &running->name);
@@ -150,10 +151,10 @@ static void ask_votes(struct sim_node *node, struct running *running, bool early
     for (size_t i = 0; i < running->ballot.count; i++) {
         const struct ballot_part *part = &running->ballot.parts[i];
         message_send(node, &(struct message){.kind = MESSAGE_PREPARE,
-                                     .early = early && part->slot != last,
-                                     .slot = part->slot,
-                                     .name = running->name,
-                                     .hold = part->hold});
+                                             .early = early && part->slot != last,
+                                             .slot = part->slot,
+                                             .name = running->name,
+                                             .hold = part->hold});
     }
 }
 

@@ -417,11 +417,13 @@ START_TEST(those_that_wait_at_home_follow_as_one_group)
     all[0].name.home = all[2].name.home = all[3].name.home = slot;
     ck_assert_int_eq(ask(&all[0]), HOLD_GRANTED);
     ck_assert(ask(&all[1]) == HOLD_WAITS && ask(&all[2]) == HOLD_WAITS);
-    ck_assert(copy_decide(copy_at(0), host_at(0), &all[0].name, copy_at(0)->last_hold, none, NULL, none));
+    ck_assert(
+        copy_decide(copy_at(0), host_at(0), &all[0].name, copy_at(0)->last_hold, none, NULL, none));
     ck_assert(ask(&all[1]) == HOLD_WAITS && ask(&all[2]) == HOLD_GRANTED);
     ck_assert(all[2].follows && all[2].age.count == 1);
     ck_assert_int_eq(ask(&all[3]), HOLD_WAITS); /* it has come too late */
-    ck_assert(copy_decide(copy_at(0), host_at(0), &all[2].name, copy_at(0)->last_hold, none, NULL, none));
+    ck_assert(
+        copy_decide(copy_at(0), host_at(0), &all[2].name, copy_at(0)->last_hold, none, NULL, none));
     ck_assert(ask(&all[3]) == HOLD_WAITS && ask(&all[1]) == HOLD_GRANTED);
 }
 END_TEST

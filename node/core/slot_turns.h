@@ -1,0 +1,35 @@
+/*
+ * Whoever waits for a slot that transactions have locked gets its turn, however many of them follow
+ * each other: while somebody waits who is not a transaction, no new one gets the slot. Any thread.
+ */
+#ifndef TORC_NODE_CORE_SLOT_TURNS_H
+#define TORC_NODE_CORE_SLOT_TURNS_H
+
+#include "node/core/slot.h"
+#include "node/core/worker.h"
+
+/* `change` is 1 or -1. */
+static inline void slot_count_waiter(struct slot *slot, int change)
+{
+    atomic_fetch_add(&slot->commands_waiting, (uint32_t)change);
+}
+
+/* For a transaction that is about to lock the slot. */
+static inline bool slot_must_give_way(struct slot *slot)
+{
+    if (TORC_LIKELY(atomic_load(&slot->commands_waiting) == 0)) {
+        return false;
+    }
+    atomic_store(&slot->gave_way, true);
+    return true;
+}
+
+/* Somebody who may have waited has used the slot: the transactions go on. */
+static inline void slot_end_turn(struct node *node, struct slot *slot)
+{
+    if (TORC_UNLIKELY(atomic_load(&slot->gave_way)) && atomic_exchange(&slot->gave_way, false)) {
+        workers_look_again(node);
+    }
+}
+
+#endif

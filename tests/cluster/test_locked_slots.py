@@ -1,0 +1,157 @@
+"""Other clients beside a transaction that has locked their slot: what passes, what waits, and in which
+order."""
+
+import contextlib
+import select
+import threading
+
+import pytest
+
+from test_blocking import led_by
+from test_debug_requests import requests_at
+from torc_cluster import encode, parse_info, wait_until
+
+# Both run until the key "go" exists. KEYS locks nothing, so others can make it.
+UNTIL_GO = "while #redis.call('keys', 'go') == 0 do end "
+WRITER = ("redis.call('mset', KEYS[1], 'half', KEYS[2], 'half') " + UNTIL_GO +
+          "redis.call('mset', KEYS[1], 'new', KEYS[2], 'new') return 1")
+READER = "local seen = redis.call('mget', KEYS[1], KEYS[2]) " + UNTIL_GO + "return seen"
+
+
+def waiting(cluster):
+    """How many requests wait for a locked slot, or behind one that does."""
+    return sum(request["wait"] in ("slot", "earlier") for node in cluster.nodes for request in requests_at(node))
+
+
+def stat(cluster, name):
+    return sum(int(parse_info(node.ask("INFO", "stats"))[name]) for node in cluster.nodes)
+
+
+def locked_slots(cluster):
+    return sum(int(parse_info(node.ask("INFO"))["slots_held"]) for node in cluster.nodes)
+
+
+def is_silent(*clients):
+    return not select.select([client.socket for client in clients], [], [], 0)[0]
+
+
+def tags_of(cluster):
+    """The home slot of a transaction, and one at another node."""
+    return ["{%s}" % led_by(cluster, cluster[i], "tag") for i in (0, 1)]
+
+
+@contextlib.contextmanager
+def running(cluster, command, script, tags):
+    """The script has the keys "own" of the tags until the block ends."""
+    keys = [tag + "own" for tag in tags]
+    assert cluster[0].ask("MSET", keys[0], "old", keys[1], "old") == b"OK"
+    with cluster[2].raw() as client:
+        client.send(encode(command, script, 2, *keys))
+        try:
+            wait_until(lambda: locked_slots(cluster) == 2, what="the script has both slots")
+            yield client
+        finally:
+            cluster[0].ask("SET", "go", 1)
+
+
+def test_reads_of_other_keys_pass_also_while_writes_wait(cluster):
+    tags = tags_of(cluster)
+    others = [tag + "other" for tag in tags]
+    assert cluster[0].ask("MSET", others[0], 7, others[1], 7) == b"OK"
+    with contextlib.ExitStack() as stack:
+        with running(cluster, "EVAL", WRITER, tags) as script:
+            held = {}
+            for node in cluster.nodes:
+                for tag in tags:
+                    for words, reply in ((("GET", tag + "own"), b"new"), (("SET", tag + "x", 1), b"OK")):
+                        client = stack.enter_context(node.raw())
+                        client.send(encode(*words))
+                        held[client] = reply
+            wait_until(lambda: waiting(cluster) == len(held))
+            for node in cluster.nodes:
+                with node.raw() as reader:
+                    for key in others:
+                        reader.send(encode("GET", key) + encode("TTL", key) + encode("WATCH", key) +
+                                    encode("EVAL_RO", "return redis.call('get', ARGV[1])", 0, key))
+                        assert [reader.reply() for _ in range(4)] == [b"7", -1, b"OK", b"7"]
+                    reader.send(b"MULTI\r\n" + b"".join(encode("GET", key) for key in others) + b"EXEC\r\n")
+                    assert [reader.reply() for _ in range(4)][-1] == [b"7", b"7"]
+            assert is_silent(script, *held)
+            cluster[0].ask("SET", "go", 1)
+            assert script.reply() == 1
+        assert {client: client.reply() for client in held} == held
+
+
+@pytest.mark.parametrize("through", [0, 1, 2])
+def test_nothing_shows_an_unfinished_key_or_passes_its_own_write(cluster, through):
+    tags = tags_of(cluster)
+    own, other = tags[1] + "own", tags[1] + "other"
+    cluster[0].ask("RPUSH", tags[1] + "list", "own")
+    asked = [([("SET", other, 1), ("GET", other)], b"1"),
+             ([("EVAL_RO", "return redis.call('get', ARGV[1])", 1, other, own)], b"new"),
+             ([("MULTI",), ("EVAL_RO", "return redis.call('get', ARGV[1])", 1, other, own), ("EXEC",)],
+              [b"new"]),
+             ([("SORT_RO", tags[1] + "list", "BY", "nosort", "GET", tags[1] + "*")], [b"new"]),
+             ([("MULTI",), ("EXISTS", "elsewhere"), ("GET", own), ("EXEC",)], [0, b"new"])]
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(cluster[through].raw()) for _ in asked]
+        with running(cluster, "EVAL", WRITER, tags):
+            for client, (commands, _) in zip(clients, asked):
+                client.send(b"".join(encode(*words) for words in commands))
+            wait_until(lambda: waiting(cluster) >= len(asked))
+        for client, (commands, last) in zip(clients, asked):
+            assert [client.reply() for _ in commands][-1] == last
+
+
+def test_transactions_that_only_read_share_their_slots(cluster):
+    tags = tags_of(cluster)
+    keys = [tag + "own" for tag in tags]
+    with cluster[1].raw() as writer, running(cluster, "EVAL_RO", READER, tags) as script:
+        restarted = stat(cluster, "transactions_restarted")
+        for node in cluster.nodes:
+            for order in (keys, keys[::-1]):
+                assert node.client().pipeline().get(order[0]).get(order[1]).execute() == [b"old", b"old"]
+        assert stat(cluster, "transactions_restarted") == restarted
+        writer.send(encode("SET", keys[1], "new"))
+        wait_until(lambda: waiting(cluster) == 1)
+        assert cluster[0].ask("GET", keys[1]) == b"old"
+        cluster[0].ask("SET", "go", 1)
+        assert (script.reply(), writer.reply()) == ([b"old", b"old"], b"OK")
+
+
+def test_a_write_outlasts_its_timeout_behind_a_script_that_advances(new_cluster):
+    cluster = new_cluster(3, ["--proxy-timeout-ms", 1000, "--busy-reply-threshold", 1000])
+    tags = tags_of(cluster)
+    with contextlib.ExitStack() as stack:
+        writers = [stack.enter_context(node.raw()) for node in cluster.nodes for _ in range(3)]
+        with running(cluster, "EVAL", WRITER, tags):
+            for i in range(0, len(writers), 3):
+                writers[i].send(encode("SET", tags[0] + "x", 1))
+                writers[i + 1].send(encode("SET", tags[1] + "x", 1))
+                writers[i + 2].send(encode("MSETNX", f"fresh:{i}", 1, f"{tags[1]}fresh:{i}", 1))
+            select.select([writer.socket for writer in writers], [], [], 2.5)
+            assert [writer.reply() for writer in writers if not is_silent(writer)] == []
+        assert [writer.reply() for writer in writers] == [b"OK", b"OK", 1] * 3
+
+
+def test_transactions_on_hot_keys_queue_and_a_write_gets_its_turn(cluster):
+    keys = [led_by(cluster, node, "hot") for node in cluster.nodes]
+    rounds, clients = 40, 12
+    restarted = stat(cluster, "transactions_restarted")
+    replies = []
+
+    def work(number):
+        with cluster[number % 3].raw() as client:
+            order = keys if number % 2 else keys[::-1]
+            for _ in range(rounds):
+                client.send(b"MULTI\r\n" + b"".join(encode("INCR", key) for key in order) + b"EXEC\r\n")
+                replies.append([client.reply() for _ in range(5)][-1])
+                assert client.command("SET", "{%s}plain" % keys[1], 1) == b"OK"
+
+    threads = [threading.Thread(target=work, args=(number,)) for number in range(clients)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    assert sorted(replies) == [[count] * 3 for count in range(1, rounds * clients + 1)]
+    assert stat(cluster, "transactions_restarted") - restarted < rounds * clients * 2 // 3
