@@ -18,6 +18,7 @@
 #include "node/requests/fingerprint.h"
 #include "node/requests/forward.h"
 #include "node/requests/long_command.h"
+#include "node/requests/outcome.h"
 #include "node/requests/pause.h"
 #include "node/requests/redirect.h"
 #include "ring/slot.h"
@@ -80,7 +81,7 @@ static inline bool replied(struct request *request, enum request_state state)
 {
     struct buf *reply = &request->answer.bytes;
     /* Whoever gave such an error has perhaps not looked for the outcome of an earlier attempt. */
-    if (TORC_UNLIKELY(request->uncertain) && execute_says_unexecuted(buf_bytes(reply))) {
+    if (TORC_UNLIKELY(request->uncertain) && reply_says_unexecuted(buf_bytes(reply))) {
         buf_reset(reply, 0);
         buf_append_text(reply, "-" UNANSWERED "\r\n");
     }

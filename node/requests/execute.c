@@ -15,6 +15,7 @@
 #include "node/replicas/publish.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/locked_read.h"
+#include "node/requests/outcome.h"
 #include "node/requests/read_keys.h"
 #include "node/store/databases.h"
 #include "replication/copy_transaction.h"
@@ -25,15 +26,9 @@
 
 #define UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
 
-static struct bytes reply_from(const struct call *call, size_t before)
-{
-    const struct buf *out = call->reply->out;
-    return (struct bytes){buf_head(out) + before, buf_size(out) - before};
-}
-
 static void count_failure(struct worker *worker, const struct call *call, size_t before)
 {
-    worker_count_errors(worker, reply_from(call, before), call->reply->errors);
+    worker_count_errors(worker, call_reply_from(call, before), call->reply->errors);
     command_stats_failed(&worker->command_stats, call->command);
 }
 
@@ -121,51 +116,6 @@ static inline void take_messages(struct worker *worker, const struct execution *
     }
 }
 
-/* Answers a named write that was made before with its first reply. Refuses a named write if there
- * is no room for its name. Slot lock held. True if it has replied. */
-static bool answer_again(const struct slot *slot, const struct execution *execution,
-                         struct reply_writer *writer)
-{
-    if (TORC_UNLIKELY(outcomes_settled(slot->copy.outcomes, execution->write_name))) {
-        reply_error(writer, "UNCERTAIN the write has been answered before"); /* to nobody */
-        return true;
-    }
-    struct bytes reply = outcomes_find(slot->copy.outcomes, execution->write_name);
-    if (reply.data == NULL) {
-        if (TORC_LIKELY(!outcomes_full(slot->copy.outcomes, execution->write_name))) {
-            return false;
-        }
-        reply_error(writer, "ONCEFULL slot %u keeps the outcomes of %u clients already",
-                    execution->slot, (unsigned)OUTCOME_CLIENTS_MAX);
-        return true;
-    }
-    const bool unchanged = bytes_equal(reply, OUTCOME_UNCHANGED);
-    if (unchanged && !outcomes_overtaken(slot->copy.outcomes, execution->write_name)) {
-        return false;
-    }
-    if (reply.size == 0 || unchanged) {
-        reply_error(writer, "UNCERTAIN the write was made, and its reply was too long to keep");
-    } else {
-        buf_append(&execution->answer->bytes, reply.data, reply.size);
-        if (messages_are_attached(&execution->answer->bytes)) {
-            messages_detach(&execution->answer->bytes, &execution->answer->messages);
-        }
-    }
-    return true;
-}
-
-bool execute_says_unexecuted(struct bytes reply)
-{
-    static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY "};
-    const bool is_error = reply.size > 0 && *reply.data == '-';
-    for (size_t i = 0; is_error && i < sizeof(codes) / sizeof(*codes); i++) {
-        if (reply.size >= strlen(codes[i]) && memcmp(reply.data, codes[i], strlen(codes[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* True if a replica is so far behind that no more writes should be accepted. */
 static bool replicas_overloaded(const struct slot *slot)
 {
@@ -188,7 +138,8 @@ static inline __attribute__((always_inline)) bool answer_known(struct node *node
 {
     return (TORC_UNLIKELY(fingerprint_any_banned(node)) &&
             fingerprint_refuse(node, execution, writer)) ||
-           (TORC_UNLIKELY(execution->write_name != NULL) && answer_again(slot, execution, writer));
+           (TORC_UNLIKELY(execution->write_name != NULL) &&
+            outcome_answer_again(slot, execution, writer));
 }
 
 bool execute_answer_again(struct node *node, const struct slot *slot,
@@ -220,7 +171,7 @@ static inline bool refuse_write(const struct slot *slot, struct call *call, bool
 static void count_refusal(struct worker *worker, const struct call *call, size_t before)
 {
     if (call->reply->errors > 0) {
-        worker_count_errors(worker, reply_from(call, before), call->reply->errors);
+        worker_count_errors(worker, call_reply_from(call, before), call->reply->errors);
         command_stats_refused(&worker->command_stats, call->command);
     }
 }
@@ -239,20 +190,6 @@ static struct bytes *changed_keys(struct worker *worker, const struct call *call
         stop_without_memory(worker);
     }
     return keys;
-}
-
-struct bytes execute_outcome(const struct node *node, struct bytes reply, struct bytes messages,
-                             struct buf *storage)
-{
-    if (TORC_LIKELY(messages.size == 0) || node_feature_level(node) < LEVEL_MESSAGES_IN_REPLIES) {
-        return reply;
-    }
-    if (reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
-        return (struct bytes){NULL, 0}; /* the reply alone would say that they have left */
-    }
-    buf_append(storage, reply.data, reply.size);
-    messages_attach(storage, messages);
-    return storage->failed ? (struct bytes){NULL, 0} : buf_bytes(storage);
 }
 
 /* Sends the effects of the call to the members. `before` is where its reply begins. Slot lock
@@ -283,8 +220,8 @@ static void tell_members(struct worker *worker, struct slot *slot,
     /* Only a node names a script or a transaction, whose answer then has no other replies. */
     if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0) && write_name != NULL) {
         struct buf storage = {0};
-        effects.reply =
-            execute_outcome(worker->node, reply, buf_bytes(&execution->answer->messages), &storage);
+        effects.reply = outcome_of_write(worker->node, reply,
+                                         buf_bytes(&execution->answer->messages), &storage);
         slot_publish(worker, slot, &effects);
         buf_deinit(&storage);
     } else {
@@ -292,29 +229,6 @@ static void tell_members(struct worker *worker, struct slot *slot,
         slot_publish(worker, slot, &effects);
     }
     free(changed);
-}
-
-/* A named write has changed nothing. `before` is where its reply begins. Slot lock held. */
-static void publish_unchanged(struct slot *slot, const struct execution *execution,
-                              const struct call *call, size_t before)
-{
-    const unsigned flags = execution->command->flags;
-    struct bytes reply = reply_from(call, before);
-    /* After such an error a client sends the same name again. A node passes the error on. */
-    const bool is_retried = (execution->write_name->origin & WRITE_NAME_OF_CLIENT) != 0 &&
-                            execute_says_unexecuted(reply);
-    if (is_retried || (flags & COMMAND_BLOCKING) != 0) { /* nothing follows a blocking command */
-        return;
-    }
-    struct buf storage = {0};
-    if (answer_is_incomplete(execution->answer)) {
-        reply = (struct bytes){NULL, 0};
-    } else if ((flags & COMMAND_BATCH) != 0) { /* as in tell_members */
-        reply = execute_outcome(call->worker->node, reply, buf_bytes(&execution->answer->messages),
-                                &storage);
-    }
-    slot_publish_unchanged(call->worker, slot, execution->write_name, reply);
-    buf_deinit(&storage);
 }
 
 /* The buffer for the log of a call's keys; NULL if nobody will ask for it. Replicas and hot keys do
@@ -528,7 +442,7 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
     }
     const bool refused = is_new && refuse_write(slot, call, run.no_memory);
     if (TORC_UNLIKELY(refused) && execution->write_name != NULL) {
-        publish_unchanged(slot, execution, call, before);
+        outcome_publish_unchanged(slot, execution, call, before);
     }
     return !refused;
 }
@@ -624,7 +538,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
     if (TORC_LIKELY(call.outcome == CALL_REPLIED)) {
         if (TORC_UNLIKELY(execution->write_name != NULL) && call.changes == 0 &&
             run.mode != RUN_STEP) {
-            publish_unchanged(slot, execution, &call, before);
+            outcome_publish_unchanged(slot, execution, &call, before);
         }
         count_call(worker, &call, before);
     } else if (run.mode != RUN_STEP) {

@@ -59,12 +59,6 @@ enum call_outcome execute_held(struct worker *worker, struct slot *slot,
  * has replied. Slot lock held. */
 bool execute_answer_again(struct node *node, const struct slot *slot,
                           const struct execution *execution);
-/* True for an error which tells the client that nothing was executed, and to try again. */
-bool execute_says_unexecuted(struct bytes reply);
-/* What a slot keeps of a named write, to answer it again: its reply with its messages, which the
- * client's node may not have got. The result may lie in `storage`, which the caller frees. */
-struct bytes execute_outcome(const struct node *node, struct bytes reply, struct bytes messages,
-                             struct buf *storage);
 /* Executes a command without a slot, or this node's part of a command that concerns all nodes.
  * EXECUTED; or on a worker EXECUTE_BY_HELPER, if it would take long or have to wait for a slot. */
 enum executed execute_local(struct worker *worker, const struct execution *execution) TORC_MUST_USE;

@@ -1,6 +1,7 @@
 /* The votes of a transaction's slots, and the decision in its home slot. */
 #include "base/error.h"
 #include "node/replicas/publish.h"
+#include "node/requests/outcome.h"
 #include "node/resp/element.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/rpc.h"
@@ -123,8 +124,8 @@ void decision_make(struct coordinator *self, struct worker *thread)
     buf_reset(prepared, SIZE_MAX);
     ballot_prepared(&self->ballot, prepared);
     struct buf storage = {0};
-    const struct bytes outcome = execute_outcome(thread->node, buf_bytes(plan_reply(self->plan)),
-                                                 buf_bytes(plan_messages(self->plan)), &storage);
+    const struct bytes outcome = outcome_of_write(thread->node, buf_bytes(plan_reply(self->plan)),
+                                                  buf_bytes(plan_messages(self->plan)), &storage);
     const struct decision decision = {.prepared = buf_bytes(prepared),
                                       .write_name = execution_of(self).write_name,
                                       .reply = outcome,
