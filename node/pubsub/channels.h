@@ -31,6 +31,7 @@ struct subscription {
     struct connection *connection;
     struct subscription *next, *previous;         /* of the channel, at this worker */
     struct subscription *own_next, *own_previous; /* of the client, oldest first */
+    uint64_t sequence; /* of the request whose reply confirms it; 0 = it was confirmed at once */
 };
 
 struct channel {

@@ -46,7 +46,9 @@ bool listening_begin(struct node *node, enum listen_kind kind, const struct byte
         interest_add(&pubsub->teller->interest, kind, names[i]);
     }
     subscribing->version = pubsub->teller->interest.version;
-    const bool known = has_lease(node) && teller_confirmed(pubsub->teller) >= subscribing->version;
+    const bool known =
+        node_feature_level(node) < PUBSUB_LEVEL ||
+        (has_lease(node) && teller_confirmed(pubsub->teller) >= subscribing->version);
     if (!known) {
         subscribing->deadline_ms = clock_monotonic_ms() + ALONE_LIMIT_MS;
         subscribing->next = pubsub->waiting;

@@ -29,8 +29,8 @@ struct subscribing {
     struct subscribing *next;
 };
 
-/* A client is about to listen to these. True: all nodes know already. False: `subscribing` is
- * posted to its worker when they do. */
+/* A client is about to listen to these. True: all nodes know already, or pass no messages yet.
+ * False: `subscribing` is posted to its worker when they do. */
 bool listening_begin(struct node *node, enum listen_kind kind, const struct bytes *names,
                      size_t count, struct subscribing *subscribing) TORC_MUST_USE;
 /* It listens no more. */

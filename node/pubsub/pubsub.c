@@ -9,6 +9,7 @@
 #include "node/pubsub/listening.h"
 #include "node/pubsub/outbox.h"
 #include "node/pubsub/publish.h"
+#include "node/pubsub/subscriptions.h"
 #include "node/requests/client_socket.h"
 #include "node/requests/connection.h"
 
@@ -71,7 +72,7 @@ static void close_subscribers(struct worker *worker)
     unsigned closed = 0;
     while (connection != NULL) {
         struct connection *next = connection->next;
-        if (session_is_subscribed(&connection->session)) {
+        if (subscriptions_are_confirmed(connection)) {
             connection_close(connection);
             closed++;
         }

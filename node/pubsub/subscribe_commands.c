@@ -1,5 +1,4 @@
 /* SUBSCRIBE and its kind, and what ends subscriptions. */
-#include "base/codec.h"
 #include "base/error.h"
 #include "base/limits.h"
 #include "node/commands/call.h"
@@ -7,6 +6,7 @@
 #include "node/pubsub/listening.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/subscriptions.h"
+#include "node/requests/advance.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/connection.h"
 #include "node/requests/request.h"
@@ -22,13 +22,12 @@ static const char *const ends[LISTEN_KINDS] = {[LISTEN_CHANNEL] = "unsubscribe",
 
 /* ---- subscribing ---- */
 
-/* A client's command while some nodes do not know of its channels yet. */
+/* A client's command while some nodes do not know of its channels yet. The subscriptions exist
+ * already, and their messages queue behind the confirmations. So a client that publishes at this
+ * node need not wait for those, as with Redis. */
 struct subscribe_request {
     struct subscribing base; /* must be first */
-    struct async_reply *pending;
-    enum listen_kind kind;
-    size_t count;
-    struct buf names; /* owned; write_bytes32 */
+    struct request *request; /* has the confirmations; NULL = there was no memory */
 };
 
 static void reply_change(struct reply_writer *writer, const struct session *session,
@@ -44,11 +43,11 @@ static void reply_change(struct reply_writer *writer, const struct session *sess
     reply_integer(writer, (int64_t)subscriptions_shown(session, kind));
 }
 
-/* All nodes know that this one listens to the channel. */
+/* After listening_begin. `request`: see subscriptions_add. */
 static void add(struct connection *connection, enum listen_kind kind, struct bytes name,
-                struct reply_writer *writer)
+                const struct request *request, struct reply_writer *writer)
 {
-    const int result = subscriptions_add(connection, kind, name);
+    const int result = subscriptions_add(connection, kind, name, request);
     if (result != TORC_OK) {
         listening_end(connection->worker->node, kind, name); /* it was counted twice */
     }
@@ -59,39 +58,27 @@ static void add(struct connection *connection, enum listen_kind kind, struct byt
     }
 }
 
-static void destroy(struct subscribe_request *request)
-{
-    buf_deinit(&request->names);
-    free(request);
-}
-
 /* All nodes know of the channels, or the client has waited for too long. */
 static void finish(struct worker *worker, struct pubsub_mail *mail)
 {
-    struct subscribe_request *subscription = (struct subscribe_request *)mail;
-    struct async_reply *pending = subscription->pending;
-    struct connection *connection = pending == NULL ? NULL : pending->request->connection;
-    struct reader names;
-    reader_init(&names, buf_bytes(&subscription->names));
-    for (size_t i = 0; i < subscription->count; i++) {
-        const struct bytes name = read_bytes32(&names, UINT32_MAX);
-        struct reply_writer writer = {.out = pending == NULL ? NULL : &pending->bytes,
-                                      .protocol =
-                                          connection == NULL ? 2 : connection->session.protocol};
-        if (connection != NULL && !subscription->base.failed) {
-            add(connection, subscription->kind, name, &writer);
-            continue;
-        }
-        listening_end(worker->node, subscription->kind, name);
-        if (connection != NULL) {
-            reply_error(&writer, "CLUSTERDOWN this node has lost contact with the others: they do "
-                                 "not know that it has a subscriber");
-        }
+    (void)worker;
+    const struct subscribe_request subscription = *(struct subscribe_request *)mail;
+    struct request *request = subscription.request;
+    free(mail);
+    if (request == NULL) {
+        return;
     }
-    if (pending != NULL) {
-        async_reply_finish(pending);
+    if (!subscription.base.failed) {
+        request_finish(request);
+        return;
     }
-    destroy(subscription);
+    /* Later commands of the client have counted on these subscriptions. */
+    if (request->connection != NULL) {
+        subscriptions_end(request->connection);
+        session_end(&request->connection->session);
+    }
+    request_fail(request, "CLUSTERDOWN this node has lost contact with the others: they do not "
+                          "know that it has a subscriber");
 }
 
 /* True if the whole command can be answered with one error. */
@@ -130,33 +117,32 @@ static void subscribe(struct call *call, enum listen_kind kind)
         }
         return;
     }
-    *subscription = (struct subscribe_request){
-        .base = {.base = {.open = finish}, .worker = call->worker}, .kind = kind, .count = count};
-    for (size_t i = 0; i < count; i++) {
-        write_bytes32(&subscription->names, names[i]);
-    }
-    if (subscription->names.failed) {
-        destroy(subscription);
-        call_reply_no_memory(call);
-        return;
-    }
-    if (listening_begin(node, kind, names, count, &subscription->base) ||
-        node_feature_level(node) < PUBSUB_LEVEL) {
-        struct connection *connection =
-            (void *)((char *)call->session - offsetof(struct connection, session));
-        for (size_t i = 0; i < count; i++) {
-            add(connection, kind, names[i], call->reply);
-        }
+    subscription->base = (struct subscribing){.base = {.open = finish}, .worker = call->worker};
+    struct reply_writer later = {.protocol = call->reply->protocol};
+    struct reply_writer *writer = call->reply;
+    struct request *request = NULL;
+    if (listening_begin(node, kind, names, count, &subscription->base)) {
+        free(subscription);
         call->answer->count += (unsigned)count - 1;
-        destroy(subscription);
-        return;
-    }
-    subscription->pending = async_reply_begin(call);
-    if (subscription->pending == NULL) {
+    } else if ((subscription->request = async_request_begin(call)) != NULL) {
+        request = subscription->request;
+        request->command = call->command;
+        request->answer.count = (unsigned)count;
+        request_wait(request, WAIT_NODE);
+        later.out = &request->answer.bytes;
+        writer = &later;
+    } else {
+        for (size_t i = 0; i < count; i++) {
+            listening_end(node, kind, names[i]);
+        }
         call_reply_no_memory(call);
         return;
     }
-    subscription->pending->request->answer.count = (unsigned)count;
+    struct connection *connection =
+        (void *)((char *)call->session - offsetof(struct connection, session));
+    for (size_t i = 0; i < count; i++) {
+        add(connection, kind, names[i], request, writer);
+    }
 }
 
 void subscribe_command(struct call *call)

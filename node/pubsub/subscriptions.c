@@ -6,6 +6,7 @@
 #include "node/pubsub/listening.h"
 #include "node/pubsub/pubsub.h"
 #include "node/requests/connection.h"
+#include "node/requests/order.h"
 
 static struct channels *channels_of(const struct connection *connection)
 {
@@ -27,7 +28,8 @@ static void count(struct session *session, enum listen_kind kind, int change)
     }
 }
 
-int subscriptions_add(struct connection *connection, enum listen_kind kind, struct bytes name)
+int subscriptions_add(struct connection *connection, enum listen_kind kind, struct bytes name,
+                      const struct request *request)
 {
     struct channels *channels = channels_of(connection);
     const unsigned worker = connection->worker->index;
@@ -39,9 +41,24 @@ int subscriptions_add(struct connection *connection, enum listen_kind kind, stru
     if (added == NULL) {
         return TORC_ENOMEM;
     }
+    added->sequence = request == NULL ? 0 : request->sequence;
     LIST_APPEND(session->subscribed[kind], added, own_next, own_previous);
     count(session, kind, 1);
     return TORC_OK;
+}
+
+bool subscriptions_are_confirmed(const struct connection *connection)
+{
+    const struct request *waiting = connection->unfinished;
+    const uint64_t first_unconfirmed =
+        waiting != NULL && order_is_subscription(waiting->command) ? waiting->sequence : UINT64_MAX;
+    for (unsigned kind = 0; kind < LISTEN_KINDS; kind++) {
+        const struct subscription *oldest = connection->session.subscribed[kind];
+        if (oldest != NULL && oldest->sequence < first_unconfirmed) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void end(struct connection *connection, struct subscription *subscription)

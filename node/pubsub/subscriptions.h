@@ -13,11 +13,14 @@
 #include <stdint.h>
 
 struct connection;
+struct request;
 
-/* Other nodes know already that this one has a listener (listening.h). 0, TORC_EEXIST (the client
- * is subscribed), TORC_ENOMEM. */
-int subscriptions_add(struct connection *connection, enum listen_kind kind,
-                      struct bytes name) TORC_MUST_USE;
+/* Call listening_begin first. `request` has the confirmation; NULL if that is sent at once. 0,
+ * TORC_EEXIST (the client is subscribed), TORC_ENOMEM. */
+int subscriptions_add(struct connection *connection, enum listen_kind kind, struct bytes name,
+                      const struct request *request) TORC_MUST_USE;
+/* True if the client has one that is confirmed, and so must miss no message. */
+bool subscriptions_are_confirmed(const struct connection *connection);
 /* Does nothing if the client is not subscribed. */
 void subscriptions_remove(struct connection *connection, enum listen_kind kind, struct bytes name);
 /* The oldest one of that kind; data NULL = none. Borrowed until it is removed. */

@@ -5,6 +5,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/asker.h"
 #include "node/requests/connection.h"
+#include "node/requests/order.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
 
@@ -43,7 +44,7 @@ struct async_reply *async_reply_begin(struct call *call)
 void async_reply_push(struct connection *connection, struct request *request)
 {
     request->silent = connection->session.reply_mode != REPLY_ON;
-    if (request->wait == WAIT_NODE) {
+    if (request->wait == WAIT_NODE && !order_is_subscription(request->command)) {
         connection->blocked = request;
         connection->session.halted = true;
     }

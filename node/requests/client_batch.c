@@ -30,11 +30,13 @@ static inline bool has_read(const struct connection *connection)
     return TORC_LIKELY(unread == 0) || unread_allows(connection->worker->node, unread);
 }
 
-/* True if the requests under way, or their replies, may come to too much. */
+/* True if the requests under way, or their replies, may come to too much. The replies to
+ * subscriptions need no estimate: they are about as small as their requests. */
 static inline bool awaits_much(const struct connection *connection)
 {
     return connection->pending_count > 0 &&
-           (connection->pending_count * connection->reply_size >= CONNECTION_PENDING_BYTES ||
+           ((connection->pending_count * connection->reply_size >= CONNECTION_PENDING_BYTES &&
+             !order_is_subscription(connection->last->command)) ||
             ledger_is_under_pressure(&connection->worker->node->ledger));
 }
 

@@ -245,6 +245,12 @@ enum turn order_decide(struct connection *connection, const struct prepared *pre
                        struct place *place)
 {
     const struct order *order = &connection->order;
+    /* Nothing else begins behind a subscription that is unfinished. */
+    if (connection->unfinished != NULL && order_is_subscription(connection->unfinished->command) &&
+        order_is_subscription(prepared->command)) {
+        *place = everywhere;
+        return TURN_NOW;
+    }
     /* Behind such a fence the session may be another, so not even a place can be told. */
     if (order->unfinished != SLOTS_NONE &&
         ((order->fenced && order->unfinished == SLOTS_SEVERAL) ||

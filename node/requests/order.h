@@ -43,6 +43,14 @@ static inline uint16_t slots_union(uint16_t some, uint16_t others)
                                                 : SLOTS_SEVERAL;
 }
 
+/* True for SUBSCRIBE, UNSUBSCRIBE and their kind. They take effect at this node at once, so they
+ * need not wait for each other. `command` may be NULL. */
+static inline bool order_is_subscription(const struct command *command)
+{
+    return command != NULL && command->group == GROUP_PUBSUB &&
+           (command->flags & COMMAND_SUBSCRIBED) != 0;
+}
+
 enum turn { TURN_NOW, TURN_DEFERRED, TURN_STALLED };
 
 /* Call order_turn. */

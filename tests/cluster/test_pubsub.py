@@ -1,10 +1,13 @@
 """Messages: a client subscribes at any node, and publishes at any node."""
 
+import os
+import select
 import threading
 
 import pytest
 import redis
 from differential import Wire
+from http_port import scrape
 from torc_cluster import wait_until
 
 
@@ -230,3 +233,32 @@ def test_large_messages(new_cluster):
         for size in (1 << 19, len(payload)):
             assert publisher.publish("a", payload[:size]) == 1
             assert raw.reply() == [b"message", b"a", payload[:size]]
+
+
+def test_a_subscription_holds_at_its_own_node_before_it_is_confirmed(new_cluster):
+    """redis-py does not wait for confirmations, so Django Channels publishes right after subscribing."""
+    cluster = new_cluster(3, ["--lease-ms", 60000])
+    with cluster[0].raw() as raw, cluster[0].raw(direct=True) as local:
+        cluster[2].pause()
+        try:
+            os.waitid(os.P_PID, cluster[2].process.pid, os.WSTOPPED | os.WNOWAIT)  # all of its threads
+            raw.send(b"SUBSCRIBE a\r\nSUBSCRIBE b\r\nUNSUBSCRIBE a\r\nPSUBSCRIBE c*\r\nPING\r\n")
+            wait_until(lambda: local.command("PUBSUB", "NUMPAT") == 1)
+            assert [local.command("PUBLISH", channel, "early") for channel in "abc"] == [0, 1, 1]
+            assert not select.select([raw.socket], [], [], 0)[0]
+        finally:
+            cluster[2].resume()
+        assert messages(raw, 7) == [
+            [b"subscribe", b"a", 1], [b"subscribe", b"b", 2], [b"unsubscribe", b"a", 1],
+            [b"psubscribe", b"c*", 2], [b"message", b"b", b"early"], [b"pmessage", b"c*", b"c", b"early"],
+            [b"pong", b""]]
+
+
+def test_a_node_without_a_lease_refuses_a_subscriber(new_cluster):
+    cluster = new_cluster(3)
+    for node in cluster.nodes[1:]:
+        node.kill()
+    wait_until(lambda: scrape(cluster[0]).value("torc_lease_remaining_seconds") == 0, 30)
+    with cluster[0].raw(limit=30) as raw:
+        assert str(raw.command("SUBSCRIBE", "a", "b")).startswith("CLUSTERDOWN")
+        assert raw.rest().count(b"-CLUSTERDOWN") == 1
