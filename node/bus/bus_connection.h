@@ -38,6 +38,8 @@ struct bus_connection {
     size_t unsent;             /* of both, as entered in the ledger */
     struct reservation intake; /* of the large message that `in` begins with */
     struct ledger_waiter read_waiter, parts_waiter; /* for room: see peer_intake.h */
+    bool is_burst;                                  /* the last read has brought many bytes */
+    uint64_t paused_ms; /* since when such a peer waits: see peer_intake.h; monotonic; 0 = not */
     struct peer *peer;
     unsigned shard;       /* stream */
     uint64_t generation;  /* stream */

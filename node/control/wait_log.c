@@ -4,6 +4,7 @@
 #include "node/control/takeover_driver.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
+#include "node/memory/memory.h"
 #include "ring/quorum.h"
 #include "ring/waits.h"
 
@@ -66,7 +67,13 @@ static struct waited find_waited(const struct control *control, const struct vie
 static void note_shortage(struct control *control, uint64_t now_ms)
 {
     struct wait_log *log = &control->wait_log;
-    const struct shortage shortage = quorum_shortage(control->quorum);
+    /* Refills also wait for a moment while keys are evicted for them. Then slots keep coming. */
+    const uint64_t own = memory_shortage(control->node);
+    const struct shortage shortage =
+        own > 0 && log->shortage > 0 && own >= log->shortage - log->shortage / 16
+            ? (struct shortage){.node = control->node->id, .bytes = own}
+            : quorum_shortage(control->quorum);
+    log->shortage = own;
     const uint8_t *id = shortage.node.bytes;
     const uint32_t name =
         (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];

@@ -16,7 +16,8 @@ struct wait_log {
     struct node_id node; /* that is waited for; zero: none */
     uint64_t say_at_ms;  /* when to log it next */
     uint64_t shortage_say_at_ms;
-    /* any thread; see quorum_shortage */
+    uint64_t shortage; /* of this node, at the last look */
+    /* any thread; see quorum_shortage and memory_shortage */
     _Atomic uint64_t lacking_bytes;
     _Atomic uint32_t lacking_node; /* the first four bytes of its id */
 };

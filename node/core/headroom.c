@@ -358,7 +358,7 @@ void headroom_protect_value(const struct call *call)
     struct object *object =
         keyspace_find(call->keys, call->argv[call->command->first_key], call->hash);
     if (object != NULL && object_memory(object) >= PROTECTED_SIZE_MIN) {
-        atomic_store(&call->worker->node->ledger.newest_large_ms, clock_monotonic_ms());
+        atomic_fetch_add(&call->worker->node->ledger.large_writes, 1);
         atomic_store(&call->worker->node->ledger.newest_large, object_memory(object));
         keyspace_touch(call->keys, object, call->now_ms);
         keyspace_touch(call->keys, object, call->now_ms);

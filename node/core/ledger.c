@@ -51,7 +51,12 @@ uint64_t ledger_measure(struct node *node)
     struct ledger *ledger = &node->ledger;
     const uint64_t most = ledger_mark(node, MARK_FULL);
     atomic_store(&ledger->filled_since, 0);
-    const uint64_t resident = allocator_resident_bytes();
+    uint64_t resident = allocator_resident_bytes();
+    if (most != 0 && resident > most && resident > atomic_load(&ledger->settled) &&
+        allocator_is_known()) {
+        allocator_purge(); /* a burst frees its buffers faster than the workers tick */
+        resident = allocator_resident_bytes();
+    }
     atomic_store(&ledger->resident, resident);
     atomic_store(&ledger->resident_at_us, clock_monotonic_us());
     const bool is_above = most != 0 && resident > most && allocator_is_known();

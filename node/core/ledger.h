@@ -39,6 +39,8 @@ enum memory_mark {
     /* Reservations and new slots wait, and writes add no more than they evict. The rest of the
        overshoot is for what is under way by then. */
     MARK_FULL = 100 + OVERSHOOT_PERCENT / 2,
+    /* Replication streams wait. They do so last, because they free their sender's memory. */
+    MARK_STREAMS = 100 + OVERSHOOT_PERCENT * 7 / 10,
 };
 
 /* A client's request waits for another node, which needs room for that request too. So accounts are
@@ -100,19 +102,20 @@ struct ledger {
 
     /* The slots. The size of those that the node leads is all data, less `copied`, plus `led_base`:
      * so writes need not count. */
-    _Atomic int64_t copied;           /* sum of all changes that primaries have sent */
-    _Atomic int64_t led_base;         /* by memory_take_stock, as the next six fields */
-    _Atomic uint64_t led_permille;    /* part of --memory for the slots that the node leads */
-    _Atomic uint64_t final_permille;  /* the same if it had only the slots that it is to keep */
-    _Atomic uint64_t leaving;         /* bytes of slots that are to move away, or have */
-    _Atomic uint64_t awaited;         /* estimated bytes of slots that are to move here */
-    _Atomic uint64_t unevictable;     /* estimated bytes that the policy may not evict */
-    _Atomic bool has_moved_slots;     /* some have moved away, and the next view would drop them */
-    _Atomic uint64_t even_permille;   /* led_permille of a node that leads as much as any */
-    _Atomic int64_t led_ceiling;      /* for the copy whose turn it is; 0 = none */
-    _Atomic uint64_t newest_large;    /* size of the last large value, which must not be evicted for
-                                         its own sake; 0 = none */
-    _Atomic uint64_t newest_large_ms; /* when it was stored; monotonic clock */
+    _Atomic int64_t copied;          /* sum of all changes that primaries have sent */
+    _Atomic int64_t led_base;        /* by memory_take_stock, as the next seven fields */
+    _Atomic uint64_t led_permille;   /* part of --memory for the slots that the node leads */
+    _Atomic uint64_t final_permille; /* the same if it had only the slots that it is to keep */
+    _Atomic uint64_t leaving;        /* bytes of slots that are to move away, or have */
+    _Atomic uint64_t awaited;        /* estimated bytes of slots that are to move here */
+    _Atomic uint64_t missing;        /* the same of its own slots, while the node is syncing */
+    _Atomic uint64_t unevictable;    /* estimated bytes that the policy may not evict */
+    _Atomic bool has_moved_slots;    /* some have moved away, and the next view would drop them */
+    _Atomic uint64_t even_permille;  /* led_permille of a node that leads as much as any */
+    _Atomic int64_t led_ceiling;     /* for the copy whose turn it is; 0 = none */
+    _Atomic uint64_t newest_large;   /* size of the last large value, which must not be evicted for
+                                        its own sake; 0 = none */
+    _Atomic uint64_t large_writes;   /* how many such values were stored */
 
     /* Nodes that are full: see ledger_is_full. */
     _Atomic uint64_t full_bytes; /* the least that this node has kept since it is; 0 = it is not */
@@ -157,7 +160,7 @@ static inline bool ledger_is_under_pressure(const struct ledger *ledger)
     return atomic_load_explicit(&ledger->under_pressure, memory_order_relaxed);
 }
 /* True while the node is under pressure, and may get out of it by itself: by eviction, by
- * compaction, or by returning freed pages. That never depends on clients or on other nodes. */
+ * compaction, or by returning freed pages. That ends whatever clients and other nodes do. */
 static inline bool ledger_is_reclaiming(const struct ledger *ledger)
 {
     return ledger_is_under_pressure(ledger) &&

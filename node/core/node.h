@@ -49,9 +49,10 @@ struct worker;
 
 /* State of memory_tick. */
 struct memory_watch {
-    uint64_t bytes_before; /* of data, at the last read of the statistics */
-    uint64_t bytes_tidied; /* of data, at the last compaction of tables */
-    uint64_t moved_before; /* keys moved before the present round of compaction began */
+    uint64_t bytes_before;  /* of data, at the last read of the statistics */
+    uint64_t bytes_tidied;  /* of data, at the last compaction of tables */
+    uint64_t moved_before;  /* keys moved before the present round of compaction began */
+    uint64_t unused_paused; /* bytes of pages when compaction paused, since it did not help */
     unsigned looks, pause, rounds;
     uint64_t looked_ms, stock_at_ms, purge_at_ms, credit_at_ms; /* monotonic clock */
     uint64_t limit;                                             /* --memory, as last seen */

@@ -37,14 +37,15 @@ struct replica_room {
     _Atomic int64_t credit;           /* bytes of slots that may still be sent to move there */
     _Atomic uint64_t credit_until_ms; /* from then on there is no such limit; monotonic clock */
     /* worker 0 */
-    uint64_t measured_for, began_ms; /* the request that is carried out, and since when */
+    uint64_t measured_for; /* the request that is carried out */
     uint64_t measured_ms;
-    uint64_t epoch;           /* of the slots when it began */
-    uint64_t limit, excess;   /* bytes of the slots that the replica copies */
-    uint64_t slot_bytes_max;  /* see struct evict_scope */
-    uint64_t spared_since_ms; /* requests have failed for spared slots since then; 0 = none has */
-    bool spares;              /* large slots */
-    struct evictor evictor;   /* its own, so that all candidates are in those slots */
+    uint64_t large_writes;   /* of the ledger when it began */
+    uint64_t epoch;          /* of the slots when it began */
+    uint64_t limit, excess;  /* bytes of the slots that the replica copies */
+    uint64_t slot_bytes_max; /* see struct evict_scope */
+    unsigned failures;       /* requests in a row that have found only what is spared */
+    bool has_failed;         /* this one is among them */
+    struct evictor evictor;  /* its own, so that all candidates are in those slots */
 };
 
 static inline bool replica_room_has_credit(const struct replica_room *room, uint64_t now_ms)

@@ -6,6 +6,7 @@
 
 #define REQUEST_WAIT_MS 30000 /* then the client gets an error */
 #define EFFECT_WAIT_MS 200    /* for each step; many writes may wait behind the effect */
+#define BUFFER_COPIES 3       /* of a request: as it has come, at a link or in a stream, stored */
 #define YIELD_MS 20           /* without a byte from a client: then it loses its turn, */
 #define STALL_MS 1000         /* and then its request, if others need the memory */
 #define FREED_MS 300          /* what was freed has gone back to the system by then */
@@ -112,7 +113,7 @@ enum intake_answer intake_ask_for_buffer(struct node *node, struct reservation *
     enum intake_answer answer = INTAKE_READ;
     /* One that overdraws begins when the node has digested the one before. */
     if (is_limited &&
-        (!ledger_reserve(node, buffer, ACCOUNT_CLIENT_BUFFERS, size, waiter) ||
+        (!ledger_reserve(node, buffer, ACCOUNT_CLIENT_BUFFERS, BUFFER_COPIES * size, waiter) ||
          (buffer->overdraws && buffer->filled == 0 && ledger_is_reclaiming(&node->ledger)))) {
         if (ledger_wait(node, waiter) <= REQUEST_WAIT_MS) {
             return INTAKE_WAIT;

@@ -50,6 +50,12 @@ static uint64_t limit_of(const struct node *node)
     return atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
 }
 
+/* Of measuring. */
+static int64_t noise(const struct node *node)
+{
+    return (int64_t)ledger_mark(node, MARK_OVER) - (int64_t)ledger_mark(node, MARK_LIMIT);
+}
+
 static bool is_lenient(const struct node *node)
 {
     return atomic_load_explicit(&node->ledger.is_lenient, memory_order_relaxed);
@@ -213,13 +219,28 @@ size_t memory_allocation_max(const struct node *node)
     return allocation_max(node, passing_permille(node));
 }
 
+/* A syncing node may have been full when it went down, and must still get all that it had. So it
+ * takes a little more than MARK_FULL, or than its old copies if those exceed that. */
 uint64_t memory_credit(const struct node *node)
 {
-    const int64_t free = -above_all(node, ledger_mark(node, MARK_FULL));
-    if (limit_of(node) == 0 || atomic_load(&node->ledger.awaited) == 0) {
+    const struct ledger *ledger = &node->ledger;
+    const bool is_syncing = atomic_load(&ledger->missing) > 0;
+    if (limit_of(node) == 0 || (atomic_load(&ledger->awaited) == 0 && !is_syncing)) {
         return UINT64_MAX;
     }
+    int64_t free = -above_all(node, ledger_mark(node, MARK_FULL));
+    if (is_syncing) {
+        const int64_t least = (int64_t)atomic_load(&ledger->full_bytes);
+        free = (least == 0 ? free : least - node_kept_memory(node)) + noise(node);
+    }
     return free <= 0 ? 0 : (uint64_t)free;
+}
+
+uint64_t memory_shortage(const struct node *node)
+{
+    const struct ledger *ledger = &node->ledger;
+    return memory_credit(node) == 0 ? atomic_load(&ledger->awaited) + atomic_load(&ledger->missing)
+                                    : 0;
 }
 
 struct capacity memory_capacity(const struct node *node)
@@ -395,11 +416,11 @@ static int64_t compactable(const struct node *node, const struct allocator_stats
 {
     const int64_t unused = (int64_t)stats->active - (int64_t)stats->allocated;
     const int64_t stays = (int64_t)(stats->allocated / 100 * unused_percent_max(node));
-    return unused > stays ? unused - stays : 0;
+    return unused > stays && node->memory_watch.pause == 0 ? unused - stays : 0;
 }
 
-/* `stats` is NULL if the process is far from its limit. */
-static void watch_overhead(struct node *node, int64_t resident, int64_t limit,
+/* `stats` is NULL if the process is far from its limit. True if the average has yet to catch up. */
+static bool watch_overhead(struct node *node, int64_t resident, int64_t limit,
                            const struct allocator_stats *stats)
 {
     struct ledger *ledger = &node->ledger;
@@ -425,7 +446,8 @@ static void watch_overhead(struct node *node, int64_t resident, int64_t limit,
     const bool copies_linger = atomic_load(&ledger->copies_linger_ms) > 0 &&
                                atomic_fetch_sub(&ledger->copies_linger_ms, (int32_t)since_ms) > 0;
     if (above > overhead && (copies_linger || atomic_load(&ledger->copiers) > 0)) {
-        return; /* copies of a large value: they have their room, and go before an average would */
+        return false; /* copies of a large value: they have their room, and go before an average
+                         would */
     }
     if (overhead != 0 && is_lenient(node) &&
         (atomic_load(&ledger->awaited) > 0 || memory_is_tight(node))) {
@@ -442,6 +464,7 @@ static void watch_overhead(struct node *node, int64_t resident, int64_t limit,
                   ? overhead
                   : lasting + (overhead - lasting) * since_ms / LASTING_MS;
     atomic_store_explicit(&ledger->lasting_overhead, lasting, memory_order_relaxed);
+    return above > overhead + noise(node);
 }
 
 /* Asks the primaries for room if the node will exceed --memory although its own keys keep to their
@@ -458,17 +481,19 @@ static void watch_copies(struct node *node, int64_t resident)
     const int64_t counted = above_all(node, limit);
     const int64_t own = above_share(node, budget);
     const int64_t lacking = (measured < counted ? measured : counted) - (own > 0 ? own : 0);
-    const int64_t noise = (int64_t)(ledger_mark(node, MARK_OVER) - ledger_mark(node, MARK_LIMIT));
     /* Slots that are leaving go by themselves. Beside writes they may use the room up to MARK_FULL;
      * without writes, credits keep the node there. */
     const int64_t spare =
         is_lenient(node) ? INT64_MAX : (int64_t)(ledger_mark(node, MARK_FULL) - limit);
     const int64_t leaving = (int64_t)atomic_load(&ledger->leaving);
     const uint64_t asked_ms = atomic_load(&node->room_request) / 1000;
-    if (lacking > noise + (leaving < spare ? leaving : spare) &&
+    /* A syncing node needs more room until it has all of its slots. */
+    const bool is_stuck = atomic_load(&ledger->missing) > 0 && memory_credit(node) == 0;
+    const int64_t margin = (int64_t)(ledger_mark(node, MARK_FULL) - limit_of(node));
+    if ((is_stuck || lacking > noise(node) + (leaving < spare ? leaving : spare)) &&
         clock_monotonic_ms() >= asked_ms + LACKING_AGAIN_MS) {
         (void)headroom_shrink_copies(node, node_kept_memory(node) - node_led_memory(node) + effects,
-                                     lacking);
+                                     is_stuck && lacking < margin ? margin : lacking);
     }
 }
 
@@ -513,6 +538,9 @@ static void watch_fragmentation(struct node *node, bool pressed,
     watch->pause = watch->pause > watch->looks ? watch->pause - watch->looks : 0;
     watch->looks = 0;
     uint64_t unused = stats->active > stats->allocated ? stats->active - stats->allocated : 0;
+    if (pressed && unused > watch->unused_paused + (uint64_t)noise(node)) {
+        watch->pause = 0; /* these pages are not the ones that it has failed on */
+    }
     bool urgent = unused * 100 > stats->allocated * COMPACT_URGENT_PERCENT;
     atomic_store_explicit(&node->compact_pressed, pressed, memory_order_relaxed);
     atomic_store_explicit(&node->compact_budget_us,
@@ -535,19 +563,20 @@ static void watch_fragmentation(struct node *node, bool pressed,
     watch->moved_before = moved;
     if (!useful) {
         watch->pause = COMPACT_PAUSE;
+        watch->unused_paused = unused;
         watch->rounds = 0;
         return;
     }
     start_compaction(node, false);
 }
 
-/* Senders wait for what the node can give back, but not for more. `purged`: freed pages are not in
- * the resident size. */
-static void watch_pressure(struct node *node, uint64_t resident, bool purged)
+/* Senders wait for what the node can give back, but not for more. `may_fall`: also without eviction
+ * and compaction that have begun. */
+static void watch_pressure(struct node *node, uint64_t resident, bool may_fall)
 {
     struct ledger *ledger = &node->ledger;
-    const uint64_t level = resident + ledger_mark(node, MARK_OVER) - limit_of(node);
-    const bool gives_back = !purged || compaction_goes_on(node) || node_freeing(node) > 0 ||
+    const uint64_t level = resident + (uint64_t)noise(node);
+    const bool gives_back = may_fall || compaction_goes_on(node) || node_freeing(node) > 0 ||
                             atomic_load(&ledger->is_shrinking);
     if (!gives_back || level < atomic_load(&ledger->settled)) {
         atomic_store(&ledger->settled, level);
@@ -573,7 +602,7 @@ static void watch_process(struct node *node, bool purged)
         atomic_store_explicit(&node->allocator_allocated, stats.allocated, memory_order_relaxed);
         atomic_store_explicit(&node->allocator_active, stats.active, memory_order_relaxed);
     }
-    watch_overhead(node, resident, limit, near && known ? &stats : NULL);
+    const bool lags = watch_overhead(node, resident, limit, near && known ? &stats : NULL);
     if (near && known) {
         watch_copies(node, resident - compactable(node, &stats));
     }
@@ -581,7 +610,7 @@ static void watch_process(struct node *node, bool purged)
         watch_fragmentation(node, pressed, &stats);
         watch_tables(node);
     }
-    watch_pressure(node, (uint64_t)resident, purged);
+    watch_pressure(node, (uint64_t)resident, lags || !purged);
 }
 
 void memory_compact(struct worker *worker)
@@ -604,7 +633,7 @@ void memory_follow_config(struct node *node)
         atomic_store(&node->ledger.is_lenient, false); /* the operator wants memory back */
     }
     if (limit != node->memory_watch.limit) { /* nobody is to wait until all that is evicted */
-        watch_pressure(node, ledger_measure(node), true);
+        atomic_store(&node->ledger.settled, ledger_measure(node) + (uint64_t)noise(node));
     }
     node->memory_watch.limit = limit;
 }
@@ -616,7 +645,9 @@ static void watch(struct node *node, uint64_t now_ms)
     struct ledger *ledger = &node->ledger;
     const bool is_due = now_ms >= watch->stock_at_ms;
     /* Pages that were freed a moment ago would count as overhead, and cause more evictions. */
-    const bool moves = atomic_load(&ledger->awaited) + atomic_load(&ledger->leaving) > 0;
+    const bool moves = atomic_load(&ledger->awaited) + atomic_load(&ledger->leaving) +
+                           atomic_load(&ledger->missing) >
+                       0;
     const bool is_awaited = ledger_has_waiters(ledger) || ledger_is_reclaiming(ledger);
     const bool purges =
         is_awaited ? now_ms >= watch->purge_at_ms : is_due && moves && limit_of(node) != 0;

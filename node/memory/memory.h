@@ -48,9 +48,11 @@ bool memory_is_above(const struct node *node);
  * for the moment large requests or replies take the room, or a long command holds the keys. Any
  * thread. */
 bool memory_is_only_crowded(const struct node *node);
-/* How many bytes of slots that move here the node can take now. UINT64_MAX: it awaits none, or has
- * no limit. Any thread. */
+/* How many bytes of refills the node can take now. UINT64_MAX: it awaits none, or has no limit. Any
+ * thread. */
 uint64_t memory_credit(const struct node *node);
+/* The estimated size of the slots that it awaits, if it can take none; otherwise 0. Any thread. */
+uint64_t memory_shortage(const struct node *node);
 /* For the voters, who plan ring changes by it. Any thread. */
 struct capacity memory_capacity(const struct node *node);
 /* Keeps the ledger up to date, and evicts for what waits in it or has grown without a write. Call

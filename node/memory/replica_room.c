@@ -14,9 +14,9 @@
 #define MEASURE_MS 50
 #define EVICT_US 500 /* of a tick */
 /* Other primaries may have small keys to give. So a value that is much larger than the excess is
- * evicted only once the replica has asked in vain for so long. */
-#define SPARED_MS 1000
-#define JUST_WRITTEN_MS 2000 /* the replica may be asking for the sake of this very value */
+ * evicted only once so many requests of the replica have failed. */
+#define LARGE_SPARED 5
+#define NEWEST_SPARED 10 /* the replica may be asking for the sake of this very value */
 
 /* The most that one write evicts, and the largest value. Larger writes have reserved their room. */
 #define ADMIT_BYTES_MAX (UINT64_C(2) * INTAKE_SIZE_MIN)
@@ -98,46 +98,50 @@ static uint64_t copied_bytes(struct node *node, uint16_t peer, uint64_t *epoch)
     return bytes;
 }
 
-static void begin_request(struct worker *worker, struct replica_room *room, uint64_t bytes,
-                          uint64_t now_ms)
+static void begin_request(struct worker *worker, struct replica_room *room, uint64_t bytes)
 {
+    const uint64_t large_writes = atomic_load(&worker->node->ledger.large_writes);
     room->limit = bytes / 1000 * (room->measured_for % 1000);
-    room->spared_since_ms = now_ms < room->began_ms + SPARED_MS / 2 ? room->spared_since_ms : 0;
-    room->began_ms = now_ms;
-    room->spares = room->spared_since_ms == 0 || now_ms < room->spared_since_ms + SPARED_MS;
+    room->failures =
+        room->has_failed && large_writes == room->large_writes ? room->failures + 1 : 0;
+    room->has_failed = false;
+    room->large_writes = large_writes;
     evictor_init(&room->evictor, prng_next(&worker->prng));
 }
 
 static void measure(struct worker *worker, struct peer *peer, uint64_t now_ms)
 {
     struct replica_room *room = &peer->room;
+    const struct ledger *ledger = &worker->node->ledger;
     const uint64_t request = atomic_load(&room->request);
-    if (request == room->measured_for && now_ms < room->measured_ms + MEASURE_MS &&
-        atomic_load(&worker->node->ledger.newest_large_ms) < room->measured_ms) {
+    /* A large write voids an earlier request: if the replica lacks room for it, it asks again. */
+    if (request == room->measured_for && atomic_load(&ledger->large_writes) != room->large_writes) {
+        room->excess = 0;
+        return;
+    }
+    if (request == room->measured_for && now_ms < room->measured_ms + MEASURE_MS) {
         return;
     }
     uint64_t epoch = 0;
     const uint64_t bytes = copied_bytes(worker->node, peer->index, &epoch);
     if (request != room->measured_for) {
+        /* Failures count only while the replica has gone on asking. */
+        room->has_failed = room->has_failed && now_ms < room->measured_ms + REPLICA_ROOM_MS;
         room->measured_for = request;
         room->epoch = epoch;
-        begin_request(worker, room, bytes, now_ms);
+        begin_request(worker, room, bytes);
     }
     room->measured_ms = now_ms;
-    /* A large write voids an earlier request: if the replica lacks room for it, it asks again. So
-     * does a view, after which the replica may copy other slots. */
-    const uint64_t written_ms = atomic_load(&worker->node->ledger.newest_large_ms);
-    const uint64_t written = atomic_load(&worker->node->ledger.newest_large);
-    const bool stands = written_ms < room->began_ms && epoch <= room->epoch;
-    room->excess = bytes > room->limit && stands ? bytes - room->limit : 0;
-    room->slot_bytes_max = room->spares ? 2 * room->excess : UINT64_MAX;
-    if (room->began_ms < written_ms + JUST_WRITTEN_MS && written > 0 &&
-        written <= room->slot_bytes_max) {
-        room->slot_bytes_max = written - 1;
+    /* So does a view, after which the replica may copy other slots. */
+    room->excess = bytes > room->limit && epoch <= room->epoch ? bytes - room->limit : 0;
+    room->slot_bytes_max = room->failures < LARGE_SPARED ? 2 * room->excess : UINT64_MAX;
+    const uint64_t newest = atomic_load(&ledger->newest_large);
+    if (room->failures < NEWEST_SPARED && newest > 0 && newest <= room->slot_bytes_max) {
+        room->slot_bytes_max = newest - 1;
     }
 }
 
-static void evict_excess(struct worker *worker, struct peer *peer, uint64_t now_ms)
+static void evict_excess(struct worker *worker, struct peer *peer)
 {
     struct replica_room *room = &peer->room;
     const struct evict_scope scope = {peer->index, room->slot_bytes_max, UINT64_MAX};
@@ -152,12 +156,12 @@ static void evict_excess(struct worker *worker, struct peer *peer, uint64_t now_
         progress = evict_step(worker, &room->evictor, &scope, &bytes);
     }
     if (progress == EVICT_NONE) {
-        room->spared_since_ms = room->spared_since_ms == 0 ? now_ms : room->spared_since_ms;
+        room->has_failed = true;
         room->limit += room->excess - bytes; /* what was spared is no debt */
         room->excess = 0;
     } else if (bytes >= room->excess) {
-        room->spared_since_ms = 0;
-        room->spares = true;
+        room->has_failed = false;
+        room->failures = 0;
         room->excess = 0;
     } else {
         room->excess -= bytes;
@@ -176,7 +180,7 @@ void replica_room_tick(struct worker *worker, uint64_t now_ms)
         }
         measure(worker, peer, now_ms);
         if (peer->room.excess > 0) {
-            evict_excess(worker, peer, now_ms);
+            evict_excess(worker, peer);
         }
         more = more || peer->room.excess > 0;
     }

@@ -9,6 +9,7 @@ struct stock {
     size_t held_slots;  /* that are here, or that it needs to carry the view out */
     size_t final_slots; /* that it has when the ring change has ended */
     size_t awaited_slots;
+    size_t missing_slots, empty_slots; /* that a syncing node has to get; without an old copy */
     uint64_t led_bytes, leaving_bytes;
     bool has_moved_slots;
 };
@@ -50,6 +51,9 @@ static void count_slot(struct stock *stock, const struct slot *slot)
         stock->held_slots += is_held;
         stock->awaited_slots += !is_held;
         stock->final_slots += !leaves;
+        const bool is_missing = !leads && !copy->may_serve && copy->needed && !copy->attached;
+        stock->missing_slots += is_missing;
+        stock->empty_slots += is_missing && !copy->complete;
     }
 }
 
@@ -94,6 +98,8 @@ void memory_take_stock(struct node *node)
                  stock.led_slots * 1000 / (stock.final_slots > 0 ? stock.final_slots : 1));
     atomic_store(&ledger->leaving, stock.leaving_bytes);
     atomic_store(&ledger->awaited, stock.awaited_slots * (bytes / (stock.held_slots + 1) + 1));
+    atomic_store(&ledger->missing,
+                 stock.missing_slots * (bytes / (stock.held_slots - stock.empty_slots + 1) + 1));
     atomic_store(&ledger->unevictable, unevictable_bytes(node, bytes));
     if (stock.led_bytes < large) {
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* it is gone */

@@ -62,11 +62,22 @@ void bus_connection_open(struct worker *worker, int fd, struct transport_codec *
     transport_set_codec(&bus->transport, codec);
 }
 
+static void note_unsent(struct bus_connection *bus, size_t unsent)
+{
+    if (TORC_UNLIKELY(unsent != bus->unsent)) {
+        struct node *node = bus->worker->node;
+        ledger_enter(node, ACCOUNT_OUTGOING, (int64_t)unsent - (int64_t)bus->unsent);
+        ledger_grow(node, unsent > bus->unsent ? unsent - bus->unsent : 0);
+        bus->unsent = unsent;
+    }
+}
+
 void bus_connection_close(struct bus_connection *bus)
 {
     struct worker *worker = bus->worker;
     transport_close(&bus->transport);
     peer_intake_end(bus);
+    note_unsent(bus, 0);
     filters_ended(worker->node, &bus->session);
     worker->bus_held -= bus->held;
     for (struct request *at = bus->first; at != NULL;) {
@@ -111,6 +122,9 @@ static void respond(struct bus_connection *bus, uint64_t id, enum response_statu
         ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
         node_feature_level(bus->worker->node) < 1) {
         bus_respond(bus, id, status, buf_bytes(reply));
+        if (TORC_UNLIKELY(buf_size(reply) >= INTAKE_SMALL)) {
+            note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
+        }
         return;
     }
     struct frame frame = {
@@ -118,6 +132,7 @@ static void respond(struct bus_connection *bus, uint64_t id, enum response_statu
     if (outgoing_add_owned(&bus->outgoing, &frame, reply) != TORC_OK) {
         bus->out.failed = true;
     }
+    note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
     transport_want_send(&bus->transport);
 }
 
@@ -217,10 +232,14 @@ static const struct asker peer_asker = {.deliver = deliver,
                                         .nothing_came = nothing_came,
                                         .drop = destroy};
 
-/* True if so many large replies are leaving that no more may be made. */
-static bool leaves_too_much(const struct bus_connection *bus)
+/* True if so many replies are unsent that no more may be made, were the small ones `times` as many.
+ */
+static bool has_too_much_output(const struct bus_connection *bus, size_t times)
 {
-    return bus->outgoing.size > BUS_FRAME_SIZE_MAX;
+    const size_t unsent = times * buf_size(&bus->out);
+    return bus->outgoing.size > BUS_FRAME_SIZE_MAX ||
+           (TORC_UNLIKELY(unsent > KEEP_BYTES) &&
+            (unsent > BUS_OUTPUT_PAUSE || ledger_is_under_pressure(&bus->worker->node->ledger)));
 }
 
 static bool has_output(const struct bus_connection *bus)
@@ -250,10 +269,11 @@ static bool on_sent(void *context, ssize_t size)
         return false;
     }
     buf_consume(&bus->out, (size_t)size);
+    note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
     if (buf_size(&bus->out) == 0 && bus->outgoing.first == NULL) {
         buf_reset(&bus->out, KEEP_BYTES);
     }
-    if (bus->paused && buf_size(&bus->out) < BUS_OUTPUT_PAUSE / 2 && !leaves_too_much(bus)) {
+    if (bus->paused && !has_too_much_output(bus, 2)) {
         bus->paused = false;
         bus->held = true; /* continues at the next tick, also with requests that are already here */
         bus->worker->bus_held++;
@@ -613,7 +633,7 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
     size_t prefetched = 0;
     struct bytes all = buf_bytes(&bus->in);
     while (bus->state != BUS_RECEIVING_STREAM && !bus->paused) {
-        if (buf_size(&bus->out) > BUS_OUTPUT_PAUSE || leaves_too_much(bus)) {
+        if (has_too_much_output(bus, 1)) {
             bus->paused = true; /* the peer sends requests faster than it reads replies */
             transport_set_reading(&bus->transport, false);
             break;
@@ -699,7 +719,10 @@ static void on_received(void *context, ssize_t got)
         return;
     }
     buf_commit(&bus->in, (size_t)got);
-    ledger_fill(bus->worker->node, &bus->intake, (size_t)got);
+    bus->is_burst = got >= INTAKE_SMALL;
+    if (bus->is_burst || bus->intake.bytes > 0) {
+        ledger_fill(bus->worker->node, &bus->intake, (size_t)got);
+    }
     consume_input(bus);
 }
 

@@ -5,8 +5,10 @@
 #include "node/bus/parts.h"
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
+#include "node/os/clock.h"
 
 #define PEER_WAIT_MS 2000 /* then a request is read on: others on the connection wait behind it */
+#define PAUSE_MAX_MS 20   /* the same for each read of a burst; less than the shortest lease */
 
 /* The size of the message that is being read; 0 if that is not large. */
 static size_t large_size(const struct bus_connection *bus)
@@ -22,11 +24,24 @@ static size_t large_size(const struct bus_connection *bus)
     return got < FRAME_HEADER_SIZE || size < INTAKE_SIZE_MIN ? 0 : size;
 }
 
+/* A peer that sends much pauses as a client does. */
+static bool must_pause(struct bus_connection *bus)
+{
+    const struct node *node = bus->worker->node;
+    const bool is_due = bus->is_burst && ledger_is_reclaiming(&node->ledger) &&
+                        (bus->state == BUS_SERVING_REQUESTS ||
+                         atomic_load(&node->ledger.resident) > ledger_mark(node, MARK_STREAMS));
+    const uint64_t now_ms = is_due ? clock_monotonic_ms() : 0;
+    const uint64_t since_ms = bus->paused_ms != 0 ? bus->paused_ms : now_ms;
+    bus->paused_ms = is_due && now_ms < since_ms + PAUSE_MAX_MS ? since_ms : 0;
+    return bus->paused_ms != 0;
+}
+
 bool peer_intake_may_read(struct bus_connection *bus)
 {
     const size_t size = large_size(bus);
     if (TORC_LIKELY(size == 0 && bus->read_waiter.since_ms == 0)) {
-        return true;
+        return !must_pause(bus);
     }
     struct node *node = bus->worker->node;
     const enum account account =

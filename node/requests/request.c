@@ -41,6 +41,7 @@ static void free_request(struct request *request)
 static struct request *take_spare(struct worker *worker)
 {
     if (worker->spare_requests == NULL) {
+        ledger_grow(worker->node, 2 * sizeof(struct request)); /* with its buffers */
         return calloc(1, sizeof(struct request));
     }
     struct request *request = pop_spare(worker);

@@ -41,12 +41,15 @@ static void ask_for_room(struct worker *worker, uint64_t now_ms)
     notify_other_nodes(worker, argv, 4);
 }
 
-/* While the slots that move here may not fit, gives each other node an equal part of the room. */
+/* While the slots that the node awaits may not fit, gives each other node an equal part of the
+ * room. */
 static void give_credit(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
     const uint64_t credit = memory_credit(node);
-    if (credit / 2 >= atomic_load(&node->ledger.awaited) ||
+    /* A syncing node gets its slots too fast to wait for a good estimate. */
+    const bool is_syncing = atomic_load(&node->ledger.missing) > 0 && credit != UINT64_MAX;
+    if ((credit / 2 >= atomic_load(&node->ledger.awaited) && !is_syncing) ||
         now_ms < node->memory_watch.credit_at_ms || node_feature_level(node) < CAPACITY_LEVEL) {
         return;
     }
