@@ -57,7 +57,8 @@ struct call_wait {
     size_t count; /* of the keys */
     size_t first; /* index of the first key's argument */
     enum object_type type;
-    bool if_gone; /* execute it also when a key holds another type, or nothing */
+    bool if_gone;    /* execute it also when a key holds another type, or nothing */
+    uint16_t ticket; /* under which values are kept for it; 0 = none: see requests/blocking.h */
 };
 
 /* What a call on a helper thread knows about large values. The replicas are sent one of them from

@@ -335,6 +335,7 @@
     X(torc_batch)                                                                                  \
     X(torc_look)                                                                                   \
     X(torc_slots)                                                                                  \
+    X(torc_pass)                                                                                   \
     X(torc_await)                                                                                  \
     X(torc_state)                                                                                  \
     X(torc_together)                                                                               \

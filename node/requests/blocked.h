@@ -26,6 +26,7 @@ struct queued_command {
     size_t argc;
     enum object_type type;
     uint16_t slot;
+    uint16_t ticket; /* see struct call_wait */
     bool if_gone;    /* see struct call_wait */
     bool taken_back; /* the request's worker has seen that it is in no queue */
 };

@@ -261,6 +261,7 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
                                       .argc = execution->argc,
                                       .type = wait->type,
                                       .slot = execution->slot,
+                                      .ticket = wait->ticket,
                                       .if_gone = wait->if_gone};
     if (queued->argv == NULL || waiters_add(&slot->waiters, &queued->waiter, request->database,
                                             keys, wait->count) != TORC_OK) {
@@ -339,6 +340,7 @@ static void keep(struct node *node, const struct slot *slot, struct kept_values 
         *kept = (struct kept_values){.present = present, .if_gone = kept->if_gone};
         return;
     }
+    kept->turns = present < kept->present ? 0 : kept->turns; /* a busy key must not wake all */
     kept->count = count;
     kept->present = present;
     if (kept->until_ms == 0) {
@@ -346,6 +348,23 @@ static void keep(struct node *node, const struct slot *slot, struct kept_values 
         atomic_fetch_or(&node->kept_slots[index / 64], UINT64_C(1) << index % 64);
         atomic_store(&node->values_kept, true);
     }
+}
+
+static void add_ticket(struct tickets *tickets, uint16_t ticket)
+{
+    memmove(tickets->of + 1, tickets->of, sizeof(tickets->of) - sizeof(*tickets->of));
+    tickets->of[0] = ticket;
+}
+
+/* NULL: it is not among them. */
+static uint16_t *find_ticket(struct tickets *tickets, uint16_t ticket)
+{
+    for (size_t i = 0; i < KEPT_TICKETS; i++) {
+        if (tickets->of[i] == ticket) {
+            return &tickets->of[i];
+        }
+    }
+    return NULL;
 }
 
 static struct blocked **append_served(struct blocked **end, struct blocked *blocked)
@@ -403,6 +422,7 @@ static struct blocked **serve_key(struct worker *worker, struct slot *slot, uint
     }
     const bool keeps = waiters_kept(place)->turns < KEPT_TURNS;
     size_t kept = still_kept(waiters_kept(place), count_values(object));
+    struct tickets tickets = waiters_kept(place)->tickets; /* the queue may go meanwhile */
     /* A group that has had everything, or of which a reader was told. Others need not ask. */
     struct bytes finished = {NULL, 0};
     while (place != NULL && count_values(object) > kept) {
@@ -418,8 +438,11 @@ static struct blocked **serve_key(struct worker *worker, struct slot *slot, uint
             /* Entries of a stream are for all who read it, but for one reader of a group. */
             const bool told = keeps && (queued->command->flags & COMMAND_WRITE) == 0 &&
                               (queued->type != OBJECT_STREAM || queued->if_gone);
-            kept += told;
-            finished = told ? group : finished;
+            if (told) {
+                kept++;
+                add_ticket(&tickets, queued->ticket);
+                finished = group;
+            }
             end = append_served(end, queued->blocked);
         } else if (served == NOT_SERVED) {
             finished = group;
@@ -428,6 +451,7 @@ static struct blocked **serve_key(struct worker *worker, struct slot *slot, uint
     }
     place = waiters_first(slot->waiters, database, key, hash);
     if (place != NULL) {
+        waiters_kept(place)->tickets = tickets;
         keep(worker->node, slot, waiters_kept(place), kept, count_values(object));
     }
     return end;
@@ -459,6 +483,51 @@ static void end_serving(struct worker *worker, struct slot *slot, struct blocked
     }
     worker->serves_waiters = false;
     post(served, worker);
+}
+
+static struct slot *slot_of(const struct call *call)
+{
+    return &call->worker->node->slots[call->copy->index];
+}
+
+/* NULL: no value of the key is kept. */
+static struct kept_values *kept_of(const struct call *call, struct bytes key)
+{
+    const uint64_t hash = key_hash(key);
+    const struct waiter_place *place =
+        waiters_first(slot_of(call)->waiters, (uint16_t)keyspace_number(call->keys), key, hash);
+    return place == NULL || waiters_kept(place)->count == 0 ? NULL : waiters_kept(place);
+}
+
+bool blocking_is_kept_for_others(const struct call *call, struct bytes key, uint16_t ticket)
+{
+    struct kept_values *kept = kept_of(call, key);
+    if (kept == NULL || kept->count > KEPT_TICKETS) { /* the oldest tickets are forgotten */
+        return false;
+    }
+    const size_t present = count_values(keyspace_find(call->keys, key, key_hash(key)));
+    return present > 0 && present <= still_kept(kept, present) &&
+           find_ticket(&kept->tickets, ticket) == NULL;
+}
+
+void blocking_pass_on(const struct call *call, struct bytes key, uint16_t ticket)
+{
+    struct worker *worker = call->worker;
+    struct slot *slot = slot_of(call);
+    struct kept_values *kept = kept_of(call, key);
+    uint16_t *own = kept == NULL ? NULL : find_ticket(&kept->tickets, ticket);
+    if (own == NULL || !slot_serves(slot)) {
+        return;
+    }
+    *own = 0;
+    kept->count--;
+    kept->until_ms = kept->count == 0 ? 0 : kept->until_ms; /* the next one gets a whole turn */
+    struct blocked *served = NULL;
+    assert(!worker->serves_waiters);
+    worker->serves_waiters = true;
+    struct blocked **end =
+        serve_key(worker, slot, (uint16_t)keyspace_number(call->keys), key, &served);
+    end_serving(worker, slot, served, end);
 }
 
 /* Takes out all commands that wait in the slot, to be tried again. */

@@ -12,7 +12,8 @@
  *
  * A command that only reads takes no value: it tells the client's node of one, which then fetches
  * it (see transactions/waits.h). Until then the value is kept from those who have waited less, but
- * only for KEPT_MS. Then the next one has its turn, and after KEPT_TURNS turns everybody.
+ * only for KEPT_MS. Then the next one has its turn, and after KEPT_TURNS turns everybody. A
+ * command with a ticket can tell its own values from those kept for others, and can pass them on.
  *
  * A node request stands for such a command in several slots of one node
  * (transactions/slot_query.h). It has no slot of its own. At that node it is in the queues of all
@@ -33,6 +34,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct call;
 struct key_listener;
 struct request;
 struct worker;
@@ -68,6 +70,15 @@ enum taken_back {
 };
 /* Takes it out of the queues of its slots. */
 enum taken_back blocking_take_back(struct blocked *blocked) TORC_MUST_USE;
+
+/* ---- called by handlers, under the slot's lock ---- */
+
+/* True if the key has a value, and all that it has are kept for waiters with other tickets. */
+bool blocking_is_kept_for_others(const struct call *call, struct bytes key, uint16_t ticket);
+/* If a value of the key is kept under the ticket, serves the next waiter with it. */
+void blocking_pass_on(const struct call *call, struct bytes key, uint16_t ticket);
+
+/* ---- called by the node ---- */
 
 /* Worker 0 calls it at each tick: serves those from whom a value was kept for too long. */
 void blocking_tick(struct worker *worker, uint64_t now_ms);

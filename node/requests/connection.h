@@ -69,13 +69,14 @@ struct connection {
     struct request *blocked;      /* the last of them, if it is a blocking command that waits */
     struct order order;
     size_t pending_count;
-    size_t reply_size; /* recent average; estimates the size of the pending replies */
-    bool half_closed;  /* the client sends no more, but still gets its replies */
-    bool gone;         /* it gets no replies either, but what it has sent is executed */
-    bool refused;      /* after a protocol error: see refused_client.h */
-    bool stalled;      /* `in` may hold requests that were left because too much was outstanding */
-    bool paused;       /* the same, because of CLIENT PAUSE */
-    bool turn_wanted;  /* it is in the worker's turns */
+    size_t reply_size;   /* recent average; estimates the size of the pending replies */
+    bool waited_in_vain; /* its last pop from many slots has timed out: see transactions/waits.h */
+    bool half_closed;    /* the client sends no more, but still gets its replies */
+    bool gone;           /* it gets no replies either, but what it has sent is executed */
+    bool refused;        /* after a protocol error: see refused_client.h */
+    bool stalled;     /* `in` may hold requests that were left because too much was outstanding */
+    bool paused;      /* the same, because of CLIENT PAUSE */
+    bool turn_wanted; /* it is in the worker's turns */
     bool
         has_pushes; /* it is in the worker's list of clients with messages to send: see replies.h */
     struct connection *push_next, *push_previous;

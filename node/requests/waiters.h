@@ -51,14 +51,22 @@ struct waiter_place *waiters_first(const struct waiters *waiters, uint16_t datab
 /* Any waiter; NULL if there is none. */
 struct waiter *waiters_any(const struct waiters *waiters);
 
+#define KEPT_TICKETS 4
+
+/* Of the last waiters for whom values were kept, the newest first; 0 = none. */
+struct tickets {
+    uint16_t of[KEPT_TICKETS];
+};
+
 /* Values of a key that are kept for waiters who have left its queue to fetch them. The caller sets
  * this; it is zeroed in a new queue. */
 struct kept_values {
     size_t count;
     size_t present;    /* values that the key had when this was set */
     uint64_t until_ms; /* by any clock; 0 = nothing is kept */
-    unsigned turns;    /* how often in a row that time has passed */
-    size_t if_gone;    /* waiters who are also told when the value goes */
+    unsigned turns;    /* how often that time has passed since a value was taken */
+    struct tickets tickets;
+    size_t if_gone; /* waiters who are also told when the value goes */
 };
 
 /* Of the queue in which this place is. */

@@ -1,12 +1,12 @@
 #include "node/transactions/waits.h"
 
 #include "node/commands/call.h"
-#include "node/commands/handlers.h"
 #include "node/commands/stream_read_options.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/blocking.h"
+#include "node/requests/connection.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/request.h"
@@ -19,13 +19,18 @@
 #include "node/transactions/wait_parent.h"
 #include "ring/slot.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define NO_KEY SIZE_MAX
-#define POP_MS 1 /* how long one waits in the slot where a value has come */
+#define POP_MS 1   /* how long one waits in the slot where a value has come */
+#define FEW_KEYS 8 /* with so few, clients that collide at one key soon succeed at the next */
+#define WANTED_SIZE sizeof("list:65535")
+#define LEVEL_TICKETS 2 /* feature level of tickets and torc.pass */
 
 enum phase {
+    PHASE_NEW,
     PHASE_LOOK, /* each slot says at once which keys have values */
     PHASE_WAIT, /* each slot replies when a value comes */
     PHASE_POP,  /* one child executes the command */
@@ -35,76 +40,18 @@ struct waits {
     struct wait_parent parent;
     struct slot_query query;
     struct buf type; /* what it waits for: see write_type */
+    char wanted[WANTED_SIZE];
     enum phase phase;
     bool failed;     /* a child that looks or waits has failed, or could not begin */
     size_t first;    /* of the keys that have a value; NO_KEY = none is known */
     uint16_t chosen; /* slot of that key */
+
+    uint16_t ticket;  /* 0 = it has none, and the next fields mean nothing */
+    bool leaves_kept; /* it passes over values that are kept for others */
+    bool passed_over; /* its last look has done so */
+    bool has_waited;
+    struct buf found; /* struct placed_key: what that look has found after a wait */
 };
-
-/* ---- in each slot ---- */
-
-static bool is_for_group(const struct call *call)
-{
-    const struct bytes type = call->argv[1];
-    return type.size >= GROUP_PREFIX.size &&
-           memcmp(type.data, GROUP_PREFIX.data, GROUP_PREFIX.size) == 0;
-}
-
-/* Replies with the index of the first stream that has something for the group, or whose group is
- * gone. False: there is none. */
-static bool find_for_group(struct call *call)
-{
-    const struct bytes group = {call->argv[1].data + GROUP_PREFIX.size,
-                                call->argv[1].size - GROUP_PREFIX.size};
-    for (size_t i = 2; i < call->argc; i++) {
-        const struct object *object = call_find(call, call->argv[i], key_hash(call->argv[i]));
-        if (!group_read_waits(object, group)) {
-            reply_integer(call->reply, (int64_t)i - 2);
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Replies with the index of the first key that has a value. False: none has. */
-static bool find_value(struct call *call, enum object_type type, bool of_any_type)
-{
-    for (size_t i = 2; i < call->argc; i++) {
-        const struct object *object = call_find(call, call->argv[i], key_hash(call->argv[i]));
-        if (object != NULL && (of_any_type || object_type(object) == type)) {
-            reply_integer(call->reply, (int64_t)i - 2);
-            return true;
-        }
-    }
-    return false;
-}
-
-static enum object_type type_of(const struct call *call)
-{
-    return bytes_equal(call->argv[1], BYTES_LITERAL("zset")) ? OBJECT_ZSET : OBJECT_LIST;
-}
-
-void torc_await_command(struct call *call)
-{
-    if (is_for_group(call)) {
-        if (!find_for_group(call)) {
-            call_wait(call, 2, call->argc - 2, OBJECT_STREAM);
-            call->wait->if_gone = true;
-        }
-        return;
-    }
-    if (!find_value(call, type_of(call), false)) {
-        call_wait(call, 2, call->argc - 2, type_of(call));
-    }
-}
-
-/* A value of another type counts: the client is to get an error. */
-void torc_look_command(struct call *call)
-{
-    if (!find_value(call, type_of(call), true)) {
-        reply_integer(call->reply, -1);
-    }
-}
 
 /* ---- looking and waiting ---- */
 
@@ -139,6 +86,18 @@ static size_t keys_to_wait_for(const struct command *command, const struct bytes
     return command_moves_value(command) ? 1 : command_keys_end(command, argv, argc) - first;
 }
 
+/* The type, with the ticket if there is one. `any`: every value counts. */
+static struct bytes wanted_word(const struct waits *waits, bool any, char out[WANTED_SIZE])
+{
+    const struct bytes type = buf_bytes(&waits->type);
+    if (waits->ticket == 0) {
+        return type;
+    }
+    const int size = snprintf(out, WANTED_SIZE, "%.*s%c%u", (int)type.size, type.data,
+                              any ? '*' : ':', waits->ticket);
+    return (struct bytes){out, (size_t)size};
+}
+
 /* Asks each slot for values, or waits in each. */
 static void ask_slots(struct waits *waits, enum phase phase)
 {
@@ -147,14 +106,18 @@ static void ask_slots(struct waits *waits, enum phase phase)
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
     const size_t count = keys_to_wait_for(command, argv, argc);
+    const bool skips_look = phase == PHASE_WAIT && waits->phase == PHASE_NEW;
     struct bytes *words = malloc((count + 2) * sizeof(*words));
     if (words != NULL) {
         words[0] = bytes_of(phase == PHASE_LOOK ? "torc.look" : "torc.await");
-        words[1] = buf_bytes(&waits->type);
+        words[1] = wanted_word(waits, !waits->leaves_kept || skips_look, waits->wanted);
         memcpy(words + 2, argv + command->first_key, count * sizeof(*words));
     }
     waits->phase = phase;
     waits->failed = false;
+    waits->has_waited = waits->has_waited || phase == PHASE_WAIT;
+    waits->passed_over = waits->passed_over && phase == PHASE_WAIT;
+    buf_reset(&waits->found, SIZE_MAX);
     waits->first = NO_KEY;
     slot_query_start(&waits->query, words, count + 2);
     free(words);
@@ -165,9 +128,16 @@ static void take_slot_reply(void *owner, const struct slot_reply *reply)
     struct waits *waits = owner;
     struct bytes body;
     const uint64_t index = (uint64_t)element_number(reply->bytes, &body);
-    if (*reply->bytes.data != ':' || index >= reply->key_count) {
+    if (*reply->bytes.data != ':' || index > reply->key_count) {
         waits->failed = true;
         return;
+    }
+    if (index == reply->key_count) {
+        waits->passed_over = true;
+        return;
+    }
+    if (waits->ticket != 0 && waits->has_waited) {
+        buf_append(&waits->found, &reply->keys[index], sizeof(struct placed_key));
     }
     const size_t key = (size_t)waits->parent.request->command->first_key + reply->keys[index].index;
     if (key < waits->first) {
@@ -237,6 +207,29 @@ static void pop(struct waits *waits)
             : request_fail(wait_parent_end(&waits->parent), "ERR out of memory");
 }
 
+/* Several nodes may have kept a value for the client, which has taken one. The others go to the
+ * next waiters now, not at the end of the turn. Nobody waits for the replies. */
+static void pass_on(struct waits *waits)
+{
+    struct request *request = waits->parent.request;
+    char number[NUMBER_INT64_SIZE];
+    struct placed_key key;
+    for (size_t at = 0; at + sizeof(key) <= buf_size(&waits->found); at += sizeof(key)) {
+        memcpy(&key, buf_head(&waits->found) + at, sizeof(key));
+        if (key.slot == waits->chosen) {
+            continue;
+        }
+        size_t argc = 0;
+        const struct bytes *argv = request_arguments(request, request->worker, &argc);
+        const struct bytes words[] = {BYTES_LITERAL("torc.pass"),
+                                      {number, format_uint64(number, waits->ticket)},
+                                      argv[(size_t)request->command->first_key + key.index]};
+        (void)wait_parent_start(
+            &waits->parent,
+            &(struct wait_child){.argv = words, .argc = 3, .slot = key.slot, .protocol = 2});
+    }
+}
+
 /* ---- from phase to phase ---- */
 
 static void destroy(void *owner)
@@ -244,6 +237,7 @@ static void destroy(void *owner)
     struct waits *waits = owner;
     slot_query_deinit(&waits->query);
     buf_deinit(&waits->type);
+    buf_deinit(&waits->found);
     free(waits);
 }
 
@@ -252,9 +246,23 @@ static void take_reply(void *owner, struct request *child)
     struct waits *waits = owner;
     if (waits->phase != PHASE_POP) {
         slot_query_take_child(&waits->query, child);
-    } else if (!is_null(buf_bytes(&child->answer.bytes))) {
+    } else if (buf_size(&waits->parent.reply) == 0 && !is_null(buf_bytes(&child->answer.bytes))) {
         wait_parent_keep(&waits->parent, child);
     }
+}
+
+static void time_out(struct waits *waits)
+{
+    struct connection *client = waits->parent.request->connection;
+    if (waits->passed_over) { /* null would be wrong if nobody has come for that value */
+        waits->leaves_kept = false;
+        ask_slots(waits, PHASE_LOOK);
+        return;
+    }
+    if (client != NULL) {
+        client->waited_in_vain = true;
+    }
+    wait_parent_time_out(&waits->parent);
 }
 
 static void end_phase(void *owner)
@@ -268,15 +276,16 @@ static void end_phase(void *owner)
         parent->join.worker->transactions.pops_first = popped && is_first_key;
     }
     if (popped) {
+        pass_on(waits);
         request_finish(wait_parent_end(parent));
     } else if (wait_parent_end_if_unblocked(parent)) {
         return;
     } else if (waits->phase == PHASE_POP) {
         ask_slots(waits, needs_all_keys(command) ? PHASE_WAIT : PHASE_LOOK);
     } else if (waits->first == NO_KEY && !waits->failed) {
-        waits->phase == PHASE_LOOK ? ask_slots(waits, PHASE_WAIT) : wait_parent_time_out(parent);
-    } else if (waits->phase == PHASE_WAIT && !waits->failed && !is_first_key &&
-               !is_group_read(command)) {
+        waits->phase == PHASE_LOOK ? ask_slots(waits, PHASE_WAIT) : time_out(waits);
+    } else if (waits->phase == PHASE_WAIT && !waits->failed &&
+               (!is_first_key || waits->ticket != 0) && !is_group_read(command)) {
         /* The transaction that has filled this key may also have filled one before it. */
         ask_slots(waits, PHASE_LOOK);
     } else {
@@ -318,6 +327,37 @@ static bool refuse(struct request *request)
     return refused;
 }
 
+static void begin(struct waits *waits, const struct bytes *argv, size_t argc)
+{
+    struct request *request = waits->parent.request;
+    struct worker *worker = request->worker;
+    struct connection *client = request->connection;
+    const struct command *command = request->command;
+    const bool is_idle = client != NULL && client->waited_in_vain;
+    if (client != NULL) {
+        client->waited_in_vain = false;
+    }
+    waits->first = NO_KEY;
+    if (needs_all_keys(command)) {
+        pop(waits);
+        return;
+    }
+    if (keys_to_wait_for(command, argv, argc) > FEW_KEYS &&
+        node_feature_level(worker->node) >= LEVEL_TICKETS) {
+        waits->ticket = (uint16_t)(1 + prng_below(&worker->prng, UINT16_MAX));
+        waits->leaves_kept = true;
+    }
+    if (is_idle && waits->ticket != 0) {
+        ask_slots(waits, PHASE_WAIT);
+    } else if (worker->transactions.pops_first && is_first_alone(request, argv, argc)) {
+        waits->first = (size_t)command->first_key; /* a queue that others fill */
+        waits->chosen = slot_of_key(argv[waits->first]);
+        pop(waits);
+    } else {
+        ask_slots(waits, PHASE_LOOK);
+    }
+}
+
 bool waits_begin(struct request *request)
 {
     if (request->slot == FRAME_NO_SLOT) {
@@ -344,12 +384,6 @@ bool waits_begin(struct request *request)
         .join = {.owner = waits, .take_reply = take_reply, .done = end_phase}, .destroy = destroy};
     waits->query = (struct slot_query){.parent = &waits->parent, .take = take_slot_reply};
     wait_parent_begin(&waits->parent, request);
-    waits->first = NO_KEY;
-    const bool whole = needs_all_keys(request->command);
-    if (!whole && request->worker->transactions.pops_first && is_first_alone(request, argv, argc)) {
-        waits->first = (size_t)request->command->first_key; /* a queue that others fill */
-        waits->chosen = slot_of_key(argv[waits->first]);
-    }
-    whole || waits->first != NO_KEY ? pop(waits) : ask_slots(waits, PHASE_LOOK);
+    begin(waits, argv, argc);
     return true;
 }

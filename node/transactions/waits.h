@@ -10,6 +10,10 @@
  *        │  ▼                                │ a value has come to the first key
  *      wait in each slot (torc.await) ───────┴──► timeout
  *
+ * A pop from many keys has a ticket, and leaves alone the values that are kept for others.
+ * Otherwise all clients that were woken would go for the first key with a value, and only one would
+ * succeed in each round. If the client's last pop has timed out, it waits without looking first.
+ *
  * Commands that move a value are transactions, since they need both slots. So is XREADGROUP, which
  * returns what each stream has.
  */

@@ -21,8 +21,9 @@ target_compile_options(sim_real PRIVATE -O1 -U_FORTIFY_SOURCE) # it forbids jump
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS network.c signals.c system.c threads.c)
-foreach(source network.c signals.c system.c threads.c)
+set(replacing network.c planted.c signals.c system.c threads.c)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
+foreach(source ${replacing})
   file(STRINGS ${source} lines REGEX "^REPLACE\\(")
   list(TRANSFORM lines REPLACE "^REPLACE\\([^,]+, ([A-Za-z0-9_]+),.*" "-Wl,--wrap=\\1")
   target_link_options(sim_real PRIVATE ${lines})
@@ -38,6 +39,9 @@ endif()
 add_test(NAME sim/real_repeats COMMAND sim_real --seeds ${short_seeds} --twice)
 set_tests_properties(sim/real_repeats PROPERTIES LABELS quick)
 add_test(NAME sim/real_scripted COMMAND sim_real --scripted --seeds ${short_seeds})
+if(NOT TORC_SANITIZE)
+  add_test(NAME sim/real_planted COMMAND sim_real --planted --seeds 200)
+endif()
 foreach(shard 0 1)
   math(EXPR from "1 + ${short_seeds} + ${shard} * ${shard_seeds}")
   add_test(NAME sim/real_${shard} COMMAND sim_real --seeds ${shard_seeds} --from ${from})

@@ -9,7 +9,7 @@
 #define JOBS_MAX 4000
 #define POPS_MAX 2000
 #define WAKE_LIMIT (400 * MS) /* a value may be kept for another waiter for 0.3 s */
-#define IDLE_KEYS "idle:0 idle:1 idle:2 idle:3 idle:4 idle:5"
+#define IDLE_KEYS "idle:0 idle:1 idle:2 idle:3 idle:4 idle:5 idle:6 idle:7"
 #define TAKEN "queue:taken" /* where BLMOVE puts jobs */
 
 static struct pop {

@@ -3,6 +3,7 @@
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/waits.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -315,5 +316,9 @@ const struct script scripts[] = {
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
     {"publish-and-hang-up", with_three_nodes, publish_and_hang_up},
+    {"waits-beside-transactions", with_three_nodes_and_no_fault, waits_beside_transactions},
+    {"waits-while-slots-move", with_three_nodes, waits_while_slots_move},
+    {"burst-of-jobs", with_three_nodes_and_no_fault, waits_for_a_burst_of_jobs},
+    {"job-of-a-stalled-waiter", with_three_nodes, waits_beside_a_stalled_waiter},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};

@@ -1,4 +1,5 @@
 /* sim_real: whole clusters of real nodes, one seed after the other. See docs/simulator.md. */
+#include "tests/sim/real/planted.h"
 #include "tests/sim/real/scripted.h"
 
 #include <malloc.h>
@@ -18,13 +19,14 @@ static const char usage[] =
     "  --trace          print requests, replies, faults and the logs of the nodes\n"
     "  --scripted       play each scripted scenario with these seeds\n"
     "  --script NAME    play one of them\n"
+    "  --planted        check that each planted fault fails one of these seeds\n"
     "  --twice          run each seed twice, and check that it repeats exactly\n"
     "  --keep-going     do not stop at the first seed that fails\n";
 
 struct options {
     uint64_t from, count;
     const char *script; /* "" = all; NULL = none */
-    bool traces, twice, keeps_going;
+    bool plants, traces, twice, keeps_going;
 };
 
 static void on_fatal_signal(int number)
@@ -88,6 +90,23 @@ static uint64_t run_seeds(const struct options *options, const struct script *sc
     return failed;
 }
 
+/* Returns how many go unnoticed. */
+static unsigned run_planted(const struct options *options)
+{
+    unsigned missed = 0;
+    for (const struct planted_fault *fault = planted_faults; fault->name != NULL; fault++) {
+        const struct script *script = scripts;
+        while (strcmp(script->name, fault->script) != 0) {
+            script++;
+        }
+        plant(fault);
+        const bool is_caught = run_seeds(options, script) > 0;
+        printf("%s is %s\n\n", fault->name, is_caught ? "caught" : "MISSED");
+        missed += !is_caught;
+    }
+    return missed;
+}
+
 static bool parse_number(const char *text, uint64_t *out)
 {
     char *end = NULL;
@@ -108,6 +127,8 @@ static bool parse_options(char **argv, struct options *options)
             is_valid = options->script != NULL;
         } else if (strcmp(*argv, "--scripted") == 0) {
             options->script = "";
+        } else if (strcmp(*argv, "--planted") == 0) {
+            options->plants = true;
         } else if (strcmp(*argv, "--trace") == 0) {
             options->traces = true;
         } else if (strcmp(*argv, "--twice") == 0) {
@@ -132,6 +153,9 @@ int main(int argc, char **argv)
     if (argc < 2 || !parse_options(argv + 1, &options)) {
         fputs(usage, stderr);
         return 2;
+    }
+    if (options.plants) {
+        return run_planted(&options) > 0;
     }
     if (options.script == NULL) {
         return run_seeds(&options, NULL) > 0;

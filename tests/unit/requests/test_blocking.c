@@ -440,6 +440,24 @@ START_TEST(test_a_value_is_not_kept_for_ever)
 }
 END_TEST
 
+/* While values are taken, the turns that others miss do not add up. */
+START_TEST(test_a_busy_key_does_not_wake_everybody)
+{
+    lead(NODE_DOWN);
+    for (uint64_t number = 1; number <= 20; number++) {
+        learn_of_value(number);
+    }
+    push("a");
+    for (size_t round = 1; round <= 4; round++) {
+        buf_reset(&bus->out, 0);
+        pass_time();
+        push("b");
+        take();
+        ck_assert_uint_eq(waiting(), 19 - 2 * round);
+    }
+}
+END_TEST
+
 /* The slot is lost while a value is kept there, or nobody waits any more. */
 START_TEST(test_nobody_is_left_for_a_kept_value)
 {
@@ -499,6 +517,7 @@ int main(void)
     tcase_add_test(tests, test_one_serves_another);
     tcase_add_test(tests, test_a_value_is_kept);
     tcase_add_test(tests, test_a_value_is_not_kept_for_ever);
+    tcase_add_test(tests, test_a_busy_key_does_not_wake_everybody);
     tcase_add_test(tests, test_nobody_is_left_for_a_kept_value);
     tcase_add_test(tests, test_terms_that_are_refused);
     tcase_set_timeout(tests, 60);

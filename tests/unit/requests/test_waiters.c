@@ -59,6 +59,9 @@ START_TEST(test_in_the_order_in_which_they_have_waited)
     ck_assert_str_eq(queue_of("a", of), "41");
     add(&of[2], 1, &key, 1);
     ck_assert_str_eq(queue_of("a", of), "241");
+    add(&of[0], 2, &key, 1); /* these are nearer to the front */
+    add(&of[3], 2, &key, 1);
+    ck_assert_str_eq(queue_of("a", of), "20341");
     remove_all(of, 5);
 }
 END_TEST

@@ -1,0 +1,121 @@
+#include "tests/sim/real/planted.h"
+
+#include "node/commands/handlers.h"
+#include "node/requests/blocking.h"
+#include "node/requests/forward.h"
+#include "node/transactions/slot_query.h"
+#include "tests/sim/real/world.h"
+
+#include <string.h>
+
+enum {
+    LOOK_SKIPS_LOCKED,
+    WAIT_SKIPS_LOCKED,
+    OUTDATED_IS_EMPTY,
+    STAY_AT_NODE,
+    LEAVE_UNCANCELLED,
+    TAKE_KEPT,
+    KEEP_SPARE,
+    NO_LAST_LOOK,
+    FAULTS
+};
+
+const struct planted_fault planted_faults[] = {
+    [LOOK_SKIPS_LOCKED] = {"look-skips-locked", "waits-beside-transactions"},
+    [WAIT_SKIPS_LOCKED] = {"wait-skips-locked", "waits-beside-transactions"},
+    [OUTDATED_IS_EMPTY] = {"outdated-is-empty", "waits-while-slots-move"},
+    [STAY_AT_NODE] = {"stay-at-node", "waits-while-slots-move"},
+    [LEAVE_UNCANCELLED] = {"leave-uncancelled", "waits-while-slots-move"},
+    [TAKE_KEPT] = {"take-kept", "burst-of-jobs"},
+    [KEEP_SPARE] = {"keep-spare", "burst-of-jobs"},
+    [NO_LAST_LOOK] = {"no-last-look", "job-of-a-stalled-waiter"},
+    [FAULTS] = {NULL, NULL}};
+
+static const struct planted_fault *planted;
+
+void plant(const struct planted_fault *fault)
+{
+    planted = fault;
+}
+
+static bool is_planted(unsigned fault)
+{
+    return planted == &planted_faults[fault];
+}
+
+/* True if a node request executes, and has found the slot locked. */
+static bool meets_lock(const struct worker *worker, const struct execution *execution,
+                       enum executed executed)
+{
+    const uintptr_t request = (uintptr_t)execution->answer - offsetof(struct request, answer);
+    return executed != EXECUTED && execution->session == &worker->peer_session &&
+           ((const struct request *)request)->slot == FRAME_NO_SLOT;
+}
+
+enum executed __real_execute_in_slot(struct worker *worker, const struct execution *execution);
+REPLACE(enum executed, execute_in_slot, struct worker *worker, const struct execution *execution)
+{
+    const enum executed executed = __real_execute_in_slot(worker, execution);
+    return is_planted(LOOK_SKIPS_LOCKED) && execution->command->handler == torc_look_command &&
+                   meets_lock(worker, execution, executed)
+               ? EXECUTED
+               : executed;
+}
+
+enum executed __real_execute_blocking(struct worker *worker, const struct execution *execution,
+                                      struct value_waiter *waiter);
+REPLACE(enum executed, execute_blocking, struct worker *worker, const struct execution *execution,
+        struct value_waiter *waiter)
+{
+    const enum executed executed = __real_execute_blocking(worker, execution, waiter);
+    return is_planted(WAIT_SKIPS_LOCKED) && meets_lock(worker, execution, executed) ? EXECUTE_BLOCKS
+                                                                                    : executed;
+}
+
+void __real_slot_query_take_child(struct slot_query *query, struct request *child);
+REPLACE(void, slot_query_take_child, struct slot_query *query, struct request *child)
+{
+    if (!is_planted(OUTDATED_IS_EMPTY) || child->blocked == NULL || !child->blocked->outdated) {
+        __real_slot_query_take_child(query, child);
+    }
+}
+
+bool __real_blocking_has_moved_slot(const struct request *request);
+REPLACE(bool, blocking_has_moved_slot, const struct request *request)
+{
+    return !is_planted(STAY_AT_NODE) && __real_blocking_has_moved_slot(request);
+}
+
+void __real_link_cancel(struct link *link, const struct link_request *request);
+REPLACE(void, link_cancel, struct link *link, const struct link_request *request)
+{
+    if (!is_planted(LEAVE_UNCANCELLED) || request_of_link_request(request)->wait == WAIT_PEER) {
+        __real_link_cancel(link, request);
+    }
+}
+
+bool __real_blocking_is_kept_for_others(const struct call *call, struct bytes key, uint16_t ticket);
+REPLACE(bool, blocking_is_kept_for_others, const struct call *call, struct bytes key,
+        uint16_t ticket)
+{
+    return !is_planted(TAKE_KEPT) && __real_blocking_is_kept_for_others(call, key, ticket);
+}
+
+void __real_blocking_pass_on(const struct call *call, struct bytes key, uint16_t ticket);
+REPLACE(void, blocking_pass_on, const struct call *call, struct bytes key, uint16_t ticket)
+{
+    if (!is_planted(KEEP_SPARE)) {
+        __real_blocking_pass_on(call, key, ticket);
+    }
+}
+
+void __real_slot_query_start(struct slot_query *query, const struct bytes *argv, size_t argc);
+REPLACE(void, slot_query_start, struct slot_query *query, const struct bytes *argv, size_t argc)
+{
+    if (is_planted(NO_LAST_LOOK) && bytes_equal(argv[0], BYTES_LITERAL("torc.look")) &&
+        memchr(argv[1].data, '*', argv[1].size) != NULL) {
+        join_wait(&query->parent->join); /* as if it had found nothing */
+        return;
+    }
+    __real_slot_query_start(query, argv, argc);
+}

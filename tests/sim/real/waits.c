@@ -1,0 +1,218 @@
+#include "tests/sim/real/waits.h"
+
+#include "tests/sim/real/healing.h"
+#include "tests/sim/real/network.h"
+#include "tests/sim/real/scenario.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define KEYS 16
+#define NODES 3
+#define SETTLED (20 * MS) /* after which a client that has sent its pop waits at all nodes */
+#define AT_ONCE (90 * MS) /* less than the time for which a value is kept */
+#define BURST 6
+
+static void connect_waiter(struct client *waiter, unsigned node)
+{
+    *waiter = (struct client){.name = "waiter", .is_steady = true};
+    client_connect_to(waiter, host_at(node));
+}
+
+static void send_pop(struct client *waiter, double timeout)
+{
+    char keys[KEYS * sizeof(" wait:99")] = "";
+    for (unsigned key = 0; key < KEYS; key++) {
+        APPEND(keys, " wait:%u", key);
+    }
+    client_queue(waiter, "BLPOP%s %.3f", keys, timeout);
+}
+
+static void begin_waiting(struct client *waiter, double timeout)
+{
+    send_pop(waiter, timeout);
+    client_listen(waiter, SETTLED);
+}
+
+/* The key from which it has got a job, within so long from `since`. */
+static unsigned read_job(struct client *waiter, uint64_t since, uint64_t limit)
+{
+    const struct reply *reply = must(waiter, client_read(waiter));
+    if (reply->count != 2 || world_now() - since > limit) {
+        fail("waits", "a client sleeps beside a job");
+    }
+    return (unsigned)reply->items[1].number;
+}
+
+static void push(struct client *client, unsigned key)
+{
+    must(client, client_call(client, "RPUSH wait:%u %u", key, key));
+}
+
+/* ---- slots that are locked ---- */
+
+/* Writes two of the keys, and leaves them as they were. */
+static void lock_slots(struct client *client)
+{
+    client_queue(client, "MULTI");
+    for (unsigned i = 0; i < 2; i++) {
+        const unsigned key = draw_index(KEYS);
+        client_queue(client, "RPUSH wait:%u none", key);
+        client_queue(client, "RPOP wait:%u", key);
+    }
+    client_queue(client, "EXEC");
+    (void)outcome_of(client, client_read_exec(client, 4));
+}
+
+void waits_beside_transactions(struct client *client)
+{
+    struct client waiter;
+    connect_waiter(&waiter, draw_index(NODES));
+    for (unsigned i = 0; i < 3; i++) {
+        scenario_add_client("locker", lock_slots);
+    }
+    for (unsigned round = 0; round < 8; round++) {
+        const unsigned first = draw_index(KEYS - 1);
+        push(client, KEYS - 1);
+        push(client, first);
+        for (unsigned i = 0; i < 2; i++) {
+            send_pop(&waiter, 1);
+            if (read_job(&waiter, 0, NEVER) != (i == 0 ? first : KEYS - 1)) {
+                fail("waits", "a pop passes over a key with a job");
+            }
+        }
+        send_pop(&waiter, 1);
+        client_listen(&waiter, draw(0, 3 * MS));
+        push(client, draw_index(KEYS));
+        (void)read_job(&waiter, 0, NEVER);
+    }
+    client_close(&waiter);
+    scenario_end_load(client);
+}
+
+/* ---- slots that move ---- */
+
+/* Each gets a job at once, in the order in which they began to wait. */
+static void serve_in_turn(struct client *client, struct client *waiters, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        push(client, draw_index(KEYS));
+        (void)read_job(&waiters[i], world_now(), AT_ONCE);
+    }
+}
+
+static void flush(struct client *client)
+{
+    must(client, client_call(client, "FLUSHALL"));
+    fiber_sleep(SETTLED);
+}
+
+/* The other nodes keep some of their slots, where the old requests must wait no longer. */
+static void add_node(struct client *client)
+{
+    scenario_start_node(host_at(scenario.node_count++));
+    healing_await(client);
+    client_connect_to(client, host_at(0));
+}
+
+static void lose_node(struct client *client)
+{
+    host_kill(host_at(NODES - 1), chance(0.5));
+    fiber_sleep(4 * LEASE);
+    must(client, client_call(client, "DBSIZE"));
+    fiber_sleep(LEASE);
+}
+
+void waits_while_slots_move(struct client *client)
+{
+    static void (*const changes[])(struct client * client) = {flush, add_node, lose_node};
+    struct client waiters[3];
+    client_connect_to(client, host_at(0));
+    for (size_t change = 0; change < COUNT_OF(changes); change++) {
+        const unsigned node = draw_index(NODES - 1); /* one clock says how long each has waited */
+        for (size_t i = 0; i < COUNT_OF(waiters); i++) {
+            connect_waiter(&waiters[i], node);
+            begin_waiting(&waiters[i], 5);
+        }
+        changes[change](client);
+        serve_in_turn(client, waiters, COUNT_OF(waiters));
+        for (size_t i = 0; i < COUNT_OF(waiters); i++) {
+            client_close(&waiters[i]);
+        }
+    }
+    scenario_end_load(client);
+}
+
+/* ---- values that are kept ---- */
+
+static long count_pops(struct client *client)
+{
+    static const char field[] = "cmdstat_blpop:calls=";
+    long count = 0;
+    for (unsigned node = 0; node < NODES; node++) {
+        client_connect_to(client, host_at(node));
+        const char *at =
+            strstr(must(client, client_call(client, "INFO commandstats"))->text, field);
+        count += at == NULL ? 0 : strtol(at + strlen(field), NULL, 10);
+    }
+    return count;
+}
+
+/* Each node wakes the same clients. These must neither collide, nor leave a job lying. */
+void waits_for_a_burst_of_jobs(struct client *client)
+{
+    struct client waiters[2 * BURST + 1];
+    for (size_t i = 0; i < COUNT_OF(waiters); i++) {
+        connect_waiter(&waiters[i], draw_index(NODES));
+        begin_waiting(&waiters[i], 5);
+    }
+    const uint64_t began = world_now();
+    for (unsigned i = 0, key = draw_index(KEYS); i < BURST; i++, key = (key + 3) % KEYS) {
+        client_queue(client, "RPUSH wait:%u %u", key, key);
+    }
+    for (unsigned i = 0; i < BURST; i++) {
+        must(client, client_read(client));
+    }
+    for (unsigned i = 0; i < BURST; i++) {
+        (void)read_job(&waiters[i], began, AT_ONCE);
+    }
+    const long pops = count_pops(client);
+    if (pops != BURST) {
+        fail("waits", "%d jobs take %ld pops", BURST, pops);
+    }
+    for (size_t i = 0; i < COUNT_OF(waiters); i++) {
+        client_close(&waiters[i]);
+    }
+    scenario_end_load(client);
+}
+
+/* A job is kept for a client whose node does not come for it. A pop must not reply null beside it.
+ */
+void waits_beside_a_stalled_waiter(struct client *client)
+{
+    struct client stalled;
+    struct client next;
+    struct route *route = network_route(host_at(1), host_at(0));
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "CLUSTER FAILOVER"));
+    fiber_sleep(LEASE);
+    connect_waiter(&stalled, 1);
+    connect_waiter(&next, 2);
+    begin_waiting(&stalled, 5);
+    begin_waiting(&next, 5);
+    route->delay = LEASE / 5;
+    const unsigned key = draw_index(KEYS);
+    client_queue(client, "RPUSH wait:%u %u", key, key);
+    client_listen(client, 5 * MS);
+    struct client newcomer;
+    connect_waiter(&newcomer, 0);
+    send_pop(&newcomer, 0.001);
+    (void)read_job(&newcomer, 0, NEVER);
+    must(client, client_read(client));
+    route->delay = 0;
+    client_close(&newcomer);
+    client_close(&next);
+    client_close(&stalled);
+    scenario_end_load(client);
+}

@@ -1,0 +1,12 @@
+/* Scripted scenarios of clients that wait for so many keys that each node has several. */
+#ifndef TORC_TESTS_SIM_REAL_WAITS_H
+#define TORC_TESTS_SIM_REAL_WAITS_H
+
+#include "tests/sim/real/client.h"
+
+void waits_beside_transactions(struct client *client);
+void waits_while_slots_move(struct client *client);
+void waits_for_a_burst_of_jobs(struct client *client);
+void waits_beside_a_stalled_waiter(struct client *client);
+
+#endif
