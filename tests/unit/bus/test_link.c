@@ -304,7 +304,7 @@ START_TEST(test_nonsense_later)
                               .id = 0,
                               .payload = BYTES_LITERAL("*1\r\n")};
         uint64_t id = begin(fixture, &request);
-        wrong.id = i == 0 ? id : 1u << 20; /* no such place in the table */
+        wrong.id = i == 0 ? id : 1u << 19; /* no such place in the table */
         wrong.kind = i == 0 ? FRAME_REQUEST : FRAME_RESPONSE;
         frame_encode(&out, &wrong);
         if (i == 2) {
