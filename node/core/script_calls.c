@@ -6,17 +6,29 @@
 #include "node/resp/request_text.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
 #define ROUND_BYTES_MAX (64 * 1024) /* then a round takes no further command */
 #define LOG_BYTES_MAX (128 * 1024)  /* then the log is closed */
 #define WRITE_OVERHEAD 64           /* bytes of a command's note in the journal, and its effect */
+#define STREAKS 16                  /* places in loops that are followed at one time */
+#define STREAK_REPLY_MAX 32         /* bytes: a few nulls, a number, or a word */
+
+/* What a call in a loop has got lately. */
+struct streak {
+    uint64_t place;
+    uint64_t noted_at; /* the count of calls */
+    uint32_t length;
+    uint32_t size;
+    char reply[STREAK_REPLY_MAX];
+};
 
 /* A command that the script has called. Its guess or its reply follows. */
 struct entry {
     uint64_t hash;  /* of the command */
-    uint64_t place; /* see guesses.h */
+    uint64_t place; /* see guesses.h; once the log is closed, the last four commands */
     uint32_t size;  /* of what follows */
     uint8_t need;   /* enum call_need */
     bool writes;
@@ -37,6 +49,7 @@ void script_calls_deinit(struct script_calls *calls)
     buf_deinit(&calls->round);
     buf_deinit(&calls->asked);
     buf_deinit(&calls->log);
+    free(calls->streaks);
 }
 
 static void clear_round(struct script_calls *calls)
@@ -131,6 +144,46 @@ bool script_calls_may_report(struct script_calls *calls)
     return !calls->has_guessed && calls->altered.size == 0;
 }
 
+/* ---- loops ---- */
+
+/* That of the place; else the one that was noted longest ago. */
+static struct streak *find_streak(const struct script_calls *calls, uint64_t place)
+{
+    struct streak *oldest = calls->streaks;
+    for (struct streak *at = calls->streaks; at < calls->streaks + STREAKS; at++) {
+        if (at->place == place) {
+            return at;
+        }
+        oldest = at->noted_at < oldest->noted_at ? at : oldest;
+    }
+    return oldest;
+}
+
+static void note_streak(struct script_calls *calls, uint64_t place, struct bytes reply)
+{
+    struct streak *streak = find_streak(calls, place);
+    if (streak->place != place ||
+        !bytes_equal((struct bytes){streak->reply, streak->size}, reply)) {
+        const bool is_guessable = reply.size <= STREAK_REPLY_MAX && *reply.data != '-';
+        *streak = (struct streak){.place = place, .size = is_guessable ? (uint32_t)reply.size : 0};
+        memcpy(streak->reply, reply.data, streak->size);
+    }
+    streak->length += streak->length < STREAK_MIN;
+    streak->noted_at = calls->count;
+}
+
+/* A loop on a command without keys waits for a change, so its reply is not guessed. */
+static bool guess_in_loop(const struct script_calls *calls, const struct script_call *call,
+                          struct buf *out)
+{
+    const struct streak *streak = find_streak(calls, calls->recent);
+    if (!call->has_keys || streak->place != calls->recent || streak->length < STREAK_MIN) {
+        return false;
+    }
+    buf_append(out, streak->reply, streak->size);
+    return true;
+}
+
 /* ---- the next command ---- */
 
 static bool fits_round(const struct script_calls *calls, const struct script_call *call)
@@ -162,6 +215,9 @@ static struct entry append(struct script_calls *calls, const struct script_call 
                                           buf_size(&calls->round) - before, context);
         entry.place = calls->place = XXH3_64bits_withSeed(call->argv->data, call->argv->size,
                                                           calls->place + (uint64_t)call->protocol);
+    } else {
+        entry.place = calls->recent =
+            calls->recent << 16 | (uint16_t)XXH3_64bits(call->argv->data, call->argv->size);
     }
     return entry;
 }
@@ -171,6 +227,9 @@ static bool guess(struct script_calls *calls, const struct script_call *call, si
                   struct buf *out)
 {
     struct bytes reply;
+    if (calls->streaks != NULL) {
+        return guess_in_loop(calls, call, out);
+    }
     if (calls->guesses == NULL || !may_repeat(calls) || calls->count > GUESSED_CALLS_MAX ||
         calls->round.failed) {
         return false;
@@ -262,6 +321,9 @@ static void distribute(struct script_calls *calls, struct bytes replies)
             buf_append(&calls->log, &entry, sizeof(entry));
             (is_awaited ? buf_append : buf_append_consuming)(&calls->log, replies.data, entry.size);
         }
+        if (calls->streaks != NULL && entry.need == NEEDS_REPLY) {
+            note_streak(calls, entry.place, (struct bytes){replies.data, entry.size});
+        }
         if (is_awaited) {
             buf_append_consuming(calls->awaited, replies.data, entry.size);
             calls->no_memory = calls->no_memory || calls->awaited->failed;
@@ -279,8 +341,9 @@ enum round_result script_calls_take(struct script_calls *calls, struct bytes rep
         calls->awaited = NULL;
     } else if (result != ROUND_AS_ASSUMED) {
         return result;
-    } else if (calls->count > GUESSED_CALLS_MAX ||
-               buf_size(&calls->log) + replies.size > LOG_BYTES_MAX) {
+    } else if (!calls->log_is_closed && (calls->count > GUESSED_CALLS_MAX ||
+                                         buf_size(&calls->log) + replies.size > LOG_BYTES_MAX)) {
+        calls->streaks = calls->guesses_loops ? calloc(STREAKS, sizeof(*calls->streaks)) : NULL;
         calls->log_is_closed = true;
         buf_deinit(&calls->log);
         buf_init(&calls->log);

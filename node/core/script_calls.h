@@ -3,7 +3,8 @@
  * rounds. The script waits for a round only if it needs a reply that is not known:
  *
  * - If it drops the reply, it goes on at once. The command is assumed to succeed.
- * - Among its first calls, it also goes on if the reply can be guessed (guesses.h).
+ * - Among its first calls, it also goes on if earlier runs predict the reply (guesses.h).
+ * - Later it goes on if that call of its loop has got the same reply many times in a row.
  *
  * If the round contradicts an assumption, the script is repeated with a log of the true replies.
  * That is done a few times at most, and only while the log is short, so the cost stays linear. If
@@ -23,11 +24,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GUESSED_CALLS_MAX 64    /* only so many of a script's first calls are guessed */
+#define GUESSED_CALLS_MAX 64    /* only so many of a script's first calls follow earlier runs */
+#define STREAK_MIN 8            /* equal replies in a loop, before the next one is guessed */
 #define SCRIPT_EXECUTIONS_MAX 8 /* in one attempt of its transaction */
 #define ROUND_COMMANDS_MAX 256
 
 struct guesses;
+struct streak;
 
 /* What the script needs to know of a reply. */
 enum call_need {
@@ -42,6 +45,7 @@ struct script_call {
     int protocol; /* of the reply */
     uint16_t database;
     bool writes;
+    bool has_keys;
     enum call_need need;
 };
 
@@ -54,6 +58,7 @@ struct script_calls {
     void *context;
     uint64_t script; /* a hash of its text */
     bool awaits_all; /* it waits even for replies that it drops */
+    bool guesses_loops;
 
     /* the next round */
     struct buf round;       /* of each command the number of arguments, and the arguments; as bulk
@@ -76,6 +81,10 @@ struct script_calls {
     uint64_t place;       /* see guesses.h */
     struct bytes altered; /* see script_calls_learn; size 0 = none: it replaces one reply */
     size_t altered_at;    /* offset of that reply */
+
+    /* loops, once the log is closed */
+    struct streak *streaks; /* owned; NULL until needed */
+    uint64_t recent;        /* 16 bits for each of the last four commands */
 
     uint64_t written_bytes; /* about what its writes take in the slots */
     bool no_memory;         /* a command or a reply is missing here */

@@ -209,6 +209,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
                                      .protocol = reply->protocol,
                                      .database = self->script->database,
                                      .writes = (command->flags & COMMAND_WRITE) != 0,
+                                     .has_keys = command->first_key > 0,
                                      .need = needs[engine_reply_use(self->own->engine)]};
     const bool splits = self->script->splits_moves && call.writes &&
                         (command->flags & COMMAND_BLOCKING) == 0 && command_moves_value(command) &&

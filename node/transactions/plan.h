@@ -45,7 +45,7 @@ struct plan;
  * time that it was misled. */
 enum script_caution {
     CAUTION_NONE,
-    CAUTION_WHOLE_MOVES, /* see cross_script.splits_moves */
+    CAUTION_SOME, /* it splits no moves, and guesses nothing in loops */
     CAUTION_AWAITS_ALL,
 };
 
@@ -60,6 +60,7 @@ struct plan_origin {
     struct read_keys *reads;         /* gets the keys that it reads; may be NULL */
     struct session *direct; /* stands for a client of the direct port; NULL for any other */
     enum script_caution caution;
+    bool is_large; /* its request: a worker does only the light rounds of its scripts */
 };
 /* The session of the commands that the plan executes itself. */
 struct session *plan_session(const struct plan_origin *origin);

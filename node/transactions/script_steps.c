@@ -1,6 +1,7 @@
 #include "node/transactions/script_steps.h"
 
 #include "base/error.h"
+#include "base/limits.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/messages.h"
@@ -95,7 +96,8 @@ struct script_steps *script_steps_create(const struct plan_origin *origin, const
                   .foresee = foresee_pop,
                   .context = script,
                   .script = XXH3_64bits(argv[1].data, argv[1].size),
-                  .awaits_all = awaits_all},
+                  .awaits_all = awaits_all,
+                  .guesses_loops = origin->caution == CAUTION_NONE},
         .seed = prng_next(&origin->worker->prng),
         .home = origin->home,
         .splits_moves = origin->caution == CAUTION_NONE};
@@ -145,7 +147,7 @@ void script_steps_destroy(struct script_steps *script, struct worker *thread)
 enum script_caution script_steps_caution(const struct script_steps *script)
 {
     return script->origin.caution == CAUTION_NONE && !script->shared.calls.has_failed
-               ? CAUTION_WHOLE_MOVES
+               ? CAUTION_SOME
                : CAUTION_AWAITS_ALL;
 }
 
@@ -311,6 +313,10 @@ enum plan_state script_steps_next(struct script_steps *script, struct worker *th
         }
     }
     assert(script->has_ended);
+    const size_t copies = buf_size(&script->reply) + buf_size(&script->shared.messages);
+    if (!thread->is_helper && (script->origin.is_large || copies >= REQUEST_LARGE)) {
+        return PLAN_LONG; /* for these copies, and for the commands after the script */
+    }
     messages_move(&script->shared.messages, 0, script->origin.messages);
     buf_append_consuming(reply, buf_head(&script->reply), buf_size(&script->reply));
     learn(script);

@@ -10,7 +10,7 @@
 
 struct world {
     struct script_calls calls;
-    bool foresees, awaits_all;
+    bool foresees, awaits_all, guesses_loops;
     char replies[16][64]; /* of the numbered keys */
     int rounds, written, executions, reports;
     size_t largest_log;
@@ -51,8 +51,12 @@ static const char *call(struct world *world, const char *name, const char *key, 
     static char reply[64];
     struct buf out = {0};
     const struct bytes argv[] = {bytes_of(name), bytes_of(key)};
-    const struct script_call command = {
-        .argv = argv, .argc = 2, .protocol = 2, .writes = strcmp(name, "SET") == 0, .need = need};
+    const struct script_call command = {.argv = argv,
+                                        .argc = 2,
+                                        .protocol = 2,
+                                        .writes = strcmp(name, "SET") == 0,
+                                        .has_keys = true,
+                                        .need = need};
     for (enum call_step step = CALL_AFTER_ROUND; step == CALL_AFTER_ROUND && goes_on(world);) {
         step = script_calls_add(&world->calls, &command, &out);
         if (step == CALL_AFTER_ROUND || step == CALL_AWAITS) {
@@ -91,7 +95,8 @@ static bool execute(struct world *world, struct guesses *guesses, script *run)
                                    .foresee = foresee,
                                    .context = world,
                                    .script = 7,
-                                   .awaits_all = world->awaits_all};
+                                   .awaits_all = world->awaits_all,
+                                   .guesses_loops = world->guesses_loops};
     do {
         world->result = ROUND_AS_ASSUMED;
         world->executions++;
@@ -227,6 +232,31 @@ START_TEST(test_a_long_script_keeps_no_log)
     }
     ck_assert_uint_le(world.largest_log, 32 * GUESSED_CALLS_MAX);
     guesses_destroy(guesses);
+}
+END_TEST
+
+static int odd_turn; /* of `walk`, in which it reads key 3 instead of key 1 */
+
+static void walk(struct world *world)
+{
+    for (int i = 0; i < 1000; i++) {
+        const bool is_usual = *ask(world, "GET", i == odd_turn ? "3" : "1") == ':';
+        (void)call(world, "SET", is_usual ? "2" : "4", NEEDS_SUCCESS);
+    }
+}
+
+START_TEST(test_a_loop_goes_on_with_the_reply_that_it_always_gets)
+{
+    struct world world = {.replies = {"", ":1\r\n"}, .guesses_loops = true};
+    odd_turn = -1;
+    ck_assert(execute(&world, NULL, walk));
+    ck_assert_int_le(world.rounds, GUESSED_CALLS_MAX);
+    ck_assert_int_eq(world.executions, 1);
+    odd_turn = 999;
+    ck_assert(!execute(&world, NULL, walk));
+    world.guesses_loops = false;
+    ck_assert(execute(&world, NULL, walk));
+    ck_assert_int_eq(world.rounds, 1001);
 }
 END_TEST
 
@@ -372,6 +402,7 @@ int main(void)
     tcase_add_test(test_case, test_each_branch_has_its_own_guesses);
     tcase_add_test(test_case, test_a_reply_that_is_foreseen_needs_no_round);
     tcase_add_test(test_case, test_a_long_script_keeps_no_log);
+    tcase_add_test(test_case, test_a_loop_goes_on_with_the_reply_that_it_always_gets);
     tcase_add_test(test_case, test_a_script_is_repeated_only_a_few_times);
     tcase_add_test(test_case, test_a_script_need_not_do_the_same_again);
     tcase_add_test(test_case, test_a_script_reports_only_with_true_replies);
