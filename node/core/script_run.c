@@ -6,7 +6,7 @@
 
 #define SHOWN_ARGUMENTS 32
 #define SHOWN_BYTES 128 /* of each */
-#define KILLABLE_MS 100
+#define KILLABLE_MS 250 /* by then a script knows whether it waits for another one */
 
 static void show(struct reply_writer *writer, struct bytes text)
 {
@@ -93,7 +93,7 @@ unsigned script_watches_kill(struct script_watches *all, enum script_kind kind)
     unsigned kinds = 0;
     spin_lock(&all->lock);
     for (struct script_watch *at = all->first; at != NULL; at = at->next) {
-        if (now_ms >= at->started_ms + KILLABLE_MS) {
+        if (now_ms >= at->started_ms + KILLABLE_MS && !atomic_load(&at->is_waiting)) {
             kinds |= at->kinds;
             if ((at->kinds & kind) != 0) {
                 atomic_store(&at->kill, true);

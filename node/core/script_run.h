@@ -57,6 +57,7 @@ struct script_watch {
     struct script_watch *next, *previous; /* lock of the list */
     uint64_t started_ms;                  /* constant; monotonic clock */
     unsigned kinds;                       /* constant; of enum script_kind */
+    _Atomic bool is_waiting;              /* for a slot that others have */
     _Atomic bool kill;                    /* it is to be undone */
 };
 
@@ -68,8 +69,8 @@ struct script_watches {
 
 void script_watch_begin(struct script_watches *all, struct script_watch *watch);
 void script_watch_end(struct script_watches *all, struct script_watch *watch);
-/* Sets `kill` of those that have lasted for a while: a queue's quick scripts are not meant. Returns
- * the kinds of all such, also of those that it has left alone. */
+/* Sets `kill` of those that have lasted for a while, and do not wait for others. Returns the kinds
+ * of all such, also of those that it has left alone. */
 unsigned script_watches_kill(struct script_watches *all, enum script_kind kind);
 
 #define SCRIPT_ANYWHERE (SLOT_COUNT + 1)

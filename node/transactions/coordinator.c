@@ -18,7 +18,6 @@
 #include "node/requests/fingerprint.h"
 #include "node/requests/long_command.h"
 #include "node/requests/request.h"
-#include "node/resp/request_text.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/plan.h"
 #include "node/transactions/rpc.h"
@@ -32,14 +31,16 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define QUEUED_MS 50    /* between two checks that it still has its place in the queue */
-#define SILENCE_MS 1000 /* without an answer the transaction begins again */
+#define QUEUED_MS 50     /* between two checks that it still has its place in the queue */
+#define SILENCE_MS 1000  /* without an answer the transaction begins again */
+#define ROUNDS_AT_ONCE 2 /* that need no other node, however late the worker is */
 
 struct coordinators {
     struct worker *worker;
     struct coordinator *first;
     ev_timer timer; /* while something has to wait */
     struct settling *settling;
+    struct open_scripts scripts;
 };
 
 void transactions_hear(struct node *node, uint64_t count)
@@ -86,7 +87,11 @@ static void destroy(struct coordinator *self)
     join_cancel(&self->rpcs);
     join_cancel(&self->unawaited);
     LIST_REMOVE(self->worker->transactions.coordinators->first, self, next, previous);
+    open_scripts_remove(&self->worker->transactions.coordinators->scripts, self);
     transaction_plan_destroy(self->plan);
+    if (self->request != NULL) { /* a script has borrowed from it */
+        request_destroy(self->request);
+    }
     ballot_deinit(&self->ballot);
     buf_deinit(&self->prepared);
     answer_deinit(&self->decision);
@@ -109,11 +114,13 @@ static void make_plan(struct coordinator *self)
                                        .database = request->database,
                                        .protocol = request->protocol,
                                        .direct = self->direct,
+                                       .is_large = self->is_long,
                                        .clock = &self->clock};
     if (request_parse_whole(buf_head(text), buf_size(text), &self->arguments)) {
         self->plan = transaction_plan_create(&origin, self->arguments.items + first,
                                              self->arguments.count - first);
     }
+    self->scripts.watch.kinds = self->plan == NULL ? 0 : plan_script_kinds(self->plan);
 }
 
 static void note_crash(void *owner, struct request *child)
@@ -163,41 +170,6 @@ bool transaction_coordinate(struct request *request)
     self->is_long = request_is_large(buf_size(&request->text));
     LIST_PREPEND(all->first, self, next, previous);
     return true;
-}
-
-/* ---- long work ---- */
-
-static void help(struct task *task, struct worker *helper, bool stopping)
-{
-    struct coordinator *self = (struct coordinator *)task;
-    assert(helper->is_helper);
-    assert(self->help == HELP_RUNS);
-    const struct outer_activity outer = coordinator_enter(helper, self);
-    self->long_work(task, helper, stopping);
-    coordinator_leave(helper, outer);
-}
-
-static void help_done(struct task *task)
-{
-    struct coordinator *self = (struct coordinator *)task;
-    node_count_task(self->worker->node, home_of(self), -1);
-    self->help = HELP_DONE;
-}
-
-static void ask_helper(struct coordinator *self,
-                       void (*run)(struct task *task, struct worker *helper, bool stopping))
-{
-    assert(self->help == HELP_NONE);
-    assert(self->rpcs.children == NULL); /* a reply would race with the helper */
-    if (self->is_long && self->stage != STAGE_PARSE) {
-        long_hold_mark(home_of(self));
-    }
-    self->task = (struct task){
-        .slot = SLOT_COUNT, .endless = self->stage == STAGE_STEPS, .run = help, .done = help_done};
-    self->long_work = run;
-    self->help = HELP_RUNS;
-    node_count_task(self->worker->node, home_of(self), 1);
-    helpers_post(self->worker, &self->task);
 }
 
 /* ---- the home slot ---- */
@@ -261,6 +233,7 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
                       : self->attempts == 0 ? LOCK_SHARED_BESIDE
                                             : LOCK_SHARED;
     self->attempts++;
+    open_script_note_attempt(&self->scripts);
     self->votes_last = self->votes_last || self->votes_early;
     self->votes_early = false;
     self->lost = false;
@@ -356,6 +329,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         self->next_ms = 0;
         self->answer_ms = now_ms;
         self->epoch = worker->view_epoch;
+        open_script_set_waiting(&self->scripts, false);
         set_stage(self, STAGE_STEPS);
         begin_execution(self, node_feature_level(worker->node) >= LEVEL_ONE_CLOCK);
     }
@@ -387,22 +361,10 @@ static void take_reply(void *owner, struct request *child)
     }
 }
 
-static struct transaction_head head_of(const struct coordinator *self, const struct step *step)
-{
-    const struct ballot_part *part = ballot_find(&self->ballot, step->slot);
-    struct transaction_head head = self->head;
-    if (step->command != NULL) {
-        return head;
-    }
-    head.slot = step->slot;
-    head.hold = step->slot == self->head.slot ? self->head.hold : part != NULL ? part->hold : 0;
-    return head;
-}
-
 /* `is_last`: the request for the votes may follow. */
 static void ask_step(struct coordinator *self, struct step *step, bool is_last)
 {
-    const struct transaction_head head = head_of(self, step);
+    const struct transaction_head head = step_head(self, step);
     step->asked = true;
     const struct rpc rpc = {.command = step->command != NULL ? "torc.txn.visit"
                                        : self->is_long       ? "torc.txn.run.long"
@@ -468,53 +430,6 @@ static void begin_last_round(struct coordinator *self)
     self->votes_early = true;
     (void)do_steps(self);
     decision_ask_early_votes(self, open_count == 1 ? open : NULL, writes);
-}
-
-/* False if the copies that the plan will make cannot fit into --memory. To find that out midway
- * would evict keys for nothing. */
-static bool may_have_room(struct coordinator *self, struct worker *helper)
-{
-    size_t values = 0;
-    for (const struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        values += buf_size(&step->reply);
-    }
-    const size_t kept = values; /* they were read from slots that are held */
-    values += buf_size(&self->request->text);
-    if (values <= self->checked_bytes + self->checked_bytes / 2) {
-        return true; /* a part of their copies exists by now */
-    }
-    self->checked_bytes = values;
-    return headroom_is_possible(helper, plan_copies(self->plan) * values, kept);
-}
-
-/* Plans the next round if the last one is complete, and writes the requests that are due. */
-static void plan_on_helper(struct task *task, struct worker *helper, bool stopping)
-{
-    struct coordinator *self = (struct coordinator *)task;
-    bool complete = !stopping;
-    for (const struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        complete = complete && step->replied;
-    }
-    self->state = PLAN_STEPS;
-    helper->headroom.can_undo = true;
-    if (complete && may_have_room(self, helper)) {
-        self->state = plan_next(self->plan, helper);
-        extend_deadline(self);
-    }
-    for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
-        if (self->state == PLAN_STEPS && self->is_long && !step->asked && step->command == NULL &&
-            headroom_await(helper, arguments_size(step->argv, step->argc), self->reply_bytes)) {
-            const struct transaction_head head = head_of(self, step);
-            const struct rpc rpc = {.command = "torc.txn.run.long",
-                                    .head = &head,
-                                    .argv = step->argv,
-                                    .argc = step->argc};
-            rpc_encode(&step->request, &rpc);
-        }
-    }
-    if (helper->headroom.refused) {
-        self->state = plan_fail(self->plan, HEADROOM_ERROR);
-    }
 }
 
 /* ---- going on ---- */
@@ -586,6 +501,7 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
         execute_again(self);
         return;
     }
+    open_script_follow(self, state);
     switch (state) {
     case PLAN_STEPS: begin_round(self); break;
     case PLAN_LONG: self->plans_on_helper = true; break;
@@ -608,22 +524,20 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
 
 static void go_on_with_steps(struct coordinator *self, uint64_t now_ms)
 {
-    while (self->stage == STAGE_STEPS && !self->lost && now_ms >= self->next_ms) {
+    for (unsigned rounds = 0; self->stage == STAGE_STEPS && !self->lost && now_ms >= self->next_ms;
+         rounds++) {
         if (self->is_long || self->votes_early ? self->rpcs.children != NULL : !do_steps(self)) {
             return;
         }
         if (self->is_long || self->plans_on_helper) {
-            ask_helper(self, plan_on_helper);
+            long_work_plan(self);
+            return;
+        }
+        if (rounds >= ROUNDS_AT_ONCE && clock_monotonic_ms() > now_ms + 1) {
+            self->gives_way = true; /* a script may call this node's slots for ever */
             return;
         }
         follow_plan(self, plan_next(self->plan, self->worker), now_ms);
-    }
-}
-
-static void decide_on_helper(struct task *task, struct worker *helper, bool stopping)
-{
-    if (!stopping) {
-        decision_make((struct coordinator *)task, helper);
     }
 }
 
@@ -636,7 +550,7 @@ static void go_on_with_votes(struct coordinator *self, uint64_t now_ms)
     }
     self->next_ms = now_ms + AGAIN_MS; /* if the slot is busy */
     if (self->is_long) {
-        ask_helper(self, decide_on_helper);
+        long_work_decide(self);
         return;
     }
     decision_make(self, self->worker);
@@ -663,6 +577,7 @@ static void begin(struct coordinator *self, uint64_t now_ms)
     self->deadline_ms = now_ms + request_timeout_ms(self->worker);
     set_stage(self, STAGE_HOME);
     self->lost = true; /* the first attempt begins like any other */
+    open_scripts_add(&self->worker->transactions.coordinators->scripts, self);
 }
 
 static void take_help(struct coordinator *self, uint64_t now_ms)
@@ -687,15 +602,30 @@ static bool awaits_nodes(const struct coordinator *self)
     return rpc != NULL && rpc->part == FRAME_NO_SLOT;
 }
 
+/* The error with which the transaction is given up; NULL = it goes on. */
+static const char *find_failure(const struct coordinator *self, uint64_t now_ms)
+{
+    if (self->crashed) {
+        return CRASHED_ERROR;
+    }
+    if (open_script_is_killed(&self->scripts)) {
+        return SCRIPT_KILLED;
+    }
+    return now_ms > self->deadline_ms
+               ? "TRYAGAIN the slots of these keys were not free in time; nothing was executed"
+               : NULL;
+}
+
 static void go_on(struct coordinator *self, uint64_t now_ms)
 {
+    self->gives_way = false;
     if (self->help == HELP_DONE) {
         take_help(self, now_ms);
     } else if (self->stage == STAGE_PARSE && !self->is_long) {
         make_plan(self);
         begin(self, now_ms);
     } else if (self->stage == STAGE_PARSE && self->help == HELP_NONE) {
-        ask_helper(self, parse_on_helper);
+        long_work_begin(self, parse_on_helper);
     }
     /* A node that it waits for may be gone, or may wait for a slot that the transaction has. */
     if (awaits_nodes(self) && self->epoch != self->worker->view_epoch) {
@@ -706,6 +636,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     }
     /* Long RPCs need no watch: they time out when their node stops working on them. */
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
+        self->scripts.state == SCRIPTS_QUEUED ||
         ((awaits_nodes(self) || (self->is_long && self->rpcs.children != NULL)) && !self->lost &&
          !self->crashed)) {
         return;
@@ -716,12 +647,9 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         }
         return;
     }
-    if (self->crashed || now_ms > self->deadline_ms) {
-        buf_append_text(&self->request->answer.bytes,
-                        self->crashed
-                            ? "-" CRASHED_ERROR "\r\n"
-                            : "-TRYAGAIN the slots of these keys were not free in time; nothing "
-                              "was executed\r\n");
+    const char *failure = find_failure(self, now_ms);
+    if (failure != NULL) {
+        buf_append_format(&self->request->answer.bytes, "-%s\r\n", failure);
         fail(self);
         return;
     }
@@ -745,7 +673,16 @@ static uint64_t due_ms(const struct coordinator *self, uint64_t now_ms)
         (self->lost || self->next_ms > now_ms || self->stage == STAGE_RELEASE)) {
         return self->next_ms > now_ms ? self->next_ms : now_ms + AGAIN_MS;
     }
-    return now_ms + (self->is_queued ? QUEUED_MS : SILENCE_MS);
+    return now_ms + (self->gives_way ? 0 : self->is_queued ? QUEUED_MS : SILENCE_MS);
+}
+
+static struct coordinator *take_queued(struct coordinators *all, uint64_t now_ms)
+{
+    struct coordinator *self = open_scripts_next(&all->scripts, now_ms);
+    if (self != NULL) {
+        LIST_APPEND(all->first, self, next, previous);
+    }
+    return self;
 }
 
 void coordinators_go_on(struct worker *worker)
@@ -766,11 +703,14 @@ void coordinators_go_on(struct worker *worker)
         struct coordinator *next = self->next;
         if (self->stage == STAGE_OVER) {
             destroy(self);
+        } else if (self->scripts.state == SCRIPTS_QUEUED) {
+            LIST_REMOVE(all->first, self, next, previous);
+            LIST_APPEND(all->scripts.queue, self, next, previous);
         } else {
             const uint64_t due = due_ms(self, now_ms);
             next_ms = due < next_ms ? due : next_ms;
         }
-        self = next;
+        self = next != NULL ? next : take_queued(all, now_ms);
     }
     ev_timer_stop(worker->loop, &all->timer);
     if (next_ms != UINT64_MAX) {
@@ -793,14 +733,8 @@ void coordinators_destroy(struct worker *worker)
     if (all == NULL) {
         return;
     }
-    struct coordinator *self = all->first;
-    while (self != NULL) {
-        struct coordinator *next = self->next;
-        if (self->request != NULL) {
-            request_destroy(self->request);
-        }
-        destroy(self);
-        self = next;
+    while (all->first != NULL || take_queued(all, UINT64_MAX) != NULL) {
+        destroy(all->first);
     }
     ev_timer_stop(worker->loop, &all->timer);
     settling_destroy(all->settling);

@@ -20,7 +20,8 @@
  *
  * A transaction is *long* if its request or its replies are large, or if a step would keep a worker
  * for more than about a millisecond; in the last case it begins again. Helpers then plan, execute,
- * prepare, decide and settle it, and the workers only pass messages.
+ * prepare, decide and settle it, and the workers only pass messages. The small rounds of a script
+ * stay with the workers: see open_scripts.h.
  *
  * Each slot's part is in slot_commands.c; what must hold, in replication/copy_transaction.h.
  */

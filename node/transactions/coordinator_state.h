@@ -1,6 +1,6 @@
 /*
- * One transaction at its coordinator: what coordinator.c, step_replies.c and decision.c share.
- * Internal to them.
+ * One transaction at its coordinator: what coordinator.c shares with step_replies.c, decision.c,
+ * long_work.c and open_scripts.c. Internal to them.
  */
 #ifndef TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
 #define TORC_NODE_TRANSACTIONS_COORDINATOR_STATE_H
@@ -14,6 +14,7 @@
 #include "node/requests/join.h"
 #include "node/requests/request.h"
 #include "node/transactions/messages.h"
+#include "node/transactions/open_scripts.h"
 #include "node/transactions/plan.h"
 #include "replication/ballot.h"
 
@@ -73,7 +74,9 @@ struct coordinator {
     size_t checked_bytes; /* of its values, when it last looked whether their copies fit */
     bool plans_on_helper; /* a script or its values are too large for the worker */
     bool is_long;         /* helpers do the work in the slots too */
+    bool gives_way;       /* it could go on at once, but others have their turn first */
     unsigned attempts;
+    struct script_progress scripts;
     enum help help;
     void (*long_work)(struct task *task, struct worker *helper, bool stopping);
     enum plan_state state;
@@ -152,6 +155,8 @@ static inline void coordinator_leave(struct worker *thread, struct outer_activit
     activity_leave(&thread->activity, outer.command);
 }
 
+/* What the step's request begins with. */
+struct transaction_head step_head(const struct coordinator *self, const struct step *step);
 /* Gives the step its reply, or sets `lost`, or has the step asked again. */
 void step_take_reply(struct coordinator *self, struct step *step, struct request *child);
 
@@ -167,5 +172,12 @@ void decision_take_votes(struct coordinator *self, uint16_t slot, struct bytes r
 /* All slots have voted yes. Sets `decided` or `lost`; neither if the home slot is busy. `thread`:
  * the worker, or a helper. */
 void decision_make(struct coordinator *self, struct worker *thread);
+
+/* These three give the coordinator to a helper, until `help` is HELP_DONE. */
+void long_work_begin(struct coordinator *self,
+                     void (*run)(struct task *task, struct worker *helper, bool stopping));
+/* Plans the next round if the last one is complete, and writes the requests that are due. */
+void long_work_plan(struct coordinator *self);
+void long_work_decide(struct coordinator *self);
 
 #endif

@@ -10,10 +10,25 @@
 
 #define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
 
+struct transaction_head step_head(const struct coordinator *self, const struct step *step)
+{
+    const struct ballot_part *part = ballot_find(&self->ballot, step->slot);
+    struct transaction_head head = self->head;
+    if (step->command != NULL) {
+        return head;
+    }
+    head.slot = step->slot;
+    head.hold = step->slot == self->head.slot ? self->head.hold : part != NULL ? part->hold : 0;
+    return head;
+}
+
 static void take_refusal(struct coordinator *self, struct step *step, int64_t why)
 {
     if (why == STEP_NEEDS_HOLD) {
         self->needs_holds = true;
+    }
+    if (why == STEP_IS_LONG) {
+        open_script_note_long_step(&self->scripts, step->slot);
     }
     if (why == STEP_LOST || why == STEP_IS_LONG || why == STEP_NEEDS_HOLD || self->votes_early) {
         self->is_long = self->is_long || why == STEP_IS_LONG;
@@ -23,6 +38,7 @@ static void take_refusal(struct coordinator *self, struct step *step, int64_t wh
     if (why == STEP_WAITS_LONG) {
         note_progress(self);
     }
+    open_script_set_waiting(&self->scripts, why == STEP_WAITS || why == STEP_WAITS_LONG);
     step->asked = false; /* another transaction has the slot, or it changes hands */
     self->next_ms = self->answer_ms + AGAIN_MS;
 }
@@ -52,6 +68,7 @@ static void count_reply(struct coordinator *self, struct step *step, size_t size
     self->reply_bytes += size;
     self->plans_on_helper = self->plans_on_helper || self->reply_bytes > WORKER_BYTES_MAX;
     self->is_long = self->is_long || request_is_large(self->reply_bytes);
+    open_script_note_step(self);
     note_progress(self);
 }
 

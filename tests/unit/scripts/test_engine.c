@@ -37,6 +37,41 @@ START_TEST(commands_go_to_the_host)
 }
 END_TEST
 
+static const struct {
+    const char *script;
+    enum reply_use use;
+} uses[] = {{"redis.call('x')", REPLY_CHECKED},
+            {"redis.pcall('x')", REPLY_IGNORED},
+            {"local function f() return redis.call('x') end f()", REPLY_CHECKED},
+            {"local function f() return redis.call('x') end local function g() return f() end g()",
+             REPLY_CHECKED},
+            {"coroutine.wrap(function() redis.call('x') end)()", REPLY_CHECKED},
+            {"return redis.call('x')", REPLY_USED},
+            {"local a = redis.call('x')", REPLY_USED},
+            {"if redis.pcall('x') then end", REPLY_USED},
+            {"local function f() return redis.call('x') end local a = f()", REPLY_USED},
+            {"local function f() t = {redis.call('x')} end pcall(f)", REPLY_USED},
+            {"local function f() type(redis.call('x')) end f()", REPLY_USED},
+            {"local function f() return pcall(redis.call, 'x') end f()", REPLY_USED},
+            {"coroutine.wrap(function() return redis.call('x') end)()", REPLY_USED},
+            {"string.gsub('x', 'x', redis.call)", REPLY_USED}};
+
+static void note_use(void *context, const struct bytes *argv, size_t argc,
+                     struct reply_writer *reply)
+{
+    (void)snprintf(fake.logged, sizeof(fake.logged), "%d", engine_reply_use(engine));
+    call(context, argv, argc, reply);
+}
+
+START_TEST(the_host_learns_whether_a_reply_is_used)
+{
+    fake.host.call = note_use;
+    (void)run(uses[_i].script);
+    ck_assert_uint_eq(fake.calls, 1);
+    ck_assert_int_eq(*fake.logged - '0', uses[_i].use);
+}
+END_TEST
+
 START_TEST(errors_name_script_and_line)
 {
     expect_contains(run("\nerror('why')"), "-ERR user_script:2: why script: ");
@@ -149,6 +184,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, values_become_replies);
     tcase_add_test(tests, commands_go_to_the_host);
+    tcase_add_loop_test(tests, the_host_learns_whether_a_reply_is_used, 0, COUNT(uses));
     tcase_add_test(tests, errors_name_script_and_line);
     tcase_add_test(tests, tables_have_the_order_that_they_have_in_redis);
     tcase_add_loop_test(tests, a_script_ends_when_the_host_says_so, 0, COUNT(endless));

@@ -1,0 +1,102 @@
+/* What helpers do for a coordinator. */
+#include "node/resp/request_text.h"
+#include "node/transactions/coordinator_state.h"
+#include "node/transactions/rpc.h"
+
+#include <assert.h>
+
+static void help(struct task *task, struct worker *helper, bool stopping)
+{
+    struct coordinator *self = (struct coordinator *)task;
+    assert(helper->is_helper);
+    assert(self->help == HELP_RUNS);
+    const struct outer_activity outer = coordinator_enter(helper, self);
+    self->long_work(task, helper, stopping);
+    coordinator_leave(helper, outer);
+}
+
+static void help_done(struct task *task)
+{
+    struct coordinator *self = (struct coordinator *)task;
+    node_count_task(self->worker->node, home_of(self), -1);
+    self->help = HELP_DONE;
+}
+
+void long_work_begin(struct coordinator *self,
+                     void (*run)(struct task *task, struct worker *helper, bool stopping))
+{
+    assert(self->help == HELP_NONE);
+    assert(self->rpcs.children == NULL); /* a reply would race with the helper */
+    if (self->is_long && self->stage != STAGE_PARSE) {
+        long_hold_mark(home_of(self));
+    }
+    self->task = (struct task){
+        .slot = SLOT_COUNT, .endless = self->stage == STAGE_STEPS, .run = help, .done = help_done};
+    self->long_work = run;
+    self->help = HELP_RUNS;
+    node_count_task(self->worker->node, home_of(self), 1);
+    helpers_post(self->worker, &self->task);
+}
+
+/* False if the copies that the plan will make cannot fit into --memory. To find that out midway
+ * would evict keys for nothing. */
+static bool may_have_room(struct coordinator *self, struct worker *helper)
+{
+    size_t values = 0;
+    for (const struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
+        values += buf_size(&step->reply);
+    }
+    const size_t kept = values; /* they were read from slots that are held */
+    values += buf_size(&self->request->text);
+    if (values <= self->checked_bytes + self->checked_bytes / 2) {
+        return true; /* a part of their copies exists by now */
+    }
+    self->checked_bytes = values;
+    return headroom_is_possible(helper, plan_copies(self->plan) * values, kept);
+}
+
+static void plan_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    struct coordinator *self = (struct coordinator *)task;
+    bool complete = !stopping;
+    for (const struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
+        complete = complete && step->replied;
+    }
+    self->state = PLAN_STEPS;
+    helper->headroom.can_undo = true;
+    if (complete && may_have_room(self, helper)) {
+        self->state = plan_next(self->plan, helper);
+        extend_deadline(self);
+    }
+    for (struct step *step = plan_steps(self->plan); step != NULL; step = step->next) {
+        if (self->state == PLAN_STEPS && self->is_long && !step->asked && step->command == NULL &&
+            headroom_await(helper, arguments_size(step->argv, step->argc), self->reply_bytes)) {
+            const struct transaction_head head = step_head(self, step);
+            const struct rpc rpc = {.command = "torc.txn.run.long",
+                                    .head = &head,
+                                    .argv = step->argv,
+                                    .argc = step->argc};
+            rpc_encode(&step->request, &rpc);
+        }
+    }
+    if (helper->headroom.refused) {
+        self->state = plan_fail(self->plan, HEADROOM_ERROR);
+    }
+}
+
+void long_work_plan(struct coordinator *self)
+{
+    long_work_begin(self, plan_on_helper);
+}
+
+static void decide_on_helper(struct task *task, struct worker *helper, bool stopping)
+{
+    if (!stopping) {
+        decision_make((struct coordinator *)task, helper);
+    }
+}
+
+void long_work_decide(struct coordinator *self)
+{
+    long_work_begin(self, decide_on_helper);
+}

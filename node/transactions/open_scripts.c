@@ -1,0 +1,125 @@
+#include "node/transactions/open_scripts.h"
+
+#include "base/list.h"
+#include "node/transactions/coordinator_state.h"
+
+#include <assert.h>
+
+#ifndef OPEN_SCRIPTS_MAX
+#define OPEN_SCRIPTS_MAX 256 /* of a worker; each takes about 100 KiB, beside its own values */
+#endif
+
+/* ---- the queue ---- */
+
+static void open_script(struct open_scripts *all, struct coordinator *self)
+{
+    assert(all->count < OPEN_SCRIPTS_MAX);
+    all->count++;
+    self->scripts.state = SCRIPTS_OPEN;
+    script_watch_begin(&self->worker->node->script_watches, &self->scripts.watch);
+}
+
+void open_scripts_add(struct open_scripts *all, struct coordinator *self)
+{
+    if (self->scripts.watch.kinds == 0) {
+        return;
+    }
+    if (all->count < OPEN_SCRIPTS_MAX && all->queue == NULL) {
+        open_script(all, self);
+    } else {
+        self->scripts.state = SCRIPTS_QUEUED;
+    }
+}
+
+struct coordinator *open_scripts_next(struct open_scripts *all, uint64_t now_ms)
+{
+    struct coordinator *self = all->queue;
+    if (self == NULL) {
+        return NULL;
+    }
+    const uint64_t timeout_ms = request_timeout_ms(self->worker);
+    if (now_ms > self->deadline_ms && now_ms > all->committed_ms + timeout_ms) {
+        self->scripts.state = SCRIPTS_NONE;
+    } else if (all->count < OPEN_SCRIPTS_MAX) {
+        self->deadline_ms = now_ms + timeout_ms;
+        open_script(all, self);
+    } else {
+        return NULL;
+    }
+    LIST_REMOVE(all->queue, self, next, previous);
+    return self;
+}
+
+void open_scripts_remove(struct open_scripts *all, struct coordinator *self)
+{
+    if (self->scripts.state == SCRIPTS_OPEN) {
+        all->count--;
+        all->committed_ms = self->decided ? clock_monotonic_ms() : all->committed_ms;
+        script_watch_end(&self->worker->node->script_watches, &self->scripts.watch);
+    }
+}
+
+/* ---- rounds ---- */
+
+void open_script_note_attempt(struct script_progress *progress)
+{
+    progress->steps = 0;
+    open_script_set_waiting(progress, true); /* for the home slot */
+}
+
+void open_script_note_step(struct coordinator *self)
+{
+    struct script_progress *progress = &self->scripts;
+    if (progress->state == SCRIPTS_OPEN && ++progress->steps > progress->steps_max) {
+        progress->steps_max = progress->steps;
+        self->attempts = 1; /* it is further than ever, so its progress counts again */
+    }
+    open_script_set_waiting(progress, false);
+}
+
+void open_script_note_long_step(struct script_progress *progress, uint16_t slot)
+{
+    if (progress->long_slot_count < LONG_SLOTS_MAX) {
+        progress->long_slots[progress->long_slot_count++] = slot;
+    } else {
+        progress->stays_long = true; /* each such slot costs an attempt */
+    }
+}
+
+/* True if workers can do the round, whatever came before it. */
+static bool is_short_round(const struct coordinator *self)
+{
+    const struct script_progress *progress = &self->scripts;
+    bool is_short = !progress->stays_long && plan_is_light(self->plan);
+    for (const struct step *at = plan_steps(self->plan); at != NULL && is_short; at = at->next) {
+        is_short = !at->replied;
+        for (unsigned i = 0; i < progress->long_slot_count; i++) {
+            is_short = is_short && at->slot != progress->long_slots[i];
+        }
+    }
+    return is_short;
+}
+
+/* A script that reads a long list goes on with thousands of small calls. Helpers would make each of
+ * them several times as expensive. */
+void open_script_follow(struct coordinator *self, enum plan_state state)
+{
+    struct script_progress *progress = &self->scripts;
+    if (progress->state != SCRIPTS_OPEN || self->votes_early) {
+        return;
+    }
+    progress->was_long = progress->was_long || self->is_long;
+    progress->stays_long = progress->stays_long || state == PLAN_AGAIN_LONG;
+    self->votes_last = self->votes_last || progress->was_long;
+    if (state == PLAN_STEPS && is_short_round(self)) {
+        self->is_long = self->plans_on_helper = false;
+        self->reply_bytes = 0; /* the script has them, and asks for a helper if it needs one */
+        for (struct step *at = plan_steps(self->plan); at != NULL; at = at->next) {
+            buf_reset(&at->request, 0); /* a helper may have written it as a long one */
+        }
+    } else {
+        /* Many small writes take long to prepare and to decide. */
+        self->is_long =
+            progress->was_long || (state == PLAN_DONE && plan_has_written_much(self->plan));
+    }
+}
