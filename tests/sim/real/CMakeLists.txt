@@ -7,6 +7,8 @@ list(REMOVE_ITEM node_sources ${top}/node/main.c ${top}/node/os/signals.c)
 add_library(torc_sim_node STATIC ${node_sources})
 target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER_UNIT=32
                            CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u)
+set_source_files_properties(${top}/node/transactions/open_scripts.c PROPERTIES
+                            COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
 target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)
 set_target_properties(torc_sim_node PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 # All that the node links but libev, which event_loop.c replaces.

@@ -1,8 +1,10 @@
 #include "tests/sim/real/planted.h"
 
 #include "node/commands/handlers.h"
+#include "node/core/script_calls.h"
 #include "node/requests/blocking.h"
 #include "node/requests/forward.h"
+#include "node/scripts/engine.h"
 #include "node/transactions/slot_query.h"
 #include "tests/sim/real/world.h"
 
@@ -17,6 +19,10 @@ enum {
     TAKE_KEPT,
     KEEP_SPARE,
     NO_LAST_LOOK,
+    ERROR_DROPPED,
+    GUESS_TRUSTED,
+    LOOP_TRUSTED,
+    MISLED_COMMITS,
     FAULTS
 };
 
@@ -29,6 +35,10 @@ const struct planted_fault planted_faults[] = {
     [TAKE_KEPT] = {"take-kept", "burst-of-jobs"},
     [KEEP_SPARE] = {"keep-spare", "burst-of-jobs"},
     [NO_LAST_LOOK] = {"no-last-look", "job-of-a-stalled-waiter"},
+    [ERROR_DROPPED] = {"error-dropped", "suspended-scripts"},
+    [GUESS_TRUSTED] = {"guess-trusted", "suspended-scripts"},
+    [LOOP_TRUSTED] = {"loop-trusted", "suspended-scripts"},
+    [MISLED_COMMITS] = {"misled-commits", "suspended-scripts"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -118,4 +128,34 @@ REPLACE(void, slot_query_start, struct slot_query *query, const struct bytes *ar
         return;
     }
     __real_slot_query_start(query, argv, argc);
+}
+
+enum reply_use __real_engine_reply_use(const struct engine *engine);
+REPLACE(enum reply_use, engine_reply_use, const struct engine *engine)
+{
+    const enum reply_use use = __real_engine_reply_use(engine);
+    return is_planted(ERROR_DROPPED) && use == REPLY_CHECKED ? REPLY_IGNORED : use;
+}
+
+enum round_result __real_script_calls_take(struct script_calls *calls, struct bytes replies);
+REPLACE(enum round_result, script_calls_take, struct script_calls *calls, struct bytes replies)
+{
+    const bool has_gone_on = calls->awaited == NULL;
+    const enum round_result result = __real_script_calls_take(calls, replies);
+    if (!has_gone_on || calls->has_failed) {
+        return result;
+    }
+    if (is_planted(LOOP_TRUSTED) && result == ROUND_MISLED) {
+        buf_reset(&calls->asked, 0); /* nothing is left to compare */
+        return __real_script_calls_take(calls, replies);
+    }
+    return is_planted(GUESS_TRUSTED) && result == ROUND_REPEAT ? ROUND_AS_ASSUMED : result;
+}
+
+void __real_script_calls_end(struct script_calls *calls);
+REPLACE(void, script_calls_end, struct script_calls *calls)
+{
+    const bool was_misled = calls->misled;
+    __real_script_calls_end(calls);
+    calls->misled = is_planted(MISLED_COMMITS) ? was_misled : calls->misled;
 }

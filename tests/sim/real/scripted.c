@@ -3,6 +3,7 @@
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/scripts.h"
 #include "tests/sim/real/waits.h"
 
 #include <stdio.h>
@@ -320,5 +321,6 @@ const struct script scripts[] = {
     {"waits-while-slots-move", with_three_nodes, waits_while_slots_move},
     {"burst-of-jobs", with_three_nodes_and_no_fault, waits_for_a_burst_of_jobs},
     {"job-of-a-stalled-waiter", with_three_nodes, waits_beside_a_stalled_waiter},
+    {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};

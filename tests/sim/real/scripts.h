@@ -1,0 +1,9 @@
+/* A scripted scenario of the workload `scripts` alone. */
+#ifndef TORC_TESTS_SIM_REAL_SCRIPTS_H
+#define TORC_TESTS_SIM_REAL_SCRIPTS_H
+
+#include "tests/sim/real/client.h"
+
+void suspend_scripts(struct client *client);
+
+#endif
