@@ -1,6 +1,7 @@
 /* Keys that expire while transactions look at them. A transaction has one clock: whatever it waits
  * for, a key lives through all of it or not at all, as its TIME says. */
 #include "tests/sim/real/lists.h"
+#include "tests/sim/real/locks.h"
 
 #define LOOKS 6
 
@@ -99,54 +100,6 @@ static void watch(struct client *client, const struct timed_key *key)
     }
 }
 
-/* ---- a read passes a transaction that will write its key ---- */
-
-#define RESCUE                                                                                     \
-    "`if redis.call('exists', KEYS[1]) + redis.call('llen', ARGV[1]) >= 0 then "                   \
-    "return redis.call('persist', KEYS[1]) end`"
-
-/* The key that a script is about to keep from expiring. */
-static struct rescue {
-    unsigned number;
-    bool is_set, was_gone, was_kept;
-} rescue;
-
-static void check_rescue(void)
-{
-    if (rescue.was_gone && rescue.was_kept && scenario.wall_skew_max == 0 &&
-        !scenario.memory_is_limited) {
-        fail("expiry", "rescued:%u has expired for a reader, and lives on", rescue.number);
-    }
-}
-
-static void rescue_key(struct client *client)
-{
-    rescue = (struct rescue){.number = rescue.number + 1};
-    const struct reply *reply =
-        client_call(client, "SET rescued:%u 1 PX %d", rescue.number, (int)draw(1, 6));
-    rescue.is_set = outcome_of(client, reply) == OUTCOME_DONE;
-    if (rescue.is_set) {
-        reply = client_call(client, "EVAL " RESCUE " 1 rescued:%u %s", rescue.number,
-                            list_key(draw_index(3)));
-        rescue.was_kept = outcome_of(client, reply) == OUTCOME_DONE && reply->number == 1;
-        check_rescue();
-    }
-}
-
-static void look_at_rescued(struct client *client)
-{
-    for (unsigned i = 0; i < 8 && rescue.is_set && client->fd != 0; i++) {
-        const unsigned number = rescue.number;
-        const struct reply *reply = client_call(client, "EXISTS rescued:%u", number);
-        if (outcome_of(client, reply) == OUTCOME_DONE && number == rescue.number) {
-            rescue.was_gone = rescue.was_gone || reply->number == 0;
-            check_rescue();
-        }
-    }
-}
-
-/* ---- the workload ---- */
-
 static void step(struct client *client)
 {
     static unsigned key_count;
@@ -180,8 +133,7 @@ static void start(struct client *client)
     (void)client;
     scenario_add_client("limiter", step);
     if (chance(0.5)) {
-        scenario_add_client("rescuer", rescue_key);
-        scenario_add_client("onlooker", look_at_rescued);
+        locks_add_rescuers();
     }
 }
 

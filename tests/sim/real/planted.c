@@ -6,6 +6,7 @@
 #include "node/requests/forward.h"
 #include "node/scripts/engine.h"
 #include "node/transactions/slot_query.h"
+#include "replication/copy_transaction.h"
 #include "tests/sim/real/world.h"
 
 #include <string.h>
@@ -23,6 +24,8 @@ enum {
     GUESS_TRUSTED,
     LOOP_TRUSTED,
     MISLED_COMMITS,
+    READ_FORGOTTEN,
+    NO_TURNS,
     FAULTS
 };
 
@@ -39,6 +42,8 @@ const struct planted_fault planted_faults[] = {
     [GUESS_TRUSTED] = {"guess-trusted", "suspended-scripts"},
     [LOOP_TRUSTED] = {"loop-trusted", "suspended-scripts"},
     [MISLED_COMMITS] = {"misled-commits", "suspended-scripts"},
+    [READ_FORGOTTEN] = {"read-forgotten", "read-before-a-script-writes"},
+    [NO_TURNS] = {"no-turns", "write-between-transactions"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -158,4 +163,19 @@ REPLACE(void, script_calls_end, struct script_calls *calls)
     const bool was_misled = calls->misled;
     __real_script_calls_end(calls);
     calls->misled = is_planted(MISLED_COMMITS) ? was_misled : calls->misled;
+}
+
+bool __real_copy_was_overtaken(const struct copy *copy, const struct transaction_name *name);
+REPLACE(bool, copy_was_overtaken, const struct copy *copy, const struct transaction_name *name)
+{
+    return !is_planted(READ_FORGOTTEN) && __real_copy_was_overtaken(copy, name);
+}
+
+enum hold_result __real_copy_hold(struct copy *copy, const struct copy_host *host,
+                                  struct lock_request *request, struct lock_grant *out);
+REPLACE(enum hold_result, copy_hold, struct copy *copy, const struct copy_host *host,
+        struct lock_request *request, struct lock_grant *out)
+{
+    request->gives_way = request->gives_way && !is_planted(NO_TURNS);
+    return __real_copy_hold(copy, host, request, out);
 }

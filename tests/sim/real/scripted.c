@@ -2,6 +2,7 @@
 
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
+#include "tests/sim/real/locks.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/waits.h"
@@ -322,5 +323,7 @@ const struct script scripts[] = {
     {"burst-of-jobs", with_three_nodes_and_no_fault, waits_for_a_burst_of_jobs},
     {"job-of-a-stalled-waiter", with_three_nodes, waits_beside_a_stalled_waiter},
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
+    {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
+    {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};
