@@ -47,8 +47,9 @@ enum frame_flag {
     FRAME_FLAG_TRACKED = 16, /* read: note the keys, see remote_reads.h */
     FRAME_FLAG_WRITER = 32,  /* write: the payload has the client's id; level 1 */
     FRAME_FLAG_DATABASE = 64, /* request: the payload has the number of its database; level 1 */
-    FRAME_FLAG_EPOCH = 128, /* part of a command on all keys: the payload has the epoch; level 2 */
-    FRAME_FLAG_FIRST = 8,   /* request: the sender has no other in flight for this slot */
+    FRAME_FLAG_EPOCH = 128,  /* part of a command on all keys: the payload has the epoch; level 2 */
+    FRAME_FLAG_DIRECT = 128, /* batch or script, which has a slot: from the direct port; level 2 */
+    FRAME_FLAG_FIRST = 8,    /* request: the sender has no other in flight for this slot */
 };
 
 /* In the flags of a FRAME_PART. The payloads of all parts together are the encoded frame. A last

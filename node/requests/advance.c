@@ -3,9 +3,9 @@
  * or somebody else has it and may have freed it.
  */
 #include "node/requests/advance.h"
+#include "node/requests/coverage.h"
 
 #include "base/error.h"
-#include "node/bus/broadcast.h"
 #include "node/bus/links.h"
 #include "node/core/long_hold.h"
 #include "node/core/peers.h"
@@ -194,6 +194,10 @@ static bool send_to_peer(struct request *request, struct peer *peer)
 /* Hands it to the coordinator of transactions, which also makes it wait in several slots. */
 static bool coordinate(struct request *request)
 {
+    /* On the direct port, commands on all keys mean the node that the client has asked. */
+    if (TORC_UNLIKELY(request->is_direct) && asker_is_peer(request->asker)) {
+        return fail(request, "TRYAGAIN the slot is changing hands; nothing was executed");
+    }
     request_wait(request, WAIT_TRANSACTION);
     if (request->worker->node->coordinate(request)) {
         return false;
@@ -332,15 +336,14 @@ static bool try_here(struct request *request)
     return find_leader(request);
 }
 
-/* True for a part of a command on all nodes while none is up. */
+/* True for this node's part of a client's command on all keys, while some slot is not served. In a
+ * transaction the parent is a child itself, and does not wait: the transaction begins again. */
 static bool lacks_nodes(const struct request *request)
 {
-    struct worker *worker = request->worker;
-    if (request->join == NULL || !command_is_node_wide(request->command) || worker->view == NULL) {
-        return false;
-    }
-    struct recipients all = {.node = worker->node, .view = worker->view, .scope = TO_ALL_UP};
-    return !recipients_next(&all);
+    const struct request *parent = request->parent;
+    const struct view *view = request->worker->view;
+    return request->slot == FRAME_NO_SLOT && parent != NULL && parent->join == NULL &&
+           view != NULL && coverage_is_lacking(parent->command, view);
 }
 
 /* It was admitted. */

@@ -313,6 +313,7 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
     request->protocol = execution->protocol;
     request->tracked = execution->tracked;
     request->writer = execution->writer;
+    request->is_direct = frame->slot != FRAME_NO_SLOT && (frame->flags & FRAME_FLAG_DIRECT) != 0;
     if (execution->write_name != NULL) {
         request->write_name = *execution->write_name;
     }
@@ -498,7 +499,7 @@ static bool take_head(struct frame *frame, struct request_head *out)
             frame_number_decode(payload, &out->writer) == TORC_OK) &&
            ((flags & FRAME_FLAG_DATABASE) == 0 ||
             database_decode(payload, &out->database) == TORC_OK) &&
-           ((flags & FRAME_FLAG_EPOCH) == 0 ||
+           ((flags & FRAME_FLAG_EPOCH) == 0 || frame->slot != FRAME_NO_SLOT ||
             frame_number_decode(payload, &out->epoch) == TORC_OK);
 }
 

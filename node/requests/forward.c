@@ -16,6 +16,7 @@
 #include <xxhash.h>
 
 #define LEVEL_EPOCH_OF_PARTS 2 /* feature level of FRAME_FLAG_EPOCH */
+#define LEVEL_DIRECT_FLAG 2    /* and of FRAME_FLAG_DIRECT */
 
 /* ---- names of writes ---- */
 
@@ -99,6 +100,11 @@ static uint8_t write_head(struct request *request, struct buf *before)
         node_feature_level(worker->node) >= LEVEL_EPOCH_OF_PARTS) {
         frame_number_encode(before, worker->view_epoch);
         flags |= FRAME_FLAG_EPOCH;
+    }
+    if (TORC_UNLIKELY(request->is_direct) && request->slot != FRAME_NO_SLOT &&
+        (request->command->flags & COMMAND_BATCH) != 0 &&
+        node_feature_level(worker->node) >= LEVEL_DIRECT_FLAG) {
+        flags |= FRAME_FLAG_DIRECT;
     }
     if (TORC_UNLIKELY(request->tracked) && ((request->command->flags & COMMAND_TOGETHER) == 0 ||
                                             node_feature_level(worker->node) >= LEVEL_READ_KEYS)) {

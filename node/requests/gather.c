@@ -1,4 +1,5 @@
 #include "node/requests/gather.h"
+#include "node/requests/coverage.h"
 
 #include "node/bus/broadcast.h"
 #include "node/core/helpers.h"
@@ -329,6 +330,15 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
 {
     struct node *node = gather->join.worker->node;
     struct part_replies *parts = &gather->parts;
+    if (coverage_is_lacking(gather->request->command, view)) {
+        parts->count = 1;
+        if (gather->command != NULL) {
+            start_child(gather, part, 0, PEER_NONE); /* it waits for the view of the next round */
+        } else {
+            buf_append_text(&parts->items[0], "-CLUSTERDOWN a node cannot be reached\r\n");
+        }
+        return;
+    }
     if (parts->route == ROUTE_ALL_PICK) {
         parts->weights = calloc(view->node_count, sizeof(*parts->weights));
     }
@@ -347,16 +357,6 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
             buf_append_text(&parts->items[index], "-CLUSTERDOWN a node cannot be reached\r\n");
         }
     }
-    if (parts->count == 0 && gather->command != NULL) { /* it waits until some node is up */
-        start_child(gather, part, parts->count++, PEER_NONE);
-    }
-}
-
-/* True if each node answers for the slots that it serves. */
-static bool is_on_all_keys(const struct command *command)
-{
-    return command_is_node_wide(command) && (command->flags & COMMAND_INTERNAL) == 0 &&
-           (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0;
 }
 
 /* A request with a huge pattern has only one round: to copy it would stall the worker. */
@@ -444,7 +444,7 @@ void gather_nodes(struct request *request, const struct execution *execution,
         gather->parts.count = 1;
         begin_part(gather, part, 0);
     } else if (gather != NULL) {
-        if (wrapper == NULL && is_on_all_keys(execution->command)) {
+        if (wrapper == NULL && coverage_is_needed(execution->command)) {
             allow_rounds(gather, &part, view);
         }
         begin_parts_by_node(gather, &part, view);

@@ -666,11 +666,10 @@ static enum plan_state end_round(struct plan *plan)
     return PLAN_DONE;
 }
 
-enum plan_state plan_next(struct plan *plan, struct worker *thread)
+static enum plan_state make_round(struct plan *plan)
 {
     struct item item;
     int result = TORC_OK;
-    plan->origin.worker = thread;
     enum plan_state state = end_round(plan);
     if (state != PLAN_DONE) {
         return state;
@@ -723,4 +722,34 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
         return plan_fail(plan, "ERR out of memory");
     }
     return plan->steps != NULL ? PLAN_STEPS : PLAN_DONE;
+}
+
+/* True if a step goes to a slot of another node. The coordinator sees to the home slot. */
+static bool leaves_node(const struct plan *plan)
+{
+    const struct view *view = worker_view(plan->origin.worker);
+    const struct node_id *self = &plan->origin.worker->node->id;
+    uint16_t owners[COPIES_MAX];
+    for (const struct step *step = plan->steps; step != NULL; step = step->next) {
+        if (step->slot != FRAME_NO_SLOT && step->slot != plan->origin.home &&
+            (view_owners(view, step->slot, owners) == 0 ||
+             !node_id_equal(&view->nodes[owners[0]].id, self))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum plan_state plan_next(struct plan *plan, struct worker *thread)
+{
+    plan->origin.worker = thread;
+    const enum plan_state state = make_round(plan);
+    /* A script of the direct port may use the keys that KEYS has listed, as in Redis Cluster. */
+    if (state == PLAN_STEPS && plan->origin.direct != NULL && leaves_node(plan)) {
+        return plan_fail(plan,
+                         plan->flushes
+                             ? "TRYAGAIN slots are changing hands; nothing was executed"
+                             : "ERR Script attempted to access a non local key in a cluster node");
+    }
+    return state;
 }

@@ -4,6 +4,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/requests/advance.h"
+#include "node/requests/coverage.h"
 #include "node/requests/execute.h"
 #include "node/requests/gather.h"
 #include "node/requests/join.h"
@@ -107,25 +108,12 @@ bool rpc_send(struct join *join, const struct rpc *rpc)
     return true;
 }
 
-/* False if the nodes that are up would leave out the keys of a slot. */
-static bool covers_all_slots(const struct view *view)
-{
-    uint16_t owners[COPIES_MAX];
-    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
-        if (view_owners(view, slot, owners) == 0 || view->nodes[owners[0]].status != NODE_UP) {
-            return false;
-        }
-    }
-    return true;
-}
-
 bool rpc_send_to_all(struct join *join, const struct rpc *rpc, const struct command *command,
                      bool only_here)
 {
     struct worker *worker = join->worker;
-    const bool possible =
-        worker_view(worker) != NULL && !atomic_load(&worker->node->stopping) &&
-        (only_here || !command_is_node_wide(command) || covers_all_slots(worker->view));
+    const bool possible = worker_view(worker) != NULL && !atomic_load(&worker->node->stopping) &&
+                          (only_here || !coverage_is_lacking(command, worker->view));
     struct request *child = possible ? join_add(join, FRAME_NO_SLOT) : NULL;
     if (child == NULL) {
         return false;

@@ -1,5 +1,6 @@
 """Commands on all keys and about the server, within MULTI and scripts."""
 
+import contextlib
 import hashlib
 from concurrent.futures import ThreadPoolExecutor
 
@@ -7,6 +8,7 @@ import pytest
 import redis
 
 from differential import Wire
+from recovery import fast_arguments
 from torc_cluster import encode, key_for, slot_of, wait_until
 from users import add_user, forget_users, login, set_user
 
@@ -124,6 +126,58 @@ def test_the_direct_port_means_one_node(cluster):
             assert "not allowed in cluster mode" in str(selected)
             keys = [key for key in keys if key not in own]
             assert sorted(node.client().keys()) == sorted(keys)
+
+
+def test_a_script_of_the_direct_port_stays_at_its_node(cluster):
+    keys = [f"key:{number}".encode() for number in range(30)]
+    cluster[0].client().mset(dict.fromkeys(keys, 1))
+    with cluster[0].raw(direct=True) as raw:
+        own = raw.command("KEYS", "*")
+        others = sorted(set(keys) - set(own))
+        for write in ("'del', ARGV[1]", "'del', keys[2], ARGV[1]", "'rename', keys[2], ARGV[1]"):
+            text = f"local keys = redis.call('keys', '*') redis.call('del', keys[1]) redis.call({write})"
+            assert "non local key" in str(raw.command("EVAL", text, 0, others[0]))
+        assert raw.command("EVAL", DELETE_MATCHING, 0, "*") == [len(own), 0]
+    assert sorted(cluster[0].client().keys()) == others
+
+
+def test_a_flush_of_the_direct_port_does_not_follow_its_slot(new_cluster):
+    """The pause holds the scripts back until the slots of some have another primary."""
+    cluster = new_cluster(1, room=2)
+    keys = [f"key:{number}".encode() for number in range(30)]
+    cluster[0].client().mset(dict.fromkeys(keys, 1))
+    assert cluster[0].ask("CLIENT", "PAUSE", 600_000, "WRITE", direct=True) == b"OK"
+    with contextlib.ExitStack() as stack:
+        raws = [stack.enter_context(cluster[0].raw(direct=True)) for _ in keys]
+        for key, raw in zip(keys, raws):
+            assert raw.command("PING") == b"PONG"
+            raw.send(encode(*script("return redis.call('flushdb')", key)))
+        cluster.add()
+        cluster.wait_formed()
+        moved = cluster[1].ask("KEYS", "*", direct=True)
+        assert 0 < len(moved) < len(keys)
+        assert cluster[0].ask("CLIENT", "UNPAUSE", direct=True) == b"OK"
+        for key, raw in zip(keys, raws):
+            reply = raw.reply()
+            assert str(reply).startswith(("TRYAGAIN", "MOVED")) if key in moved else reply == b"OK", reply
+    assert sorted(cluster[0].client().keys()) == sorted(moved)
+
+
+def test_no_command_on_all_keys_leaves_out_a_slot(new_cluster):
+    cluster = new_cluster(3, [*fast_arguments(copies=1), "--replace-after", 0])
+    cluster[0].client().mset({f"key:{number}": 1 for number in range(30)})
+    own = cluster[0].ask("DBSIZE", direct=True)
+    cluster[2].pause()
+    wait_until(lambda: all(cluster.info(node)["cluster_nodes_down"] == "1" for node in cluster.nodes[:2]), 30)
+    commands = [("DBSIZE",), ("KEYS", "*"), ("KEYS", "*" + "x" * 600_000), ("SCAN", 0), ("RANDOMKEY",),
+                ("FLUSHDB",), ("FLUSHALL",), script("return redis.call('dbsize')")]
+    with ThreadPoolExecutor(len(commands)) as pool:
+        for words, reply in zip(commands, pool.map(lambda words: cluster[0].ask(*words), commands)):
+            assert str(reply).startswith(("CLUSTERDOWN", "TRYAGAIN")), (words[0], reply)
+    assert cluster[0].ask("DBSIZE", direct=True) == own
+    cluster[2].resume()
+    wait_until(lambda: isinstance(cluster[0].ask("DBSIZE"), int), 30)
+    assert cluster[0].ask("DBSIZE") == 30
 
 
 def test_scripts_see_their_own_writes_and_no_uncommitted_ones(cluster):
