@@ -59,6 +59,17 @@ bool group_read_waits(const struct object *object, struct bytes group)
     return found != NULL && stream_id_compare(stream_top_id(stream), found->last_id) <= 0;
 }
 
+bool group_note_asked(struct call *call, const struct object *object,
+                      const struct awaited_group *awaited)
+{
+    struct stream_consumer *consumer = group_find_consumer(
+        groups_find(object_stream(object)->groups, awaited->group), awaited->consumer);
+    if (consumer != NULL) {
+        consumer->asked_ms = call_time_ms(call);
+    }
+    return consumer != NULL;
+}
+
 /* Entries that the group has not had. */
 static bool reply_new(struct call *call, const struct source *source, uint64_t limit,
                       struct id_list *ids)

@@ -2,6 +2,9 @@
 
 #include "node/commands/command.h"
 #include "node/commands/timeout.h"
+#include "node/resp/number.h"
+
+#include <string.h>
 
 struct stream_read_places stream_read_places(const struct bytes *argv, size_t argc)
 {
@@ -114,4 +117,42 @@ bool stream_read_options(struct call *call, bool of_group, struct stream_read_op
         return false;
     }
     return true;
+}
+
+#define GROUP_PREFIX BYTES_LITERAL("group ")
+#define READER_PREFIX BYTES_LITERAL("reader ")
+
+void awaited_group_write(struct buf *out, const struct awaited_group *awaited)
+{
+    const struct bytes prefix = awaited->consumer.data == NULL ? GROUP_PREFIX : READER_PREFIX;
+    buf_append(out, prefix.data, prefix.size);
+    if (awaited->consumer.data != NULL) {
+        buf_append_format(out, "%zu ", awaited->group.size);
+    }
+    buf_append(out, awaited->group.data, awaited->group.size);
+    buf_append(out, awaited->consumer.data, awaited->consumer.size);
+}
+
+/* What follows the prefix; data NULL: the word has another. */
+static struct bytes behind(struct bytes word, struct bytes prefix)
+{
+    return word.size >= prefix.size && memcmp(word.data, prefix.data, prefix.size) == 0
+               ? (struct bytes){word.data + prefix.size, word.size - prefix.size}
+               : (struct bytes){NULL, 0};
+}
+
+struct awaited_group awaited_group_read(struct bytes word)
+{
+    const struct bytes rest = behind(word, READER_PREFIX);
+    const char *blank = rest.data == NULL ? NULL : memchr(rest.data, ' ', rest.size);
+    if (blank == NULL) {
+        return (struct awaited_group){.group = behind(word, GROUP_PREFIX)};
+    }
+    const size_t digits = (size_t)(blank - rest.data);
+    const size_t names_size = rest.size - digits - 1;
+    uint64_t size = 0;
+    if (!parse_uint64((struct bytes){rest.data, digits}, &size) || size > names_size) {
+        return (struct awaited_group){0};
+    }
+    return (struct awaited_group){{blank + 1, size}, {blank + 1 + size, names_size - size}};
 }

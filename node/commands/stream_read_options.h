@@ -27,11 +27,21 @@ struct stream_read_options {
 bool stream_read_options(struct call *call, bool of_group,
                          struct stream_read_options *out) TORC_MUST_USE;
 
-/* What torc.await waits for, before the name of the group: see transactions/waits.c. */
-#define GROUP_PREFIX BYTES_LITERAL("group ")
+/* What torc.await waits for in the place of XREADGROUP: see docs/protocol.md. */
+struct awaited_group {
+    struct bytes group;    /* data NULL: it waits for something else */
+    struct bytes consumer; /* data NULL: none is named */
+};
+void awaited_group_write(struct buf *out, const struct awaited_group *awaited);
+/* The result borrows from `word`. */
+struct awaited_group awaited_group_read(struct bytes word);
 
 /* False: XREADGROUP has something to reply about that key, as new entries, or that there is no such
  * group. `object` may be NULL. */
 bool group_read_waits(const struct object *object, struct bytes group);
+/* Notes what XREADGROUP notes if it finds nothing, which needs no effect. The group must exist.
+ * False: the consumer does not, so XREADGROUP has to create it. */
+bool group_note_asked(struct call *call, const struct object *object,
+                      const struct awaited_group *awaited);
 
 #endif

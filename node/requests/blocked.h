@@ -13,6 +13,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+struct peer;
 struct request;
 
 enum unblock_reason { UNBLOCK_NONE, UNBLOCK_TIMEOUT, UNBLOCK_ERROR };
@@ -36,9 +37,10 @@ struct blocked {
 
     /* constant */
     struct request *request;
-    uint64_t since_ms; /* monotonic; decides its place in a queue */
-    uint64_t until_ms; /* the same; 0 = for ever */
-    bool again;        /* it has waited or was sent before, so a copy may be queued */
+    const struct peer *client_node; /* from which it has come; NULL = this one */
+    uint64_t since_ms;              /* monotonic; decides its place in a queue */
+    uint64_t until_ms;              /* the same; 0 = for ever */
+    bool again;                     /* it has waited or was sent before, so a copy may be queued */
 
     /* Set by the first thread that serves it or takes it out, under the lock of one of its slots.
      * That thread then owns the next fields, until it posts them to the request's worker. */

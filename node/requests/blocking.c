@@ -1,6 +1,7 @@
 #include "node/requests/blocking.h"
 
 #include "base/error.h"
+#include "node/bus/bus_connection.h"
 #include "node/commands/stream_read_options.h"
 #include "node/commands/timeout.h"
 #include "node/core/listener.h"
@@ -61,13 +62,18 @@ int blocking_of_peer(struct request *request, const struct wait_terms *terms)
     int result = attach(request, since_ms, now_ms + terms->limit_ms);
     if (result == TORC_OK) {
         request->blocked->again = terms->waited_ms > 0;
+        request->blocked->client_node = request->bus->peer;
     }
     return result;
 }
 
-int blocking_of_part(struct request *request, uint64_t since_ms, uint64_t until_ms)
+int blocking_of_part(struct request *request, const struct blocked *whole, uint64_t until_ms)
 {
-    return attach(request, since_ms, until_ms);
+    const int result = attach(request, whole->since_ms, until_ms);
+    if (result == TORC_OK) {
+        request->blocked->client_node = whole->client_node;
+    }
+    return result;
 }
 
 int blocking_set_slots(struct request *request, const uint16_t *slots, size_t count)
@@ -130,10 +136,15 @@ static void leave_queues(struct slot *slot, struct queued_command *queued)
 
 enum taken_back blocking_take_back(struct blocked *blocked)
 {
+    struct slot *slots = blocked->request->worker->node->slots;
     bool later = false;
+    for (size_t i = 1; i < blocked->queued_count; i++) {
+        __builtin_prefetch(&slots[blocked->queued[i].slot], 1);
+        __builtin_prefetch(&slots[blocked->queued[i].slot].waiters);
+    }
     for (size_t i = 0; i < blocked->queued_count; i++) {
         struct queued_command *queued = &blocked->queued[i];
-        struct slot *slot = &blocked->request->worker->node->slots[queued->slot];
+        struct slot *slot = &slots[queued->slot];
         if (!queued->taken_back && slot_try_lock(slot)) {
             if (queued->waiter.queued) {
                 leave_queues(slot, queued);
@@ -397,8 +408,69 @@ static struct bytes group_of(const struct queued_command *queued)
     if ((queued->command->flags & COMMAND_KEY_STREAMS) != 0) {
         return queued->argv[stream_read_places(queued->argv, queued->argc).group];
     }
-    const struct bytes type = queued->argv[1];
-    return (struct bytes){type.data + GROUP_PREFIX.size, type.size - GROUP_PREFIX.size};
+    return awaited_group_read(queued->argv[1]).group;
+}
+
+/* True if it only learns of a value, and then fetches it. Entries of a stream are for all who read
+ * it, but for one reader of a group. */
+static bool fetches(const struct queued_command *queued)
+{
+    return (queued->command->flags & COMMAND_WRITE) == 0 &&
+           (queued->type != OBJECT_STREAM || queued->if_gone);
+}
+
+/* True if it is costly to wake, and one from the same node in the list will come for the value. */
+static bool has_stand_in(const struct queued_command *queued, const struct blocked *served)
+{
+    if (!fetches(queued) || (queued->ticket == 0 && !queued->if_gone)) {
+        return false;
+    }
+    while (served != NULL &&
+           (served->client_node != queued->blocked->client_node || !fetches(served->served) ||
+            !bytes_equal(group_of(served->served), group_of(queued)))) {
+        served = served->next;
+    }
+    return served != NULL;
+}
+
+/* Serves the queue that begins at `place`, of a key with a value. Updates *kept. */
+static struct blocked **serve_queue(struct worker *worker, struct slot *slot, struct keyspace *keys,
+                                    struct bytes key, struct waiter_place *place,
+                                    struct kept_values *kept, struct blocked **end)
+{
+    const uint64_t hash = key_hash(key);
+    const struct object *object = keyspace_find(keys, key, hash);
+    struct blocked *const *served_here = end;
+    const bool is_overdue = kept->turns >= KEPT_TURNS;
+    /* A group that has had everything, or of which a reader was woken. Others need not ask. */
+    struct bytes finished = {NULL, 0};
+    while (place != NULL && count_values(object) > (is_overdue ? 0 : kept->count)) {
+        struct queued_command *queued = queued_at(place);
+        const struct bytes group = group_of(queued);
+        const bool has_turn =
+            count_values(object) > kept->count &&
+            (group.data == NULL || finished.data == NULL || !bytes_equal(group, finished));
+        place = place->next;
+        if (object_type(object) != queued->type ||
+            (!has_turn && (!is_overdue || has_stand_in(queued, *served_here)))) {
+            continue;
+        }
+        const enum served served = serve(worker, slot, queued);
+        if (served == SERVED) {
+            end = append_served(end, queued->blocked);
+        }
+        if (served == SERVED && fetches(queued)) {
+            kept->count += has_turn;
+            add_ticket(&kept->tickets, queued->ticket);
+        }
+        if (served == NOT_SERVED || (served == SERVED && fetches(queued))) {
+            finished = group;
+        }
+        object = keyspace_find(keys, key, hash);
+    }
+    kept->count = kept->count < count_values(object) ? kept->count : count_values(object);
+    kept->turns -= is_overdue;
+    return end;
 }
 
 /* Serves the commands that wait for a key. Appends them to the list that ends at *end. */
@@ -420,39 +492,17 @@ static struct blocked **serve_key(struct worker *worker, struct slot *slot, uint
             return end;
         }
     }
-    const bool keeps = waiters_kept(place)->turns < KEPT_TURNS;
-    size_t kept = still_kept(waiters_kept(place), count_values(object));
-    struct tickets tickets = waiters_kept(place)->tickets; /* the queue may go meanwhile */
-    /* A group that has had everything, or of which a reader was told. Others need not ask. */
-    struct bytes finished = {NULL, 0};
-    while (place != NULL && count_values(object) > kept) {
-        struct queued_command *queued = queued_at(place);
-        const struct bytes group = group_of(queued);
-        place = place->next;
-        if (object_type(object) != queued->type ||
-            (group.data != NULL && finished.data != NULL && bytes_equal(group, finished))) {
-            continue;
-        }
-        const enum served served = serve(worker, slot, queued);
-        if (served == SERVED) {
-            /* Entries of a stream are for all who read it, but for one reader of a group. */
-            const bool told = keeps && (queued->command->flags & COMMAND_WRITE) == 0 &&
-                              (queued->type != OBJECT_STREAM || queued->if_gone);
-            if (told) {
-                kept++;
-                add_ticket(&tickets, queued->ticket);
-                finished = group;
-            }
-            end = append_served(end, queued->blocked);
-        } else if (served == NOT_SERVED) {
-            finished = group;
-        }
+    struct kept_values kept = *waiters_kept(place); /* the queue goes with its last waiter */
+    kept.count = still_kept(&kept, count_values(object));
+    if (object != NULL) {
+        end = serve_queue(worker, slot, keys, key, place, &kept, end);
         object = keyspace_find(keys, key, hash);
     }
     place = waiters_first(slot->waiters, database, key, hash);
     if (place != NULL) {
-        waiters_kept(place)->tickets = tickets;
-        keep(worker->node, slot, waiters_kept(place), kept, count_values(object));
+        waiters_kept(place)->tickets = kept.tickets;
+        waiters_kept(place)->turns = kept.turns;
+        keep(worker->node, slot, waiters_kept(place), kept.count, count_values(object));
     }
     return end;
 }

@@ -14,6 +14,8 @@
  * it (see transactions/waits.h). Until then the value is kept from those who have waited less, but
  * only for KEPT_MS. Then the next one has its turn, and after KEPT_TURNS turns everybody. A
  * command with a ticket can tell its own values from those kept for others, and can pass them on.
+ * Such commands and the readers of a group are costly, so of them only one of each node is woken
+ * then. Waking all would overload the nodes, so that more turns are missed, and so on.
  *
  * A node request stands for such a command in several slots of one node
  * (transactions/slot_query.h). It has no slot of its own. At that node it is in the queues of all
@@ -48,7 +50,8 @@ int blocking_of_client(struct request *request, const struct bytes *argv,
 /* The same for a request of a peer. */
 int blocking_of_peer(struct request *request, const struct wait_terms *terms) TORC_MUST_USE;
 /* The same for a part of a command that waits in several slots. */
-int blocking_of_part(struct request *request, uint64_t since_ms, uint64_t until_ms) TORC_MUST_USE;
+int blocking_of_part(struct request *request, const struct blocked *whole,
+                     uint64_t until_ms) TORC_MUST_USE;
 /* Then makes it a node request for these slots, which ascend. It has its command and its target. If
  * that is this node, execute_blocking may be called once for each slot. 0 or TORC_ENOMEM. */
 int blocking_set_slots(struct request *request, const uint16_t *slots, size_t count) TORC_MUST_USE;

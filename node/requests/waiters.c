@@ -124,12 +124,14 @@ static void destroy_unused(struct waiters **waiters)
 static struct waiter_place *place_before(const struct waiter_queue *queue, uint64_t since_ms)
 {
     struct waiter_place *first = queue->first;
-    if (first == NULL || since_ms < first->waiter->since_ms) {
+    struct waiter_place *place = LIST_LAST(first, previous);
+    if (place == NULL || place->waiter->since_ms <= since_ms) {
+        return place;
+    }
+    if (since_ms < first->waiter->since_ms) {
         return NULL;
     }
-    struct waiter_place *place = LIST_LAST(first, previous);
-    const uint64_t first_ms = first->waiter->since_ms;
-    if (since_ms - first_ms >= (place->waiter->since_ms - first_ms) / 2) {
+    if (place->waiter->since_ms - since_ms < since_ms - first->waiter->since_ms) {
         while (place->waiter->since_ms > since_ms) {
             place = place->previous;
         }

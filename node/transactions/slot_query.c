@@ -19,6 +19,7 @@
 #include <string.h>
 
 #define LEVEL_NODE_REQUESTS 2 /* feature level of torc.slots */
+#define PREFETCH_AHEAD 3      /* slots */
 #define NO_MEMORY BYTES_LITERAL("-ERR out of memory\r\n")
 
 /* Ascending. */
@@ -171,7 +172,7 @@ static struct request *add_node_request(struct slot_query *query, const struct c
     child->database = request->database;
     child->protocol = 2;
     const uint64_t until_ms = blocks(query) ? request->blocked->until_ms : clock_monotonic_ms();
-    if (blocking_of_part(child, request->blocked->since_ms, until_ms) != TORC_OK ||
+    if (blocking_of_part(child, request->blocked, until_ms) != TORC_OK ||
         blocking_set_slots(child, list.slots, list.count) != TORC_OK) {
         request_fail(child, "ERR out of memory");
         return NULL;
@@ -194,6 +195,15 @@ static void ask_peer(struct slot_query *query, const struct peer *peer, struct s
     }
 }
 
+static void prefetch_slot(const struct node *node, uint16_t index)
+{
+    const struct slot *slot = &node->slots[index];
+    __builtin_prefetch(slot, 1);
+    __builtin_prefetch(&slot->copy.sequence);
+    __builtin_prefetch(&slot->waiters, 1);
+    __builtin_prefetch(store_keyspace(node->store, index));
+}
+
 /* Executes the command in each slot that is served now. Those stay the child's slots. Returns the
  * others, in the memory of `list`. */
 static struct slot_list execute_here(struct slot_query *query, struct request *child,
@@ -208,6 +218,9 @@ static struct slot_list execute_here(struct slot_query *query, struct request *c
     blocked->slot_count = 0;
     execution.argv = query->words;
     for (size_t i = 0; i < list.count && !(blocks(query) && replies->count > 0); i++) {
+        if (i + PREFETCH_AHEAD < list.count) {
+            prefetch_slot(worker->node, list.slots[i + PREFETCH_AHEAD]);
+        }
         execution.slot = list.slots[i];
         execution.argc =
             write_words(query, argv, (struct slot_list){&execution.slot, 1}, &at, query->words);

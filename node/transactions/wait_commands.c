@@ -4,6 +4,7 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream_read_options.h"
+#include "node/core/worker.h"
 #include "node/requests/blocking.h"
 #include "node/resp/number.h"
 
@@ -37,22 +38,16 @@ static struct wanted read_wanted(struct bytes word)
     return wanted;
 }
 
-static bool is_for_group(const struct call *call)
+/* Replies with the index of the first stream that has something for the group, or lacks the group
+ * or the consumer. False: there is none. */
+static bool find_for_group(struct call *call, const struct awaited_group *awaited)
 {
-    const struct bytes type = call->argv[1];
-    return type.size >= GROUP_PREFIX.size &&
-           memcmp(type.data, GROUP_PREFIX.data, GROUP_PREFIX.size) == 0;
-}
-
-/* Replies with the index of the first stream that has something for the group, or whose group is
- * gone. False: there is none. */
-static bool find_for_group(struct call *call)
-{
-    const struct bytes group = {call->argv[1].data + GROUP_PREFIX.size,
-                                call->argv[1].size - GROUP_PREFIX.size};
+    /* A consumer asks when its wait begins, not whenever the stream changes. */
+    const bool asks = awaited->consumer.data != NULL && !call->worker->serves_waiters;
     for (size_t i = 2; i < call->argc; i++) {
-        const struct object *object = call_find(call, call->argv[i], key_hash(call->argv[i]));
-        if (!group_read_waits(object, group)) {
+        const struct object *object = call_find(call, call->argv[i], key_argument_hash(call, i, 2));
+        if (!group_read_waits(object, awaited->group) ||
+            (asks && !group_note_asked(call, object, awaited))) {
             reply_integer(call->reply, (int64_t)i - 2);
             return true;
         }
@@ -90,8 +85,9 @@ static void wait_for_keys(struct call *call, enum object_type type, uint16_t tic
 
 void torc_await_command(struct call *call)
 {
-    if (is_for_group(call)) {
-        if (!find_for_group(call)) {
+    const struct awaited_group awaited = awaited_group_read(call->argv[1]);
+    if (awaited.group.data != NULL) {
+        if (!find_for_group(call, &awaited)) {
             wait_for_keys(call, OBJECT_STREAM, 0);
         }
         return;

@@ -71,8 +71,7 @@ bool wait_parent_start(struct wait_parent *parent, const struct wait_child *chil
     part->database = request->database;
     part->protocol = child->protocol;
     request_append(&part->text, child->argc, child->argv);
-    if (child->blocks &&
-        blocking_of_part(part, request->blocked->since_ms, child->until_ms) != TORC_OK) {
+    if (child->blocks && blocking_of_part(part, request->blocked, child->until_ms) != TORC_OK) {
         request_fail(part, "ERR out of memory");
         return true;
     }

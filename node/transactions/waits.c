@@ -27,7 +27,7 @@
 #define POP_MS 1   /* how long one waits in the slot where a value has come */
 #define FEW_KEYS 8 /* with so few, clients that collide at one key soon succeed at the next */
 #define WANTED_SIZE sizeof("list:65535")
-#define LEVEL_TICKETS 2 /* feature level of tickets and torc.pass */
+#define LEVEL_MANY_KEYS 2 /* feature level of tickets, torc.pass, and waits of a consumer */
 
 enum phase {
     PHASE_NEW,
@@ -66,24 +66,47 @@ static bool needs_all_keys(const struct command *command)
     return command_moves_value(command) || is_group_read(command);
 }
 
-/* What the children wait for: see type_of. Of XREADGROUP with the group's name. */
-static void write_type(struct buf *out, const struct command *command, const struct bytes *argv,
-                       size_t argc)
-{
-    if (is_group_read(command)) {
-        const struct bytes group = argv[stream_read_places(argv, argc).group];
-        buf_append(out, GROUP_PREFIX.data, GROUP_PREFIX.size);
-        buf_append(out, group.data, group.size);
-    } else {
-        buf_append_text(out, strchr(command->name, 'z') != NULL ? "zset" : "list");
-    }
-}
-
 /* Keys that a value may come to. Of two lists only the first one gives. */
 static size_t keys_to_wait_for(const struct command *command, const struct bytes *argv, size_t argc)
 {
     const size_t first = (size_t)command->first_key;
     return command_moves_value(command) ? 1 : command_keys_end(command, argv, argc) - first;
+}
+
+static bool has_many_keys(const struct request *request, const struct bytes *argv, size_t argc)
+{
+    return keys_to_wait_for(request->command, argv, argc) > FEW_KEYS &&
+           node_feature_level(request->worker->node) >= LEVEL_MANY_KEYS;
+}
+
+/* True for an XREADGROUP of new entries from many streams. Its transaction would cost requests for
+ * each slot, so it waits first, in the name of its consumer. */
+static bool reads_many_streams(const struct request *request, const struct bytes *argv, size_t argc)
+{
+    if (!is_group_read(request->command) || !has_many_keys(request, argv, argc)) {
+        return false;
+    }
+    size_t id = command_keys_end(request->command, argv, argc);
+    while (id < argc && bytes_equal(argv[id], BYTES_LITERAL(">"))) {
+        id++;
+    }
+    return id == argc;
+}
+
+/* What the children wait for: see wait_commands.c. */
+static void write_type(struct buf *out, const struct request *request, const struct bytes *argv,
+                       size_t argc)
+{
+    if (!is_group_read(request->command)) {
+        buf_append_text(out, strchr(request->command->name, 'z') != NULL ? "zset" : "list");
+        return;
+    }
+    const size_t group = stream_read_places(argv, argc).group;
+    struct awaited_group awaited = {.group = argv[group]};
+    if (reads_many_streams(request, argv, argc)) {
+        awaited.consumer = argv[group + 1];
+    }
+    awaited_group_write(out, &awaited);
 }
 
 /* The type, with the ticket if there is one. `any`: every value counts. */
@@ -339,11 +362,10 @@ static void begin(struct waits *waits, const struct bytes *argv, size_t argc)
     }
     waits->first = NO_KEY;
     if (needs_all_keys(command)) {
-        pop(waits);
+        reads_many_streams(request, argv, argc) ? ask_slots(waits, PHASE_WAIT) : pop(waits);
         return;
     }
-    if (keys_to_wait_for(command, argv, argc) > FEW_KEYS &&
-        node_feature_level(worker->node) >= LEVEL_TICKETS) {
+    if (has_many_keys(request, argv, argc)) {
         waits->ticket = (uint16_t)(1 + prng_below(&worker->prng, UINT16_MAX));
         waits->leaves_kept = true;
     }
@@ -375,7 +397,7 @@ bool waits_begin(struct request *request)
     }
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
-    write_type(&waits->type, request->command, argv, argc);
+    write_type(&waits->type, request, argv, argc);
     if (waits->type.failed) {
         destroy(waits);
         return false;

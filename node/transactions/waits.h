@@ -15,7 +15,7 @@
  * succeed in each round. If the client's last pop has timed out, it waits without looking first.
  *
  * Commands that move a value are transactions, since they need both slots. So is XREADGROUP, which
- * returns what each stream has.
+ * returns what each stream has. With many streams it begins by waiting, which may end at once.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WAITS_H
 #define TORC_NODE_TRANSACTIONS_WAITS_H

@@ -1,10 +1,12 @@
 """A command that waits for keys of many slots costs a request for each node, not one for each key."""
 
+import time
+
 import pytest
 
 from test_blocking import all_waiting
 from test_round_trips import counter
-from torc_cluster import Cluster, encode, slot_of, wait_until
+from torc_cluster import Cluster, encode, pairs, slot_of, wait_until
 
 KEYS = [f"queue:{number}" for number in range(90)]
 SLOTS = len({slot_of(key) for key in KEYS})
@@ -80,6 +82,33 @@ def test_a_reader_of_many_streams_gets_entries_and_errors(nodes, id_):
             assert str(raw.command(*words)).startswith("WRONGTYPE")
             assert str(raw.command("BLPOP", *KEYS, 0)).startswith("WRONGTYPE")
             assert nodes[0].ask("DEL", LAST) == 1
+
+
+def test_a_consumer_of_many_streams(nodes):
+    """It is created and seen in each stream, as by Redis. Only that and entries take a transaction."""
+    words = ["XREADGROUP", "GROUP", "my group", "me", "BLOCK", 10, "STREAMS", *KEYS, *[">"] * len(KEYS)]
+
+    def time_out(raw):
+        assert raw.command(*words) is None
+
+    def idle_ms(key):
+        [consumer] = nodes[0].ask("XINFO", "CONSUMERS", key, "my group")
+        return pairs(consumer)[b"idle"]
+
+    with nodes[0].raw() as raw:
+        assert str(raw.command(*words)).startswith("NOGROUP")
+        assert all(raw.command("XGROUP", "CREATE", key, "my group", "$", "MKSTREAM") == b"OK" for key in KEYS)
+        time_out(raw)
+        wait_until(lambda: idle_ms(LAST) > 100)
+        began = time.monotonic()
+        assert fewest_requests(nodes, time_out) <= PEERS
+        assert all(idle_ms(key) <= 1000 * (time.monotonic() - began) + 50 for key in KEYS[::-10])
+        words[5] = 0
+        raw.send(encode(*words))
+        wait_until(lambda: all_waiting(nodes) == SLOTS)
+        assert nodes[1].ask("XADD", LAST, "1-1", "a", "b") == b"1-1"
+        assert raw.reply() == [[LAST, [ENTRY]]]
+        assert raw.command("DEL", *KEYS) == len(KEYS)
 
 
 def test_values_are_popped_in_the_order_of_the_keys(nodes):

@@ -17,16 +17,16 @@ import pytest
 
 from history import History, endpoints
 from recovery import epoch, fast_arguments, wait_recovered
-from released import COMMITS, FIRST, NEW, each_of, released
+from released import COMMITS, FIRST, LATER, NEW, each_of, released
 from ring_tool import address
-from test_blocking import Waiters
+from test_blocking import Waiters, all_waiting
 from test_differential_hash import HashCommands
 from test_differential_list import ListCommands
 from test_differential_set import SetCommands
 from test_differential_zset import SortedSetCommands
 from test_no_loss import FAILOVER_SECONDS, SEED, Rounds
 from test_once_client import Writer
-from torc_cluster import PATIENCE, ROOT, encode, key_for, wait_until
+from torc_cluster import PATIENCE, ROOT, encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, Clients, explained
 
@@ -183,6 +183,25 @@ def test_a_node_answers_for_nodes_of_the_other_version(mixed):
         assert set(client.keys("*")) == set(client.scan_iter()) == names
         expect_scan_goes_on_elsewhere(mixed, node)
         assert client.dbsize() == client.exists(*names) == 200
+
+
+@each_of(LATER)
+def test_clients_wait_for_many_keys_at_either_version(mixed):
+    keys = [f"many:{number}" for number in range(30)]
+    slots = len({slot_of(key) for key in keys})
+    for asked in mixed.nodes:
+        for key in keys[::7]:
+            for words, write in ((["BLPOP", *keys, 0], ["RPUSH", key, "x"]),
+                                 (["XREAD", "BLOCK", 0, "STREAMS", *keys, *"$" * len(keys)],
+                                  ["XADD", key, "*", "a", "b"])):
+                with asked.raw() as raw:
+                    wait_until(lambda: all_waiting(mixed) == 0)
+                    raw.send(encode(*words))
+                    wait_until(lambda: all_waiting(mixed) == slots)
+                    asked.ask(*write)
+                    reply = raw.reply()
+                    assert key.encode() in (reply[0], reply[0][0]), reply
+                    asked.ask("DEL", key)
 
 
 @each_of(COMMITS)

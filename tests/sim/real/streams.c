@@ -8,6 +8,8 @@
 #define STREAMS 2
 #define ENTRIES_MAX 2000
 #define ID_SIZE 48
+#define IDLE_STREAMS "calm:0 calm:1 calm:2 calm:3 calm:4 calm:5 calm:6"
+#define IDLE_STREAM_COUNT 7
 
 static struct entry {
     struct span add;
@@ -77,10 +79,11 @@ static void work_off(struct client *client, unsigned stream, const struct reply 
 
 static void consume(struct client *client)
 {
-    static const char *const sources[] = {"stream:0 >", "stream:1 >", "stream:0 stream:1 > >"};
+    static const char *const sources[] = {"stream:0 >", "stream:1 >", "stream:0 stream:1 > >",
+                                          "stream:0 stream:1 " IDLE_STREAMS " > > > > > > > > >"};
     const struct reply *reply =
         client_call(client, "XREADGROUP GROUP group %u COUNT 2 BLOCK %u STREAMS %s",
-                    client->connection, (unsigned)draw(1, 80), sources[draw_index(3)]);
+                    client->connection, (unsigned)draw(1, 80), sources[draw_index(4)]);
     const enum outcome outcome = outcome_of(client, reply);
     reads_were_unanswered |= outcome == OUTCOME_UNKNOWN || outcome == OUTCOME_PARTIAL;
     for (size_t i = 0; outcome == OUTCOME_DONE && i < reply->count; i += 2) {
@@ -171,6 +174,9 @@ static void start(struct client *client)
     for (unsigned stream = 0; stream < STREAMS; stream++) {
         must(client, client_call(client, "XGROUP CREATE stream:%u group 0 MKSTREAM", stream));
         strcpy(followed[stream].id, "0");
+    }
+    for (unsigned stream = 0; stream < IDLE_STREAM_COUNT; stream++) {
+        must(client, client_call(client, "XGROUP CREATE calm:%u group 0 MKSTREAM", stream));
     }
     scenario_add_client("adder", add);
     scenario_add_client("follower", follow)->needs_resp3 = true;

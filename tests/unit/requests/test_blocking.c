@@ -1,6 +1,7 @@
 /* Commands that wait, as another node asks for them: of a node that is put together in memory, of
  * which no thread runs. */
 #include "base/error.h"
+#include "node/core/peers.h"
 #include "node/core/streams.h"
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
@@ -440,6 +441,31 @@ START_TEST(test_a_value_is_not_kept_for_ever)
 }
 END_TEST
 
+/* If one of a node's clients with many keys does not come, its others will not come either. */
+START_TEST(test_an_overdue_value_wakes_one_costly_waiter_of_each_node)
+{
+    struct peer other = {0};
+    lead(NODE_DOWN);
+    for (uint64_t number = 1; number <= 9; number++) {
+        char wanted[16];
+        snprintf(wanted, sizeof(wanted), "list:%u", (unsigned)number);
+        bus->peer = number > 7 ? &other : NULL;
+        ask(&(struct asked){number, 0, {FAKE_LONG_MS, 0}, {"torc.await", wanted, "K"}});
+    }
+    bus->peer = NULL;
+    push("a");
+    expect(99, RESPONSE_DONE, ":1\r\n");
+    for (uint64_t number = 1; number <= 5; number++) {
+        expect(number, RESPONSE_DONE, ":0\r\n");
+        if (number > 3) {
+            expect(number + 4, RESPONSE_DONE, ":0\r\n");
+        }
+        expect_nothing();
+        pass_time();
+    }
+}
+END_TEST
+
 /* While values are taken, the turns that others miss do not add up. */
 START_TEST(test_a_busy_key_does_not_wake_everybody)
 {
@@ -518,6 +544,7 @@ int main(void)
     tcase_add_test(tests, test_a_value_is_kept);
     tcase_add_test(tests, test_a_value_is_not_kept_for_ever);
     tcase_add_test(tests, test_a_busy_key_does_not_wake_everybody);
+    tcase_add_test(tests, test_an_overdue_value_wakes_one_costly_waiter_of_each_node);
     tcase_add_test(tests, test_nobody_is_left_for_a_kept_value);
     tcase_add_test(tests, test_terms_that_are_refused);
     tcase_set_timeout(tests, 60);
