@@ -16,7 +16,7 @@ class Row:
     """One figure with its target, where it has one; at most, unless at_least is given."""
     name: str
     what: str
-    value: float
+    value: float | None
     unit: str = ""
     form: str = ".2f"
     target: float | None = None

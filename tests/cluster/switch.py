@@ -20,6 +20,7 @@ import itertools
 import json
 import os
 import random
+import select
 import selectors
 import socket
 import sys
@@ -97,7 +98,8 @@ def main():
         os.set_blocking(device, False)
         selector.register(device, selectors.EVENT_READ, place)
     while True:
-        for key, _ in selector.select(switch.deliver_due()):
+        select.select([selector], [], [], switch.deliver_due())  # epoll would round up to a millisecond
+        for key, _ in selector.select(0):
             if key.data is not None:
                 switch.read(key.data)
                 continue

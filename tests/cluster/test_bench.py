@@ -140,6 +140,13 @@ def test_pipelines_are_timed_in_both_orders(tmp_path):
     assert all(row["figures"][order]["ms"] > 0 for row in rows for order in ("ranked", "strict"))
 
 
+def test_work_over_many_slots_is_measured(tmp_path):
+    rows = quick_rows("slots.py", tmp_path)
+    assert [row["row"] for row in rows] == ["script", "beside-read", "beside-errors", "readers", "queue",
+                                            "queue-round-trip", "waiters-idle", "waiters-jobs"]
+    assert all(row["value"] is not None for row in rows)
+
+
 def test_transactions_are_compared_or_the_refusal_is_shown(tmp_path):
     done = subprocess.run(
         [sys.executable, ROOT / "bench" / "transactions.py", "--quick", "--json", tmp_path / "all.json"],
