@@ -182,16 +182,22 @@ static void tell_slots(struct worker *worker, const struct seen *seen, int64_t s
     reader_init(&slots, buf_bytes(&seen->slots));
     while (state != TRANSACTION_RUNNING && reader_left(&slots) > 0) {
         struct slot *slot = &worker->node->slots[read_u16(&slots)];
+        if (!slot_try_lock(slot)) {
+            continue;
+        }
         if (state == TRANSACTION_ADVANCING) {
-            slot_note_progress(slot, clock_monotonic_ms());
-        } else if (slot_try_lock(slot)) {
+            /* Where it only waits, it would find its own progress, and wait for ever. */
+            if (!copy_is_queued(&slot->copy, &seen->name)) {
+                slot_note_progress(slot, clock_monotonic_ms());
+            }
+        } else {
             if (state != TRANSACTION_ELSEWHERE) {
                 slot_advance_clock(slot, clock_wall_us());
                 (void)slot_settle(worker, slot, &seen->name, state == TRANSACTION_DECIDED);
             }
             slot_release(worker, slot, &seen->name);
-            slot_unlock(slot);
         }
+        slot_unlock(slot);
     }
 }
 

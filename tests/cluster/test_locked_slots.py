@@ -134,6 +134,21 @@ def test_a_write_outlasts_its_timeout_behind_a_script_that_advances(new_cluster)
         assert [writer.reply() for writer in writers] == [b"OK", b"OK", 1] * 3
 
 
+def test_nobody_waits_for_ever_behind_a_script_that_stalls(new_cluster):
+    cluster = new_cluster(3, ["--proxy-timeout-ms", 500, "--busy-reply-threshold", 500])
+    tags = tags_of(cluster)
+    with cluster[2].raw() as writer, cluster[2].raw() as mover:
+        with running(cluster, "EVAL", WRITER.replace("return 1", "while true do end"), tags) as script:
+            writer.send(encode("SET", tags[1] + "x", 1))
+            mover.send(encode("MSETNX", led_by(cluster, cluster[2]), 1, tags[1] + "y", 1))
+            select.select([writer.socket], [], [], 0.5)  # the slot hears of the script's progress
+            cluster[0].ask("SET", "go", 1)
+            assert str(writer.reply()).startswith("BUSY")
+            assert str(mover.reply()).startswith("TRYAGAIN")
+            assert cluster[0].ask("SCRIPT", "KILL") == b"OK"
+            assert "killed" in str(script.reply())
+
+
 def test_transactions_on_hot_keys_queue_and_a_write_gets_its_turn(cluster):
     keys = [led_by(cluster, node, "hot") for node in cluster.nodes]
     rounds, clients = 40, 12
