@@ -746,7 +746,8 @@ static bool takes_long(const struct request *request, uint64_t now_ms)
     }
     /* This node says when a wait for a transaction has been too long. */
     return request->answer.acks.count > 0 || request->wait == WAIT_SLOT ||
-           request->wait == WAIT_TRANSACTION || slot_makes_progress(&node->slots[request->slot]);
+           request->wait == WAIT_EARLIER || request->wait == WAIT_TRANSACTION ||
+           slot_makes_progress(&node->slots[request->slot]);
 }
 
 /* Tells the peer which of its requests take long, so that it goes on waiting. */

@@ -20,7 +20,8 @@ READER = "local seen = redis.call('mget', KEYS[1], KEYS[2]) " + UNTIL_GO + "retu
 
 def waiting(cluster):
     """How many requests wait for a locked slot, or behind one that does."""
-    return sum(request["wait"] in ("slot", "earlier") for node in cluster.nodes for request in requests_at(node))
+    requests = [request for node in cluster.nodes for request in requests_at(node)]
+    return sum(request["wait"] in ("slot", "earlier") for request in requests)
 
 
 def stat(cluster, name):
