@@ -78,13 +78,14 @@ struct copy_member {
     uint64_t cursor;               /* where its refill continues */
     struct pieces *pieces;         /* its refill's large keys; owned; NULL = none */
     uint16_t peer;
-    uint8_t stage; /* enum member_stage */
-    bool owner;    /* the slot is not served without it. It is an owner by the view; or it was
-                      attached and lost its place, and a view that relies on it may be under way */
-    bool target;   /* the slot is to move to it */
-    bool syncing;  /* by the view */
-    bool equal;    /* its copy equals ours: it needs no refill */
-    bool scanned;  /* its refill has sent every key, except for some of the large ones */
+    uint8_t stage;  /* enum member_stage */
+    bool owner;     /* the slot is not served without it. It is an owner by the view; or it was
+                       attached and lost its place, and a view that relies on it may be under way */
+    bool target;    /* the slot is to move to it */
+    bool syncing;   /* by the view */
+    bool equal;     /* its copy equals ours: it needs no refill */
+    bool no_memory; /* its refill must not begin now; the caller of copy_step says so */
+    bool scanned;   /* its refill has sent every key, except for some of the large ones */
 };
 
 struct copy {

@@ -355,7 +355,8 @@ static bool step_member(const struct copy_host *host, struct copy *copy, struct 
             attach(host, copy, member, true);
             return member->stage == MEMBER_FOLLOWING;
         }
-        if (budget == 0 || !host->stream_has_room(host->context, member->stream)) {
+        if (budget == 0 || member->no_memory ||
+            !host->stream_has_room(host->context, member->stream)) {
             return true;
         }
         begin_refill(host, copy, member);

@@ -9,6 +9,7 @@
 #include "node/store/databases.h"
 
 #define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the margin */
+#define ALONE_PERCENT 4 /* and so does one such reply at a time */
 #define WAIT_MS 3000
 #define REPLIES_WAIT_MS 10000 /* for clients that read slowly */
 #define STARVING_MS 500       /* then those that read nothing are disconnected */
@@ -118,6 +119,11 @@ static enum room judge(struct node *node, struct headroom *claim, const struct n
     if (has_turn && ledger_has_room(node, need->size)) {
         return ROOM_YES;
     }
+    if (has_turn && need->is_reply && !node_may_evict(node) &&
+        need->size <= one_percent(node) * ALONE_PERCENT &&
+        !ledger_is_under_pressure(&node->ledger)) {
+        return ROOM_NEVER; /* it need not wait for compaction, only for other replies */
+    }
     const uint64_t waited_ms = ledger_wait(node, &claim->waiter);
     if (has_turn &&
         waited_ms >= (claim->judged_ms == 0 ? JUDGE_FIRST_MS : claim->judged_ms + JUDGE_MS)) {
@@ -139,10 +145,11 @@ static void pass_turn(struct node *node, struct headroom *claim)
 
 /* ---- replies that are in the way ---- */
 
+/* A reply keeps its buffer until all of it has left. */
 static bool has_many_replies(const struct node *node, bool outgoing_too)
 {
     const struct ledger *ledger = &node->ledger;
-    return ledger_balance(ledger, ACCOUNT_REPLIES) +
+    return atomic_load(&ledger->replies_whole) +
                (outgoing_too ? ledger_balance(ledger, ACCOUNT_OUTGOING) : 0) >
            one_percent(node);
 }

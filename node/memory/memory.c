@@ -28,6 +28,9 @@
 #define NEAR_PERCENT 90    /* of --memory: measure more closely from there on */
 #define SINGLE_PERCENT 80  /* of the part for led slots: the most for one request or allocation */
 
+/* The overshoot of less does not hold the buffers of a node's threads and peers. */
+#define MEMORY_BYTES_LEAST (64u * 1024 * 1024)
+
 #define LACKING_AGAIN_MS 150 /* primaries are asked again when their deletions have arrived */
 #define TIGHT_PERCENT 4      /* of --memory: they keep the copies small while less is free */
 
@@ -231,6 +234,9 @@ uint64_t memory_credit(const struct node *node)
     int64_t free = -above_all(node, ledger_mark(node, MARK_FULL));
     if (is_syncing) {
         const int64_t least = (int64_t)atomic_load(&ledger->full_bytes);
+        const int64_t measured =
+            (int64_t)ledger_mark(node, MARK_FULL) - (int64_t)atomic_load(&ledger->resident);
+        free = measured < free ? measured : free; /* the overhead lags behind a refill */
         free = (least == 0 ? free : least - node_kept_memory(node)) + noise(node);
     }
     return free <= 0 ? 0 : (uint64_t)free;
@@ -488,7 +494,8 @@ static void watch_copies(struct node *node, int64_t resident)
     const int64_t leaving = (int64_t)atomic_load(&ledger->leaving);
     const uint64_t asked_ms = atomic_load(&node->room_request) / 1000;
     /* A syncing node needs more room until it has all of its slots. */
-    const bool is_stuck = atomic_load(&ledger->missing) > 0 && memory_credit(node) == 0;
+    const bool is_stuck = atomic_load(&ledger->missing) > 0 &&
+                          atomic_load(&ledger->full_bytes) > 0 && memory_credit(node) == 0;
     const int64_t margin = (int64_t)(ledger_mark(node, MARK_FULL) - limit_of(node));
     if ((is_stuck || lacking > noise(node) + (leaving < spare ? leaving : spare)) &&
         clock_monotonic_ms() >= asked_ms + LACKING_AGAIN_MS) {
@@ -622,6 +629,18 @@ void memory_compact(struct worker *worker)
     }
 }
 
+static void take_new_limit(struct node *node, uint64_t limit)
+{
+    const uint64_t resident = ledger_measure(node);
+    /* Nobody is to wait until all is evicted that a lower limit excludes. */
+    atomic_store(&node->ledger.settled, resident + (uint64_t)noise(node));
+    if (limit != 0 && limit < MEMORY_BYTES_LEAST) {
+        log_warning(&node->log,
+                    "--memory is below %u MiB: the process may exceed it by more than %u %%",
+                    MEMORY_BYTES_LEAST >> 20, OVERSHOOT_PERCENT);
+    }
+}
+
 void memory_follow_config(struct node *node)
 {
     const uint64_t limit = limit_of(node);
@@ -632,8 +651,8 @@ void memory_follow_config(struct node *node)
     if (limit < node->memory_watch.limit || node->memory_watch.limit == 0) {
         atomic_store(&node->ledger.is_lenient, false); /* the operator wants memory back */
     }
-    if (limit != node->memory_watch.limit) { /* nobody is to wait until all that is evicted */
-        atomic_store(&node->ledger.settled, ledger_measure(node) + (uint64_t)noise(node));
+    if (limit != node->memory_watch.limit) {
+        take_new_limit(node, limit);
     }
     node->memory_watch.limit = limit;
 }

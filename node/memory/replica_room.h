@@ -10,8 +10,8 @@
  * says so in its acknowledgements, which every writing client waits for. From then on a write to
  * its slots evicts as much there as it adds, or is refused.
  *
- * A node to which slots move also says how many bytes of them it can take: its credit. Refills keep
- * to that (replicas/refills.c).
+ * A node that is syncing, or to which slots move, also says how many bytes of them it can take: its
+ * credit. Refills keep to that (replicas/refills.c).
  */
 #ifndef TORC_NODE_MEMORY_REPLICA_ROOM_H
 #define TORC_NODE_MEMORY_REPLICA_ROOM_H

@@ -107,38 +107,48 @@ size_t refills_backlog_max(const struct worker *worker)
     return worker != NULL && worker->refills->holds_back ? BACKLOG_MAX_ASKED : BACKLOG_MAX;
 }
 
-/* The nodes to which a slot is to move, and whose refill has not begun. */
-struct receivers {
-    struct replica_room *rooms[COPY_MEMBERS_MAX];
-    size_t count;
-};
-
-/* Slot lock held. False if the slot has to wait for memory: see memory/replica_room.h. It waits for
- * all of its receivers, or it would take the room of one without being able to move. It does not
- * wait if its clients or a syncing node depend on the refill. */
-static bool find_receivers(const struct node *node, const struct copy *copy, struct receivers *out)
+/* Credits may be delayed. Without one, a member gets slots until it says that it is full. */
+static bool has_credit(const struct node *node, const struct copy_member *member)
 {
-    bool all_have_credit = true;
-    bool is_needed = copy_is_urgent(copy);
-    for (size_t i = 0; i < copy->member_count; i++) {
-        const struct copy_member *member = &copy->members[i];
-        if (member->stage == MEMBER_WANTED && (member->owner || member->syncing)) {
-            is_needed = true;
-        } else if (member->stage == MEMBER_WANTED) {
-            struct replica_room *room = &peers_at(node->peers, member->peer)->room;
-            all_have_credit =
-                all_have_credit && replica_room_has_credit(room, clock_monotonic_ms());
-            out->rooms[out->count++] = room;
-        }
+    const struct replica_room *room = &peers_at(node->peers, member->peer)->room;
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (now_ms < atomic_load(&room->credit_until_ms)) {
+        return replica_room_has_credit(room, now_ms);
     }
-    return all_have_credit || is_needed;
+    return member->stream == NULL || !atomic_load(&member->stream->replica_is_full);
 }
 
-/* Slot lock held. */
-static void charge(const struct receivers *receivers, const struct slot *slot)
+/* Slot lock held. Marks the members whose refill has to wait for memory: see memory/replica_room.h.
+ * A slot that moves waits for all of its receivers, or it would take the memory of one without
+ * being able to move. An owner never waits, since the slot is not served without it. Returns a bit
+ * for each member whose refill may begin. */
+static unsigned find_receivers(const struct node *node, struct copy *copy)
 {
-    for (size_t i = 0; i < receivers->count; i++) {
-        atomic_fetch_sub(&receivers->rooms[i]->credit, (int64_t)databases_memory(slot_keys(slot)));
+    unsigned receivers = 0;
+    bool may_move = true;
+    for (size_t i = 0; i < copy->member_count; i++) {
+        struct copy_member *member = &copy->members[i];
+        member->no_memory =
+            member->stage == MEMBER_WANTED && !member->owner && !has_credit(node, member);
+        may_move = may_move && (!member->no_memory || member->syncing);
+    }
+    for (size_t i = 0; i < copy->member_count; i++) {
+        struct copy_member *member = &copy->members[i];
+        member->no_memory = member->no_memory || (!may_move && !member->owner && !member->syncing);
+        receivers |= (unsigned)(member->stage == MEMBER_WANTED && !member->no_memory) << i;
+    }
+    return receivers;
+}
+
+/* Slot lock held. Takes the slot off the credit of those receivers whose refill has begun. */
+static void charge(const struct node *node, const struct slot *slot, unsigned receivers)
+{
+    for (size_t i = 0; i < slot->copy.member_count; i++) {
+        const struct copy_member *member = &slot->copy.members[i];
+        if ((receivers >> i & 1) != 0 && member->stage != MEMBER_WANTED && !member->equal) {
+            atomic_fetch_sub(&peers_at(node->peers, member->peer)->room.credit,
+                             (int64_t)databases_memory(slot_keys(slot)));
+        }
     }
 }
 
@@ -175,18 +185,18 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     bool served = slot_leads(slot);
     uint64_t bytes = adapter->appended_bytes;
     uint64_t keys = adapter->appended_keys;
-    struct receivers receivers = {.count = 0};
-    may_send = may_send && (refills->allowance > 0 || !served) &&
-               find_receivers(worker->node, &slot->copy, &receivers);
+    const bool is_due = may_send && (refills->allowance > 0 || !served);
+    const unsigned receivers = is_due ? find_receivers(worker->node, &slot->copy) : 0;
+    may_send = is_due && (receivers != 0 || copy_is_urgent(&slot->copy));
     bool taken_over = slot->copy.role != COPY_PRIMARY || slot->copy.stage >= COPY_JOINING;
     bool pending =
         copy_step(&slot->copy, &adapter->copies, may_send ? SLICE_BYTES : 0) || !taken_over;
-    if (adapter->appended_bytes > bytes) {
-        charge(&receivers, slot);
-    }
+    charge(worker->node, slot, receivers);
     bool urgent = pending && copy_is_urgent(&slot->copy);
     bool waiting = pending && (!taken_over || copy_awaits(&slot->copy));
-    uint16_t lacking = pending && !waiting ? copy_lacking(&slot->copy) : COPY_PEER_NONE;
+    /* A syncing node's slots are all urgent. One that waits must not hide one that has begun. */
+    uint16_t lacking =
+        pending && !waiting && slot->copy.may_serve ? copy_lacking(&slot->copy) : COPY_PEER_NONE;
     if (!served && slot_leads(slot)) {
         atomic_store(&worker->view_came, true); /* operations may be held for this slot */
         handover_stats_note_taken(&worker->node->handovers, clock_monotonic_us());
@@ -203,7 +213,7 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
         stat_add(&worker->stats.refill_bytes, bytes);
         stat_add(&worker->stats.refill_keys, adapter->appended_keys - keys);
         refills->allowance -= (double)bytes;
-    } else if (may_send && lacking != COPY_PEER_NONE) {
+    } else if (is_due && lacking != COPY_PEER_NONE) {
         refills->without_room[lacking / 64] |= UINT64_C(1) << lacking % 64;
     }
     return bytes;
@@ -245,7 +255,8 @@ static bool take_in(struct worker *worker)
     return due || marked;
 }
 
-/* True if nothing can be sent for the slot in this round, because its peer's stream is full. */
+/* True if nothing can be sent for the slot in this round, because its peer's stream is full, or its
+ * memory. */
 static bool has_no_room(const struct refills *refills, uint32_t place)
 {
     uint16_t peer = refills->lacking[place];

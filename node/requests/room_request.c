@@ -54,13 +54,14 @@ static void give_credit(struct worker *worker, uint64_t now_ms)
         return;
     }
     const size_t nodes = worker_view(worker)->node_count;
+    /* Its overhead grows with the slots, and some are still on their way. */
+    const uint64_t parts = (nodes > 1 ? nodes - 1 : 1) * (is_syncing ? 2 : 1);
     char id[NODE_ID_TEXT_SIZE];
     char bytes[NUMBER_INT64_SIZE];
     node_id_format(&node->id, id);
-    const struct bytes argv[] = {
-        BYTES_LITERAL("torc.room"),
-        bytes_of(id),
-        {bytes, format_uint64(bytes, credit / (nodes > 1 ? nodes - 1 : 1))}};
+    const struct bytes argv[] = {BYTES_LITERAL("torc.room"),
+                                 bytes_of(id),
+                                 {bytes, format_uint64(bytes, (credit + parts - 1) / parts)}};
     node->memory_watch.credit_at_ms = now_ms + CREDIT_MS;
     notify_other_nodes(worker, argv, 3);
 }

@@ -168,7 +168,7 @@ static bool starves_others(struct connection *connection)
     connection->unread_looks += connection->unread_looks < STALLED_LOOKS;
     if (connection->unread_looks < STALLED_LOOKS ||
         atomic_load(&connection->worker->node->ledger.starving) == 0 ||
-        buf_size(&connection->out) < CONNECTION_READ_SIZE) {
+        connection->unread_most < CONNECTION_READ_SIZE) {
         return false;
     }
     log_closing(connection, "and other replies wait for that memory");

@@ -13,15 +13,15 @@ MEMORY = 64 * MEGABYTE
 OPTIONS = ["--memory", MEMORY, "--threads", 1]
 
 
-def fill(cluster):
-    """Writes more than fits. Nodes may evict a little more until the next view, so count keys after it."""
+def fill(cluster, count=None):
+    """By default more than fits. Nodes may evict more until the next view, so count keys after it."""
     request = encode("SET", "key:%06d" % 0, "x" * 1000).replace(b"000000", b"%06d")
     with cluster[0].raw(limit=60) as raw:
         raw.send(encode("CLIENT", "REPLY", "OFF"))
-        for first in range(0, len(cluster.nodes) * 24_000, 1000):
+        for first in range(0, count or len(cluster.nodes) * 24_000, 1000):
             raw.send(b"".join(request % i for i in range(first, first + 1000)))
         assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
-    if cluster[0].ask("CONFIG", "GET", "eviction")[1] != b"none":
+    if count is None and cluster[0].ask("CONFIG", "GET", "eviction")[1] != b"none":
         wait_until(lambda: all(node.resident_bytes() < 1.03 * MEMORY for node in cluster.nodes))
 
 
@@ -112,6 +112,28 @@ def test_copies_that_do_not_fit_wait_for_memory(new_cluster, unasked):
     wait_for_copies(cluster)
     assert cluster[0].ask("DBSIZE") == before
     wait_until(lambda: "memory" not in ring(cluster[0], "status").partition("warning")[2])
+
+
+@pytest.mark.parametrize("eviction", ["none", "s3fifo"])
+def test_a_node_that_restarts_with_less_memory_takes_what_fits(new_cluster, eviction):
+    cluster = new_cluster(2, ["--memory", MEMORY + MEMORY // 2, "--threads", 1, "--eviction", eviction])
+    other, small = cluster.nodes
+    fill(cluster, 60_000)
+    assert small.terminate() == 0
+    before = wait_until(lambda: other.client().dbsize())
+    small.arguments += ["--memory", MEMORY]
+    with watched([small.start()], MEMORY) as peaks:
+        if eviction == "none":
+            wait_until(lambda: "bytes of memory, and may not evict" in small.log(), 30)
+            assert figure(small, "memory_lacking_bytes") > MEMORY // 10
+            assert "bytes of memory for new copies" in ring(other, "status")
+            assert small.client().get("key:000001") is not None
+        else:
+            cluster.wait_formed(60)
+    assert peaks[0] <= 1.10
+    assert small.ask("CONFIG", "SET", "memory", 2 * MEMORY) == b"OK"
+    cluster.wait_formed(60)
+    assert other.ask("DBSIZE") >= (before if eviction == "none" else before // 2)
 
 
 def test_a_node_that_leads_nothing_passes_large_values_on(new_cluster):

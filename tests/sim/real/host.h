@@ -28,7 +28,6 @@ struct host {
     bool is_off;             /* without power: nothing answers */
     struct process *process; /* the last one; NULL = none yet */
     struct node *node;       /* of that process. Faults may look at it, checkers must not */
-    uint64_t held_twice;     /* the most bytes of slots in refill, at a look at the resident size */
     bool may_end;            /* its process was told to stop */
 };
 

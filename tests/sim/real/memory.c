@@ -9,20 +9,30 @@
 
 #define VALUE_SIZE 3000 /* small enough for a worker, and for slots of about equal size */
 #define BATCH 32
+#define SHORT_ID_SIZE 8
 #define LOOK_EVERY (20 * MS)
 #define RELEASE_LIMIT (5 * SECOND)
 
 static unsigned written;
 static unsigned tags = UINT_MAX; /* with few hash tags, copies gather at some nodes */
 
-/* -1 if the node does not answer. */
-static long memory_figure(struct client *client, struct host *host, const char *name)
+static const char *field(const struct reply *info, const char *name)
 {
-    const struct reply *info = host_runs(host) && client_connect_to(client, host)
-                                   ? client_call(client, "INFO memory")
-                                   : NULL;
     const char *at = info == NULL ? NULL : strstr(info->text, name);
-    return at == NULL ? -1 : strtol(at + strlen(name), NULL, 10);
+    return at == NULL ? NULL : at + strlen(name);
+}
+
+/* -1 if there is none. */
+static long figure(const struct reply *info, const char *name)
+{
+    return field(info, name) == NULL ? -1 : strtol(field(info, name), NULL, 10);
+}
+
+/* NULL if the node does not answer. */
+static const struct reply *ask(struct client *client, struct host *host, const char *request)
+{
+    return host_runs(host) && client_connect_to(client, host) ? client_call(client, "%s", request)
+                                                              : NULL;
 }
 
 /* The keys expire last, so that other workloads lose theirs by the same rules as without these. */
@@ -56,25 +66,35 @@ static void delete_fillers(struct client *client)
     }
 }
 
-/* A node that may not evict cannot give back slots that a ring change has brought it. The voters
- * plan by the average size of slots, which says little about so few of them. */
-static bool has_promise(void)
+/* A node that may not evict stays syncing if its slots have outgrown it. It says so, and an
+ * operator gives it more memory. */
+static void relieve(struct client *client, struct host *host, long limit)
 {
-    return scenario.is_calm || strstr(scenario.options, "--eviction none") == NULL;
+    const struct reply *info = ask(client, host, "INFO torc");
+    const char *named = field(info, "memory_lacking_node:");
+    char name[SHORT_ID_SIZE + 1] = "";
+    if (named != NULL && strstr(scenario.options, "--eviction none") != NULL) {
+        memcpy(name, named, SHORT_ID_SIZE);
+        const struct reply *id = ask(client, host, "CLUSTER MYID");
+        if (id != NULL && strncmp(id->text, name, SHORT_ID_SIZE) == 0) {
+            (void)client_call(client, "CONFIG SET memory %ld", limit + limit / 10);
+            fiber_sleep(2 * SECOND); /* it says so for a while longer */
+        }
+    }
 }
 
-/* A refill holds its slot twice. That is left out: with 64 slots, each is 256 times as large a part
- * of a node as in production. */
 static void watch_node(struct client *client)
 {
     struct host *host = client->context;
     while (scenario.phase != PHASE_CHECKING) {
-        host->held_twice = 0;
-        const long resident = memory_figure(client, host, "used_memory_rss:");
-        if (has_promise() &&
-            resident - (long)host->held_twice > MEMORY_LIMIT / 100 * (100 + OVERSHOOT_PERCENT)) {
-            fail("memory", "%s takes %ld %% of --memory", host->name,
-                 resident * 100 / MEMORY_LIMIT);
+        const struct reply *info = ask(client, host, "INFO memory");
+        const long resident = figure(info, "used_memory_rss:");
+        const long limit = figure(info, "maxmemory:");
+        if (resident * 100 > limit * (100 + OVERSHOOT_PERCENT) && limit > 0) {
+            fail("memory", "%s takes %ld %% of --memory", host->name, resident * 100 / limit);
+        }
+        if (scenario.phase == PHASE_SETTLING && limit > 0) {
+            relieve(client, host, limit);
         }
         fiber_sleep(LOOK_EVERY);
     }
@@ -113,8 +133,8 @@ static void check(struct client *client)
 {
     const uint64_t began = world_now();
     for (unsigned i = 0; scenario.memory_is_limited && i < scenario.node_count; i++) {
-        while (memory_figure(client, host_at(i), "memory_reserved:") != 0 ||
-               memory_figure(client, host_at(i), "memory_waiters:") != 0) {
+        while (figure(ask(client, host_at(i), "INFO memory"), "memory_reserved:") != 0 ||
+               figure(ask(client, host_at(i), "INFO memory"), "memory_waiters:") != 0) {
             if (world_now() > began + RELEASE_LIMIT) {
                 fail("memory", "%s keeps a reservation, or waits for one", host_at(i)->name);
             }

@@ -3,7 +3,6 @@
 #include "node/core/node.h"
 #include "node/os/allocator.h"
 #include "node/os/cgroup.h"
-#include "node/store/databases.h"
 #include "tests/sim/real/host.h"
 #include "tests/sim/real/network.h"
 
@@ -115,26 +114,11 @@ REPLACE(void *, allocator_huge_table, size_t size)
     return world_allocate(size);
 }
 
-/* An old copy stays until its refill has ended. */
-static uint64_t bytes_held_twice(const struct node *node)
-{
-    uint64_t bytes = 0;
-    for (unsigned i = 0; i < SLOT_COUNT; i++) {
-        const uint64_t old = databases_memory(slot_keys(&node->slots[i]));
-        const uint64_t incoming = databases_memory(node->slots[i].incoming);
-        bytes += old < incoming ? old : incoming;
-    }
-    return bytes;
-}
-
 /* The process has many nodes. So each counts as large as its keys and values, and the large
  * requests and replies in it, with no overhead and no unused pages. */
 REPLACE(uint64_t, allocator_resident_bytes, void)
 {
-    struct host *host = host_self();
-    const struct node *node = host->node;
-    const uint64_t twice = ledger_mark(node, MARK_LIMIT) != 0 ? bytes_held_twice(node) : 0;
-    host->held_twice = twice > host->held_twice ? twice : host->held_twice;
+    const struct node *node = host_self()->node;
     return node_memory(node) + atomic_load(&node->ledger.filled) +
            ledger_balance(&node->ledger, ACCOUNT_REPLIES);
 }

@@ -49,6 +49,7 @@ static void expect_empty_ledger(void)
     }
     ck_assert(!ledger_has_waiters(ledger));
     ck_assert_uint_eq(atomic_load(&ledger->filled), 0);
+    ck_assert_uint_eq(atomic_load(&ledger->buffered), 0);
 }
 
 START_TEST(requests_share_a_total)
@@ -104,6 +105,66 @@ START_TEST(what_other_nodes_send_does_not_wait_for_clients)
     for (int account = 0; account <= ACCOUNT_EFFECTS; account++) {
         release(&uploads[account]);
     }
+    expect_empty_ledger();
+}
+END_TEST
+
+/* ---- buffers ---- */
+
+#define BUFFER (UINT64_C(1) << 20)
+#define HEAD 5000
+
+/* Fixes the resident size, so that so many bytes are free. */
+static void leave_free(uint64_t bytes)
+{
+    struct ledger *ledger = &fake->node.ledger;
+    atomic_store(&ledger->resident, ledger_mark(&fake->node, MARK_FULL) - bytes);
+    atomic_store(&ledger->resident_at_us, UINT64_MAX / 2);
+}
+
+static bool reserve_buffer(struct upload *upload)
+{
+    const bool has_turn = ledger_reserve(&fake->node, &upload->reservation, ACCOUNT_CLIENT_BUFFERS,
+                                         BUFFER, &upload->waiter);
+    if (has_turn) {
+        ledger_stop_waiting(&fake->node, &upload->waiter);
+        ledger_fill(&fake->node, &upload->reservation, HEAD);
+    }
+    return has_turn;
+}
+
+START_TEST(buffers_get_what_is_free_and_one_more)
+{
+    struct upload uploads[4] = {0};
+    leave_free(2 * BUFFER + BUFFER / 2);
+    ck_assert(reserve_buffer(&uploads[0]) && reserve_buffer(&uploads[1]));
+    ck_assert(!uploads[1].reservation.overdraws);
+    ck_assert(reserve_buffer(&uploads[2]) && uploads[2].reservation.overdraws);
+    ck_assert(!reserve_buffer(&uploads[3]));
+    ck_assert(intake_is_short(&fake->node.ledger));
+    ck_assert(intake_may_stall(&fake->node, &uploads[2].reservation, 0, true));
+    ck_assert(!reserve_buffer(&uploads[3]));
+    /* One that stalls keeps what it has sent, and loses its turn. */
+    ck_assert(intake_may_stall(&fake->node, &uploads[2].reservation, 60000, true));
+    ck_assert_uint_eq(uploads[2].reservation.bytes, HEAD);
+    ck_assert(reserve_buffer(&uploads[3]));
+    ck_assert(!intake_is_short(&fake->node.ledger));
+    for (size_t i = 0; i < 4; i++) {
+        release(&uploads[i]);
+    }
+    expect_empty_ledger();
+}
+END_TEST
+
+START_TEST(a_stalled_request_is_refused_if_buffers_take_too_much)
+{
+    struct upload upload = {0};
+    leave_free(2 * BUFFER);
+    ck_assert(reserve_buffer(&upload));
+    ledger_fill(&fake->node, &upload.reservation, ledger_buffers_max(&fake->node));
+    ck_assert(intake_may_stall(&fake->node, &upload.reservation, 100, true));
+    ck_assert(!intake_may_stall(&fake->node, &upload.reservation, 60000, true));
+    release(&upload);
     expect_empty_ledger();
 }
 END_TEST
@@ -171,6 +232,8 @@ int main(void)
     tcase_add_test(tests, what_other_nodes_send_does_not_wait_for_clients);
     tcase_add_loop_test(tests, requests_have_their_turns_in_order, 0, 2);
     tcase_add_test(tests, a_node_that_leads_nothing_reads_what_it_may_pass_on);
+    tcase_add_test(tests, buffers_get_what_is_free_and_one_more);
+    tcase_add_test(tests, a_stalled_request_is_refused_if_buffers_take_too_much);
     tcase_add_test(tests, what_can_never_fit_is_refused);
     tcase_add_test(tests, one_of_several_requests_takes_its_part_along);
     tcase_add_test(tests, the_last_step_needs_room_only_for_the_rest);
