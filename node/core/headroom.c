@@ -11,7 +11,7 @@
 #define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the margin */
 #define ALONE_PERCENT 4 /* and so does one such reply at a time */
 #define WAIT_MS 3000
-#define REPLIES_WAIT_MS 10000 /* for clients that read slowly */
+#define REPLIES_WAIT_MS 10000 /* for eviction at a busy node, or for clients that read slowly */
 #define STARVING_MS 500       /* then those that read nothing are disconnected */
 #define JUDGE_FIRST_MS 25     /* by then the workers have returned freed pages to the system */
 #define JUDGE_MS 250
@@ -132,7 +132,9 @@ static enum room judge(struct node *node, struct headroom *claim, const struct n
         }
         claim->judged_ms = waited_ms;
     }
-    return waited_ms >= WAIT_MS || atomic_load(&node->stopping) ? ROOM_NEVER : ROOM_SOON;
+    /* A write that gives up is refused, but a reply exceeds the limit. So that waits longer. */
+    const uint64_t limit_ms = need->is_reply ? REPLIES_WAIT_MS : WAIT_MS;
+    return waited_ms >= limit_ms || atomic_load(&node->stopping) ? ROOM_NEVER : ROOM_SOON;
 }
 
 static void pass_turn(struct node *node, struct headroom *claim)

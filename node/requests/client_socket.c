@@ -310,13 +310,13 @@ static bool note_received(struct connection *connection, const struct transfer *
         connection_close(connection);
         return false;
     }
-    connection->large.is_burst = got >= INTAKE_SMALL;
+    connection->large.is_burst = (size_t)got == transfer->call.size;
     stat_add(&worker->stats.bytes_in, (uint64_t)got);
     stat_add(&connection->session.bytes_in, (uint64_t)got);
     if (!transfer->shared) {
         buf_commit(&connection->in, (size_t)got);
     }
-    if (!transfer->shared || connection->large.is_burst) {
+    if (!transfer->shared || got >= INTAKE_SMALL) {
         large_request_note_read(connection, (size_t)got);
     }
     return true;

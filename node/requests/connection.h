@@ -33,7 +33,7 @@ struct large_request {
     uint64_t idle_ms, looked_ms; /* since the last read, as counted at that time */
     bool refused;                /* the request in the connection's input gets an error */
     bool is_executed;            /* `buffer` is that of a request whose reply is awaited */
-    bool is_burst;               /* the last read has brought INTAKE_SMALL bytes or more */
+    bool is_burst;               /* the last read has left bytes in the socket */
     bool waits;                  /* nothing is read until there is memory */
     bool listed;                 /* in the worker's room_waiters: it waits, or has a buffer */
     struct connection *next, *previous;

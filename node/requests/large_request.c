@@ -12,6 +12,7 @@
 
 #include <assert.h>
 
+#define BURST_WAIT_MS 100      /* then one small read: a connection may serve many users */
 #define IDLE_STEP_MS 5         /* more between two looks is the worker's delay, not the client's */
 #define LEVEL_MANY_ARGUMENTS 1 /* see ring/feature_level.h */
 
@@ -120,8 +121,8 @@ static enum intake_answer ask(struct connection *connection, uint64_t *reserved)
     const bool is_arriving = got > 0 && !connection->stalled && connection->blocked == NULL;
     const uint64_t size = is_arriving ? size_so_far(connection) : 0;
     *reserved = size < INTAKE_SIZE_MIN ? size : INTAKE_SIZE_MIN;
-    if (size <= INTAKE_SMALL ||
-        (large->waiter.is_queued && large->waiter.account != ACCOUNT_CLIENT_BUFFERS)) {
+    if (large->waiter.is_queued &&
+        (size <= INTAKE_SMALL || large->waiter.account != ACCOUNT_CLIENT_BUFFERS)) {
         ledger_stop_waiting(node, &large->waiter); /* what it had sent was executed meanwhile */
     }
     if (size > INTAKE_SMALL) {
@@ -131,7 +132,12 @@ static enum intake_answer ask(struct connection *connection, uint64_t *reserved)
         return intake_ask_for_buffer(node, &large->buffer, *reserved, got, &large->waiter);
     }
     /* Evicted keys free their pages only after compaction, which a burst of writes would outrun. */
-    return large->is_burst && ledger_is_reclaiming(&node->ledger) ? INTAKE_WAIT : INTAKE_READ;
+    if (large->is_burst && ledger_is_reclaiming(&node->ledger) &&
+        ledger_wait(node, &large->waiter) <= BURST_WAIT_MS) {
+        return INTAKE_WAIT;
+    }
+    ledger_stop_waiting(node, &large->waiter);
+    return INTAKE_READ;
 }
 
 enum large_step large_request_step(struct connection *connection, size_t *size)
