@@ -116,7 +116,7 @@ const struct plain_metric plain_metrics[] = {
     {"slots_below_copies", "torc_cluster_slots_below_copies", GAUGE,
      "Slots that have a primary, but too few replicas."},
     {"memory_lacking_bytes", "torc_cluster_memory_lacking_bytes", GAUGE,
-     "Memory that a node lacks for a ring change, which this voter therefore holds back."},
+     "Memory that a node lacks for a ring change or a refill, which therefore waits."},
     {"copies", "torc_cluster_copies", GAUGE, "Copies that each slot should have."},
     {"torc_feature_level", "torc_cluster_feature_level", GAUGE,
      "Feature level that all nodes support."},
