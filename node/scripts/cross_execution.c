@@ -18,6 +18,8 @@
 #include <string.h>
 
 #define HELPER_SLICE_US 10000 /* then a helper too has the calls so far executed */
+#define UNASKED_MAX                                                                                \
+    (256u * 1024) /* bytes that a script takes on a worker, which cannot wait for room */
 
 /* Why a script ends before its time. */
 enum stop {
@@ -34,6 +36,7 @@ struct cross_execution {
     struct script_worker *own;
     struct script_run *run; /* while a helper runs it; else NULL */
     uint64_t slice_ends_us; /* monotonic clock */
+    size_t unasked;         /* bytes that it has taken since it last asked for room */
     enum stop stop;
     enum engine_result result;
 };
@@ -65,12 +68,19 @@ static bool suspend(struct cross_execution *self, enum cross_state state)
 static bool make_room(void *context, size_t size)
 {
     struct cross_execution *self = context;
-    if (!thread_of(self)->is_helper &&
-        (size >= SCRIPT_MEMORY_SHORT || engine_is_bloated(self->own->engine)) &&
-        !suspend(self, CROSS_WANTS_HELPER)) {
-        return false;
+    self->unasked += size;
+    if (!thread_of(self)->is_helper) {
+        if (self->unasked < UNASKED_MAX) {
+            return true;
+        }
+        if (!suspend(self, CROSS_WANTS_HELPER)) {
+            return false;
+        }
     }
-    return headroom_await(thread_of(self), size, 0);
+    assert(thread_of(self)->is_helper);
+    const size_t unasked = self->unasked;
+    self->unasked = 0;
+    return headroom_await(thread_of(self), unasked, 0);
 }
 
 static void look_for_kill(struct cross_execution *self)

@@ -8,6 +8,7 @@
 #ifndef OPEN_SCRIPTS_MAX
 #define OPEN_SCRIPTS_MAX 256 /* of a worker; each takes about 100 KiB, beside its own values */
 #endif
+#define NOTE_MS (PROGRESS_MS / 4) /* between two walks through the queue */
 
 /* ---- the queue ---- */
 
@@ -38,7 +39,7 @@ struct coordinator *open_scripts_next(struct open_scripts *all, uint64_t now_ms)
         return NULL;
     }
     const uint64_t timeout_ms = request_timeout_ms(self->worker);
-    if (now_ms > self->deadline_ms && now_ms > all->committed_ms + timeout_ms) {
+    if (now_ms > self->deadline_ms && now_ms > all->committed_ms + NOTE_MS + timeout_ms) {
         self->scripts.state = SCRIPTS_NONE;
     } else if (all->count < OPEN_SCRIPTS_MAX) {
         self->deadline_ms = now_ms + timeout_ms;
@@ -50,12 +51,27 @@ struct coordinator *open_scripts_next(struct open_scripts *all, uint64_t now_ms)
     return self;
 }
 
+/* The queue moves. Neither those in it time out, nor the requests that wait behind them. */
+static void note_commit(struct open_scripts *all, uint64_t now_ms)
+{
+    if (now_ms < all->committed_ms + NOTE_MS) {
+        return;
+    }
+    all->committed_ms = now_ms;
+    for (const struct coordinator *at = all->queue; at != NULL; at = at->next) {
+        slot_note_progress(home_of(at), now_ms);
+    }
+}
+
 void open_scripts_remove(struct open_scripts *all, struct coordinator *self)
 {
-    if (self->scripts.state == SCRIPTS_OPEN) {
-        all->count--;
-        all->committed_ms = self->decided ? clock_monotonic_ms() : all->committed_ms;
-        script_watch_end(&self->worker->node->script_watches, &self->scripts.watch);
+    if (self->scripts.state != SCRIPTS_OPEN) {
+        return;
+    }
+    all->count--;
+    script_watch_end(&self->worker->node->script_watches, &self->scripts.watch);
+    if (self->decided && all->queue != NULL) {
+        note_commit(all, clock_monotonic_ms());
     }
 }
 

@@ -17,7 +17,7 @@ struct coordinator;
 struct open_scripts {
     unsigned count;
     struct coordinator *queue; /* the oldest first */
-    uint64_t committed_ms;     /* when an open one did so last; monotonic clock */
+    uint64_t committed_ms;     /* about when an open one did so last; monotonic clock */
 };
 
 /* Of a coordinator. Zeroed = it has not begun. */

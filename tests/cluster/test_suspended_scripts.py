@@ -84,6 +84,24 @@ def test_a_script_moves_between_threads_anywhere(cluster):
     cluster[0].ask("DEL", *keys)
 
 
+@pytest.mark.parametrize("call, last, error", [
+    ("('a'):gsub('a', f)", "cjson.decode_max_depth(1e9) cjson.decode(('['):rep(1e5))", "too many nested"),
+    ("coroutine.wrap(f)()", "cmsgpack.unpack(('\\145'):rep(1e5))", "stack overflow"),
+    ("table.sort({1, 2}, f)", "", "C stack overflow"),
+    ("('a'):gsub('a', f)", "('x'):rep(2 ^ 28):upper()", "256 MiB"),
+], ids=["cjson", "cmsgpack", "calls", "memory"])
+def test_the_limits_of_a_script_hold_on_its_own_stack(cluster, call, last, error):
+    keys = keys_at_each_node(cluster, "deep")
+    script = f"""local depth = 0
+        local function f()
+            depth = depth + 1
+            if depth > 185 and not redis.call('GET', KEYS[2]) then {last} end
+            {call}
+        end
+        f()"""
+    assert error in str(cluster[0].ask("EVAL", script, 3, *keys))
+
+
 @pytest.mark.parametrize("before", [0, 300])
 def test_a_script_stops_at_an_error_whose_reply_it_drops(cluster, before):
     home, count, text = keys = keys_at_each_node(cluster, "dropped")
