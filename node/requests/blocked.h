@@ -23,7 +23,8 @@ struct queued_command {
     struct waiter waiter;
     struct blocked *blocked;
     const struct command *command;
-    struct bytes *argv; /* owned; the items borrow from the request's text */
+    struct bytes *argv;  /* `few`, or owned; the items borrow from the request's text */
+    struct bytes few[3]; /* enough for a command with one key */
     size_t argc;
     enum object_type type;
     uint16_t slot;
@@ -31,6 +32,13 @@ struct queued_command {
     bool if_gone;    /* see struct call_wait */
     bool taken_back; /* the request's worker has seen that it is in no queue */
 };
+
+static inline void queued_command_deinit(struct queued_command *queued)
+{
+    if (queued->argv != queued->few) {
+        free(queued->argv);
+    }
+}
 
 struct blocked {
     struct value_waiter execution;
@@ -70,7 +78,7 @@ struct blocked {
 static inline void blocked_forget_call(struct blocked *blocked)
 {
     for (size_t i = 0; i < blocked->queued_count; i++) {
-        free(blocked->queued[i].argv);
+        queued_command_deinit(&blocked->queued[i]);
     }
     blocked->queued_count = 0;
     blocked->served = NULL;

@@ -268,18 +268,19 @@ static int begin(struct value_waiter *waiter, struct slot *slot, const struct ex
     *queued = (struct queued_command){.waiter.since_ms = blocked->since_ms,
                                       .blocked = blocked,
                                       .command = execution->command,
-                                      .argv = malloc(execution->argc * sizeof(*queued->argv)),
                                       .argc = execution->argc,
                                       .type = wait->type,
                                       .slot = execution->slot,
                                       .ticket = wait->ticket,
                                       .if_gone = wait->if_gone};
+    const size_t size = execution->argc * sizeof(*queued->argv);
+    queued->argv = size <= sizeof(queued->few) ? queued->few : malloc(size);
     if (queued->argv == NULL || waiters_add(&slot->waiters, &queued->waiter, request->database,
                                             keys, wait->count) != TORC_OK) {
-        free(queued->argv);
+        queued_command_deinit(queued);
         return TORC_ENOMEM;
     }
-    memcpy(queued->argv, execution->argv, execution->argc * sizeof(*queued->argv));
+    memcpy(queued->argv, execution->argv, size);
     atomic_fetch_add_explicit(&request->worker->node->waiting_commands, 1, memory_order_relaxed);
     slot->listened |= LISTENS_WAITERS;
     count_if_gone(queued, 1);

@@ -144,6 +144,15 @@ static struct waiter_place *place_before(const struct waiter_queue *queue, uint6
     return place;
 }
 
+static void free_places(struct waiter *waiter)
+{
+    if (waiter->places != &waiter->single) {
+        free(waiter->places);
+    }
+    waiter->places = NULL;
+    waiter->place_count = 0;
+}
+
 int waiters_add(struct waiters **waiters, struct waiter *waiter, uint16_t database,
                 const struct bytes *keys, size_t count)
 {
@@ -152,10 +161,9 @@ int waiters_add(struct waiters **waiters, struct waiter *waiter, uint16_t databa
         *waiters = create();
     }
     waiter->place_count = 0;
-    waiter->places = calloc(count, sizeof(*waiter->places));
+    waiter->places = count == 1 ? &waiter->single : calloc(count, sizeof(*waiter->places));
     if (*waiters == NULL || waiter->places == NULL) {
-        free(waiter->places);
-        waiter->places = NULL;
+        free_places(waiter);
         destroy_unused(waiters);
         return TORC_ENOMEM;
     }
@@ -192,9 +200,7 @@ void waiters_remove(struct waiters **waiters, struct waiter *waiter)
             remove_queue(*waiters, queue);
         }
     }
-    free(waiter->places);
-    waiter->places = NULL;
-    waiter->place_count = 0;
+    free_places(waiter);
     waiter->queued = false;
     destroy_unused(waiters);
 }

@@ -28,12 +28,14 @@ struct waiter_place {
     struct waiter_place *next, *previous;
 };
 
-/* To be embedded in the struct of whoever waits. Zeroed = waits for nothing. */
+/* To be embedded in the struct of whoever waits, and not moved while it is queued. Zeroed = waits
+ * for nothing. */
 struct waiter {
     uint64_t since_ms; /* by any clock that all waiters share */
     bool queued;
     size_t place_count;
-    struct waiter_place *places; /* owned while queued */
+    struct waiter_place *places; /* while queued: `single`, or owned */
+    struct waiter_place single;
 };
 
 /* Makes the waiter wait for these keys of a database, behind all that have waited as long or

@@ -297,18 +297,25 @@ static void ask_leader(struct slot_query *query, uint16_t leader, struct slot_li
 static void ask_leaders(struct slot_query *query, struct slot_list list, bool again)
 {
     const struct view *view = worker_view(query->parent->join.worker);
-    struct slot_list group = {malloc(list.count * sizeof(*list.slots)), 0};
+    struct slot_list group = {malloc(2 * list.count * sizeof(*list.slots)), 0};
     if (group.slots == NULL) {
         take(query, list.slots[0], NO_MEMORY);
         return;
     }
+    uint16_t *leaders = group.slots + list.count;
+    for (size_t i = 0; i < list.count; i++) {
+        leaders[i] = leader_of(view, list.slots[i]);
+    }
     while (list.count > 0 && !query->parent->join.has_result) {
-        const uint16_t leader = leader_of(view, list.slots[0]);
+        const uint16_t leader = leaders[0];
         const size_t count = list.count;
         group.count = list.count = 0;
-        for (size_t i = 0; i < count; i++) {
-            struct slot_list *to = leader_of(view, list.slots[i]) == leader ? &group : &list;
-            to->slots[to->count++] = list.slots[i];
+        for (size_t i = 0; i < count; i++) { /* without a branch, which could not be predicted */
+            const bool belongs = leaders[i] == leader;
+            group.slots[group.count] = list.slots[list.count] = list.slots[i];
+            leaders[list.count] = leaders[i];
+            group.count += belongs;
+            list.count += !belongs;
         }
         ask_leader(query, leader, group, again);
     }
