@@ -8,7 +8,6 @@ import pytest
 import redis
 
 from differential import Wire
-from recovery import fast_arguments
 from torc_cluster import encode, key_for, slot_of, wait_until
 from users import add_user, forget_users, login, set_user
 
@@ -164,7 +163,7 @@ def test_a_flush_of_the_direct_port_does_not_follow_its_slot(new_cluster):
 
 
 def test_no_command_on_all_keys_leaves_out_a_slot(new_cluster):
-    cluster = new_cluster(3, [*fast_arguments(copies=1), "--replace-after", 0])
+    cluster = new_cluster(3, ["--copies", 1, "--replace-after", 0])
     cluster[0].client().mset({f"key:{number}": 1 for number in range(30)})
     own = cluster[0].ask("DBSIZE", direct=True)
     cluster[2].pause()
