@@ -71,6 +71,8 @@ def test_clients_that_stall_within_a_request_hold_nobody_up(new_cluster, evictio
             assert raw.command("DEL", *("old:%06d" % i for i in range(0, 21_000, 10))) > 0
             assert raw.command("ECHO", b"x" * 3000) == b"x" * 3000
             assert eviction == "none" or raw.command("SET", "whole", b"x" * 100_000) == b"OK"
+        wait_until(lambda: node.client().info("memory")["memory_waiters"] == 0, 30)
+        assert node.resident_bytes() <= 1.10 * MEMORY
     assert peaks[0] <= 1.10
     assert node.ask("DBSIZE") > 0.6 * before
     wait_until(lambda: node.client().info("memory")["memory_reserved"] == 0)
