@@ -298,6 +298,12 @@ bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept)
     return !helper->headroom.refused;
 }
 
+bool headroom_is_used_up(struct node *node, uint64_t size)
+{
+    return is_limited(node) && !ledger_has_room(node, size) &&
+           ledger_measure(node) > ledger_mark(node, MARK_STREAMS);
+}
+
 void headroom_pass_turn(struct worker *helper)
 {
     struct headroom *claim = &helper->headroom;

@@ -68,6 +68,9 @@ void headroom_end(struct node *node, struct headroom *claim);
 bool headroom_await(struct worker *thread, uint64_t size, uint64_t kept) TORC_MUST_USE;
 /* The same, but only looks, and evicts nothing: before work that will ask in several steps. */
 bool headroom_is_possible(struct worker *helper, uint64_t size, uint64_t kept) TORC_MUST_USE;
+/* For small copies that add up, on any thread. True if the node is far beyond its limit with this
+ * one, so that eviction does not keep up. */
+bool headroom_is_used_up(struct node *node, uint64_t size);
 /* For a task that may run for long: lets others have their turn if its last copy is old. */
 void headroom_pass_turn(struct worker *helper);
 /* Calls the handler. A helper first makes room for what it copies, or replies HEADROOM_ERROR. */

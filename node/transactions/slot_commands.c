@@ -15,12 +15,15 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execute.h"
+#include "node/resp/request_text.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/messages.h"
 #include "node/transactions/slot_steps.h"
 #include "ring/slot.h"
 
 #include <stdlib.h>
+
+#define UNWATCHED_EFFECTS_MAX (16u * 1024) /* bytes of a transaction in one slot */
 
 bool slot_enter(struct worker *thread, struct slot *slot)
 {
@@ -148,6 +151,16 @@ static const struct command *find_command(const struct call *call, uint16_t slot
     return lawful ? command : NULL;
 }
 
+/* A script may write for ever. Its effects and its journal grow, also if its keys do not. */
+static bool may_grow(const struct call *call, const struct slot *slot,
+                     const struct command *command)
+{
+    struct prepared_effects pending;
+    return (command->flags & COMMAND_WRITE) == 0 || !copy_pending_effects(&slot->copy, &pending) ||
+           pending.effects.size < UNWATCHED_EFFECTS_MAX ||
+           !headroom_is_used_up(call->worker->node, 2 * arguments_size(call->argv, call->argc));
+}
+
 /* `slot_us`: see step_times. */
 static void run(struct call *call, struct slot *slot, const struct transaction_head *head,
                 const struct command *command, bool has_room, uint64_t slot_us)
@@ -239,7 +252,7 @@ static void run_step(struct call *call, bool has_voted)
         follow_clock(call->worker, slot, &head);
     }
     if (result == HOLD_GRANTED && copy_is_held(&slot->copy, &head.name, head.hold)) {
-        run(call, slot, &head, command, has_room, slot_us);
+        run(call, slot, &head, command, has_room && may_grow(call, slot, command), slot_us);
     } else if (result == HOLD_WAITS && may_wait(call)) {
         call->outcome = CALL_WAITS;
     } else {

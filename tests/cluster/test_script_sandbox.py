@@ -83,8 +83,11 @@ def test_a_script_that_a_helper_compiles_works_as_any_other(cluster, text):
     "redis.call('publish', 'channel', long)",
     "redis.call('set', '{a}1' .. long, 1) redis.call('del', '{a}1' .. long)",
     "redis.call('rpush', '{a}list', long) redis.call('lpop', '{a}list')",
-    "redis.call('get', '{b}other') while true do redis.call('echo', long) end",
-], ids=["messages", "keys", "effects", "replies"])
+    "redis.call('get', '{b}other') ARGV[#ARGV + 1] = redis.call('echo', #ARGV .. long)",
+    "redis.call('get', '{b}other') redis.call('publish', 'channel', long)",
+    "redis.call('rpush', '{b}list', long) redis.call('lpop', '{b}list')",
+], ids=["messages", "keys", "effects", "replies across slots", "messages across slots",
+        "effects across slots"])
 def test_a_loop_of_commands_ends_when_memory_is_full(new_cluster, commands):
     cluster = new_cluster(2, ["--memory", "64mb"])
     script = f"local long = ('x'):rep(1e5) redis.call('set', KEYS[1], 1) while true do {commands} end"
