@@ -32,9 +32,10 @@ static void write_node(struct buf *out, const char *field, const struct peer *pe
 static void write_line(struct buf *out, const struct request *request, uint64_t now_ms)
 {
     const struct request *whole = request->parent != NULL ? request->parent : request;
+    /* It began by a coarse clock, which is ahead. */
     buf_append_format(out, "worker=%u state=%s wait=%s age-ms=%" PRIu64, request->worker->index,
                       request_state_name(request->state), wait_reason_name(request->wait),
-                      now_ms - request->began_ms);
+                      now_ms > request->began_ms ? now_ms - request->began_ms : 0);
     if (whole->connection != NULL) {
         buf_append_format(out, " client=%" PRIu64, whole->connection->session.id);
     } else if (request->origin.peer != NULL) {

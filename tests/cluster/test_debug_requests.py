@@ -35,3 +35,11 @@ def test_each_wait_is_shown_with_its_client(new_cluster):
         assert here.ask("LPUSH", empty, "x") == 1
         assert waiter.reply() == [empty.encode(), b"x"]
         assert shown() == set()
+
+
+def test_a_request_that_has_just_begun_has_a_small_age(cluster):
+    for _ in range(5):
+        with cluster[0].raw() as waiter:
+            waiter.send(encode("BLPOP", "young", 0.02))
+            assert all(int(line["age-ms"]) < 1 << 32 for line in requests_at(cluster[0]))
+            assert waiter.reply() is None
