@@ -3,10 +3,11 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 
-/* As many entries as a node of Redis's tree has. Redis removes whole nodes; a stream of small
- * entries is trimmed here as it is there. */
-#define ROUGH_STEP 100
-#define ROUGH_LIMIT (100 * ROUGH_STEP)
+/* Redis removes whole nodes of its tree, which are limited in entries and in bytes. */
+#define NODE_ENTRIES_MAX 100
+#define NODE_BYTES_MAX 4096
+#define NODE_ENTRY_OVERHEAD 8 /* bytes, about */
+#define ROUGH_LIMIT (100 * NODE_ENTRIES_MAX)
 
 static bool threshold_parse(struct call *call, size_t index, struct trim *trim)
 {
@@ -72,6 +73,13 @@ bool trim_options_ok(struct call *call, const struct trim *trim)
     return true;
 }
 
+/* How many of the stream's entries such a node would have. The stream is not empty. */
+static uint64_t rough_step(const struct stream *stream)
+{
+    const uint64_t fitting = NODE_BYTES_MAX / (stream->size / stream->count + NODE_ENTRY_OVERHEAD);
+    return fitting == 0 ? 1 : fitting < NODE_ENTRIES_MAX ? fitting : NODE_ENTRIES_MAX;
+}
+
 uint64_t trim_count(const struct stream *stream, const struct trim *trim)
 {
     uint64_t count = 0;
@@ -83,7 +91,7 @@ uint64_t trim_count(const struct stream *stream, const struct trim *trim)
     if (trim->roughly) {
         const uint64_t limit = trim->limit < 0 ? ROUGH_LIMIT : (uint64_t)trim->limit;
         count = limit > 0 && count > limit ? limit : count;
-        count -= count < stream->count ? count % ROUGH_STEP : 0;
+        count -= count < stream->count ? count % rough_step(stream) : 0;
     }
     return count;
 }

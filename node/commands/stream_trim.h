@@ -10,7 +10,7 @@ enum trim_by { TRIM_NOTHING, TRIM_BY_COUNT, TRIM_BY_ID };
 
 struct trim {
     enum trim_by by;
-    bool roughly;       /* "~": only whole hundreds are removed */
+    bool roughly;       /* "~": entries are removed in steps of 100, or of 4 KiB */
     uint64_t count_max; /* TRIM_BY_COUNT */
     struct stream_id id_min;
     int64_t limit; /* with `roughly`: at most so many are removed; 0 = no limit, -1 = not given */

@@ -3,6 +3,8 @@ each side would choose its own."""
 
 import random
 
+import pytest
+
 from differential import KEYS, Commands, Wire, is_error, without_fields
 
 ODD_IDS = [b"x", b"", b"-", b"5-", b"-5", b"5-x", b"1-2-3", b"18446744073709551616", b"0-0", b"(5"]
@@ -146,6 +148,18 @@ def test_rough_trims_are_those_of_redis(redis_server, new_cluster):
             assert torc.command(b"XADD", b"s", b"MAXLEN", b"~", 70, 2000, b"f", b"v") == \
                 redis.command(b"XADD", b"s", b"MAXLEN", b"~", 70, 2000, b"f", b"v")
             assert torc.command(b"XLEN", b"s") == redis.command(b"XLEN", b"s"), trim
+
+
+@pytest.mark.parametrize("size, most", [(10_000, 10), (1000, 14), (100, 50)])
+def test_rough_trims_keep_few_large_entries(redis_server, cluster, size, most):
+    for port in (redis_server, cluster[0].port):
+        with Wire(port, 10) as connection:
+            connection.command(b"DEL", b"s")
+            lengths = []
+            for _ in range(120):
+                connection.command(b"XADD", b"s", b"MAXLEN", b"~", 10, b"*", b"f", b"v" * size)
+                lengths.append(int(connection.command(b"XLEN", b"s")[1:]))
+            assert 10 <= min(lengths[10:]) and max(lengths) <= most, port
 
 
 def test_memory_is_at_most_that_of_redis(redis_server, new_cluster):
