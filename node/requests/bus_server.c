@@ -339,7 +339,7 @@ static void hold_request(struct bus_connection *bus, const struct frame *frame,
         } else {
             buf_append_consuming(&request->text, frame->payload.data, frame->payload.size);
         }
-        if (frame->payload.size >= INTAKE_SIZE_MIN) { /* the request has the payload now */
+        if (frame->payload.size >= PEER_INTAKE_MIN) { /* the request has the payload now */
             request->intake = ledger_split(&bus->intake, frame->payload.size);
         }
         request_start(request);
@@ -683,7 +683,7 @@ static void consume_input(struct bus_connection *bus)
         buf_reset(&bus->in, KEEP_BYTES + READ_SIZE);
     }
     peer_intake_go_on(bus);
-    if (TORC_UNLIKELY(bus->intake.bytes > 0) && buf_size(&bus->in) < INTAKE_SIZE_MIN &&
+    if (TORC_UNLIKELY(bus->intake.bytes > 0) && buf_size(&bus->in) < PEER_INTAKE_MIN &&
         bus->parts == NULL) {
         peer_intake_end(bus);
     }

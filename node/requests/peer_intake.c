@@ -21,7 +21,7 @@ static size_t large_size(const struct bus_connection *bus)
     if (bus->state == BUS_RECEIVING_STREAM && bus->parts != NULL) {
         size = parts_size(bus->parts, &got);
     }
-    return got < FRAME_HEADER_SIZE || size < INTAKE_SIZE_MIN ? 0 : size;
+    return got < FRAME_HEADER_SIZE || size < PEER_INTAKE_MIN ? 0 : size;
 }
 
 /* A peer that sends much pauses as a client does. */
@@ -90,7 +90,7 @@ void peer_intake_go_on(struct bus_connection *bus)
     if (buf_size(&bus->taken) == 0) {
         return;
     }
-    if (size >= INTAKE_SIZE_MIN) {
+    if (size >= PEER_INTAKE_MIN) {
         enum intake_answer answer =
             intake_ask(bus->worker, &bus->intake, ACCOUNT_PEER_REQUESTS, size, &bus->parts_waiter);
         if (answer == INTAKE_WAIT) {

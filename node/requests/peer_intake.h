@@ -12,6 +12,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Smaller messages are not reserved. Many of this size may be at helpers, with their copies. */
+#define PEER_INTAKE_MIN (512u * 1024)
+
 struct bus_connection;
 struct request;
 
