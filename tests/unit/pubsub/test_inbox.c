@@ -31,7 +31,7 @@ static void setup(void)
     bus->peer = peers_at(fake->node.peers, fake_peer(fake, 1));
     client = (struct connection){.worker = &fake->worker,
                                  .session = {.protocol = 2, .access = ACCESS_ANY}};
-    ck_assert_int_eq(subscriptions_add(&client, LISTEN_CHANNEL, BYTES_LITERAL("news")), 0);
+    ck_assert_int_eq(subscriptions_add(&client, LISTEN_CHANNEL, BYTES_LITERAL("news"), NULL), 0);
 }
 
 static void teardown(void)
