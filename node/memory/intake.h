@@ -17,8 +17,8 @@ struct worker;
 
 #define INTAKE_SIZE_MIN (1024u * 1024) /* smaller requests need not ask */
 #define INTAKE_STEP (1024u * 1024)
-#define INTAKE_SMALL (4u * 1024) /* a request that needs no buffer; a read while memory is short   \
-                                  */
+/* A request that needs no buffer; also one read while memory is short. */
+#define INTAKE_SMALL (4u * 1024)
 
 /* The error for a request that is refused. */
 #define INTAKE_ERROR                                                                               \

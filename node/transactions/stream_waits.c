@@ -17,8 +17,8 @@
 
 #define ID_TEXT_SIZE 48 /* enough for the id of an entry */
 #define WORDS_BESIDE_KEYS 7
-#define FEW_SLOTS 4 /* a transaction over so many costs about as much as a request for each node   \
-                     */
+/* A transaction over so many costs about as much as a request for each node. */
+#define FEW_SLOTS 4
 
 enum phase {
     PHASE_IDS,   /* asks each slot for the last ids of the streams with "$" */
