@@ -97,18 +97,29 @@ static bool read_head(struct call *call, struct transaction_head *head)
     return true;
 }
 
-/* Reads the head, and locks the slot. NULL: it has replied. */
+/* A request of a transaction waits here for a while, so that it goes on the moment the slot is
+ * free. Then it is answered, and its coordinator asks again. */
+static bool may_wait(const struct call *call)
+{
+    return !call->worker->is_helper && call->attempt != ATTEMPT_LAST;
+}
+
+/* Reads the head, and locks the slot. NULL: it has replied, or waits. */
 static struct slot *begin(struct call *call, struct transaction_head *head, int64_t not_now)
 {
     if (!read_head(call, head)) {
         return NULL;
     }
     struct slot *slot = &worker_node(call->worker)->slots[head->slot];
-    if (!slot_enter(call->worker, slot)) {
-        reply_integer(call->reply, not_now);
-        return NULL;
+    if (slot_enter(call->worker, slot)) {
+        return slot;
     }
-    return slot;
+    if (may_wait(call)) { /* else the slot would stay locked until it asks */
+        call->outcome = CALL_WAITS;
+    } else {
+        reply_integer(call->reply, not_now);
+    }
+    return NULL;
 }
 
 /* The transaction comes before whatever uses the slot next. A node whose clock is far ahead must
@@ -208,13 +219,6 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     if (has_clock) {
         step_times_append(out, &(struct step_times){slot_us, clock.same_until_us});
     }
-}
-
-/* A request of a transaction waits here for a while, so that it goes on the moment the slot is
- * free. Then it is answered, and its coordinator asks again. */
-static bool may_wait(const struct call *call)
-{
-    return !call->worker->is_helper && call->attempt != ATTEMPT_LAST;
 }
 
 /* `has_voted`: see struct lock_request. */
