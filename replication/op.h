@@ -5,7 +5,7 @@
  *      size u32 | kind u8 | flags u8 | slot u16 | view epoch u64 | epoch u64 | sequence u64 |
  * payload
  *
- * `size` counts the bytes after it. docs/protocol.md, "Replication stream", is normative.
+ * `size` counts the bytes after it. docs/internals/protocol.md, "Replication stream", is normative.
  */
 #ifndef TORC_REPLICATION_OP_H
 #define TORC_REPLICATION_OP_H
@@ -48,8 +48,8 @@ enum op_flag {
     OP_FLAG_TRANSACTION = 32, /* OP_EFFECT: before that, a step of a transaction; level 1 */
 };
 
-/* Steps of a transaction over several slots: u8, then what is named here. docs/protocol.md,
- * "Transactions over slots". */
+/* Steps of a transaction over several slots: u8, then what is named here.
+ * docs/internals/protocol.md, "Transactions over slots". */
 enum op_step {
     OP_STEP_PREPARE = 1, /* struct prepared_effects: keep the effects unapplied */
     OP_STEP_APPLY = 2,   /* name: apply them */
@@ -111,8 +111,8 @@ int op_decode_refill_key(struct bytes payload, struct bytes *key, uint64_t *expi
                          struct bytes *dump) TORC_MUST_USE;
 
 /* A place in a slot: that of keys, and that of elements within their values. Both are cursors of a
- * scan, below 2^48; above that of keys stands the number of their database. docs/protocol.md,
- * "Digests". */
+ * scan, below 2^48; above that of keys stands the number of their database.
+ * docs/internals/protocol.md, "Digests". */
 struct op_place {
     uint64_t key;
     uint64_t part; /* 0 = from the beginning of the values */

@@ -12,7 +12,8 @@
  *          them; the client in a request's id; one request for a node's slots in a wait
  *
  * To change a format: raise FEATURE_LEVEL with each release that changes any, add a line here and
- * to docs/protocol.md ("Feature levels"), and write the new form from that level of the view on.
+ * to docs/internals/protocol.md ("Feature levels"), and write the new form from that level of the
+ * view on.
  */
 #ifndef TORC_RING_FEATURE_LEVEL_H
 #define TORC_RING_FEATURE_LEVEL_H

@@ -1,7 +1,7 @@
 /*
- * The bytes of gossip: datagrams, and the members of the full state. docs/protocol.md, "Gossip", is
- * normative. A decoder refuses any byte that it does not know. It checks the shape of a message
- * only; whether its content is true is for the caller to judge.
+ * The bytes of gossip: datagrams, and the members of the full state. docs/internals/protocol.md,
+ * "Gossip", is normative. A decoder refuses any byte that it does not know. It checks the shape of
+ * a message only; whether its content is true is for the caller to judge.
  */
 #ifndef TORC_RING_GOSSIP_MESSAGE_H
 #define TORC_RING_GOSSIP_MESSAGE_H
@@ -28,7 +28,7 @@
     (GOSSIP_UPDATE_SIZE_MIN + 4 + GOSSIP_ADDRESS_SIZE + 2 + GOSSIP_META_SIZE_MAX)
 #define GOSSIP_UPDATES_MAX ((GOSSIP_PLAIN_SIZE_MAX - GOSSIP_HEADER_SIZE) / GOSSIP_UPDATE_SIZE_MIN)
 
-static_assert(GOSSIP_PLAIN_SIZE_MAX == 1352, "the figure in docs/protocol.md");
+static_assert(GOSSIP_PLAIN_SIZE_MAX == 1352, "the figure in docs/internals/protocol.md");
 static_assert(GOSSIP_HEADER_SIZE + 2 * GOSSIP_UPDATE_SIZE_MAX <= GOSSIP_PLAIN_SIZE_MAX,
               "our own update and one of another member fit one datagram");
 static_assert(GOSSIP_UPDATES_MAX <= UINT8_MAX, "the count of updates is one byte");

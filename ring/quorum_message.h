@@ -1,6 +1,6 @@
 /*
- * The bytes of the quorum's messages. docs/protocol.md, "Quorum", is normative. Internal to the
- * quorum.
+ * The bytes of the quorum's messages. docs/internals/protocol.md, "Quorum", is normative. Internal
+ * to the quorum.
  */
 #ifndef TORC_RING_QUORUM_MESSAGE_H
 #define TORC_RING_QUORUM_MESSAGE_H

@@ -44,7 +44,7 @@ struct settings {
     size_t remembered_count; /* at most SETTINGS_REMEMBERED */
     const uint64_t *remembered;
 
-    struct bytes encoded; /* all of this, as bytes: docs/protocol.md, "Settings" */
+    struct bytes encoded; /* all of this, as bytes: docs/internals/protocol.md, "Settings" */
     _Atomic unsigned references;
 };
 

@@ -1,6 +1,6 @@
 /*
- * The bytes that nodes exchange to agree on the settings: docs/protocol.md, "Settings", is
- * normative. Internal to settings_agreement.
+ * The bytes that nodes exchange to agree on the settings: docs/internals/protocol.md, "Settings",
+ * is normative. Internal to settings_agreement.
  */
 #ifndef TORC_RING_SETTINGS_MESSAGE_H
 #define TORC_RING_SETTINGS_MESSAGE_H

@@ -205,8 +205,8 @@ size_t view_owners_target(const struct view *view, uint16_t slot, uint16_t out[C
  * moved, the current ring if it has; 0 unless changing. */
 size_t view_owners_other(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
 
-/* Appends the encoding (docs/protocol.md, "View") in the form of the view's level. Out of memory
- * shows in out->failed. */
+/* Appends the encoding (docs/internals/protocol.md, "View") in the form of the view's level. Out of
+ * memory shows in out->failed. */
 void view_encode(const struct view *view, struct buf *out);
 /* The same in the newest form that software of `reader_level` reads. */
 void view_encode_for(const struct view *view, uint16_t reader_level, struct buf *out);

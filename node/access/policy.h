@@ -1,7 +1,7 @@
 /*
  * The users and rate limits in one set of the cluster's settings, ready for checking requests
- * (docs/protocol.md, "Users and limits"). Pure. Only the buckets and their counters ever change;
- * any number of threads share it through retain and release.
+ * (docs/internals/protocol.md, "Users and limits"). Pure. Only the buckets and their counters ever
+ * change; any number of threads share it through retain and release.
  */
 #ifndef TORC_NODE_ACCESS_POLICY_H
 #define TORC_NODE_ACCESS_POLICY_H

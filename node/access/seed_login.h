@@ -1,7 +1,8 @@
 /*
  * How a node gets its answers from the client port of a seed (--join) that asks for a login. It
  * proves the cluster secret, or by TORC.SEED the password of a user who may ask these questions.
- * It may then ask those two and nothing else. docs/protocol.md, "TORC.SEED", is normative.
+ * It may then ask those two and nothing else. docs/internals/protocol.md, "TORC.SEED", is
+ * normative.
  */
 #ifndef TORC_NODE_ACCESS_SEED_LOGIN_H
 #define TORC_NODE_ACCESS_SEED_LOGIN_H

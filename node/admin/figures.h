@@ -1,7 +1,8 @@
 /*
  * All figures of this node as one text in the format of INFO: the sections of INFO itself, CLUSTER
  * INFO, the execution times, and the hot and big keys. /metrics and the dashboard are made from it,
- * so they cannot disagree with INFO. docs/protocol.md, "torc.figures", is normative. Any thread.
+ * so they cannot disagree with INFO. docs/internals/protocol.md, "torc.figures", is normative. Any
+ * thread.
  */
 #ifndef TORC_NODE_ADMIN_FIGURES_H
 #define TORC_NODE_ADMIN_FIGURES_H

@@ -3,7 +3,7 @@
  * hello, and the other answers with a welcome or a refusal. On a request connection, requests then
  * go one way and responses the other; responses are matched by id and come in any order. On a
  * stream connection, replication operations go one way and acknowledgements the other.
- * docs/protocol.md, "Bus", is normative.
+ * docs/internals/protocol.md, "Bus", is normative.
  *
  *      size u32 | kind u8 | flags u8 | slot u16 | id u64 | payload of `size` bytes
  */

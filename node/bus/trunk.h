@@ -8,7 +8,7 @@
  *
  * A channel behaves like a TCP connection of its own, and has a window: one that is not read holds
  * up no other. This is the framing alone; trunks.h has the sockets. One thread.
- * docs/protocol.md, "Trunks", is normative.
+ * docs/internals/protocol.md, "Trunks", is normative.
  */
 #ifndef TORC_NODE_BUS_TRUNK_H
 #define TORC_NODE_BUS_TRUNK_H

@@ -98,7 +98,7 @@ enum command_group {
 };
 
 /* What a command waits for in a pipeline, apart from earlier commands in its own slot: data first,
- * then what refers to it, then messages. See "Order on a connection" in docs/safety.md. */
+ * then what refers to it, then messages. See "Order on a connection" in docs/guarantees.md. */
 enum command_rank {
     RANK_READ,      /* waits for no other rank, and holds up only fences */
     RANK_EXPIRY,    /* EXPIRE: waits for no other rank, and holds up only messages and fences */

@@ -34,7 +34,7 @@ static inline void messages_cut(struct buf *messages, size_t size)
  * there was no memory: subscribers would miss messages without knowing it. */
 void messages_move(struct buf *messages, size_t size, struct buf *to);
 
-/* Between nodes, messages travel behind their reply: docs/protocol.md, "Messages". */
+/* Between nodes, messages travel behind their reply: docs/internals/protocol.md, "Messages". */
 #define LEVEL_MESSAGES_IN_REPLIES 2 /* feature level */
 #define MESSAGES_END 'M'            /* a reply alone ends with a line feed */
 

@@ -146,7 +146,8 @@ void group_forget(struct call *call, const struct group_place *place, const stru
 #define COUNTS_ON 1u
 #define AGAIN 2u
 
-/* The effect is torc.deliver key group consumer state. Source: docs/protocol.md, "torc.deliver". */
+/* The effect is torc.deliver key group consumer state. Source: docs/internals/protocol.md,
+ * "torc.deliver". */
 static void effect_deliver(struct call *call, const struct group_place *place,
                            const struct delivery *delivery)
 {

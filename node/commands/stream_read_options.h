@@ -27,7 +27,7 @@ struct stream_read_options {
 bool stream_read_options(struct call *call, bool of_group,
                          struct stream_read_options *out) TORC_MUST_USE;
 
-/* What torc.await waits for in the place of XREADGROUP: see docs/protocol.md. */
+/* What torc.await waits for in the place of XREADGROUP: see docs/internals/protocol.md. */
 struct awaited_group {
     struct bytes group;    /* data NULL: it waits for something else */
     struct bytes consumer; /* data NULL: none is named */

@@ -1,7 +1,7 @@
 /*
  * A request that has crashed this node would crash the next primary too. So before the process
- * dies, it names that request (docs/protocol.md, "torc.crashed"). The signal handler may not
- * encrypt or allocate: it leaves the sending to the control thread, and waits a moment for it.
+ * dies, it names that request (docs/internals/protocol.md, "torc.crashed"). The signal handler may
+ * not encrypt or allocate: it leaves the sending to the control thread, and waits a moment for it.
  *
  *      a peer's request      to that peer, which does not send it again
  *      a client's request    to all peers, which refuse it once: see requests/fingerprint.h

@@ -1,6 +1,6 @@
 /*
  * What a node says about itself; gossip carries these bytes as a member's meta. Pure; any thread.
- * Source: docs/protocol.md, "Member".
+ * Source: docs/internals/protocol.md, "Member".
  *
  *      u8 version | host | ports: client, direct, http, bus (u16) | zone | u32 weight | u8 flags |
  *      software

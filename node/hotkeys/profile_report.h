@@ -1,6 +1,7 @@
 /*
  * The result of a HOTKEYS session: how it travels between nodes, how the results of several nodes
- * add up, and the reply of HOTKEYS GET. docs/protocol.md, "torc.hotkeys", is normative. Pure.
+ * add up, and the reply of HOTKEYS GET. docs/internals/protocol.md, "torc.hotkeys", is normative.
+ * Pure.
  */
 #ifndef TORC_NODE_HOTKEYS_PROFILE_REPORT_H
 #define TORC_NODE_HOTKEYS_PROFILE_REPORT_H

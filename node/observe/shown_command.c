@@ -20,7 +20,8 @@ static bool is_of_family(const struct command *command, const char *prefix)
     return strncmp(command->name, prefix, strlen(prefix)) == 0;
 }
 
-/* See "Scripts" in docs/protocol.md. A key that the script has not declared is left out. */
+/* A key that the script has not declared is left out. See "Scripts" in
+ * docs/internals/protocol.md. */
 static bool show_script(struct shown_command *shown, const char *name, const struct bytes *argv,
                         size_t argc)
 {

@@ -1,6 +1,6 @@
 /*
  * The order in which a connection's commands take effect: data first, then what refers to it, then
- * messages. See "Order on a connection" in docs/safety.md, and the ranks in commands/command.h.
+ * messages. See "Order on a connection" in docs/guarantees.md, and the ranks in commands/command.h.
  *
  * Requests for one slot keep their order on their way (admit.h), and messages leave after all that
  * came before them (replies.h). That leaves two things to do here. A write that refers to data is

@@ -3,7 +3,7 @@
  * the cluster (ring/settings.h), so every node has the same ones, also after restarts. The thread's
  * engine loads a library when one of its functions is called.
  *
- *      setting "library:NAME" = what library_encode writes: docs/protocol.md, "Libraries"
+ *      setting "library:NAME" = what library_encode writes: docs/internals/protocol.md, "Libraries"
  */
 #ifndef TORC_NODE_SCRIPTS_LIBRARY_SET_H
 #define TORC_NODE_SCRIPTS_LIBRARY_SET_H

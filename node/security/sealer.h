@@ -1,7 +1,7 @@
 /*
  * Seals and opens the datagrams of one node. A datagram opens only at the run it was sealed for,
  * and only once, whatever the clocks say. The sealer has no socket, clock or lock. Source:
- * docs/protocol.md, "Sealed datagrams".
+ * docs/internals/protocol.md, "Sealed datagrams".
  *
  *      A ── hello: a challenge, under each secret ──► B
  *      A ◄─ welcome: the challenge ────────────────── B    A knows B's run, and a common secret

@@ -1,6 +1,6 @@
 /*
  * The cluster secret: reads the text of --secret-file, and derives keys from it with HKDF-SHA256
- * (RFC 5869). Pure; any thread. Source: docs/protocol.md, "Cluster secret".
+ * (RFC 5869). Pure; any thread. Source: docs/internals/protocol.md, "Cluster secret".
  */
 #ifndef TORC_NODE_SECURITY_SECRET_H
 #define TORC_NODE_SECURITY_SECRET_H

@@ -1,6 +1,6 @@
 /*
  * What a type of value builds its digest from. Copies are compared by digests: see store.h.
- * Normative: docs/protocol.md. Internal to the store.
+ * Normative: docs/internals/protocol.md. Internal to the store.
  */
 #ifndef TORC_NODE_STORE_DIGEST_H
 #define TORC_NODE_STORE_DIGEST_H

@@ -1,4 +1,4 @@
-/* The portable form of a value. Normative: docs/protocol.md. */
+/* The portable form of a value. Normative: docs/internals/protocol.md. */
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/store/dump_value.h"

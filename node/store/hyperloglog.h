@@ -1,6 +1,7 @@
 /*
- * A HyperLogLog as a string, byte for byte as Redis stores it. Source: docs/protocol.md. Clients
- * can write any bytes into such a string, so every function checks what it reads. Pure; any thread.
+ * A HyperLogLog as a string, byte for byte as Redis stores it. Source: docs/internals/protocol.md.
+ * Clients can write any bytes into such a string, so every function checks what it reads. Pure; any
+ * thread.
  *
  *      "HYLL" | encoding | 0 0 0 | cached count u64 | packed registers (dense), or runs (sparse)
  */

@@ -2,7 +2,8 @@
  * A packed run: values one after the other in a block of bytes, each with its size on both sides,
  * so that a run can be walked in both directions. Small containers are stored like this, and large
  * lists consist of such runs. The caller owns the block, and decides how large it may get. This
- * format never leaves memory; docs/protocol.md has the one that does. Internal to the store.
+ * format never leaves memory; docs/internals/protocol.md has the one that does. Internal to the
+ * store.
  *
  *      value of up to 253 bytes     [size]      bytes      [size]
  *      longer                       [254][u32]  bytes [u32][254]

@@ -1,7 +1,7 @@
 /*
  * Copies a large value in pieces, while it is used and changed. Source of a piece's format:
- * docs/protocol.md, "Pieces". Like everything in the store this is pure; the caller holds the
- * slot's lock.
+ * docs/internals/protocol.md, "Pieces". Like everything in the store this is pure; the caller holds
+ * the slot's lock.
  */
 #ifndef TORC_NODE_STORE_PIECE_H
 #define TORC_NODE_STORE_PIECE_H

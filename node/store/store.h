@@ -266,7 +266,7 @@ uint64_t keyspace_compact(struct keyspace *keys, uint64_t cursor, size_t *moved)
 
 /*
  * The format for DUMP, RESTORE, slot transfer and snapshots: the value, without key and expiry,
- * with a version and a checksum. Source: docs/protocol.md.
+ * with a version and a checksum. Source: docs/internals/protocol.md.
  */
 void object_dump(const struct object *object, struct buf *out);
 /* 0, TORC_ECORRUPT, TORC_EVERSION, TORC_ENOMEM; on failure nothing changed. */
@@ -275,7 +275,7 @@ int keyspace_restore(struct keyspace *keys, struct bytes key, uint64_t hash, str
 
 /*
  * Digests, to compare copies. They are equal for equal keys with equal values and expiries, however
- * the values are stored and whatever a set or hash held before. Source: docs/protocol.md.
+ * the values are stored and whatever a set or hash held before. Source: docs/internals/protocol.md.
  */
 uint64_t object_digest(const struct object *object, uint64_t expire_at_ms);
 struct keyspace_digest {

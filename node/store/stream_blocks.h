@@ -63,7 +63,7 @@ void stream_remove_first(struct stream *stream, uint64_t count);
 /* The first block from that number on, counted from the first one. */
 size_t stream_block_from(const struct stream *stream, uint64_t number);
 
-/* The form of a block in dumps and pieces; docs/protocol.md, "Stream blocks". */
+/* The form of a block in dumps and pieces; docs/internals/protocol.md, "Stream blocks". */
 void stream_write_block(const struct stream_block *block, struct buf *out);
 /* Puts the entries of such a block at their places; those that are there already are skipped. 0,
  * TORC_ECORRUPT, TORC_ENOMEM; some entries may have been added. */

@@ -1,4 +1,4 @@
-/* The portable form of a stream, as a whole and in pieces. Normative: docs/protocol.md. */
+/* The portable form of a stream, whole and in pieces. Normative: docs/internals/protocol.md. */
 #include "base/error.h"
 #include "node/store/small.h"
 #include "node/store/stream_form.h"

@@ -16,7 +16,7 @@ int keyspace_stream_put(struct keyspace *keys, struct bytes key, uint64_t hash,
 void keyspace_stream_take(struct keyspace *keys, struct bytes key, uint64_t hash,
                           struct stream_id id);
 
-/* Writes the payload of a dump. Source: docs/protocol.md. */
+/* Writes the payload of a dump. Source: docs/internals/protocol.md. */
 void stream_dump(const struct object *object, struct buf *out);
 /* Reads the whole payload. 0, TORC_ECORRUPT, TORC_ENOMEM; on failure nothing changed. */
 int stream_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,

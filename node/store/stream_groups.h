@@ -71,7 +71,7 @@ bool groups_free_some(struct groups *groups, struct freeing *freeing); /* see fr
 /* *out is NULL if there are none. 0 or TORC_ENOMEM. */
 int groups_clone(const struct groups *groups, struct groups **out) TORC_MUST_USE;
 
-/* Appends all groups, as a part of a dump. Source of the format: docs/protocol.md. */
+/* Appends all groups, as a part of a dump. Source of the format: docs/internals/protocol.md. */
 void groups_dump(const struct groups *groups, struct buf *out);
 /* The same without pending entries; and those with ids from `first` to `last`, for what is sent in
  * pieces. */

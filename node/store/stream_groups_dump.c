@@ -1,4 +1,4 @@
-/* Consumer groups in a dump, and their digest. Source of both: docs/protocol.md. */
+/* Consumer groups in a dump, and their digest. Source of both: docs/internals/protocol.md. */
 #include "base/error.h"
 #include "node/store/dump_value.h"
 #include "node/store/stream_groups_undo.h"

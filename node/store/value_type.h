@@ -1,8 +1,8 @@
 /*
  * One table of functions for each type of value. The store sizes, copies, frees, dumps, compares
  * and restores values only through it. Each type defines its table in its own file, such as
- * list_type.c. Source of all formats: docs/protocol.md. Internal to the store; the caller holds the
- * slot's lock.
+ * list_type.c. Source of all formats: docs/internals/protocol.md. Internal to the store; the caller
+ * holds the slot's lock.
  */
 #ifndef TORC_NODE_STORE_VALUE_TYPE_H
 #define TORC_NODE_STORE_VALUE_TYPE_H

@@ -5,7 +5,7 @@
  *
  *      name | key count | keys | watch count | key, state ... | size, command | size, command ...
  *
- * docs/protocol.md, "Batches", is normative.
+ * docs/internals/protocol.md, "Batches", is normative.
  */
 #ifndef TORC_NODE_TRANSACTIONS_BATCH_H
 #define TORC_NODE_TRANSACTIONS_BATCH_H

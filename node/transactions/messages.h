@@ -1,6 +1,6 @@
 /*
  * What the node that coordinates a transaction over several slots asks of the nodes that lead them,
- * as commands between nodes. docs/protocol.md, "Transactions over slots", is normative.
+ * as commands between nodes. docs/internals/protocol.md, "Transactions over slots", is normative.
  */
 #ifndef TORC_NODE_TRANSACTIONS_MESSAGES_H
 #define TORC_NODE_TRANSACTIONS_MESSAGES_H

@@ -1,5 +1,5 @@
 /* What a blocking command over slots executes in each of them: see waits.h. The first argument is
- * "list", "zset" or a group, and may go on with a ticket: see docs/protocol.md. */
+ * "list", "zset" or a group, and may go on with a ticket: see docs/internals/protocol.md. */
 #include "node/commands/call.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"

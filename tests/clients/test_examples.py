@@ -1,4 +1,4 @@
-"""Every example in README.md, docs/*.md and the manuals is run, as a reader would copy it.
+"""Every example in README.md, the pages under docs/ and the manuals is run, as a reader would copy it.
 
 Examples are the indented blocks, which are shell commands, and the fenced ones, which name their language.
 `text` is for what programs print, and for syntax. Names of machines and ports are replaced by those of a
@@ -20,7 +20,7 @@ import redis
 
 from torc_cluster import BUILD, PATIENCE, ROOT, free_port_base, wait_until
 
-PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")),
+PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
          *sorted((ROOT / "docs" / "man").iterdir())]
 MODULES = ROOT / "tests" / "clients" / "node_modules"
 

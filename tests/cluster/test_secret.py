@@ -26,7 +26,7 @@ def bus_hello(node):
 
 
 def derive(secret, label):
-    """As docs/protocol.md says."""
+    """As docs/internals/protocol.md says."""
     key = hmac.digest(b"torc cluster secret", secret.encode(), "sha256")
     return hmac.digest(key, label + b"\1", "sha256")
 

@@ -22,7 +22,7 @@ void sim_settings_settle(struct sim_node *node);
 void sim_settings_written(struct sim_node *node, uint64_t run);
 /* True if there are none, or the node has those that count. */
 /* True if some disk lacks settings that the node was to keep. If all processes end now, these may
- * be lost: see docs/safety.md. */
+ * be lost: see docs/guarantees.md. */
 bool sim_settings_unsaved(const struct cluster *cluster);
 bool sim_settings_current(const struct sim_node *node);
 

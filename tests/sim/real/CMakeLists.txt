@@ -1,4 +1,4 @@
-# The simulator of real nodes: docs/simulator.md. The node's sources are built a second time, with 64
+# The simulator of real nodes: docs/internals/proof.md. The node's sources are built a second time, with 64
 # slots, so that a view costs little, and with helpers that take over after little work.
 set(top ${PROJECT_SOURCE_DIR})
 file(GLOB node_sources CONFIGURE_DEPENDS ${top}/ring/*.c ${top}/replication/*.c ${top}/node/*.c

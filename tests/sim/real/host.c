@@ -10,7 +10,7 @@
 
 #define COMMAND_LINE_SIZE 1024
 #define WORDS_MAX 64
-#define CLOCK_RATE_ERROR 0.08 /* see docs/safety.md */
+#define CLOCK_RATE_ERROR 0.08 /* see docs/internals/proof.md */
 
 static struct host hosts[HOSTS];
 

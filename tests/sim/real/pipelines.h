@@ -1,7 +1,7 @@
 /*
  * Order on a connection. Each command of a pipeline changes keys that nothing else changes, or
  * sends a message of its own, so whoever looks can tell whether it has run. pipelines.c sends them
- * and looks; pipelines_check.c judges what was seen by the promise of docs/safety.md.
+ * and looks; pipelines_check.c judges what was seen by the promise of docs/guarantees.md.
  */
 #ifndef TORC_TESTS_SIM_REAL_PIPELINES_H
 #define TORC_TESTS_SIM_REAL_PIPELINES_H

@@ -1,6 +1,6 @@
 /*
  * Faults that are planted in the node on purpose, to prove that a scripted scenario notices them:
- * see docs/safety.md. The linker puts each between two of the node's modules.
+ * see docs/internals/proof.md. The linker puts each between two of the node's modules.
  */
 #ifndef TORC_TESTS_SIM_REAL_PLANTED_H
 #define TORC_TESTS_SIM_REAL_PLANTED_H

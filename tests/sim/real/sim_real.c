@@ -1,4 +1,4 @@
-/* sim_real: whole clusters of real nodes, one seed after the other. See docs/simulator.md. */
+/* sim_real: whole clusters of real nodes, one seed after the other. See docs/internals/proof.md. */
 #include "tests/sim/real/planted.h"
 #include "tests/sim/real/scripted.h"
 

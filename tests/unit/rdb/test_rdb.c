@@ -34,7 +34,8 @@ static struct bytes sized_value(struct reader *reader)
     return (struct bytes){(const char *)reader->at - size, size};
 }
 
-/* "type:value,value", as docs/protocol.md has the portable form; a score stands before its member.
+/* "type:value,value", as docs/internals/protocol.md has the portable form; a score stands before
+ * its member.
  */
 static void describe(struct bytes object, char *out, size_t room)
 {

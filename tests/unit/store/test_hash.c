@@ -156,7 +156,7 @@ START_TEST(dumps_that_are_none)
     ck_assert_int_eq(RESTORE("\2\0\0\0\1a\1b\0\1c"), 0);
     ck_assert_str_eq(get("a"), "b");
     ck_assert_str_eq(get(""), "c");
-    /* The bytes of docs/protocol.md, both ways. */
+    /* The bytes of docs/internals/protocol.md, both ways. */
     static const char documented[] = "\1\3\2\0\0\0\1a\0011\1b";
     ck_assert_int_eq(restore(documented + 2, sizeof(documented) - 2), 0);
     ck_assert_str_eq(get("a"), "1");

@@ -280,7 +280,7 @@ END_TEST
 
 /* ---- the dump ---- */
 
-/* The bytes of docs/protocol.md, so that the format cannot change unnoticed. */
+/* The bytes of docs/internals/protocol.md, so that the format cannot change unnoticed. */
 START_TEST(the_format_is_the_documented_one)
 {
     static const uint8_t body[] = {1, 2, 3, 0, 0, 0, 1, 'a', 0, 2, 'b', 'c'};

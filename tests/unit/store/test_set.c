@@ -127,7 +127,7 @@ static int restore(const char *payload, size_t size)
 
 START_TEST(dumps)
 {
-    /* The bytes of docs/protocol.md, both ways. */
+    /* The bytes of docs/internals/protocol.md, both ways. */
     static const char documented[] = "\1\4\2\0\0\0\1a\00212";
     ck_assert_int_eq(restore(documented + 2, sizeof(documented) - 3), 0);
     ck_assert_uint_eq(set_count(set_object()), 2);

@@ -301,7 +301,7 @@ END_TEST
 #define ONE_AND_A_HALF 0, 0, 0, 0, 0, 0, 0xf8, 0x3f
 #define NOT_A_NUMBER 0, 0, 0, 0, 0, 0, 0xf8, 0x7f
 
-/* The bytes of docs/protocol.md, so that the format cannot change unnoticed. */
+/* The bytes of docs/internals/protocol.md, so that the format cannot change unnoticed. */
 START_TEST(the_format_is_the_documented_one)
 {
     static const uint8_t body[] = {1, 5, 2, 0, 0, 0, ZERO, 0, ONE_AND_A_HALF, 1, 'a'};
