@@ -3,9 +3,9 @@
 
 usage: check_docs.py [ROOT]
 
-Looks at *.md and the pages under docs/. A link must lead to a file, and to a heading if it names one. A file in
-`code` must exist, as seen from the root or from a folder in BASES. A name with underscores in `code` must be
-a word somewhere in the sources.
+Looks at *.md and the pages under docs/. A link must lead to a file, and to a heading if it names one. A file
+in `code` must exist, as seen from the root or from a folder in BASES. A name with underscores in `code` must
+be a word somewhere in the sources.
 """
 
 import re
