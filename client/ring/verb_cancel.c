@@ -20,7 +20,7 @@ static enum exit_code send_wish(struct session *session, const struct view *view
     int result = session_tell(session, command, sizeof(command) / sizeof(command[0]), answer);
     if (result != TORC_OK) {
         return session_refuse(result == TORC_ENOMEM ? EXIT_PROBLEM : EXIT_UNREACHABLE,
-                              "no node takes the wish: %s", torc_strerror(result));
+                              "no node accepts the request: %s", torc_strerror(result));
     }
     return answer[0] == '\0' ? EXIT_WELL
                              : session_refuse(EXIT_REFUSED, "%s",

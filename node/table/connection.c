@@ -38,7 +38,7 @@ static const struct command client_subcommands[] = {
     {"client|setname", 3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_setname_command,
      "Names the connection.", "2.6.9", "O(1)", NULL},
     {"client|tracking", -3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_tracking_command,
-     "Has the connection told when what it has read changes.", "6.0.0",
+     "Sends invalidations for the keys the connection reads.", "6.0.0",
      "O(1), with BCAST O(N) where N is the number of prefixes.", NULL},
     {"client|trackinginfo", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
      client_trackinginfo_command, "Tells how the connection's reads are tracked.", "6.2.0", "O(1)",

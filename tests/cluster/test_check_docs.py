@@ -1,5 +1,7 @@
-"""tools/check_docs.py: what a page names must be there."""
+"""tools/check_docs.py: what a page names must be there. And the tables of the docs that repeat the code."""
 
+import math
+import re
 import subprocess
 import sys
 
@@ -43,3 +45,49 @@ def test_each_kind_of_mistake_is_found_and_nothing_else(tmp_path):
     assert check(tmp_path, GOOD) == (0, [])
     for text, complaint in WRONG.items():
         assert check(tmp_path, GOOD + text) == (1, [f"README.md: {complaint}"])
+
+
+def rows(page, heading):
+    """The cells of all tables in a section of a page, without their heads."""
+    section = (ROOT / "docs" / page).read_text().split(f"# {heading}\n")[1].split("\n#")[0]
+    tables = re.findall(r"(?:^\|.*\n)+", section, re.MULTILINE)
+    return [line[2:-2].split(" | ") for table in tables for line in table.splitlines()[2:]]
+
+
+def sources(*patterns):
+    """Their text, with adjacent string literals joined."""
+    text = "".join(path.read_text() for pattern in patterns for path in ROOT.glob(pattern))
+    return re.sub(r'"[\s\\]*"', "", text)
+
+
+def test_every_planted_fault_is_listed():
+    planted = re.findall(r'\[VARIANT_(?!NONE)\w+\] = "([a-z-]+)"', sources("tests/sim/cluster.c"))
+    planted += re.findall(r'\] = \{"([a-z-]+)",\s+"', sources("tests/sim/real/planted*.c"))
+    assert sorted(row[0] for row in rows("internals/proof.md", "Planted faults")) == sorted(planted)
+
+
+def test_the_listed_errors_are_those_of_the_node():
+    node = sources("node/**/*.[ch]")
+    errors = [error for row in rows("using.md", "Errors that clients see")
+              for error in re.findall(r"`-?([^`]+)`", row[0])]
+    assert errors
+    assert [part for error in errors for part in error.split("…") if part.strip() not in node] == []
+
+
+def test_the_listed_limits_are_those_of_the_code():
+    # The last definition counts: those before it are for the build with tiny limits.
+    defined = dict(re.findall(r"^#define (\w+) \(?([\du* ]+?)\)? *(?:/\*.*)?$", sources("base/limits.h"),
+                              re.MULTILINE))
+    listed = dict(rows("using.md", "Limits"))
+    for row, name in {
+        "one argument of a command, one string": "REQUEST_BULK_SIZE_MAX",
+        "elements that SRANDMEMBER, HRANDFIELD and ZRANDMEMBER draw with repetition": "DRAW_COUNT_MAX",
+        "keys of one `WATCH`, or of a blocking command over several slots": "WAITED_KEYS_MAX",
+        "keys that SORT reads across slots": "SORT_LOOKUPS_MAX",
+        "nodes": "NODES_MAX",
+        "copies of a slot": "COPIES_MAX",
+        "databases": "DATABASES_MAX",
+    }.items():
+        digits, unit = re.match(r"([\d ]+)(MiB)?", listed[row]).groups()
+        limit = math.prod(map(int, re.findall(r"\d+", defined[name])))
+        assert int(digits.replace(" ", "")) * (2 ** 20 if unit else 1) == limit, row
