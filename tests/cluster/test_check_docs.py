@@ -91,3 +91,11 @@ def test_the_listed_limits_are_those_of_the_code():
         digits, unit = re.match(r"([\d ]+)(MiB)?", listed[row]).groups()
         limit = math.prod(map(int, re.findall(r"\d+", defined[name])))
         assert int(digits.replace(" ", "")) * (2 ** 20 if unit else 1) == limit, row
+
+
+def test_the_listed_options_of_the_whole_cluster_are_those_of_the_code():
+    options = sources("node/config/config_table.c").split('{.name = "')[1:]
+    shared = [option.split('"')[0] for option in options if ".shared = true" in option]
+    shared.append("requirepass")  # changes a user, and users belong to the cluster
+    listed = rows("operations.md", "Change an option while the cluster runs")[0][0]
+    assert sorted(re.findall(r"`([^`]+)`", listed)) == sorted(shared)
