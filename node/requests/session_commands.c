@@ -128,9 +128,12 @@ void reset_command(struct call *call)
     session->counts_nodes = false;
     session->readonly = false;
     session_select(session, 0);
-    filters_ended(worker_node(call->worker), session);
-    if (session->access != ACCESS_BUS) {
-        filters_began(call->worker, session);
+    /* Before a login the filters hold only its deadline and its count of requests. Those stay. */
+    if (!session->anonymous) {
+        filters_ended(worker_node(call->worker), session);
+        if (session->access != ACCESS_BUS) {
+            filters_began(call->worker, session);
+        }
     }
     atomic_store_explicit(&session->no_evict, false, memory_order_relaxed);
     reply_simple(call->reply, "RESET");

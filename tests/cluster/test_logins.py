@@ -1,6 +1,7 @@
 """Passwords: every port, limits before a login, options, and nodes that join, restart or were cut off."""
 
 import hashlib
+import socket
 import stat
 
 import pytest
@@ -75,7 +76,9 @@ def test_the_http_port_follows_the_same_users(locked):
     (b"*2\r\n$4\r\nAUTH\r\n$100000000\r\n", b"unauthenticated bulk length"),
     (b"*1000000\r\n", b"unauthenticated multibulk length"),
     (b"x" * 20000, b"unauthenticated bulk length"),
-    (b"PING\r\n" * 1000, b"too many requests without a login")], ids=["bulk", "array", "inline", "many"])
+    (b"PING\r\n" * 1000, b"too many requests without a login"),
+    (b"PING\r\nRESET\r\n" * 500, b"too many requests without a login")],
+    ids=["bulk", "array", "inline", "many", "reset"])
 def test_requests_before_a_login_are_small_and_few(locked, sent, last_words):
     with anonymous(locked[0]) as client:
         client.send(sent)
@@ -95,6 +98,23 @@ def test_a_client_that_never_logs_in_is_closed(locked):
         with locked[0].raw() as known, anonymous(locked[0]) as silent:
             assert silent.rest() == b""
             assert known.command("CONFIG", "SET", "login-timeout", 60) == b"OK"
+
+
+def test_reset_does_not_extend_the_time_for_a_login(locked):
+    with locked[0].raw() as admin:
+        assert admin.command("CONFIG", "SET", "login-timeout", 1) == b"OK"
+        with anonymous(locked[0]) as client:
+            client.send(encode("PING"))
+            client.socket.recv(1, socket.MSG_PEEK)  # its time is running
+            assert admin.command("CONFIG", "SET", "login-timeout", 60) == b"OK"
+            client.send(encode("RESET"))
+            assert b"too many" not in client.rest()
+
+
+def test_a_pool_may_reset_and_log_in_without_end(locked):
+    with anonymous(locked[0]) as client:
+        for _ in range(100):
+            assert (client.command("RESET"), client.command("AUTH", PASSWORD)) == (b"RESET", b"OK")
 
 
 def test_failed_logins_are_slowed_and_logged(locked):
