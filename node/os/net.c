@@ -136,6 +136,12 @@ int net_udp(const char *address, uint16_t port, int *fd)
     return bound_socket(address, port, SOCK_DGRAM, false, fd);
 }
 
+void net_accept_with_data(int fd, unsigned seconds)
+{
+    int limit = (int)seconds;
+    setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &limit, sizeof(limit));
+}
+
 void net_tune(int fd)
 {
     int on = 1;
@@ -144,8 +150,12 @@ void net_tune(int fd)
     /* If few packets are in flight, the kernel first retransmits every 200 ms instead of backing
      * off. Under heavy loss a write then waits half a second, not three. */
     setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof(on));
-    /* In all cases it retransmits at least every second, so that data flows soon after a partition
-     * ends. Kernels before 6.15 do not have this option. */
+}
+
+void net_tune_bus(int fd)
+{
+    net_tune(fd);
+    /* So data flows soon after a partition ends. Kernels before 6.15 do not have this option. */
     int retry_ms_max = NET_RETRY_MS_MAX;
     setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, &retry_ms_max, sizeof(retry_ms_max));
 }
@@ -172,7 +182,7 @@ int net_connect(const struct gossip_address *to, int *out)
     if (fd < 0) {
         return TORC_EIO;
     }
-    net_tune(fd);
+    net_tune_bus(fd);
     if (connect(fd, (struct sockaddr *)&storage, size) != 0 && errno != EINPROGRESS) {
         int saved = errno;
         close(fd);

@@ -28,9 +28,14 @@ int net_probe_free(const char *address, uint16_t port) TORC_MUST_USE;
 int net_udp(const char *address, uint16_t port, int *fd) TORC_MUST_USE;
 /* Starts to connect, without blocking. A later failure shows in the first send or receive. */
 int net_connect(const struct gossip_address *to, int *fd) TORC_MUST_USE;
-/* Turns on TCP_NODELAY and keep-alive, and, where the kernel can, makes it send unacknowledged data
- * again after at most NET_RETRY_MS_MAX. */
+/* Has a listening socket hold a new connection back until it has sent data, or for so long. */
+void net_accept_with_data(int fd, unsigned seconds);
+/* Turns on TCP_NODELAY and keep-alive. */
 void net_tune(int fd);
+/* The same for a connection between nodes; net_connect does it too. Where the kernel can, it also
+ * retransmits at least every NET_RETRY_MS_MAX. TCP then gives up after 15 s, not 15 minutes: nodes
+ * reconnect, but a client would lose its session. */
+void net_tune_bus(int fd);
 /* Has the kernel ask the other side whether it is still there after a silence of so many seconds,
  * and close the connection if that is not answered for as long again. 0: never. */
 void net_keep_alive(int fd, unsigned seconds);

@@ -57,7 +57,7 @@ void bus_connection_open(struct worker *worker, int fd, struct transport_codec *
         transport_open_channel(&bus->transport, &worker->transports, codec, &bus_owner, bus);
         return;
     }
-    net_tune(fd);
+    net_tune_bus(fd);
     transport_open(&bus->transport, &worker->transports, fd, &bus_owner, bus);
     transport_set_codec(&bus->transport, codec);
 }

@@ -15,15 +15,19 @@ static int option(int fd, int level, int name)
     return getsockopt(fd, level, name, &value, &size) == 0 ? value : -errno;
 }
 
-START_TEST(a_tuned_socket_is_prompt_and_tries_again_soon)
+START_TEST(sockets_are_prompt_and_only_the_bus_retransmits_each_second)
 {
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     ck_assert_int_ge(fd, 0);
     ck_assert_int_eq(option(fd, IPPROTO_TCP, TCP_NODELAY), 0);
+    const int usual_retry_ms = option(fd, IPPROTO_TCP, TCP_RTO_MAX_MS);
     net_tune(fd);
     ck_assert_int_ne(option(fd, IPPROTO_TCP, TCP_NODELAY), 0);
     ck_assert_int_eq(option(fd, SOL_SOCKET, SO_KEEPALIVE), 1);
     ck_assert_int_eq(option(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS), 1);
+    /* A lower value would end a client's connection after a short outage. */
+    ck_assert_int_eq(option(fd, IPPROTO_TCP, TCP_RTO_MAX_MS), usual_retry_ms);
+    net_tune_bus(fd);
     int retry_ms = option(fd, IPPROTO_TCP, TCP_RTO_MAX_MS);
     ck_assert(retry_ms == NET_RETRY_MS_MAX || retry_ms == -ENOPROTOOPT); /* an older kernel */
     close(fd);
@@ -50,7 +54,7 @@ int main(void)
 {
     Suite *suite = suite_create("net");
     TCase *tests = tcase_create("all");
-    tcase_add_test(tests, a_tuned_socket_is_prompt_and_tries_again_soon);
+    tcase_add_test(tests, sockets_are_prompt_and_only_the_bus_retransmits_each_second);
     tcase_add_test(tests, loopback_is_told_from_other_addresses);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
