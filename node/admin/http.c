@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/admin/http_login.h"
+#include "node/admin/http_peers.h"
 #include "node/admin/http_routes.h"
 #include "node/admin/https.h"
 #include "node/core/node.h"
@@ -11,9 +12,11 @@
 #include <microhttpd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
-#define HTTP_CONNECTIONS_MAX 64 /* enough for probes and people; more would be a mistake */
+/* Of the daemon, which also counts replaced connections until it has noticed their end. */
+#define HTTP_CONNECTIONS_MAX (16 * HTTP_PEERS_MAX)
 #define HTTP_IDLE_SECONDS 10
 
 /* A page may load only this node's files and data. Inline scripts and HTML from strings fail. */
@@ -27,6 +30,10 @@ struct http {
     struct http_routes routes;
     struct MHD_Daemon *daemon;
     struct https *https; /* NULL = the node has no TLS */
+
+    /* the daemon's thread; with TLS, https.c keeps track of the peers instead */
+    struct http_peers peers;
+    struct MHD_Connection *connections[HTTP_PEERS_MAX]; /* by place; NULL = free */
 };
 
 /* Copies the body. */
@@ -89,9 +96,49 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *connecti
     if (refusal != NULL) {
         return answer_text(connection, MHD_HTTP_FORBIDDEN, refusal);
     }
-    const struct http_refusal login = http_login_check(http->node, connection, url);
+    char scratch[HTTP_REFUSAL_SIZE];
+    const struct http_refusal login = http_login_check(http->node, connection, url, scratch);
     return login.status != 0 ? answer_text(connection, login.status, login.text)
                              : answer_route(http, connection, url);
+}
+
+static void vacate(struct http *http, size_t place)
+{
+    http_peers_remove(&http->peers, place);
+    http->connections[place] = NULL;
+}
+
+static void admit(struct http *http, struct MHD_Connection *connection)
+{
+    const size_t place = http_peers_choose(&http->peers);
+    struct MHD_Connection *replaced = http->connections[place];
+    if (replaced != NULL) {
+        /* The daemon owns the socket, and closes it when it sees the end. */
+        const int fd =
+            MHD_get_connection_info(replaced, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        (void)shutdown(fd, SHUT_RDWR);
+        vacate(http, place);
+    }
+    const void *from =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    http_peers_put(&http->peers, place, from);
+    http->connections[place] = connection;
+}
+
+static void on_connection(void *context, struct MHD_Connection *connection, void **unused,
+                          enum MHD_ConnectionNotificationCode event)
+{
+    (void)unused;
+    struct http *http = context;
+    if (event == MHD_CONNECTION_NOTIFY_STARTED) {
+        admit(http, connection);
+        return;
+    }
+    for (size_t place = 0; place < HTTP_PEERS_MAX; place++) {
+        if (http->connections[place] == connection) {
+            vacate(http, place);
+        }
+    }
 }
 
 /* `fd` is the listening socket; -1 = another thread adds the connections. */
@@ -102,7 +149,8 @@ static struct MHD_Daemon *start_daemon(struct http *http, int fd)
         MHD_USE_EPOLL_INTERNAL_THREAD | (fd < 0 ? MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ITC : 0);
     return MHD_start_daemon(flags, 0, NULL, NULL, on_request, http, MHD_OPTION_CONNECTION_LIMIT,
                             (unsigned)HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-                            (unsigned)HTTP_IDLE_SECONDS,
+                            (unsigned)HTTP_IDLE_SECONDS, MHD_OPTION_NOTIFY_CONNECTION,
+                            fd < 0 ? NULL : on_connection, http,
                             fd < 0 ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_END);
 }
 
@@ -130,6 +178,8 @@ struct http *http_start(struct node *node)
     http->routes.node = node;
     int result = net_listen(config->bind, config->http_port, false, &fd);
     if (result == TORC_OK) {
+        /* So a probe is answered before newer connections can replace it. */
+        net_accept_with_data(fd, HTTP_IDLE_SECONDS);
         http->daemon = config->tls_port == 0 ? start_daemon(http, fd) : start_with_tls(http, fd);
     }
     if (http->daemon == NULL) {

@@ -2,10 +2,12 @@
 
 #include "node/access/access.h"
 #include "node/access/identity.h"
+#include "node/admin/http_hosts.h"
 #include "node/core/node.h"
 #include "node/os/net.h"
 
 #include <microhttpd.h>
+#include <stdio.h>
 
 static const struct http_refusal unauthorized = {MHD_HTTP_UNAUTHORIZED,
                                                  "log in with the name and password of a user\n"};
@@ -15,6 +17,8 @@ struct http_client {
     char address[SESSION_ADDRESS_SIZE];
     char *name, *password; /* NULL if the request has none; for MHD_free */
     bool current;          /* see access_is_current */
+    const char *host;      /* the header; NULL if the request has none */
+    char *scratch;         /* see http_login_check */
 };
 
 static bool shows_no_keys(const char *path)
@@ -37,13 +41,31 @@ static struct http_refusal check_user(const struct node *node, const struct user
     return (struct http_refusal){0};
 }
 
+/* A password keeps foreign web pages out. For a user without one, only the Host header does. */
+static struct http_refusal check_host(struct node *node, const struct user *user,
+                                      const struct http_client *client, const char *path)
+{
+    char name[HOST_SIZE_MAX + 1];
+    if (!user->nopass || shows_no_keys(path) || http_host_is_own(node, client->host, name)) {
+        return (struct http_refusal){0};
+    }
+    if (name[0] == '\0') {
+        return (struct http_refusal){MHD_HTTP_BAD_REQUEST, "the Host header is malformed\n"};
+    }
+    snprintf(client->scratch, HTTP_REFUSAL_SIZE,
+             "without a password, the dashboard opens only under an address or a name of this "
+             "node: set a password, or start the node with --http-hosts %s\n",
+             name);
+    return (struct http_refusal){MHD_HTTP_FORBIDDEN, client->scratch};
+}
+
 static struct http_refusal check_client(struct node *node, const struct policy *policy,
                                         const struct http_client *client, const char *path)
 {
     if (user_is_open(policy->default_user) &&
         check_user(node, policy->default_user, path).status == 0) {
         const bool doubtful = atomic_load(&node->access->expects_users) && !shows_no_keys(path);
-        return doubtful ? behind : (struct http_refusal){0};
+        return doubtful ? behind : check_host(node, policy->default_user, client, path);
     }
     if (client->name == NULL || client->password == NULL) {
         return unauthorized;
@@ -60,12 +82,16 @@ static struct http_refusal check_client(struct node *node, const struct policy *
         return (struct http_refusal){MHD_HTTP_TOO_MANY_REQUESTS,
                                      "too many failed logins from this address\n"};
     }
-    return result == IDENTITY_RIGHT ? check_user(node, policy_user(policy, identity.name), path)
-                                    : unauthorized;
+    if (result != IDENTITY_RIGHT) {
+        return unauthorized;
+    }
+    const struct user *user = policy_user(policy, identity.name);
+    const struct http_refusal refusal = check_user(node, user, path);
+    return refusal.status != 0 ? refusal : check_host(node, user, client, path);
 }
 
 struct http_refusal http_login_check(struct node *node, struct MHD_Connection *connection,
-                                     const char *path)
+                                     const char *path, char scratch[HTTP_REFUSAL_SIZE])
 {
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
@@ -80,7 +106,10 @@ struct http_refusal http_login_check(struct node *node, struct MHD_Connection *c
     /* https_refusal has checked it. */
     const bool has_certificate =
         node->config.tls_port != 0 && node->config.tls_clients == TLS_CLIENTS_REQUIRED;
-    struct http_client client = {.current = access_is_current(node)};
+    struct http_client client = {
+        .current = access_is_current(node),
+        .host = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST)};
+    client.scratch = scratch;
     struct policy *policy = access_policy(node->access);
     net_format(&from, client.address, sizeof(client.address));
     client.name = MHD_basic_auth_get_username_password(connection, &client.password);

@@ -6,6 +6,8 @@
 #ifndef TORC_NODE_ADMIN_HTTP_LOGIN_H
 #define TORC_NODE_ADMIN_HTTP_LOGIN_H
 
+#include "base/limits.h"
+
 struct MHD_Connection;
 struct node;
 
@@ -13,12 +15,14 @@ struct node;
     "Basic realm=\"Torc\", charset=\"UTF-8\"" /* send it with status 401                           \
                                                */
 
+#define HTTP_REFUSAL_SIZE (HOST_SIZE_MAX + 256)
+
 struct http_refusal {
     unsigned status;  /* 0 = the request may be answered */
-    const char *text; /* static */
+    const char *text; /* static, or in `scratch` */
 };
 
 struct http_refusal http_login_check(struct node *node, struct MHD_Connection *connection,
-                                     const char *path);
+                                     const char *path, char scratch[HTTP_REFUSAL_SIZE]);
 
 #endif

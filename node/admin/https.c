@@ -1,6 +1,7 @@
 #include "node/admin/https.h"
 
 #include "base/error.h"
+#include "node/admin/http_peers.h"
 #include "node/os/net.h"
 #include "node/security/credentials.h"
 #include "node/security/handshaker.h"
@@ -13,7 +14,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RELAYS_MAX 64
 #define READ_SIZE 16384
 #define STALL_SECONDS 15.0       /* ends a relay whose peer reads nothing */
 #define ACCEPT_PAUSE_SECONDS 0.1 /* when file descriptors have run out */
@@ -39,7 +39,8 @@ struct https {
     struct MHD_Daemon *daemon;
     ev_io listener;
     ev_timer accept_pause;
-    struct relay relays[RELAYS_MAX];
+    struct http_peers peers;
+    struct relay relays[HTTP_PEERS_MAX]; /* by place */
 };
 
 /* ---- relays ---- */
@@ -57,6 +58,7 @@ static void close_relay(struct relay *relay)
     transport_close(&relay->daemon.transport);
     buf_deinit(&relay->peer.out);
     buf_deinit(&relay->daemon.out);
+    http_peers_remove(&relay->https->peers, (size_t)(relay - relay->https->relays));
     relay->https = NULL;
 }
 
@@ -171,7 +173,7 @@ const char *https_refusal(struct https *https, struct MHD_Connection *connection
     }
     const uint64_t inode = inode_of(
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
-    for (size_t i = 0; i < RELAYS_MAX && inode != 0; i++) {
+    for (size_t i = 0; i < HTTP_PEERS_MAX && inode != 0; i++) {
         if (https->relays[i].admitted == inode) {
             return NULL;
         }
@@ -186,20 +188,21 @@ const char *https_refusal(struct https *https, struct MHD_Connection *connection
 static void on_handshake_done(void *context, int fd, struct tunnel *tunnel)
 {
     struct https *https = context;
-    struct relay *relay = https->relays;
-    while (relay < https->relays + RELAYS_MAX && relay->https != NULL) {
-        relay++;
-    }
     struct sockaddr_storage address;
     socklen_t size = sizeof(address);
     int pair[2];
-    if (relay == https->relays + RELAYS_MAX ||
-        getpeername(fd, (struct sockaddr *)&address, &size) != 0 ||
+    if (getpeername(fd, (struct sockaddr *)&address, &size) != 0 ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0) {
         tunnel_destroy(tunnel);
         close(fd);
         return;
     }
+    const size_t place = http_peers_choose(&https->peers);
+    struct relay *relay = &https->relays[place];
+    if (relay->https != NULL) {
+        close_relay(relay);
+    }
+    http_peers_put(&https->peers, place, &address);
     net_tune(fd);
     relay->https = https;
     relay->admitted = is_admitted(https->config, tunnel) ? inode_of(pair[1]) : 0;
@@ -215,7 +218,7 @@ static void on_acceptable(struct ev_loop *loop, ev_io *watcher, int events)
     const struct handshake_request request = {
         .fd = accept4(watcher->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC),
         .port = PORT_HTTP,
-        .room = RELAYS_MAX,
+        .room = HTTP_PEERS_MAX,
         .done = on_handshake_done,
         .context = https};
     if (request.fd >= 0) {
@@ -273,7 +276,7 @@ void https_destroy(struct https *https)
     if (https == NULL) {
         return;
     }
-    for (size_t i = 0; i < RELAYS_MAX; i++) {
+    for (size_t i = 0; i < HTTP_PEERS_MAX; i++) {
         if (https->relays[i].https != NULL) {
             close_relay(&https->relays[i]);
         }

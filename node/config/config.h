@@ -20,6 +20,7 @@
 
 #define CONFIG_PATH_SIZE_MAX 1023
 #define CONFIG_JOIN_SIZE_MAX 4095
+#define CONFIG_HOSTS_SIZE_MAX 1023
 
 /* Default distance of the other ports from the client port. */
 #define CONFIG_DIRECT_PORT_OFFSET 1000
@@ -82,6 +83,8 @@ struct config {
     char requirepass[PASSWORD_SIZE_MAX + 1];
     char requirepass_file[CONFIG_PATH_SIZE_MAX + 1];
     char aclfile[CONFIG_PATH_SIZE_MAX + 1];
+
+    char http_hosts[CONFIG_HOSTS_SIZE_MAX + 1]; /* NAME[,NAME...]: see admin/http_hosts.h */
 
     _Atomic uint32_t databases; /* default 16; once in a cluster, the value of its founder */
 

@@ -128,23 +128,28 @@ static bool check_host_port(struct bytes text)
     return memchr(host.data, ':', host.size) == NULL && check_host(host);
 }
 
-static bool check_join(struct bytes text)
+/* Items with commas between them, or none. */
+static bool check_list(struct bytes text, bool (*check_item)(struct bytes item))
 {
-    while (text.size > 0) {
-        const char *comma = memchr(text.data, ',', text.size);
-        size_t size = comma == NULL ? text.size : (size_t)(comma - text.data);
-        if (size == 0 || !check_host_port((struct bytes){text.data, size})) {
-            return false;
-        }
-        if (comma == NULL) {
-            return true;
-        }
-        text = (struct bytes){comma + 1, text.size - size - 1};
-        if (text.size == 0) {
-            return false;
+    for (size_t start = 0, end = 0; text.size > 0 && end <= text.size; end++) {
+        if (end == text.size || text.data[end] == ',') {
+            if (!check_item((struct bytes){text.data + start, end - start})) {
+                return false;
+            }
+            start = end + 1;
         }
     }
     return true;
+}
+
+static bool check_join(struct bytes text)
+{
+    return check_list(text, check_host_port);
+}
+
+static bool check_http_hosts(struct bytes text)
+{
+    return bytes_equal(text, BYTES_LITERAL("*")) || check_list(text, check_host);
 }
 
 #define AT(member) .offset = offsetof(struct config, member)
@@ -174,6 +179,16 @@ static const struct config_option options[] = {
      PORT_NUMBER,
      AT(http_port),
      .help = "dashboard, /metrics and probes (default port + 2000)"},
+    {.name = "http-hosts",
+     .argument = "NAME[,...]",
+     .kind = CONFIG_TEXT,
+     .storage = STORE_CHARS,
+     AT(http_hosts),
+     .max = CONFIG_HOSTS_SIZE_MAX,
+     .check = check_http_hosts,
+     .expected = "NAME[,NAME...] without schemes and ports, or *",
+     .initial = "",
+     .help = "more DNS names under which the dashboard opens without a password (default none)"},
     {.name = "bus-port",
      .argument = "PORT",
      PORT_NUMBER,
