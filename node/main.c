@@ -1,6 +1,10 @@
 /* torc-node. */
 #include "node/core/node.h"
+#include "node/os/thread.h"
 #include "node/process.h"
+
+#include <stdio.h>
+#include <string.h>
 
 /* jemalloc reads this when it starts. Unused pages go back to the system after one second (the
  * default is ten), so that the resident size is close to what is in use. A background thread
@@ -9,8 +13,27 @@
 extern const char *malloc_conf;
 const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0";
 
-int main(int argc, char **argv)
+struct program {
+    int argc;
+    char **argv;
+    int exit_code;
+};
+
+static void *run(void *context)
 {
     static struct node node;
-    return process_run(&node, argc, argv);
+    struct program *program = context;
+    program->exit_code = process_run(&node, program->argc, program->argv);
+    return NULL;
+}
+
+int main(int argc, char **argv)
+{
+    struct program program = {.argc = argc, .argv = argv};
+    const int error = thread_run_main(run, &program);
+    if (error != 0) {
+        fprintf(stderr, "torc-node: cannot start a thread: %s\n", strerror(error));
+        return 1;
+    }
+    return program.exit_code;
 }

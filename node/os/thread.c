@@ -2,12 +2,14 @@
 
 #include <pthread.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdint.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #define TIMER_SLACK_NS 1000UL
+#define GUARD_SIZE ((size_t)64 * 1024) /* below a stack: more than any frame */
 #define NICE_MAX 19
 #define BACKGROUND_NICE 5 /* above the process's: a quarter of a core beside a busy worker */
 /* From Linux 6.12 on, a thread that wakes up preempts one with a longer time slice at once, not at
@@ -22,6 +24,44 @@ struct scheduling {
     uint32_t priority;
     uint64_t slice_ns, deadline_ns, period_ns;
 };
+
+static int set_default_stack(void)
+{
+    pthread_attr_t attributes;
+    (void)pthread_attr_init(&attributes);
+    (void)pthread_attr_setstacksize(&attributes, THREAD_STACK_SIZE);
+    (void)pthread_attr_setguardsize(&attributes, GUARD_SIZE);
+    const int error = pthread_setattr_default_np(&attributes);
+    (void)pthread_attr_destroy(&attributes);
+    return error;
+}
+
+struct main_call {
+    void *(*run)(void *);
+    void *context;
+    sigset_t blocked; /* as the process began */
+};
+
+static void *call_main(void *context)
+{
+    const struct main_call *call = context;
+    (void)pthread_sigmask(SIG_SETMASK, &call->blocked, NULL);
+    return call->run(call->context);
+}
+
+int thread_run_main(void *(*run)(void *), void *context)
+{
+    struct main_call call = {.run = run, .context = context};
+    sigset_t all;
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &call.blocked);
+    pthread_t thread;
+    int error = set_default_stack();
+    if (error == 0) {
+        error = pthread_create(&thread, NULL, call_main, &call);
+    }
+    return error == 0 ? pthread_join(thread, NULL) : error;
+}
 
 void thread_set_name(const char *name)
 {

@@ -1,6 +1,18 @@
-/* How the calling thread appears to the kernel. Both are hints: a refusal is ignored. */
+/* The stacks of threads, and hints on how the kernel treats one. A refused hint is ignored. */
 #ifndef TORC_NODE_OS_THREAD_H
 #define TORC_NODE_OS_THREAD_H
+
+#include "base/attributes.h"
+
+#include <stddef.h>
+
+/* Of every thread and of a script's fiber. Only the part that has been used takes memory. */
+#define THREAD_STACK_SIZE ((size_t)8 * 1024 * 1024)
+
+/* For main. Gives all later threads THREAD_STACK_SIZE, also those of libraries, and runs the
+ * function in one of them: `ulimit -s` may have made the caller's stack too small. The caller
+ * waits, and takes no signals from now on. Returns 0 or an errno. */
+int thread_run_main(void *(*run)(void *), void *context) TORC_MUST_USE;
 
 /* For top and perf; at most 15 characters. */
 void thread_set_name(const char *name);

@@ -7,6 +7,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/fiber.h"
+#include "node/os/thread.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -14,8 +15,9 @@
 #define SHORT_TEXT_SIZE                                                                            \
     (16 * 1024)               /* of a script that compiles within milliseconds, whatever it says */
 #define COMPILE_TIME_US 50000 /* that a worker gives a longer one; it keeps the result */
-#define FIBER_STACK_SIZE (4 * ENGINE_STACK_SIZE) /* as a thread has: enough with sanitizers too */
-#define SPARE_MS 1000 /* for which an engine is kept that no script has needed */
+#define SPARE_MS 1000         /* for which an engine is kept that no script has needed */
+
+_Static_assert(THREAD_STACK_SIZE >= 4 * (size_t)ENGINE_STACK_SIZE, "sanitizers make frames larger");
 
 /* ---- life ---- */
 
@@ -55,7 +57,7 @@ struct script_worker *script_worker_of(struct worker *worker)
 struct script_worker *script_worker_take(struct worker *worker)
 {
     struct script_worker *own = worker->scripts;
-    if (own->fiber == NULL && (own->fiber = fiber_create(FIBER_STACK_SIZE)) == NULL) {
+    if (own->fiber == NULL && (own->fiber = fiber_create(THREAD_STACK_SIZE)) == NULL) {
         return NULL;
     }
     worker->scripts = own->next;

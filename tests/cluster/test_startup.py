@@ -6,6 +6,7 @@ import socket
 
 import pytest
 
+from http_port import fetch
 from secure_cluster import Keys
 from torc_cluster import PATIENCE, Cluster, Node, listening_socket, slot_of, wait_until
 
@@ -132,3 +133,16 @@ def test_a_node_that_looks_for_its_cluster_survives_every_command(new_cluster):
             assert joining.ask("PING") == b"PONG", name
     cluster[0].resume()
     cluster.wait_formed()
+
+
+@pytest.mark.parametrize("limit_kb", [64, 1024])
+def test_threads_have_their_stack_whatever_the_limit_is(new_cluster, limit_kb):
+    node = new_cluster(1)[0]
+    node.kill()
+    node.runner = ("sh", "-c", f'ulimit -s {limit_kb} && exec "$@"', "sh")
+    node.start()
+    node.cluster.wait_formed()
+    deep = ("local depth = 0 local function f() depth = depth + 1 "
+            "if depth > 185 then cmsgpack.unpack(('\\145'):rep(1e5)) end ('a'):gsub('a', f) end f()")
+    assert "stack overflow" in str(node.ask("EVAL", deep, 0))
+    assert "torc_" in fetch(node, "/metrics")
