@@ -1,11 +1,12 @@
 """Users' rules hold at every node, for open connections, and in scripts and transactions."""
 
 import hashlib
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from torc_cluster import encode, key_for, pairs, parse_info, wait_until
+from torc_cluster import ROOT, encode, key_for, pairs, parse_info, wait_until
 from users import EVERYTHING, add_user, code, error, forget_users, login, set_user, try_login
 
 DENIED_IN_SCRIPT = "ACL failure in script: No permissions to access a key"
@@ -192,3 +193,23 @@ def test_refusals_are_logged_and_counted(cluster):
         for number in range(140):
             client.command("GET", f"{number:x<2000}")
     assert [len(pairs(entry)[b"object"]) for entry in node.ask("ACL", "LOG", 1000)] == [1024] * 128
+
+
+def test_the_manual_lists_every_command_that_shows_names_of_keys(cluster):
+    manual = " ".join(path.read_text() for path in (ROOT / "docs").glob("*.md"))
+    (recipe,) = re.findall(r"To hide names, forbid (.*?), and allow no", " ".join(manual.split()))
+    rules = ["-" + name.lower().replace(" ", "|") for name in re.findall("`(.*?)`", recipe)]
+    add_user(cluster[0], "blind", "~own:*", "+@all", *rules)
+
+    def finds_keys(row):
+        """It reads the keyspace, and names no key that a pattern could be checked against."""
+        return {b"@keyspace", b"@read"} <= set(row[6]) and all(b"not_key" in spec[1] for spec in row[8])
+
+    rows = [row for command in cluster[0].ask("COMMAND") for row in command[9] or [command]]
+    showing = [row for row in rows if finds_keys(row) and row[0] != b"dbsize"  # only a number
+               or re.search(rb"getkeysin|tracking$|^monitor|(log|hotkeys)\|get$", row[0])]
+    assert {b"keys", b"scan", b"clusterscan", b"randomkey"} <= {row[0] for row in showing}
+    for name, arity, *_ in showing:
+        words = name.split(b"|")
+        verdict = cluster[0].ask("ACL", "DRYRUN", "blind", *words, *["0"] * (abs(arity) - len(words)))
+        assert b"no permissions to run" in verdict, name
