@@ -547,8 +547,8 @@ static const struct config_option options[] = {
      .changeable = true,
      .shared = true,
      .initial = "1000000",
-     .help = "most keys that are noted for clients with CLIENT TRACKING; of more, some are told to "
-             "have changed; 0 is no limit (default 1000000)"},
+     .help = "most keys that are tracked for clients with CLIENT TRACKING; beyond that, some are "
+             "invalidated; 0 is no limit (default 1000000)"},
     {.name = "proxy-timeout-ms",
      .argument = "MS",
      .group = CONFIG_GROUP_RESOURCE,
