@@ -258,6 +258,10 @@ static int prepare_servers(struct run *run)
         complain(error);
         return EXIT_USAGE;
     }
+    if (run->credentials.password_doubt != NULL) {
+        (void)fprintf(stderr, "torc-bench: warning: the password in the file %s\n",
+                      run->credentials.password_doubt);
+    }
     if (probe_seeds(run) != TORC_OK) {
         return EXIT_CONNECT;
     }

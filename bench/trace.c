@@ -1,6 +1,8 @@
 #include "bench/trace.h"
 
 #include "base/error.h"
+#include "base/text.h"
+#include "base/whole_file.h"
 #include "bench/trace_csv.h"
 
 #include <errno.h>
@@ -19,39 +21,14 @@
 
 extern char **environ;
 
-/* Reads to the end. 0, TORC_EIO (errno says why), TORC_ENOMEM. */
-static int read_all(struct buf *text, int fd)
-{
-    for (;;) {
-        if (buf_reserve(text, READ_SIZE) != TORC_OK) {
-            return TORC_ENOMEM;
-        }
-        ssize_t size = read(fd, buf_tail(text), READ_SIZE);
-        if (size < 0 && errno == EINTR) {
-            continue;
-        }
-        if (size < 0) {
-            return TORC_EIO;
-        }
-        if (size == 0) {
-            return TORC_OK;
-        }
-        buf_commit(text, (size_t)size);
-    }
-}
-
 static int read_plain(struct buf *text, const char *path, char error[TRACE_ERROR_SIZE])
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    int result = fd < 0 ? TORC_EIO : read_all(text, fd);
+    const int result = whole_file_read(path, SIZE_MAX, text);
     if (result != TORC_OK) {
         (void)snprintf(error, TRACE_ERROR_SIZE, "cannot read trace '%s': %s", path,
-                       result == TORC_EIO ? strerror(errno) : torc_strerror(result));
+                       result == TORC_ENOMEM ? torc_strerror(result) : strerror(errno));
     }
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return result;
+    return result == TORC_ENOTFOUND ? TORC_EIO : result;
 }
 
 /* Formats are known by their first bytes, because names lie. */
@@ -136,7 +113,7 @@ static int run_program(struct buf *out, const struct format *format, int input, 
                        path, format->program, format->package, strerror(spawned));
         return TORC_EIO;
     }
-    int result = read_all(out, pipe_fds[0]);
+    int result = whole_file_read_fd(pipe_fds[0], SIZE_MAX, out);
     (void)close(pipe_fds[0]);
     int status = 0;
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
@@ -187,27 +164,18 @@ static bool is_text(const struct buf *text)
 /* Calls for each key; counts only while `trace->starts` is NULL. */
 static int scan(struct trace *trace)
 {
-    const char *text = buf_head(&trace->text);
-    size_t size = buf_size(&trace->text);
+    struct bytes rest = buf_bytes(&trace->text);
     trace->count = 0;
-    for (size_t start = 0; start < size;) {
-        const char *newline = memchr(text + start, '\n', size - start);
-        size_t end = newline != NULL ? (size_t)(newline - text) : size;
-        size_t key_size = end - start;
-        if (key_size > 0 && text[end - 1] == '\r') {
-            key_size--;
-        }
-        if (key_size > TRACE_KEY_SIZE_MAX) {
+    while (rest.size > 0) {
+        const struct bytes key = text_trim(text_take_line(&rest));
+        if (key.size > TRACE_KEY_SIZE_MAX) {
             return TORC_ETOOBIG;
         }
-        if (key_size > 0) {
-            if (trace->starts != NULL) {
-                trace->starts[trace->count] = start + trace->text.start;
-                trace->sizes[trace->count] = key_size;
-            }
-            trace->count++;
+        if (key.size > 0 && trace->starts != NULL) {
+            trace->starts[trace->count] = (size_t)(key.data - trace->text.data);
+            trace->sizes[trace->count] = key.size;
         }
-        start = end + 1;
+        trace->count += key.size > 0;
     }
     return trace->count > 0 ? TORC_OK : TORC_EINVAL;
 }
@@ -231,8 +199,10 @@ static int find_keys(struct trace *trace, const char *path, const char *column,
                      char error[TRACE_ERROR_SIZE])
 {
     const char *reason = NULL;
-    int result = TORC_OK;
-    if (!is_text(&trace->text)) {
+    int result = text_decode(&trace->text);
+    if (result == TORC_ENOMEM) {
+        reason = torc_strerror(result);
+    } else if (result != TORC_OK || !is_text(&trace->text)) {
         result = TORC_EINVAL;
         reason = "it is no text, and not compressed by gzip, zstd or xz";
     } else if (column != NULL) {

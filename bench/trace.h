@@ -26,8 +26,8 @@ struct trace {
  * key in it, no text, no such column), with a sentence in `error`. */
 int trace_load(struct trace *trace, const char *path, const char *column,
                char error[TRACE_ERROR_SIZE]) TORC_MUST_USE;
-/* Finds the keys in text that was put into trace->text. Empty lines and a trailing \r are left out.
- * 0, TORC_ENOMEM, TORC_ETOOBIG, TORC_EINVAL. */
+/* Finds the keys in text that was put into trace->text. Empty lines and blanks around keys are left
+ * out. 0, TORC_ENOMEM, TORC_ETOOBIG, TORC_EINVAL. */
 int trace_index(struct trace *trace) TORC_MUST_USE;
 void trace_deinit(struct trace *trace);
 

@@ -1,14 +1,20 @@
 #include "bench/trace_csv.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+#define SAMPLE_LINES 100 /* from which the separator is told */
+
+static const char separators[] = "\t,;|";
 
 struct reader {
     const char *at;
     const char *end;
     bool line_ended; /* behind the last field */
+    char separator;
 };
 
 /* Reads the next field into `out`. False: a quote is not closed. */
@@ -23,11 +29,8 @@ static bool read_field(struct reader *reader, struct buf *out)
         } else if (byte == '"') {
             quoted = !quoted;
             continue;
-        } else if (!quoted && (byte == ',' || byte == '\n')) {
+        } else if (!quoted && (byte == reader->separator || byte == '\n')) {
             break;
-        } else if (!quoted && byte == '\r' && reader->at + 1 < reader->end &&
-                   reader->at[1] == '\n') {
-            continue;
         }
         buf_append(out, &byte, 1);
     }
@@ -45,13 +48,59 @@ static size_t find_column(struct reader *reader, const char *column, struct buf 
         if (!read_field(reader, field)) {
             return SIZE_MAX;
         }
-        if (buf_size(field) == strlen(column) &&
-            memcmp(buf_head(field), column, buf_size(field)) == 0) {
+        if (bytes_equal(text_trim(buf_bytes(field)), bytes_of(column))) {
             found = index;
         }
         index++;
     } while (!reader->line_ended);
     return found;
+}
+
+/* True if the first lines all have the same number of fields, and more than one. */
+static bool makes_table(struct reader reader, struct buf *field)
+{
+    size_t width = 0;
+    for (size_t line = 0; line < SAMPLE_LINES && reader.at < reader.end; line++) {
+        size_t count = 0;
+        do {
+            (void)read_field(&reader, field);
+            count++;
+        } while (!reader.line_ended);
+        if (count == 1 && text_trim(buf_bytes(field)).size == 0) {
+            continue;
+        }
+        if (count == 1 || (width != 0 && count != width)) {
+            return false;
+        }
+        width = count;
+    }
+    return true;
+}
+
+/* Sets the separator: that of a first line "sep=;", which Excel knows; or the one with which the
+ * first line names the column; or, if `name` is NULL, the one that makes a table. False: both comma
+ * and semicolon do. */
+static bool choose_separator(struct reader *reader, const char *name, struct buf *field)
+{
+    struct bytes rest = {reader->at, (size_t)(reader->end - reader->at)};
+    const struct bytes first = text_take_line(&rest);
+    if (first.size == 5 && memcmp(first.data, "sep=", 4) == 0) {
+        reader->separator = first.data[4];
+        reader->at = reader->end - rest.size;
+        return true;
+    }
+    for (const char *each = separators; *each != '\0'; each++) {
+        struct reader trial = *reader;
+        trial.separator = *each;
+        if (first.size > 0 && memchr(first.data, *each, first.size) != NULL &&
+            (name == NULL ? makes_table(trial, field)
+                          : find_column(&trial, name, field) != SIZE_MAX)) {
+            reader->separator = *each;
+            trial.separator = ';';
+            return name != NULL || *each != ',' || !makes_table(trial, field);
+        }
+    }
+    return true;
 }
 
 /* Appends the key of the next line. */
@@ -75,7 +124,7 @@ static int read_line(struct reader *reader, size_t column, struct buf *field, st
             buf_append(keys, "\n", 1);
         }
     } while (!reader->line_ended);
-    if (!has_key && (index > 1 || buf_size(field) > 0)) {
+    if (!has_key && (index > 1 || text_trim(buf_bytes(field)).size > 0)) {
         *reason = "a line has no such column";
         return TORC_EINVAL;
     }
@@ -84,12 +133,17 @@ static int read_line(struct reader *reader, size_t column, struct buf *field, st
 
 int trace_csv_keys(struct buf *text, const char *column, const char **reason)
 {
-    struct reader reader = {buf_head(text), buf_head(text) + buf_size(text), false};
+    struct reader reader = {buf_head(text), buf_tail(text), false, ','};
     struct buf field = {0};
     struct buf keys = {0};
     char *end;
     const unsigned long number = strtoul(column, &end, 10);
     const bool by_number = *end == '\0' && number > 0 && column[0] != '-';
+    if (!choose_separator(&reader, by_number ? NULL : column, &field)) {
+        buf_deinit(&field);
+        *reason = "both ',' and ';' may separate its columns; begin it with a line sep=, or sep=;";
+        return TORC_EINVAL;
+    }
     const size_t index = by_number ? number - 1 : find_column(&reader, column, &field);
     int result = index == SIZE_MAX ? TORC_EINVAL : TORC_OK;
     *reason = "its first line names no such column";
@@ -113,7 +167,14 @@ int trace_csv_keys(struct buf *text, const char *column, const char **reason)
 bool trace_csv_is_likely(const struct buf *text, const char *path)
 {
     const char *name = strrchr(path, '/');
-    const char *newline = buf_size(text) == 0 ? NULL : memchr(buf_head(text), '\n', buf_size(text));
-    return strstr(name == NULL ? path : name, ".csv") != NULL && newline != NULL &&
-           memchr(buf_head(text), ',', (size_t)(newline - buf_head(text))) != NULL;
+    const bool called_so = strstr(name == NULL ? path : name, ".csv") != NULL;
+    struct bytes rest = buf_bytes(text);
+    const struct bytes first = text_trim(text_take_line(&rest));
+    for (size_t i = 0; i < first.size; i++) {
+        if (first.data[i] == '\t' ||
+            (called_so && (first.data[i] == ',' || first.data[i] == ';'))) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -1,6 +1,6 @@
 /*
- * Takes the keys out of a trace in CSV (RFC 4180): fields between commas, in double quotes where
- * they contain a comma, a quote or a line break. Pure.
+ * Takes the keys out of a trace in CSV (RFC 4180): fields between commas, semicolons, tabs or bars,
+ * in double quotes where they contain the separator, a quote or a line break. Pure.
  */
 #ifndef TORC_BENCH_TRACE_CSV_H
 #define TORC_BENCH_TRACE_CSV_H
@@ -13,7 +13,7 @@
 /* Replaces the text by the keys, one a line. `column` is a name in the first line, or a number from
  * 1 on: then the first line has a key too. 0, TORC_ENOMEM; TORC_EINVAL: *reason says why. */
 int trace_csv_keys(struct buf *text, const char *column, const char **reason) TORC_MUST_USE;
-/* True if the file is called CSV, compressed or not, and has several columns. */
+/* True if the file is called CSV, compressed or not, and has several columns; or has tabs. */
 bool trace_csv_is_likely(const struct buf *text, const char *path);
 
 #endif

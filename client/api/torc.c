@@ -81,6 +81,7 @@ static int read_options(struct torc *handle, const struct torc_options *options,
         resolved.user = credentials.user;
         resolved.password = credentials.password;
         result = client_options_read(&handle->options, &resolved, error);
+        handle->password_doubt = credentials.password_doubt;
         handle->tls = credentials.tls;
         credentials.tls = NULL;
     }

@@ -70,6 +70,7 @@ struct torc {
     /* set by torc_connect, read-only after that */
     struct client_options options;
     struct client_tls_context *tls; /* NULL = plain TCP */
+    const char *password_doubt;     /* see struct credentials */
     bool options_valid;
     uint64_t instance_id; /* differs from that of an earlier handle at the same address */
     int epoll_fd;         /* all sockets and the two below; a program's event loop may poll it */

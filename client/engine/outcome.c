@@ -163,7 +163,12 @@ void outcome_reply_received(struct torc *handle, struct connection *connection, 
         const char *reason = greeting_reply(&connection->greeting, reply);
         if (reason != NULL) {
             char text[CONNECTION_ERROR_SIZE];
-            (void)snprintf(text, sizeof(text), "AUTH: %.140s", reason);
+            if (handle->password_doubt == NULL) {
+                (void)snprintf(text, sizeof(text), "AUTH: %.140s", reason);
+            } else {
+                (void)snprintf(text, sizeof(text), "AUTH: %.70s (the password in the file %.40s)",
+                               reason, handle->password_doubt);
+            }
             connection_fail(connection, TORC_EREPLY, text);
         } else {
             dispatch_schedule_flush(handle, connection); /* calls may have waited for AUTH */

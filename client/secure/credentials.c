@@ -1,8 +1,11 @@
 #include "client/secure/credentials.h"
 
-#include <errno.h>
+#include "base/text.h"
+
 #include <stdio.h>
 #include <stdlib.h>
+
+#define PASSWORD_FILE_SIZE_MAX (1 << 20)
 
 static const char *unless_empty(const char *text)
 {
@@ -12,25 +15,18 @@ static const char *unless_empty(const char *text)
 /* Reads the first line. NULL, or what is wrong. */
 static const char *read_password(const char *path, char out[LOGIN_TEXT_SIZE])
 {
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return strerrordesc_np(errno);
+    struct buf text = {0};
+    const char *wrong = text_read_file(path, PASSWORD_FILE_SIZE_MAX, &text);
+    struct bytes rest = buf_bytes(&text);
+    const struct bytes line = text_take_line(&rest);
+    if (line.size > 0 && line.size < LOGIN_TEXT_SIZE) {
+        memcpy(out, line.data, line.size);
+        out[line.size] = '\0';
+    } else if (wrong == NULL) {
+        wrong = line.size == 0 ? "its first line is empty" : "its first line is too long";
     }
-    (void)setvbuf(file, NULL, _IONBF, 0); /* leaves no copy in freed memory */
-    size_t size = fread(out, 1, LOGIN_TEXT_SIZE, file);
-    const int number = ferror(file) ? errno : 0;
-    (void)fclose(file);
-    if (number != 0) {
-        return strerrordesc_np(number);
-    }
-    const char *end = memchr(out, '\n', size);
-    size = end != NULL ? (size_t)(end - out) : size;
-    if (size == LOGIN_TEXT_SIZE || memchr(out, '\0', size) != NULL) {
-        return "its first line is too long, or is not text";
-    }
-    size -= size > 0 && out[size - 1] == '\r';
-    out[size] = '\0';
-    return size == 0 ? "its first line is empty" : NULL;
+    text_erase(&text);
+    return wrong;
 }
 
 static int choose_login(struct credentials *out, const struct torc_options *options,
@@ -43,6 +39,7 @@ static int choose_login(struct credentials *out, const struct torc_options *opti
                            security->password_file, wrong);
             return TORC_EINVAL;
         }
+        out->password_doubt = text_password_doubt(bytes_of(out->storage.password));
     }
     out->user = options->user != NULL ? options->user : unless_empty(out->storage.user);
     out->password =

@@ -13,6 +13,7 @@ struct credentials {
     const char *seeds;              /* "host:port,host:port" */
     const char *user;               /* NULL = the default user */
     const char *password;           /* NULL = no AUTH */
+    const char *password_doubt;     /* about a password from a file: see text_password_doubt */
     struct client_tls_context *tls; /* owned; NULL = no TLS */
     struct url_list storage;
 };

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "node/requests/shared_change.h"
 
 #include <stdlib.h>
@@ -234,10 +235,7 @@ bool draft_load(struct draft *draft, const struct user_file *file)
 {
     struct bytes rest = file->text;
     for (unsigned number = 1; rest.size > 0 && !draft_failed(draft); number++) {
-        const char *newline = memchr(rest.data, '\n', rest.size);
-        const size_t size = newline == NULL ? rest.size : (size_t)(newline - rest.data) + 1;
-        load_line(draft, file, (struct bytes){rest.data, size});
-        rest = word_after(rest, size);
+        load_line(draft, file, text_take_line(&rest));
         if (draft_failed(draft)) {
             struct buf located = {0};
             buf_append_format(&located, "%s:%u: %s", file->path, number, draft_error(draft));

@@ -12,7 +12,27 @@
 
 static const char unknown_name[] = "Unknown command or category name in ACL";
 
+/* Commands and categories that only Redis 8 or Valkey 9 have. Their ACL files may name them. */
+static const char foreign_names[] =
+    " @array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen"
+    " armget armset arnext arop arring arscan arseek arset client|capa client|import-source"
+    " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
+    " cluster|migrateslots cluster|migration cluster|syncslots commandlog commandlog|get"
+    " commandlog|help commandlog|len commandlog|reset trimslots vadd vcard vdim vemb vgetattr vinfo"
+    " vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex xidmprecord "
+    "xnack";
+
 /* ---- commands ---- */
+
+static bool is_foreign(struct bytes name)
+{
+    struct bytes rest = bytes_of(foreign_names);
+    bool found = false;
+    while (rest.size > 0 && !found) {
+        found = bytes_equal(word_next(&rest), name);
+    }
+    return found;
+}
 
 static void set_all_commands(struct selector *selector, bool allowed)
 {
@@ -105,7 +125,8 @@ static const char *apply_command_rule(struct selector *selector, const struct ru
     } else {
         fault = allowed ? allow_first_argument(selector, reader->catalog, name) : unknown_name;
     }
-    const bool accepted = fault == NULL || (fault == unknown_name && reader->stored);
+    const bool accepted =
+        fault == NULL || (fault == unknown_name && (reader->stored || is_foreign(name)));
     return accepted ? record_rule(&selector->command_rules, name, allowed) : fault;
 }
 
@@ -170,8 +191,13 @@ const char *selector_apply(struct selector *selector, const struct rule_reader *
     if (rule.size == 0 || !word_is_plain(rule)) {
         return RULE_SYNTAX_ERROR;
     }
-    if (apply_keyword(selector, rule)) {
+    /* Valkey writes "alldbs" for every user. Its other rules on databases must not be ignored. */
+    if (apply_keyword(selector, rule) || bytes_equal_nocase(rule, "alldbs")) {
         return NULL;
+    }
+    if (bytes_equal_nocase(rule, "resetdbs") ||
+        (rule.size > 3 && bytes_equal_nocase((struct bytes){rule.data, 3}, "db="))) {
+        return "Torc cannot limit a user to some databases (db=, resetdbs); use key patterns";
     }
     switch (rule.data[0]) {
     case '+':

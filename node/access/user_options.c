@@ -1,15 +1,17 @@
 #include "node/access/user_options.h"
 
 #include "base/error.h"
+#include "base/text.h"
+#include "base/whole_file.h"
 #include "node/access/access.h"
-#include "node/config/config_file.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
-#include "node/os/whole_file.h"
 #include "node/requests/shared_change.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define SETTING_IMPORTED "access:imported" /* digest of the options that were imported last */
 #define SETTING_OPTIONS "access:options:"  /* and a node's id: digest of that node's options */
@@ -19,20 +21,16 @@
 
 static void read_text(struct draft *draft, const char *path, struct buf *out)
 {
-    int result = whole_file_read(path, SETTINGS_BYTES_MAX, out);
-    const char *reason =
-        result == TORC_EIO || result == TORC_ENOTFOUND ? strerror(errno) : torc_strerror(result);
-    if (result == TORC_OK) {
-        result = config_file_decode(out);
-        reason = "it is not a text file in UTF-8 or UTF-16";
-    }
-    if (result != TORC_OK) {
+    const char *reason = text_read_file(path, SETTINGS_BYTES_MAX, out);
+    if (reason != NULL) {
         buf_append_format(&draft->error, "cannot read %s: %s", path, reason);
     }
 }
 
-static void read_password(struct draft *draft, const struct config *config, struct buf *out)
+/* Blanks around the password count: clients may send them, and other nodes read them too. */
+static void read_password(struct draft *draft, const struct node *node, struct buf *out)
 {
+    const struct config *config = &node->config;
     if (config->requirepass_file[0] == '\0') {
         buf_append_text(out, config->requirepass);
         draft->error.failed |= out->failed;
@@ -43,15 +41,95 @@ static void read_password(struct draft *draft, const struct config *config, stru
         return;
     }
     read_text(draft, config->requirepass_file, out);
-    while (buf_size(out) > 0 && buf_tail(out)[-1] == '\n') {
-        out->end--;
+    struct bytes rest = buf_bytes(out);
+    const struct bytes password = text_take_line(&rest);
+    const char *doubt = text_password_doubt(password);
+    out->end = out->start + password.size;
+    if (draft_failed(draft)) {
+        return;
     }
-    const size_t size = buf_size(out);
-    if (!draft_failed(draft) &&
-        (size == 0 || size > PASSWORD_SIZE_MAX || memchr(buf_head(out), '\n', size) != NULL)) {
+    if (password.size == 0 || password.size > PASSWORD_SIZE_MAX || text_trim(rest).size > 0) {
         buf_append_format(&draft->error, "%s must have one line with a password of 1 to %d bytes",
                           config->requirepass_file, PASSWORD_SIZE_MAX);
+    } else if (doubt != NULL) {
+        log_warning(&node->log, "the password in %s %s; clients must send it exactly so",
+                    config->requirepass_file, doubt);
     }
+}
+
+/* ---- the copy of a read-only ACL file ---- */
+
+/* Packages and containers keep the ACL file read-only. ACL SAVE then writes a copy into the state
+ * directory. Its first line has the digest of the file, and it counts until the file changes. */
+struct saved_copy {
+    char path[CONFIG_PATH_SIZE_MAX + 32];
+    char heading[128];
+};
+
+static struct saved_copy saved_copy_of(const struct config *config, const struct buf *file)
+{
+    struct saved_copy copy;
+    const struct password_hash digest = password_hash(buf_bytes(file));
+    snprintf(copy.path, sizeof(copy.path), "%s/saved-users.acl", config->state_dir);
+    snprintf(copy.heading, sizeof(copy.heading), "# Replaces the ACL file with the SHA-256 %.*s",
+             (int)sizeof(digest), digest.digits);
+    return copy;
+}
+
+/* Reads the ACL file, or the copy that replaces it. True if there is a copy of an earlier file. */
+static bool read_users(struct draft *draft, const struct node *node, struct buf *out)
+{
+    read_text(draft, node->config.aclfile, out);
+    const struct saved_copy copy = saved_copy_of(&node->config, out);
+    if (draft_failed(draft) || access(copy.path, F_OK) != 0) {
+        return false;
+    }
+    struct buf saved = {0};
+    read_text(draft, copy.path, &saved);
+    struct bytes rest = buf_bytes(&saved);
+    if (!bytes_equal(text_take_line(&rest), bytes_of(copy.heading))) {
+        text_erase(&saved);
+        return true;
+    }
+    log_info(&node->log, "reading the users from %s, until %s changes", copy.path,
+             node->config.aclfile);
+    buf_consume(&saved, buf_size(&saved) - rest.size);
+    text_erase(out);
+    *out = saved;
+    return false;
+}
+
+/* Only once the changed file has been accepted: a typing error must not cost the saved users. */
+static void remove_copy(const struct node *node)
+{
+    (void)unlink(saved_copy_of(&node->config, &(struct buf){0}).path);
+}
+
+static void write_users(struct draft *draft, const struct node *node, struct bytes users)
+{
+    const char *path = node->config.aclfile;
+    if (whole_file_replace(path, users) == TORC_OK) {
+        remove_copy(node);
+        return;
+    }
+    /* EBUSY: the file itself is mounted into a container. */
+    if (errno != EROFS && errno != EACCES && errno != EPERM && errno != EBUSY) {
+        buf_append_format(&draft->error, "cannot write %s: %s", path, strerror(errno));
+        return;
+    }
+    struct buf text = {0};
+    read_text(draft, path, &text);
+    const struct saved_copy copy = saved_copy_of(&node->config, &text);
+    text_erase(&text);
+    buf_append_format(&text, "%s\n", copy.heading);
+    buf_append(&text, users.data, users.size);
+    draft->error.failed |= text.failed;
+    if (!draft_failed(draft) && whole_file_replace(copy.path, buf_bytes(&text)) != TORC_OK) {
+        buf_append_format(&draft->error, "cannot write %s: %s", copy.path, strerror(errno));
+    } else if (!draft_failed(draft)) {
+        log_info(&node->log, "ACL SAVE has written %s, because %s is read-only", copy.path, path);
+    }
+    buf_deinit(&text);
 }
 
 /* ---- edits ---- */
@@ -107,10 +185,15 @@ void user_options_load(struct draft *draft, const struct node *node)
 {
     const struct user_options *options = &node->access->options;
     struct buf text = {0};
-    read_text(draft, node->config.aclfile, &text);
+    pthread_mutex_lock(&node->access->file_lock);
+    const bool outdated_copy = read_users(draft, node, &text);
     const struct user_file file = {node->config.aclfile, buf_bytes(&text),
                                    buf_bytes(&options->password)};
     (void)draft_load(draft, &file);
+    if (outdated_copy && !draft_failed(draft)) {
+        remove_copy(node);
+    }
+    pthread_mutex_unlock(&node->access->file_lock);
     record(draft, node, digest_of(options, &text), true);
     buf_deinit(&text);
 }
@@ -125,9 +208,8 @@ void user_options_save(struct draft *draft, const struct node *node)
     }
     draft->error.failed |= text.failed;
     pthread_mutex_lock(&node->access->file_lock);
-    if (!text.failed && whole_file_replace(node->config.aclfile, buf_bytes(&text)) != TORC_OK) {
-        buf_append_format(&draft->error, "cannot write %s: %s", node->config.aclfile,
-                          strerror(errno));
+    if (!text.failed) {
+        write_users(draft, node, buf_bytes(&text));
     }
     pthread_mutex_unlock(&node->access->file_lock);
     record(draft, node, digest_of(&node->access->options, &text), true);
@@ -148,10 +230,9 @@ int user_options_init(struct user_options *options, const struct node *node)
     }
     struct settings *none = options->users;
     struct draft draft = {.catalog = &node->access->catalog, .settings = none};
-    read_password(&draft, config, &options->password);
-    if (config->aclfile[0] != '\0' && !draft_failed(&draft)) {
-        read_text(&draft, config->aclfile, &options->file);
-    }
+    read_password(&draft, node, &options->password);
+    const bool outdated_copy = config->aclfile[0] != '\0' && !draft_failed(&draft) &&
+                               read_users(&draft, node, &options->file);
     options->digest = digest_of(options, &options->file);
     import(&draft, options, config->aclfile);
     int result = TORC_EINVAL;
@@ -161,6 +242,9 @@ int user_options_init(struct user_options *options, const struct node *node)
     } else {
         result = settings_change(none, none->number, 0, draft.edits, draft.count, &options->users);
     }
+    if (result == TORC_OK && outdated_copy) {
+        remove_copy(node);
+    }
     draft_deinit(&draft);
     settings_release(none);
     return result;
@@ -168,8 +252,8 @@ int user_options_init(struct user_options *options, const struct node *node)
 
 void user_options_deinit(struct user_options *options)
 {
-    buf_deinit(&options->password);
-    buf_deinit(&options->file);
+    text_erase(&options->password);
+    text_erase(&options->file);
     settings_release(options->users);
 }
 

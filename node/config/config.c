@@ -47,6 +47,8 @@ static const struct config_alias aliases[] = {
     {"maxclients", "clients-max", NULL},
     {"timeout", "idle-timeout", NULL},
     {"lua-time-limit", "busy-reply-threshold", NULL},
+    {"commandlog-execution-slower-than", "slowlog-log-slower-than", NULL},
+    {"commandlog-slow-execution-max-len", "slowlog-max-len", NULL},
     {"loglevel", "log-level", redis_log_levels},
     {"dir", "state-dir", NULL},
     {"io-threads", "threads", NULL},

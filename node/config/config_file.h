@@ -1,9 +1,6 @@
 /*
- * Config files as people and their editors save them: with a byte-order mark, in UTF-16, with any
- * line ends, "name value" or "name = value", values in quotes. Pure; one owner.
- *
- *      config_file_decode   the file's bytes become UTF-8 text whose lines end in '\n'
- *      config_file_next     again and again: the next line that says something
+ * The lines of a config file: "name value" or "name = value", values in quotes, comments. The text
+ * comes from base/text.h. Pure; one owner.
  */
 #ifndef TORC_NODE_CONFIG_CONFIG_FILE_H
 #define TORC_NODE_CONFIG_CONFIG_FILE_H
@@ -17,23 +14,23 @@
 /* Where redis.conf, which has no comments behind a value and no '=', would be read otherwise. */
 enum config_doubt {
     CONFIG_DOUBT_NONE,
+    CONFIG_DOUBT_MISSING, /* "name": nothing follows, as when a template lacks a variable */
     CONFIG_DOUBT_EMPTIED, /* "name # text": a comment stands in place of the value */
     CONFIG_DOUBT_CUT,     /* "name value #text": the comment may be meant as part of the value */
     CONFIG_DOUBT_EQUALS,  /* "name =value": so may the '=' */
+    CONFIG_DOUBT_QUOTES,  /* "name 'a' b": the quotes stay in the value */
 };
 
 struct config_line {
     unsigned number; /* 1 is the first of the file */
     struct bytes name;
     struct bytes value; /* without its quotes; empty if there is none */
+    bool quoted;
     enum config_doubt doubt;
 };
 
-/* Replaces the content of *text. 0; TORC_ECORRUPT: it is no text; TORC_ENOMEM. */
-int config_file_decode(struct buf *text) TORC_MUST_USE;
-
 struct config_reader {
-    struct bytes rest;  /* what config_file_decode has made; the caller sets it */
+    struct bytes rest;  /* of the text; the caller sets it */
     unsigned number;    /* of the line read last; 0 at first */
     struct buf scratch; /* the value of the last line, if it was in quotes; the caller frees it */
 };

@@ -1,6 +1,7 @@
 #include "node/config/config_options.h"
 
 #include "base/error.h"
+#include "base/text.h"
 #include "node/config/event_classes.h"
 #include "node/config/output_limits.h"
 #include "node/config/percentiles.h"
@@ -37,11 +38,11 @@ static uint64_t part_of(struct bytes fraction, uint64_t unit)
 struct bytes config_next_word(struct bytes *text)
 {
     size_t start = 0;
-    while (start < text->size && text->data[start] == ' ') {
+    while (start < text->size && text_is_space(text->data[start])) {
         start++;
     }
     size_t end = start;
-    while (end < text->size && text->data[end] != ' ') {
+    while (end < text->size && !text_is_space(text->data[end])) {
         end++;
     }
     struct bytes word = {text->data + start, end - start};

@@ -1,4 +1,5 @@
 #include "base/error.h"
+#include "base/text.h"
 #include "node/config/config.h"
 #include "node/config/config_file.h"
 #include "node/config/config_options.h"
@@ -6,7 +7,7 @@
 #include "node/config/redis_names.h"
 #include "node/config/version.h"
 
-#include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,8 @@
 #define MEMORY_PLAUSIBLE_MIN (1 << 20)
 #define NOT_GIVEN UINT64_MAX /* no option accepts this number of bytes */
 #define CHOICE_NOT_GIVEN 255
+#define INCLUDES_MAX 256    /* files in all, */
+#define INCLUDE_DEPTH_MAX 8 /* and within each other */
 
 /* Applies the value of an option. `where` says where it comes from: "--acks" or "FILE:3: acks". */
 static bool apply(struct config *config, const char *where, const struct config_option *option,
@@ -34,7 +37,14 @@ static bool apply(struct config *config, const char *where, const struct config_
 
 /* ---- the file of --config ---- */
 
+/* What a file and those that it includes have in common. */
+struct reading {
+    struct buf options_set; /* the offset of each, as a size_t */
+    unsigned includes, depth;
+};
+
 struct file {
+    struct reading *reading;
     const char *path;
     struct buf idle;        /* names that have no effect, as a list of words */
     struct bytes idle_last; /* the last of them, which may be repeated */
@@ -48,20 +58,32 @@ static int shown(struct bytes text)
 
 /* A redis.conf may name several addresses, those with a '-' need not exist, and '*' is all of
  * them. A node listens at one: the first. */
-static struct bytes first_address(struct bytes value)
+static struct bytes first_address(const struct file *file, const struct config_line *line,
+                                  struct buf *out)
 {
-    const char *space = value.size == 0 ? NULL : memchr(value.data, ' ', value.size);
-    value.size = space == NULL ? value.size : (size_t)(space - value.data);
-    if (value.size > 1 && value.data[0] == '-') {
-        value = (struct bytes){value.data + 1, value.size - 1};
+    struct bytes rest = line->value;
+    struct bytes first = config_next_word(&rest);
+    if (rest.size > 0) {
+        buf_append_format(out,
+                          PROGRAM ": %s:%u: bind: a node listens at one address, so not at%.*s\n",
+                          file->path, line->number, shown(rest), rest.data);
     }
-    return bytes_equal(value, BYTES_LITERAL("*")) ? BYTES_LITERAL("0.0.0.0") : value;
+    if (first.size > 1 && first.data[0] == '-') {
+        first = (struct bytes){first.data + 1, first.size - 1};
+    }
+    return bytes_equal(first, BYTES_LITERAL("*"))     ? BYTES_LITERAL("0.0.0.0")
+           : bytes_equal(first, BYTES_LITERAL("::*")) ? BYTES_LITERAL("::")
+                                                      : first;
 }
 
 /* A name that is no option: false if the node must not start without it. */
 static bool leave_out(struct file *file, const struct config_line *line, struct buf *out)
 {
-    switch (redis_name_find(line->name)) {
+    const enum redis_name kind = redis_name_find(line->name);
+    const bool turned_off = (line->quoted && line->value.size == 0) ||
+                            bytes_equal_nocase(line->value, "no") ||
+                            bytes_equal_nocase(line->value, "off");
+    switch (kind == REDIS_NAME_NEEDED && turned_off ? REDIS_NAME_IDLE : kind) {
     case REDIS_NAME_IDLE:
         if (!bytes_equal(line->name, file->idle_last)) {
             buf_append_format(&file->idle, " %.*s", shown(line->name), line->name.data);
@@ -87,11 +109,19 @@ static bool report_doubt(const struct file *file, const struct config_line *line
                          const struct config_option *option, struct buf *out)
 {
     static const char *const texts[] = {
+        [CONFIG_DOUBT_MISSING] = "nothing follows the name, so the value is empty",
+        [CONFIG_DOUBT_QUOTES] =
+            "text follows the closing quote, so the quotes are part of the value",
         [CONFIG_DOUBT_EMPTIED] = "the text from '#' on is a comment, so the value is empty",
         [CONFIG_DOUBT_CUT] = "the text from '#' on is a comment, not part of the value",
         [CONFIG_DOUBT_EQUALS] = "the '=' is not part of the value"};
     const bool emptied = line->doubt == CONFIG_DOUBT_EMPTIED;
-    if (line->doubt == CONFIG_DOUBT_NONE || (!emptied && !option->hidden)) {
+    const char *doubt = option->hidden && !line->quoted ? text_password_doubt(line->value) : NULL;
+    if (doubt != NULL) {
+        buf_append_format(out, PROGRAM ": warning: %s:%u: the password %s\n", file->path,
+                          line->number, doubt);
+    }
+    if (line->doubt == CONFIG_DOUBT_NONE || (line->value.size > 0 && !option->hidden)) {
         return true;
     }
     const bool refused = emptied && option->hidden;
@@ -101,11 +131,70 @@ static bool report_doubt(const struct file *file, const struct config_line *line
     return !refused;
 }
 
+/* The later line wins, as in Redis. Output limits add up: each line has another class. */
+static void report_repeat(const struct file *file, const struct config_line *line,
+                          const struct config_option *option, struct buf *out)
+{
+    struct buf *set = &file->reading->options_set;
+    for (size_t at = 0; at < buf_size(set); at += sizeof(option->offset)) {
+        if (memcmp(buf_head(set) + at, &option->offset, sizeof(option->offset)) == 0) {
+            buf_append_format(out,
+                              PROGRAM ": warning: %s:%u: this replaces an earlier line for %s\n",
+                              file->path, line->number, option->name);
+            return;
+        }
+    }
+    if (option->storage != STORE_OUTPUT_LIMITS) {
+        buf_append(set, &option->offset, sizeof(option->offset));
+    }
+}
+
+static bool read_file(struct config *config, struct reading *reading, const char *path,
+                      struct buf *out);
+
+/* As in Redis: a pattern names its files in alphabetical order, and may match none. */
+static bool include(struct config *config, const struct file *file, const struct config_line *line,
+                    struct buf *out)
+{
+    struct reading *reading = file->reading;
+    char pattern[CONFIG_PATH_SIZE_MAX + 1];
+    if (line->value.size == 0 || line->value.size > CONFIG_PATH_SIZE_MAX) {
+        buf_append_format(out, PROGRAM ": %s:%u: include needs a path of 1 to %d bytes\n",
+                          file->path, line->number, CONFIG_PATH_SIZE_MAX);
+        return false;
+    }
+    snprintf(pattern, sizeof(pattern), "%.*s", (int)line->value.size, line->value.data);
+    glob_t found = {0};
+    const int result = glob(pattern, GLOB_ERR | GLOB_NOMAGIC, NULL, &found);
+    bool good = result == 0 || result == GLOB_NOMATCH;
+    if (result != 0) {
+        buf_append_format(out, PROGRAM ": %s%s:%u: include: %s %s\n", good ? "warning: " : "",
+                          file->path, line->number,
+                          good ? "no file matches" : "cannot read the folder of", pattern);
+    }
+    reading->depth++;
+    for (size_t i = 0; good && i < found.gl_pathc; i++) {
+        if (reading->depth > INCLUDE_DEPTH_MAX || ++reading->includes > INCLUDES_MAX) {
+            buf_append_format(out,
+                              PROGRAM ": %s:%u: too many includes; does a file include itself?\n",
+                              file->path, line->number);
+            good = false;
+        }
+        good = good && read_file(config, reading, found.gl_pathv[i], out);
+    }
+    reading->depth--;
+    globfree(&found);
+    return good;
+}
+
 static bool apply_line(struct config *config, struct file *file, const struct config_line *line,
                        struct buf *out)
 {
     const struct config_choice *choices = NULL;
     const struct config_option *option = config_option_of_redis(line->name, &choices);
+    if (bytes_equal_nocase(line->name, "include")) {
+        return include(config, file, line, out);
+    }
     if (option == NULL) {
         return leave_out(file, line, out);
     }
@@ -125,8 +214,17 @@ static bool apply_line(struct config *config, struct file *file, const struct co
     char where[CONFIG_PATH_SIZE_MAX + 64];
     snprintf(where, sizeof(where), "%s:%u: %.*s", file->path, line->number, shown(line->name),
              line->name.data);
-    return apply(config, where, option, choices, is_bind ? first_address(line->value) : line->value,
-                 out);
+    if (option->storage == STORE_U16 && bytes_equal(line->value, BYTES_LITERAL("0")) &&
+        !bytes_equal_nocase(line->name, option->name)) {
+        config_option_store(option, config, &(struct config_value){0}); /* Redis's "the default" */
+        return true;
+    }
+    const struct bytes value = is_bind ? first_address(file, line, out) : line->value;
+    if (!apply(config, where, option, choices, value, out)) {
+        return false;
+    }
+    report_repeat(file, line, option, out);
+    return true;
 }
 
 static bool apply_lines(struct config *config, struct file *file, struct bytes text,
@@ -149,24 +247,6 @@ static bool apply_lines(struct config *config, struct file *file, struct bytes t
     }
     buf_deinit(&reader.scratch);
     return good;
-}
-
-/* 0, or an error number. A folder can be opened, but not read. */
-static int read_whole(const char *path, struct buf *out)
-{
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return errno;
-    }
-    if (buf_reserve(out, CONFIG_FILE_SIZE_MAX + 1) != TORC_OK) {
-        fclose(file);
-        return ENOMEM;
-    }
-    errno = 0;
-    buf_commit(out, fread(buf_tail(out), 1, CONFIG_FILE_SIZE_MAX + 1, file));
-    int error = ferror(file) ? errno : buf_size(out) > CONFIG_FILE_SIZE_MAX ? EFBIG : 0;
-    fclose(file);
-    return error;
 }
 
 /* One list of all names, folded at 80 columns. */
@@ -192,27 +272,16 @@ static void list_idle(const struct file *file, struct buf *out)
     buf_append_text(out, "\n");
 }
 
-static bool read_file(struct config *config, const char *path, struct buf *out)
+static bool read_file(struct config *config, struct reading *reading, const char *path,
+                      struct buf *out)
 {
-    struct file file = {.path = path};
+    struct file file = {.reading = reading, .path = path};
     struct buf text = {0};
-    if (strlen(path) > CONFIG_PATH_SIZE_MAX) {
-        buf_append_format(out, PROGRAM ": --config: the path is longer than %d bytes\n",
-                          CONFIG_PATH_SIZE_MAX);
-        return false;
+    const char *wrong = text_read_file(path, CONFIG_FILE_SIZE_MAX, &text);
+    if (wrong != NULL) {
+        buf_append_format(out, PROGRAM ": --config: cannot read %s: %s\n", path, wrong);
     }
-    int error = read_whole(path, &text);
-    int result = error == 0 ? config_file_decode(&text) : TORC_OK;
-    bool good = false;
-    if (error != 0 || result == TORC_ENOMEM) {
-        buf_append_format(out, PROGRAM ": --config: cannot read %s: %s\n", path,
-                          strerror(error == 0 ? ENOMEM : error));
-    } else if (result != TORC_OK) {
-        buf_append_format(out, PROGRAM ": --config: %s is not a text file in UTF-8 or UTF-16\n",
-                          path);
-    } else {
-        good = apply_lines(config, &file, buf_bytes(&text), out);
-    }
+    const bool good = wrong == NULL && apply_lines(config, &file, buf_bytes(&text), out);
     if (good) {
         list_idle(&file, out);
     }
@@ -220,7 +289,20 @@ static bool read_file(struct config *config, const char *path, struct buf *out)
         buf_append_format(out, PROGRAM ": warning: %s sets no option\n", path);
     }
     buf_deinit(&file.idle);
-    buf_deinit(&text);
+    text_erase(&text);
+    return good;
+}
+
+static bool read_config(struct config *config, const char *path, struct buf *out)
+{
+    if (strlen(path) > CONFIG_PATH_SIZE_MAX) {
+        buf_append_format(out, PROGRAM ": --config: the path is longer than %d bytes\n",
+                          CONFIG_PATH_SIZE_MAX);
+        return false;
+    }
+    struct reading reading = {0};
+    const bool good = read_file(config, &reading, path, out);
+    buf_deinit(&reading.options_set);
     memcpy(config->config_file, path, strlen(path) + 1);
     return good;
 }
@@ -336,7 +418,7 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
             return CONFIG_EXIT_USAGE;
         }
         if (bytes_equal(argument.name, BYTES_LITERAL("config")) && argument.value != NULL &&
-            !read_file(config, argument.value, out)) {
+            !read_config(config, argument.value, out)) {
             return CONFIG_EXIT_USAGE;
         }
         i += argument.joined == NULL ? 1 : 0;

@@ -52,16 +52,39 @@ static const char *const idle[] = {
     "aof-rewrite-cpulist", "bgsave-cpulist", "bio-cpulist", "hide-user-data-from-log",
     "locale-collate", "max-new-connections-per-cycle", "max-new-tls-connections-per-cycle",
     "server-cpulist",
+    /* Redis 8 and Valkey */
+    "active-defrag-cycle-us", "aof-load-corrupt-tail-max-size", "array-slice-size",
+    "array-sparse-kmax", "array-sparse-kmin", "availability-zone", "cluster-announce-client-ipv4",
+    "cluster-announce-client-ipv6", "cluster-announce-client-port",
+    "cluster-announce-client-tls-port", "cluster-blacklist-ttl",
+    "cluster-compatibility-sample-ratio", "cluster-config-save-behavior", "cluster-databases",
+    "cluster-manual-failover-timeout", "cluster-message-gossip-perc", "cluster-ping-interval",
+    "cluster-slot-migration-handoff-max-lag-bytes", "cluster-slot-migration-log-max-len",
+    "cluster-slot-migration-max-archived-tasks", "cluster-slot-migration-sync-buffer-drain-timeout",
+    "cluster-slot-migration-write-pause-timeout", "cluster-slot-stats-enabled",
+    "commandlog-large-reply-max-len", "commandlog-large-request-max-len",
+    "commandlog-reply-larger-than", "commandlog-request-larger-than",
+    "dual-channel-replication-enabled", "events-per-io-thread", "extended-redis-compatibility",
+    "hash-seed", "import-mode", "io-threads-always-active", "key-memory-histograms",
+    "lazyexpire-nested-arbitrary-keys", "list-max-ziplist-entries", "list-max-ziplist-value",
+    "log-format", "log-timestamp-format", "lookahead", "lua-enable-deprecated-api",
+    "lua-enable-insecure-api", "lua-replicate-commands", "min-io-threads-avoid-copy-reply",
+    "min-string-size-avoid-copy-reply", "min-string-size-avoid-copy-reply-threaded", "mptcp",
+    "prefetch-batch-max-size", "rdb-version-check", "rdma-bind", "rdma-completion-vector",
+    "rdma-port", "rdma-rx-size", "repl-mptcp", "repl-rdb-channel", "replica-full-sync-buffer-limit",
+    "slot-migration-max-failover-repl-bytes", "slowlog-entry-max-argc",
+    "slowlog-entry-max-string-len", "stream-idmp-duration", "stream-idmp-maxsize",
+    "tls-auto-reload-interval", "unixsocketgroup", "vset-force-single-threaded-execution",
 };
 
 static const char *const needed[] = {
-    "include", "loadmodule", "masterauth", "masteruser", "rename-command", "replicaof",
+    "loadmodule", "masterauth", "masteruser", "rename-command", "replicaof",
     "slaveof", "tls-ca-cert-dir",
     "tls-ciphers", "tls-ciphersuites", "tls-client-cert-file",
     "tls-client-key-file", "tls-client-key-file-pass", "tls-cluster", "tls-dh-params-file",
     "tls-key-file-pass", "tls-prefer-server-ciphers", "tls-protocols",
     "tls-replication", "tls-session-cache-size", "tls-session-cache-timeout",
-    "tls-session-caching", "user",
+    "tls-session-caching", "user", "primaryauth", "primaryuser", "tls-auth-clients-user",
 };
 /* clang-format on */
 

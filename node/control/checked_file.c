@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/os/whole_file.h"
+#include "base/whole_file.h"
 
 #include <errno.h>
 #include <xxhash.h>

@@ -1,17 +1,15 @@
 #include "node/security/credentials.h"
 
 #include "base/error.h"
+#include "base/text.h"
 #include "node/os/clock.h"
 #include "node/security/tls_context.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #define POLL_SECONDS 1.0
 #define SETTLE_SECONDS 0.1 /* for so long a changed file must stay the same */
@@ -25,19 +23,14 @@ static const char *read_secrets(const struct credentials *credentials, struct se
 {
     const char *path = credentials->config->secret_file;
     const char *error = watched_file_check(path);
-    const int fd = error == NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
-    if (fd < 0) {
-        return error == NULL ? strerror(errno) : error;
-    }
-    char text[SECRET_FILE_SIZE_MAX + 1];
-    const ssize_t size = read(fd, text, sizeof(text));
-    error = size < 0 ? strerror(errno) : secrets_parse(out, (struct bytes){text, (size_t)size});
-    OPENSSL_cleanse(text, sizeof(text));
+    struct buf text = {0};
+    error = error != NULL ? error : text_read_file(path, SECRET_FILE_SIZE_MAX, &text);
+    error = error != NULL ? error : secrets_parse(out, buf_bytes(&text));
+    text_erase(&text);
     struct stat status;
-    if (error == NULL && fstat(fd, &status) == 0 && (status.st_mode & S_IROTH) != 0) {
+    if (error == NULL && stat(path, &status) == 0 && (status.st_mode & S_IROTH) != 0) {
         log_warning(credentials->log, "--secret-file %s is readable by all users: chmod o-r", path);
     }
-    close(fd);
     return error;
 }
 

@@ -1,7 +1,8 @@
 #include "node/security/secret.h"
 
+#include "base/text.h"
+
 #include <assert.h>
-#include <ctype.h>
 #include <openssl/hmac.h>
 #include <string.h>
 
@@ -22,22 +23,12 @@ bool secret_derive(const struct secret *secret, const char *label, struct bytes 
     return HMAC(EVP_sha256(), secret->key, SECRET_KEY_SIZE, info, size, out, NULL) != NULL;
 }
 
-static struct bytes trim(struct bytes text)
-{
-    while (text.size > 0 && isspace((unsigned char)text.data[0])) {
-        text = (struct bytes){text.data + 1, text.size - 1};
-    }
-    while (text.size > 0 && isspace((unsigned char)text.data[text.size - 1])) {
-        text.size--;
-    }
-    return text;
-}
-
 static const char *add_secret(struct secrets *secrets, struct bytes line)
 {
     for (size_t i = 0; i < line.size; i++) {
         if (line.data[i] < ' ' || line.data[i] > '~') {
-            return "a secret must be printable ASCII" ADVICE;
+            return "a secret must be printable ASCII, but a line has a letter beyond it or an "
+                   "invisible character" ADVICE;
         }
     }
     if (line.data[0] == '#') { /* a comment would become a secret that anybody can guess */
@@ -63,17 +54,12 @@ static const char *add_secret(struct secrets *secrets, struct bytes line)
 const char *secrets_parse(struct secrets *out, struct bytes text)
 {
     *out = (struct secrets){0};
-    if (text.size > SECRET_FILE_SIZE_MAX) {
-        return "it has more than 4096 bytes";
-    }
-    for (text = trim(text); text.size > 0;) {
-        const char *end = memchr(text.data, '\n', text.size);
-        const size_t size = end == NULL ? text.size : (size_t)(end - text.data);
-        const char *error = add_secret(out, trim((struct bytes){text.data, size}));
+    while (text.size > 0) {
+        const struct bytes line = text_trim(text_take_line(&text));
+        const char *error = line.size == 0 ? NULL : add_secret(out, line);
         if (error != NULL) {
             return error;
         }
-        text = trim((struct bytes){text.data + size, text.size - size});
     }
     return out->count == 0 ? "it holds no secret" ADVICE : NULL;
 }

@@ -174,6 +174,35 @@ START_TEST(csv_has_the_keys_in_a_column)
 }
 END_TEST
 
+START_TEST(keys_are_the_same_however_the_file_was_saved)
+{
+    static const char *const files[][2] = {
+        {"\xef\xbb\xbfx \r\n y\t\r\n", NULL},
+        {"x\ry\r", NULL},
+        {"\xef\xbb\xbfkey;size\nx;0,5\ny;1\n", "key"},
+        {"size\t key\n1\t x\n2\ty \n", "key"},
+        {"x;0,5\ny;1\n", "1"},
+        {"x\t1,5\ny\t2,5\n", "1"},
+        {"sep=;\nx;0,5\ny;1,5\n", "1"},
+    };
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        char path[64];
+        char error[TRACE_ERROR_SIZE] = "";
+        struct trace trace;
+        make_file(path, "", files[i][0]);
+        ck_assert_msg(trace_load(&trace, path, files[i][1], error) == TORC_OK, "%s", error);
+        ck_assert_uint_eq(trace.count, 2);
+        expect(&trace, 0, "x");
+        expect(&trace, 1, "y");
+        trace_deinit(&trace);
+        ck_assert_int_eq(unlink(path), 0);
+    }
+    expect_refused(".csv", "x;0,5\ny;1,5\n", "1", "sep=;");
+    expect_refused(".csv", "x;1\n", NULL, "--trace-column");
+    expect_refused("", "x\t1\n", NULL, "--trace-column");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("trace");
@@ -187,6 +216,7 @@ int main(void)
     tcase_add_test(tcase, what_is_no_text_is_refused);
     tcase_add_test(tcase, missing_program_is_named);
     tcase_add_test(tcase, csv_has_the_keys_in_a_column);
+    tcase_add_test(tcase, keys_are_the_same_however_the_file_was_saved);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -416,6 +416,12 @@ START_TEST(test_no_value_is_lost_in_silence)
     expect_password("requirepass 'Zq8'#Zq8", "Zq8", ":1: requirepass: the text from '#' on");
     expect_password("requirepass =Zq8", "Zq8", ":1: requirepass: the '=' is not part");
     expect_password("requirepass =", "", ":1: requirepass: the '=' is not part");
+    expect_password("requirepass", "", ":1: requirepass: nothing follows the name");
+    expect_password("requirepass 'Zq8' x", "'Zq8' x", ":1: requirepass: text follows the closing");
+    expect_password("requirepass Zq8\xc2\xa0", "Zq8\xc2\xa0", ":1: the password ends with a blank");
+    expect_password("requirepass Zq8\nrequirepass ''", "", ":2: this replaces an earlier line");
+    expect_password("bind ::1\t10.0.0.1", "", ":1: bind: a node listens at one address");
+    expect_password("include /tmp/torc-no-such-*.conf", "", ":1: include: no file matches");
     expect_password("aclfile # none", "", ":1: aclfile: the text from '#' on is a comment, so");
     expect_file_refused("requirepass #Zq8 xk2Lm",
                         "1: requirepass: the text from '#' on is a comment, so the value is "
@@ -474,10 +480,19 @@ START_TEST(test_file_of_redis)
     ck_assert_str_eq(parse.config.state_dir, "/var/lib/redis");
     ck_assert_uint_eq(parse.config.memory_bytes_max, 100 << 20);
     ck_assert_int_eq(parse.config.eviction, EVICTION_VOLATILE_LRU);
-    expect_file_says(content, "torc-node: %s: these have no effect in Torc:\n"
-                              "    proc-title-template save\n");
+    expect_file_says(strchr(content, '\n'), "torc-node: %s: these have no effect in Torc:\n"
+                                            "    proc-title-template save\n");
     parse_file(&parse, "bind * -::*\n", "", path);
     ck_assert_str_eq(parse.config.bind, "0.0.0.0");
+
+    parse_file(&parse,
+               "array-slice-size 4096\ncommandlog-execution-slower-than 5\n"
+               "commandlog-slow-execution-max-len 6\ncommandlog-reply-larger-than 1048576\n"
+               "rdb-version-check strict\ncluster-port 0\ntls-auth-clients-user off\n",
+               "", path);
+    ck_assert_msg(parse.outcome == CONFIG_RUN, "%s", parse.text);
+    ck_assert_uint_eq(parse.config.slowlog_threshold_us, 5);
+    ck_assert_uint_eq(parse.config.bus_port, 17001);
 
     /* Without these the node would be open, or hold something else. */
     expect_file_refused("port 1\nmasterauth secret\n",

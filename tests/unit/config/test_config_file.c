@@ -1,5 +1,6 @@
 /* Config files as they are saved: characters, line ends, quotes and comments. */
 #include "base/error.h"
+#include "base/text.h"
 #include "node/config/config_file.h"
 
 #include <check.h>
@@ -10,7 +11,7 @@ static int decode(const char *content, size_t size, struct buf *text)
 {
     *text = (struct buf){0};
     buf_append(text, content, size);
-    return config_file_decode(text);
+    return text_decode(text);
 }
 
 static void expect_text(const char *content, size_t size, const char *expected)
@@ -37,7 +38,8 @@ START_TEST(characters_and_line_ends)
     EXPECT_TEXT("\xfe\xff"
                 "\0a\x20\xac",
                 "a\xe2\x82\xac");
-    EXPECT_TEXT("a\0b\0", "ab"); /* without a mark */
+    EXPECT_TEXT("a\n\xef\xbb\xbfz", "a\nz"); /* two files in one */
+    EXPECT_TEXT("a\0b\0", "ab");             /* without a mark */
     EXPECT_TEXT("\0a\0b", "ab");
     EXPECT_TEXT("\xff\xfe\x3d\xd8\x00\xde", "\xf0\x9f\x98\x80");
 }

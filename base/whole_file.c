@@ -1,4 +1,4 @@
-#include "node/os/whole_file.h"
+#include "base/whole_file.h"
 
 #include "base/error.h"
 
@@ -52,6 +52,9 @@ int whole_file_replace(const char *path, struct bytes data)
                      : TORC_EIO;
     int error = errno;
     close(fd);
+    if (result != TORC_OK) {
+        unlink(temporary);
+    }
     errno = error;
     return result;
 }
@@ -59,10 +62,10 @@ int whole_file_replace(const char *path, struct bytes data)
 /* ---- reading ---- */
 
 /* One byte more than there may be is read, to tell a file that is too long. */
-static int read_all(int fd, size_t size_max, struct buf *out)
+int whole_file_read_fd(int fd, size_t size_max, struct buf *out)
 {
     while (buf_size(out) <= size_max) {
-        if (buf_reserve(out, 64u * 1024) != TORC_OK) {
+        if (buf_room(out) == 0 && buf_reserve(out, 64u * 1024) != TORC_OK) {
             return TORC_ENOMEM;
         }
         ssize_t got = read(fd, buf_tail(out), buf_room(out));
@@ -83,7 +86,7 @@ int whole_file_read(const char *path, size_t size_max, struct buf *out)
     if (fd < 0) {
         return errno == ENOENT ? TORC_ENOTFOUND : TORC_EIO;
     }
-    int result = read_all(fd, size_max, out);
+    int result = whole_file_read_fd(fd, size_max, out);
     int error = errno;
     close(fd);
     errno = error;

@@ -1,0 +1,221 @@
+#include "base/text.h"
+
+#include "base/error.h"
+#include "base/whole_file.h"
+
+#include <errno.h>
+#include <stdint.h>
+#include <string.h>
+
+#define UTF8_MARK "\xef\xbb\xbf"
+
+static bool begins_with(struct bytes text, const char *start)
+{
+    const size_t size = strlen(start);
+    return text.size >= size && memcmp(text.data, start, size) == 0;
+}
+
+static bool ends_with(struct bytes text, const char *end)
+{
+    const size_t size = strlen(end);
+    return text.size >= size && memcmp(text.data + text.size - size, end, size) == 0;
+}
+
+/* ---- characters ---- */
+
+static void append_utf8(struct buf *out, uint32_t character)
+{
+    char bytes[4];
+    size_t size = 0;
+    if (character < 0x80) {
+        bytes[size++] = (char)character;
+    } else if (character < 0x800) {
+        bytes[size++] = (char)(0xc0 | character >> 6);
+        bytes[size++] = (char)(0x80 | (character & 0x3f));
+    } else if (character < 0x10000) {
+        bytes[size++] = (char)(0xe0 | character >> 12);
+        bytes[size++] = (char)(0x80 | (character >> 6 & 0x3f));
+        bytes[size++] = (char)(0x80 | (character & 0x3f));
+    } else {
+        bytes[size++] = (char)(0xf0 | character >> 18);
+        bytes[size++] = (char)(0x80 | (character >> 12 & 0x3f));
+        bytes[size++] = (char)(0x80 | (character >> 6 & 0x3f));
+        bytes[size++] = (char)(0x80 | (character & 0x3f));
+    }
+    buf_append(out, bytes, size);
+}
+
+static uint32_t unit_at(struct bytes text, size_t at, bool big_endian)
+{
+    uint8_t first = (uint8_t)text.data[at];
+    uint8_t second = (uint8_t)text.data[at + 1];
+    return big_endian ? (uint32_t)(first << 8 | second) : (uint32_t)(second << 8 | first);
+}
+
+/* False: not UTF-16. */
+static bool decode_utf16(struct bytes text, bool big_endian, struct buf *out)
+{
+    if (text.size % 2 != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < text.size; i += 2) {
+        uint32_t unit = unit_at(text, i, big_endian);
+        if (unit >= 0xd800 && unit < 0xdc00 && i + 3 < text.size) {
+            uint32_t low = unit_at(text, i + 2, big_endian);
+            unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
+            i += 2;
+            if (low < 0xdc00 || low >= 0xe000) {
+                return false;
+            }
+        } else if (unit >= 0xd800 && unit < 0xe000) {
+            return false;
+        }
+        append_utf8(out, unit);
+    }
+    return true;
+}
+
+/* Without a byte-order mark, a zero beside the first character tells UTF-16. */
+static int convert_if_utf16(struct buf *text)
+{
+    struct bytes raw = buf_bytes(text);
+    const bool marked = begins_with(raw, "\xff\xfe") || begins_with(raw, "\xfe\xff");
+    if (!marked && (raw.size < 2 || (raw.data[0] == '\0') == (raw.data[1] == '\0'))) {
+        return TORC_OK;
+    }
+    const bool big_endian = raw.data[0] == (marked ? '\xfe' : '\0');
+    raw = marked ? (struct bytes){raw.data + 2, raw.size - 2} : raw;
+    struct buf decoded = {0};
+    /* A buffer that grows would leave copies of a password behind. */
+    int result = buf_reserve(&decoded, raw.size / 2 * 3 + 1);
+    if (result == TORC_OK && !decode_utf16(raw, big_endian, &decoded)) {
+        result = TORC_ECORRUPT;
+    }
+    text_erase(text);
+    *text = decoded;
+    return result;
+}
+
+/* "\r\n" and a '\r' alone become '\n'. A byte-order mark is dropped at the start of any line,
+ * because files are joined with cat. In place; returns the new size. */
+static size_t unify_lines(char *text, size_t size)
+{
+    size_t to = 0;
+    for (size_t from = 0; from < size; from++) {
+        const struct bytes rest = {text + from, size - from};
+        const bool line_starts = from == 0 || (to > 0 && text[to - 1] == '\n');
+        if (line_starts && begins_with(rest, UTF8_MARK)) {
+            from += strlen(UTF8_MARK) - 1;
+        } else if (!begins_with(rest, "\r\n")) {
+            text[to++] = text[from] == '\r' ? '\n' : text[from];
+        }
+    }
+    return to;
+}
+
+int text_decode(struct buf *text)
+{
+    const int result = convert_if_utf16(text);
+    if (result != TORC_OK || buf_size(text) == 0) {
+        return result;
+    }
+    if (memchr(buf_head(text), '\0', buf_size(text)) != NULL) {
+        return TORC_ECORRUPT;
+    }
+    text->end = text->start + unify_lines(buf_head(text), buf_size(text));
+    return TORC_OK;
+}
+
+/* ---- files ---- */
+
+const char *text_read_file(const char *path, size_t size_max, struct buf *text)
+{
+    int result = whole_file_read(path, size_max, text);
+    if (result == TORC_OK) {
+        result = text_decode(text);
+    }
+    if (result == TORC_OK) {
+        return NULL;
+    }
+    const int error = errno;
+    text_erase(text);
+    return result == TORC_ECORRUPT  ? TEXT_NOT_TEXT
+           : result == TORC_ETOOBIG ? "it is too large, or is not text"
+           : result == TORC_ENOMEM  ? torc_strerror(result)
+                                    : strerror(error);
+}
+
+void text_erase(struct buf *text)
+{
+    if (text->data != NULL) {
+        explicit_bzero(text->data, text->capacity);
+    }
+    buf_deinit(text);
+}
+
+/* ---- lines ---- */
+
+struct bytes text_take_line(struct bytes *rest)
+{
+    const char *newline = rest->size == 0 ? NULL : memchr(rest->data, '\n', rest->size);
+    if (newline == NULL) {
+        const struct bytes last = *rest;
+        rest->size = 0;
+        return last;
+    }
+    const struct bytes line = {rest->data, (size_t)(newline - rest->data)};
+    *rest = (struct bytes){newline + 1, rest->size - line.size - 1};
+    return line;
+}
+
+struct bytes text_trim(struct bytes text)
+{
+    while (text.size > 0 && text_is_space(text.data[0])) {
+        text = (struct bytes){text.data + 1, text.size - 1};
+    }
+    while (text.size > 0 && text_is_space(text.data[text.size - 1])) {
+        text.size--;
+    }
+    return text;
+}
+
+/* ---- passwords ---- */
+
+/* Checks only the lengths of sequences: enough to tell UTF-8 from Latin-1. */
+static bool looks_like_utf8(struct bytes text)
+{
+    size_t missing = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        const uint8_t byte = (uint8_t)text.data[i];
+        if (((byte & 0xc0) == 0x80) != (missing > 0)) {
+            return false;
+        }
+        missing =
+            missing > 0 ? missing - 1 : (size_t)(byte >= 0xc0) + (byte >= 0xe0) + (byte >= 0xf0);
+    }
+    return missing == 0;
+}
+
+const char *text_password_doubt(struct bytes password)
+{
+    /* Also what comes along from a web page: no-break space, zero-width space, byte-order mark. */
+    static const char *const blanks[] = {" ", "\t", "\xc2\xa0", "\xe2\x80\x8b", UTF8_MARK};
+    static const char *const quotes[][2] = {{"\"", "\""},
+                                            {"'", "'"},
+                                            {"\xe2\x80\x9c", "\xe2\x80\x9d"},
+                                            {"\xe2\x80\x98", "\xe2\x80\x99"}};
+    for (size_t i = 0; i < sizeof(blanks) / sizeof(blanks[0]); i++) {
+        if (ends_with(password, blanks[i])) {
+            return "ends with a blank";
+        }
+        if (begins_with(password, blanks[i])) {
+            return "begins with a blank";
+        }
+    }
+    for (size_t i = 0; i < sizeof(quotes) / sizeof(quotes[0]); i++) {
+        if (begins_with(password, quotes[i][0]) && ends_with(password, quotes[i][1])) {
+            return "includes the quotes around it";
+        }
+    }
+    return looks_like_utf8(password) ? NULL : "is not in UTF-8";
+}

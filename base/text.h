@@ -1,0 +1,37 @@
+/*
+ * The reader of all files that people write: options, users, passwords, secrets and traces. Editors
+ * save them with a byte-order mark, in UTF-16, and with any line ends; callers get UTF-8 whose
+ * lines end in '\n'. Any thread; only text_read_file touches the disk.
+ */
+#ifndef TORC_BASE_TEXT_H
+#define TORC_BASE_TEXT_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "base/bytes.h"
+
+#define TEXT_NOT_TEXT "it is not a text file in UTF-8 or UTF-16"
+
+/* Reads and decodes a file of at most `size_max` bytes into the empty *text. Returns NULL, or what
+ * is wrong (static storage); *text is empty then. */
+const char *text_read_file(const char *path, size_t size_max, struct buf *text) TORC_MUST_USE;
+/* Replaces a file's bytes by its text. Bytes that are not UTF-8 stay as they are. 0; TORC_ECORRUPT:
+ * it has zero bytes, or is broken UTF-16; TORC_ENOMEM. */
+int text_decode(struct buf *text) TORC_MUST_USE;
+/* Like buf_deinit, but first overwrites the memory: for files with passwords. */
+void text_erase(struct buf *text);
+
+/* Takes the next line from the front of *rest, and returns it without its '\n'. */
+struct bytes text_take_line(struct bytes *rest);
+/* Space, tab, line end, vertical tab or form feed, in every locale. */
+static inline bool text_is_space(char c)
+{
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+struct bytes text_trim(struct bytes text);
+
+/* Any byte may belong to a password, so none is dropped. Returns NULL, or what its writer has
+ * probably not meant, to follow "the password": "ends with a blank". Static storage. */
+const char *text_password_doubt(struct bytes password);
+
+#endif

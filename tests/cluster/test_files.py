@@ -1,0 +1,60 @@
+"""Files that people write: options, users, passwords and secrets."""
+
+import subprocess
+
+from secure_cluster import write_secrets
+from torc_cluster import BUILD, run_node, wait_until
+from users import LockedCluster, add_user, error, try_login
+
+
+def restart(node):
+    node.terminate()
+    node.start()
+    wait_until(lambda: node.ask("SET", "key", "value") == b"OK")
+
+
+def test_files_as_editors_and_valkey_save_them(tmp_path):
+    secret = "5e" * 32
+    (tmp_path / "secret").write_text(secret + " \r\n", encoding="utf-16")
+    (tmp_path / "password").write_text("pw \r\n \r\n", encoding="utf-8-sig")
+    (tmp_path / "users").write_text("user a on >pw ~* alldbs +@all -@array -vadd (alldbs +get)\n")
+    (tmp_path / "1.conf").write_text(f"secret-file {tmp_path}/secret\naclfile /nothing", encoding="utf-16")
+    (tmp_path / "2.conf").write_text(f"aclfile {tmp_path}/users\nrequirepass-file {tmp_path}/password")
+    (tmp_path / "main").write_text(f"include {tmp_path}/*.conf\n")
+    with LockedCluster(1, ["--config", tmp_path / "main"], ["pw "], room=2) as cluster:
+        assert "password ends with a blank" in cluster[0].log()
+        assert try_login(cluster[0], "a", "pw") == b"OK"
+        for text, cause in [("pw \r\n", ""), ("pw  \n", "the password in the file ends with a blank")]:
+            (tmp_path / "login").write_text(text, encoding="utf-16")
+            done = subprocess.run([BUILD / "client" / "torc-ring", "status", "--password-file",
+                                   tmp_path / "login", "-s", f"127.0.0.1:{cluster[0].port}"],
+                                  capture_output=True, text=True, check=False)
+            assert cause in done.stderr and ("WRONGPASS" in done.stderr) == bool(cause)
+        assert "some databases" in error(cluster[0].ask("ACL", "SETUSER", "b", "db=0,1"))
+        assert "Unknown command" in error(cluster[0].ask("ACL", "SETUSER", "b", "-flushal"))
+        cluster.add("--secret-file", write_secrets(tmp_path / "clean", secret))
+        cluster.wait_formed()
+    (tmp_path / "2.conf").write_text(f"include {tmp_path}/main")
+    status, output = run_node("--config", tmp_path / "main")
+    assert status == 2 and "does a file include itself?" in output
+
+
+def test_acl_save_with_a_read_only_file(tmp_path):
+    path = tmp_path / "users.acl"
+    path.write_text("user a on >pw\n")
+    with LockedCluster(1, ["--aclfile", path], []) as cluster:
+        node = cluster[0]
+        node.runner = ("unshare", "--map-root-user", "--mount", "sh", "-c",
+                       'mount --bind -o ro "$0" "$0" && exec "$@"', str(tmp_path))
+        restart(node)
+        add_user(node, "b")
+        assert node.ask("ACL", "SAVE") == b"OK"
+        assert path.read_text() == "user a on >pw\n"
+        add_user(node, "c")
+        restart(node)
+        assert node.ask("ACL", "USERS") == [b"a", b"b", b"c", b"default"]
+        for text, users in [("user a wrong\n", [b"a", b"b", b"c"]), ("user a on >pw\n", [b"a", b"b"]),
+                            ("user d\n", [b"d"]), ("user a on >pw\n", [b"a"])]:
+            path.write_text(text)
+            assert (node.ask("ACL", "LOAD") == b"OK") == ("wrong" not in text)
+            assert node.ask("ACL", "USERS") == [*users, b"default"]
