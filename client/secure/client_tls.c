@@ -94,6 +94,10 @@ static int load_files(SSL_CTX *ssl, const struct torc_security *options,
     if (options->ca_file != NULL && SSL_CTX_load_verify_file(ssl, options->ca_file) != 1) {
         return refuse_file("CA certificates", options->ca_file, error);
     }
+    if (options->ca_file != NULL) {
+        /* As at a node: trusting an intermediate authority must not require trusting its root. */
+        X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl), X509_V_FLAG_PARTIAL_CHAIN);
+    }
     if (options->cert_file == NULL) {
         return TORC_OK;
     }

@@ -5,6 +5,7 @@ import pathlib
 import secrets
 import ssl
 import subprocess
+import time
 
 from torc_cluster import PATIENCE, ROOT, Cluster, Node, Raw, free_port_base, parse_info
 
@@ -38,6 +39,25 @@ class Keys:
         subprocess.run(["openssl", "x509", "-in", certificate, "-days", str(days), "-CA", self.ca, "-CAkey",
                         self.folder / "ca.key", "-out", certificate], check=True)
         return certificate, key
+
+    def issue_for(self, name, start_s, end_s, issuer="ca", authority=False):
+        """A certificate for 127.0.0.1 with the chain below the root. The times count from now."""
+        start, end = (time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + s)) for s in (start_s, end_s))
+        (self.folder / "index").write_text("")
+        (self.folder / "ca.cnf").write_text(
+            "[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\nserial=serial\n"
+            "default_md=sha256\npolicy=names\nx509_extensions=extensions\n[names]\nCN=supplied\n"
+            f"[extensions]\nsubjectAltName=IP:127.0.0.1,DNS:{name}.example\n"
+            f"basicConstraints=critical,CA:{str(authority).upper()}\n")
+        for words in (f"req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout {name}.key "
+                      f"-subj /CN={name} -out request",
+                      f"ca -batch -notext -config ca.cnf -cert {issuer}.crt -keyfile {issuer}.key "
+                      f"-in request -startdate {start} -enddate {end} -out {name}.crt"):
+            subprocess.run(["openssl", *words.split()], cwd=self.folder, check=True, capture_output=True)
+        if issuer != "ca":
+            with self.pair(name)[0].open("ab") as chain:
+                chain.write(self.pair(issuer)[0].read_bytes())
+        return self.pair(name)
 
     def options(self, name="node"):
         certificate, key = self.pair(name)

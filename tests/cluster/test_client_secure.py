@@ -220,3 +220,15 @@ def test_bad_options_are_named(files, words, cause):
 def test_a_usage_error_does_not_print_the_password(files, words):
     for name in ("torc-ring", "torc-bench"):
         assert run(files, PROGRAMS[name][:1], words)[0] == 2
+
+
+def test_nodes_and_clients_may_trust_an_intermediate_authority_alone(keys, files):
+    keys.issue_for("middle", -60, 86400, authority=True)
+    keys.issue_for("below", -60, 86400, issuer="middle")
+    options = [*keys.options("below"), "--tls-ca", files / "middle.crt", "--tls-clients", "required"]
+    cluster = TlsCluster(keys, 1, [*options, "--copies", 1])
+    cluster.context = keys.context(keys.pair("below"))
+    with cluster:
+        words = f"127.0.0.1:{cluster[0].tls_port} --tls-cert below.crt --tls-key below.key --tls-ca "
+        succeed(files, PROGRAMS["torc-ring"], words + "middle.crt")
+        assert "issuer certificate" in run(files, PROGRAMS["torc-ring"], words + "other/ca.crt")[1]
