@@ -28,6 +28,7 @@
 #include "node/requests/forward.h"
 #include "node/requests/large_request.h"
 #include "node/requests/order.h"
+#include "node/requests/pause.h"
 #include "node/requests/refused_client.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
@@ -224,7 +225,7 @@ static void poll_streams(struct worker *worker, uint64_t now_ms)
 static bool may_rest(const struct worker *worker)
 {
     return node_rests(worker->node) && worker->sent_total == 0 && worker->unread == NULL &&
-           atomic_load(&worker->node->pause_until_ms) == worker->pause_seen_ms;
+           atomic_load(&worker->node->pause_until_ms) == 0 && !worker->holds_clients;
 }
 
 static bool awaits_replicas(const struct worker *worker)
@@ -356,6 +357,18 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     }
 }
 
+/* Resumes the clients whose hold has ended. */
+static void look_at_held(struct worker *worker)
+{
+    worker->holds_clients = false;
+    for (struct connection *at = worker->connections; at != NULL; at = at->next) {
+        if (at->hold != HOLD_NONE) {
+            worker->holds_clients = true;
+            connection_want_flush(at);
+        }
+    }
+}
+
 static void close_idle(struct worker *worker, uint32_t idle_seconds)
 {
     uint64_t now = clock_wall_ms();
@@ -363,7 +376,8 @@ static void close_idle(struct worker *worker, uint32_t idle_seconds)
     while (connection != NULL) {
         struct connection *next = connection->next;
         unsigned tracking = atomic_load_explicit(&connection->session.modes, memory_order_relaxed);
-        bool waits = connection->first != NULL || connection->paused || connection->turn_wanted;
+        bool waits =
+            connection->first != NULL || connection->hold != HOLD_NONE || connection->turn_wanted;
         if (!waits && (tracking & SESSION_SUBSCRIBED) == 0 &&
             now > connection->session.last_active_ms + (uint64_t)idle_seconds * 1000) {
             connection_close(connection);
@@ -436,10 +450,9 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
         worker->accept_paused_until_ms = 0;
         set_accepting(worker, true);
     }
-    uint64_t pause_until = atomic_load(&worker->node->pause_until_ms);
-    if (pause_until != worker->pause_seen_ms && pause_until <= worker->now_wall_ms) {
-        worker->pause_seen_ms = pause_until;
-        close_killed(worker); /* also resumes paused clients */
+    pause_end(worker->node, worker->now_wall_ms);
+    if (worker->holds_clients) {
+        look_at_held(worker);
     }
     uint32_t idle =
         atomic_load_explicit(&worker->node->config.idle_timeout_s, memory_order_relaxed);

@@ -63,6 +63,10 @@ static void write_server(struct buf *out, struct node *node, const struct call *
                       (unsigned long long)call->now_ms * 1000, (unsigned long long)uptime_s,
                       (unsigned long long)uptime_s / 86400, node->worker_count > 1 ? 1 : 0,
                       atomic_load(&node->uses_uring) ? "uring" : "poll", node->config.config_file);
+    /* `redis-cli --cluster` takes the first "cluster_enabled" anywhere in INFO. With this line it
+     * accepts the client port too, and then goes on to the direct ports. */
+    buf_append_format(out, "direct_listener:port=%u,tls_port=%u,cluster_enabled=1\r\n",
+                      node->config.direct_port, node->config.tls_direct_port);
 }
 
 static void write_clients(struct buf *out, struct node *node, const struct call *call)
@@ -335,8 +339,7 @@ static void write_cpu(struct buf *out, struct node *node, const struct call *cal
 static void write_cluster(struct buf *out, struct node *node, const struct call *call)
 {
     (void)node;
-    (void)call;
-    buf_append_text(out, "cluster_enabled:1\r\n");
+    buf_append_format(out, "cluster_enabled:%d\r\n", call->session->access == ACCESS_DIRECT);
 }
 
 /* Slots whose requests wait: for a take-over, a transaction over several slots, or a helper. */

@@ -42,6 +42,7 @@ enum command_flag {
     COMMAND_KEY_STREAMS = 1 << 21, /* the keys follow the word STREAMS, and are half of what does */
     COMMAND_ECHOES = 1 << 22,      /* without a slot: a helper executes it if it is large */
     COMMAND_LEVEL_TWO = 1 << 26,   /* nodes of feature levels 0 and 1 do not know it */
+    COMMAND_SPREADS = 1 << 27,     /* changes no key, but a pause holds it like a write: PUBLISH */
 
     /* See key_options.h. */
     COMMAND_KEY_STORE = 1 << 23,    /* a second key may follow the word STORE */
@@ -124,8 +125,9 @@ struct command {
     /* Ends with a NULL name; or NULL. With HAS_FORMS these are forms of the same command, made by
      * the table, for each place where the keys may be, with and without BLOCK. */
     const struct command *subcommands;
-    uint16_t number; /* given by the table, for counters; below COMMANDS_MAX */
-    uint8_t rank;    /* given by the table: enum command_rank, if its keys need no transaction */
+    const char *syntax; /* of its arguments: see admin/command_syntax.h; NULL if it has none */
+    uint16_t number;    /* given by the table, for counters; below COMMANDS_MAX */
+    uint8_t rank;       /* given by the table: enum command_rank, if its keys need no transaction */
 };
 
 #define COMMANDS_MAX 1024 /* with subcommands; a worker has counters for each */

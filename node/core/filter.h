@@ -31,6 +31,7 @@ enum filtered {
 struct place {
     uint8_t rank;    /* enum command_rank */
     bool only_reads; /* a transaction without writes */
+    bool spreads;    /* a transaction that publishes */
     uint16_t slot;   /* of all its keys; FRAME_NO_SLOT = several, or any */
 };
 

@@ -154,8 +154,9 @@ struct node {
     _Atomic uint64_t transaction_count;   /* above all that it has heard: see copy_transaction.h */
     /* A bit for each slot that may know of such a transaction; the slot's lock. */
     _Atomic uint64_t transacting[SLOT_COUNT / 64];
-    _Atomic uint64_t pause_until_ms; /* CLIENT PAUSE; wall clock; 0 = not paused */
-    _Atomic bool pause_writes_only;
+    /* CLIENT PAUSE; wall clock. A pause of all commands is one of writes too. */
+    _Atomic uint64_t pause_until_ms; /* of writes; 0 = not paused */
+    _Atomic uint64_t pause_all_until_ms;
     _Atomic uint64_t http_warning_due_ms; /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes; /* times it learned of new users or limits late */
     _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/fingerprint.h */

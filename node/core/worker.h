@@ -220,7 +220,7 @@ struct worker {
     uint64_t accept_paused_until_ms;
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
     uint64_t room_request, room_request_ms; /* worker 0: the last one sent, and when */
-    uint64_t pause_seen_ms;                 /* the last CLIENT PAUSE whose end it has noticed */
+    bool holds_clients;                     /* some connection may be held: see requests/pause.h */
 };
 
 /* Any thread. Makes the worker look at acknowledgements, views, kills and streams. */

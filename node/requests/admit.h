@@ -16,11 +16,12 @@
 static inline enum wait_reason admit(const struct worker *worker, const struct command *command,
                                      uint16_t slot, bool is_first)
 {
+    if ((command->flags & COMMAND_WRITE) != 0 && pause_left_ms(worker->node, true) > 0 &&
+        (slot != FRAME_NO_SLOT || command_is_node_wide(command))) {
+        return WAIT_PAUSE;
+    }
     if (slot == FRAME_NO_SLOT) {
         return WAIT_NOTHING;
-    }
-    if ((command->flags & COMMAND_WRITE) != 0 && pause_left_ms(worker->node, true) > 0) {
-        return WAIT_PAUSE;
     }
     /* The list tells for most requests, without a look into the table. */
     if (TORC_UNLIKELY(worker->waits.held != NULL) && worker->held_count[slot] > 0 &&
@@ -60,7 +61,8 @@ execute_at_once(struct worker *worker, const struct execution *execution, bool i
 {
     const struct command *command = execution->command;
     if (execution->slot == FRAME_NO_SLOT) {
-        return (command->flags & COMMAND_LONG) != 0 || lacks_slots(worker, command)
+        return (command->flags & COMMAND_LONG) != 0 || lacks_slots(worker, command) ||
+                       admit(worker, command, FRAME_NO_SLOT, is_first) != WAIT_NOTHING
                    ? EXECUTE_ELSEWHERE
                    : execute_local(worker, execution);
     }

@@ -43,7 +43,8 @@ struct async_reply *async_reply_begin(struct call *call)
 
 void async_reply_push(struct connection *connection, struct request *request)
 {
-    request->silent = connection->session.reply_mode != REPLY_ON;
+    request->silent =
+        connection->session.reply_mode != REPLY_ON && !order_is_subscription(request->command);
     if (request->wait == WAIT_NODE && !order_is_subscription(request->command)) {
         connection->blocked = request;
         connection->session.halted = true;

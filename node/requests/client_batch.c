@@ -40,9 +40,28 @@ static inline bool awaits_much(const struct connection *connection)
             ledger_is_under_pressure(&connection->worker->node->ledger));
 }
 
-static bool is_paused(const struct connection *connection)
+/* Call is_held. */
+static bool begin_hold(struct connection *connection, const struct command *command)
 {
-    return TORC_UNLIKELY(pause_left_ms(connection->worker->node, false) > 0);
+    const enum client_hold hold = hold_of_command(connection, command);
+    if (hold == HOLD_NONE) {
+        return false;
+    }
+    if (connection->hold == HOLD_NONE) {
+        pause_holds(connection->worker->node, &connection->session);
+    }
+    connection->hold = (uint8_t)hold;
+    connection->worker->holds_clients = true;
+    return true;
+}
+
+/* True if the client's next command has to stay in its input. */
+static inline bool is_held(struct connection *connection, const struct prepared *prepared)
+{
+    const struct worker *worker = connection->worker;
+    return TORC_UNLIKELY(worker->view == NULL || atomic_load_explicit(&worker->node->pause_until_ms,
+                                                                      memory_order_relaxed) != 0) &&
+           prepared->request.count > 0 && begin_hold(connection, prepared->command);
 }
 
 bool client_batch_accepts(const struct connection *connection)
@@ -54,7 +73,9 @@ bool client_batch_accepts(const struct connection *connection)
 /* True if another request may be started. */
 static bool may_begin(const struct connection *connection)
 {
-    return client_batch_accepts(connection) && !is_paused(connection);
+    return client_batch_accepts(connection) &&
+           (TORC_LIKELY(connection->hold == HOLD_NONE) ||
+            !hold_lasts(connection->worker, (enum client_hold)connection->hold));
 }
 
 /* True if the rest of a batch has to wait: because the client has left
@@ -71,10 +92,6 @@ static inline bool must_stop(const struct connection *connection)
 static void stall(struct connection *connection)
 {
     connection->stalled = !connection->session.close_after_reply;
-    if (connection->stalled && !connection->paused && is_paused(connection)) {
-        connection->paused = true;
-        pause_holds(connection->worker->node, &connection->session);
-    }
 }
 
 /* ---- parsing ---- */
@@ -148,6 +165,9 @@ static size_t execute_requests(struct connection *connection, struct prepared *b
     size_t done = 0;
     while (done < count && !connection->session.halted) {
         const struct prepared *prepared = &batch[done];
+        if (done > 0 && is_held(connection, prepared)) { /* the caller has asked for the first */
+            break;
+        }
         if (prepared->request.count == 0) {
             worker->chunk.count++;
             refuse_input(connection, prepared->request.error);
@@ -246,13 +266,14 @@ static void keep_input(const struct client_input *input, struct buf *rest)
 static size_t execute_input(struct client_input *input, struct prepared *batch)
 {
     struct connection *connection = input->connection;
-    /* A client before it in the batch may have begun a pause. */
-    if (input->count == 0 || is_paused(connection)) {
+    if (input->count == 0 || is_held(connection, batch)) {
         return 0;
     }
     if (TORC_UNLIKELY(connection->large.refused)) {
         large_request_refuse(connection);
-        return 1 + execute_requests(connection, batch + 1, input->count - 1);
+        return input->count == 1 || is_held(connection, batch + 1)
+                   ? 1
+                   : 1 + execute_requests(connection, batch + 1, input->count - 1);
     }
     if (TORC_LIKELY(!request_is_large(batch->request.consumed))) {
         return execute_requests(connection, batch, input->count);
@@ -346,8 +367,8 @@ void client_batch_resume(struct connection *connection)
         return;
     }
     connection->turn_wanted = true;
-    if (connection->paused) {
-        connection->paused = false;
+    if (connection->hold != HOLD_NONE) {
+        connection->hold = HOLD_NONE;
         pause_lets_go(connection->worker->node, &connection->session);
     }
     LIST_APPEND(connection->worker->turns, connection, turn_next, turn_previous);

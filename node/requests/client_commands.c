@@ -4,6 +4,7 @@
 #include "node/commands/help.h"
 #include "node/core/node.h"
 #include "node/core/session.h"
+#include "node/requests/pause.h"
 #include "node/requests/session_commands.h"
 #include "node/resp/number.h"
 
@@ -145,8 +146,7 @@ void client_pause_command(struct call *call)
     } else if ((uint64_t)timeout_ms > INT64_MAX - call->now_ms) {
         reply_error(call->reply, "ERR timeout is out of range");
     } else {
-        atomic_store(&node->pause_writes_only, writes_only);
-        atomic_store(&node->pause_until_ms, call->now_ms + (uint64_t)timeout_ms);
+        pause_begin(node, call->now_ms + (uint64_t)timeout_ms, writes_only);
         reply_ok(call->reply);
     }
 }
@@ -154,7 +154,7 @@ void client_pause_command(struct call *call)
 void client_unpause_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);
-    atomic_store(&node->pause_until_ms, 0);
+    pause_end(node, UINT64_MAX);
     for (unsigned i = 0; i < node->worker_count; i++) {
         node_wake_worker(node, i);
     }

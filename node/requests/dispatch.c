@@ -514,6 +514,14 @@ static void take_filtered(struct connection *connection, const struct execution 
     }
 }
 
+/* True if the reply at that offset confirms a subscription, or its end. It is a push, which CLIENT
+ * REPLY does not silence. */
+static bool is_confirmation(const struct command *command, const struct buf *replies, size_t at)
+{
+    return order_is_subscription(command) && buf_size(replies) > at &&
+           (buf_head(replies)[at] == '*' || buf_head(replies)[at] == '>');
+}
+
 bool dispatch(struct connection *connection, const struct prepared *prepared)
 {
     struct place place;
@@ -561,7 +569,8 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
         order_fence(connection, place.slot);
     }
     if (TORC_UNLIKELY(session->reply_mode != REPLY_ON)) {
-        if (connection->last == last && buf_size(&chunk->bytes) >= before) {
+        if (connection->last == last && buf_size(&chunk->bytes) >= before &&
+            !is_confirmation(prepared->command, &chunk->bytes, before)) {
             chunk->bytes.end = chunk->bytes.start + before;
             chunk->count--;
         }

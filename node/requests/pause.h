@@ -1,6 +1,7 @@
 /*
- * CLIENT PAUSE: whether this node holds requests back now, and which clients wait for that. They
- * count as blocked, as in Redis.
+ * Whether this node holds clients back now: for CLIENT PAUSE, or because it has just started. They
+ * count as blocked, as in Redis. A write with keys is held as a request (admit.h), wherever it
+ * comes from. Any other command stays in its client's input.
  */
 #ifndef TORC_NODE_REQUESTS_PAUSE_H
 #define TORC_NODE_REQUESTS_PAUSE_H
@@ -12,18 +13,39 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* For how many milliseconds the pause goes on. `writes`: ask for CLIENT PAUSE WRITE, which holds
- * only writes; else for CLIENT PAUSE ALL. Any thread. */
+struct connection;
+
+/* Why a client's next command stays in its input. */
+enum client_hold {
+    HOLD_NONE,
+    HOLD_ALL,    /* CLIENT PAUSE ALL */
+    HOLD_WRITES, /* CLIENT PAUSE WRITE */
+    HOLD_START,  /* the node is about to get its first view */
+};
+
+/* For how many milliseconds the pause goes on. `writes`: ask whether writes are held, as they are
+ * by either kind of pause; else whether all commands are. Any thread. */
 static inline uint64_t pause_left_ms(const struct node *node, bool writes)
 {
-    uint64_t until = atomic_load_explicit(&node->pause_until_ms, memory_order_relaxed);
-    if (TORC_LIKELY(until == 0) ||
-        atomic_load_explicit(&node->pause_writes_only, memory_order_relaxed) != writes) {
+    const uint64_t until = atomic_load_explicit(
+        writes ? &node->pause_until_ms : &node->pause_all_until_ms, memory_order_relaxed);
+    if (TORC_LIKELY(until == 0)) {
         return 0;
     }
     uint64_t now_ms = clock_wall_ms();
     return until > now_ms ? until - now_ms : 0;
 }
+
+/* Pauses until that time. A pause that ends later stays. Any thread. */
+void pause_begin(struct node *node, uint64_t until_ms, bool writes_only);
+/* Ends the pauses that last no longer than that. Any thread. */
+void pause_end(struct node *node, uint64_t until_ms);
+
+/* Why the client's next command has to wait. `command` may be NULL. Only the connection's worker
+ * calls these two. */
+enum client_hold hold_of_command(const struct connection *connection,
+                                 const struct command *command);
+bool hold_lasts(const struct worker *worker, enum client_hold hold);
 
 /* True if CLIENT PAUSE WRITE is in force and lets the command pass. Then it need not wait behind
  * writes of other clients that are held. Any thread. */

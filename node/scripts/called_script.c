@@ -52,7 +52,11 @@ static const char *find_fault(const struct called_script *called, const struct c
     if (!may_be_called(called->call, command)) {
         return "ERR This Redis command is not allowed from script";
     }
-    if ((command->flags & COMMAND_WRITE) != 0 && called->readonly) {
+    /* At a replica a script may publish, unless it is declared read-only. */
+    const bool declared =
+        called->request.readonly || (called->script->flags & SCRIPT_NO_WRITES) != 0;
+    if (((command->flags & COMMAND_WRITE) != 0 && called->readonly) ||
+        ((command->flags & COMMAND_SPREADS) != 0 && declared)) {
         return "ERR Write commands are not allowed from read-only scripts.";
     }
     if ((command->flags & COMMAND_DENYOOM) != 0 && called->call->no_memory &&

@@ -3,11 +3,11 @@
 #include "node/table/rows.h"
 
 static const struct command function_subcommands[] = {
-    {"function|delete", 3, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_delete_command,
+    {"function|delete", 3, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_delete_command,
      "Deletes a library and its functions.", "7.0.0", O_LIBRARIES, NULL},
     {"function|dump", 2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_dump_command,
      "Returns all libraries as FUNCTION RESTORE takes them.", "7.0.0", O_LIBRARIES, NULL},
-    {"function|flush", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_flush_command,
+    {"function|flush", -2, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_flush_command,
      "Deletes all libraries.", "7.0.0", O_LIBRARIES, NULL},
     {"function|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_help_command,
      "Lists the subcommands.", "7.0.0", "O(1)", NULL},
@@ -15,10 +15,11 @@ static const struct command function_subcommands[] = {
      "Ends the functions that take long and have written nothing.", "7.0.0", "O(1)", NULL},
     {"function|list", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_list_command,
      "Describes the libraries.", "7.0.0", O_LIBRARIES, NULL},
-    {"function|load", -3, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_load_command,
+    {"function|load", -3, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_load_command,
      "Adds a library of functions to the cluster.", "7.0.0", O_LIBRARIES, NULL},
-    {"function|restore", -3, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_restore_command,
-     "Adds the libraries that FUNCTION DUMP has returned.", "7.0.0", O_LIBRARIES, NULL},
+    {"function|restore", -3, SPREADS, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING,
+     function_restore_command, "Adds the libraries that FUNCTION DUMP has returned.", "7.0.0",
+     O_LIBRARIES, NULL},
     {"function|stats", 2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SCRIPTING, function_stats_command,
      "Tells which function takes long, and counts the libraries.", "7.0.0", "O(1)", NULL},
     {0},

@@ -299,6 +299,7 @@ static bool place_exec(const struct session *session, const struct command *comm
     place->rank =
         transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;
     place->only_reads = (transaction->flags & (COMMAND_WRITE | COMMAND_DENYOOM)) == 0;
+    place->spreads = (transaction->flags & COMMAND_SPREADS) != 0;
     return true;
 }
 

@@ -75,4 +75,8 @@ def test_only_the_direct_port_looks_like_a_cluster(cluster):
         assert b"torc_version" in greeting
         info = cluster[0].client(direct=direct).info("server")
         assert info["redis_mode"] == mode.decode() and "torc_version" in info
+        assert cluster[0].client(direct=direct).info()["cluster_enabled"] == direct
+        section = cluster[0].ask("INFO", "cluster", direct=direct)
+        assert section == b"# Cluster\r\ncluster_enabled:%d\r\n" % direct
+        assert (b"cluster_enabled:1" in cluster[0].ask("INFO", direct=direct)) == direct
         assert b"cluster_state:ok" in cluster[0].ask("CLUSTER", "INFO", direct=direct)

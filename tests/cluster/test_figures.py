@@ -124,6 +124,30 @@ def test_clients_held_by_a_pause_count_as_blocked(new_cluster):
         assert flags_of(node) == ["N", "N"]
 
 
+def test_a_pause_of_writes_holds_messages_and_writes_without_keys(new_cluster):
+    cluster = new_cluster(2, ["--proxy-timeout-ms", 60000])
+    node = cluster[0]
+    held = {b"PUBLISH c m": 0, b"SPUBLISH c m": 0, b"FLUSHALL": b"OK", b"FUNCTION FLUSH": b"OK",
+            b"""EVAL "return redis.call('publish','c','m')" 0""": 0, b"MULTI\r\nPUBLISH c m\r\nEXEC": [0]}
+    clients = [node.raw() for _ in held]
+    assert node.ask("CLIENT", "PAUSE", 60000, "WRITE") == node.ask("CLIENT", "PAUSE", 1, "WRITE") == b"OK"
+    assert node.ask("CLIENT", "PAUSE", 1, "ALL") == b"OK"
+    for raw, text in zip(clients, held):
+        raw.send(b"PING\r\n" + text + b"\r\n")
+        assert raw.reply() == b"PONG"
+    assert [clients[-1].reply(), clients[-1].reply()] == [b"OK", b"QUEUED"]
+    wait_until(lambda: int(parse_info(node.ask("INFO", "clients"))["blocked_clients"]) == len(held))
+    with node.raw() as reader, cluster[1].raw() as elsewhere:
+        assert reader.command("EVAL_RO", "return 1", 0) == 1
+        assert [reader.command(word) for word in ("MULTI", "PING", "EXEC")] == [b"OK", b"QUEUED", [b"PONG"]]
+        elsewhere.send(b"FLUSHDB\r\n")
+        wait_until(lambda: "pause" in str(node.ask("DEBUG", "REQUESTS")))
+        assert node.ask("CLIENT", "UNPAUSE") == elsewhere.reply() == b"OK"
+    for raw, reply in zip(clients, held.values()):
+        with raw:
+            assert raw.reply() == reply
+
+
 def test_a_pause_of_everything(new_cluster):
     """Nobody at the node can see who is held, but another node can."""
     cluster = new_cluster(2)

@@ -8,7 +8,7 @@ import pytest
 import redis
 from differential import Wire
 from http_port import scrape
-from torc_cluster import wait_until
+from torc_cluster import encode, wait_until
 
 
 def messages(raw, count):
@@ -25,6 +25,30 @@ def test_a_message_reaches_subscribers_at_every_node(cluster):
         assert messages(raw, 3) == [[b"message", b"news", b"m%d" % number] for number in range(3)]
         raw.socket.close()
     wait_until(lambda: cluster[0].client().publish("news", "") == 0)
+
+
+@pytest.mark.parametrize("mode", ["OFF", "SKIP"])
+def test_client_reply_silences_no_confirmation(cluster, mode):
+    silence = encode("CLIENT", "REPLY", mode)
+    sent, expected = silence + encode("HELLO", 3), b""
+    for kind in (b"", b"p", b"s"):
+        # The second time, the other nodes know of the channels.
+        for name, counts in ((b"subscribe", (1, 2)), (b"subscribe", (2, 2)), (b"unsubscribe", (1, 0))):
+            sent += silence + encode(kind + name, "qa", "qb")
+            for channel, count in zip((b"qa", b"qb"), counts):
+                expected += b">3" + encode(kind + name, channel)[2:] + b":%d\r\n" % count
+    with cluster[0].raw() as raw:
+        raw.send(sent + silence + b"SUBSCRIBE\r\nCLIENT REPLY ON\r\nQUIT\r\n")  # an error is no push
+        assert raw.rest() == expected + b"+OK\r\n+OK\r\n"
+
+
+def test_a_script_that_is_declared_read_only_cannot_publish(cluster):
+    for command in ("publish", "spublish"):
+        body = f"return redis.call('{command}', 'nobody', 'text')"
+        for keys in ((0,), (1, "a"), (2, "a", "b")):
+            for words in (("EVAL_RO", body), ("EVAL", "#!lua flags=no-writes\n" + body)):
+                assert "not allowed from read-only scripts" in str(cluster[0].ask(*words, *keys))
+            assert cluster[0].ask("EVAL", body, *keys) == 0
 
 
 def test_patterns_and_shard_channels(cluster):

@@ -98,13 +98,30 @@ def test_what_a_node_was_started_with_counts_until_the_cluster_has_a_setting(new
 def test_a_node_that_looks_for_its_cluster_blames_no_older_release(new_cluster):
     cluster = new_cluster(1, room=2)
     cluster[0].pause()
-    joining = cluster.add()
+    joining = cluster.add("--proxy-timeout-ms", 500)  # for so long it holds clients
     replies = [joining.ask("SELECT", 1), joining.ask("CLIENT", "TRACKING", "ON", "BCAST")]
     with joining.raw() as raw:
         assert raw.command("MULTI") == b"OK"
         replies.append(raw.command("PING"))
     assert [str(reply) for reply in replies] == ["CLUSTERDOWN the node has not joined a cluster yet"] * 3
     cluster[0].resume()
+
+
+def test_a_node_that_has_just_started_lets_clients_wait(new_cluster):
+    cluster = new_cluster(1, ["--proxy-timeout-ms", 60000], room=2)
+    cluster[0].pause()
+    joining = cluster.add()
+    waiting = {b"MULTI\r\nINCR k\r\nEXEC": [b"OK", b"QUEUED", [1]], b"GET none": [None], b"SELECT 1": [b"OK"],
+               b"EVAL 'return 1' 0": [1], b"SUBSCRIBE c": [[b"subscribe", b"c", 1]]}
+    clients = [joining.raw(limit=30) for _ in waiting]
+    for raw, text in zip(clients, waiting):
+        raw.send(text + b"\r\n")
+    wait_until(lambda: b"blocked_clients:%d" % len(waiting) in joining.ask("INFO", "clients"))
+    assert "has not joined" in str(joining.ask("GET", "k", direct=True))
+    cluster[0].resume()
+    for raw, replies in zip(clients, waiting.values()):
+        with raw:
+            assert [raw.reply() for _ in replies] == replies
 
 
 def test_a_node_that_looks_for_its_cluster_changes_nothing(new_cluster):

@@ -239,10 +239,14 @@ START_TEST(test_client_pause)
     ck_assert_uint_eq(atomic_load(&fixture->node.pause_until_ms), 0);
     EXPECT("CLIENT PAUSE 10 WRITE", "+OK\r\n");
     ck_assert_uint_eq(atomic_load(&fixture->node.pause_until_ms), NOW_MS + 10);
-    ck_assert(atomic_load(&fixture->node.pause_writes_only));
+    ck_assert_uint_eq(atomic_load(&fixture->node.pause_all_until_ms), 0);
     EXPECT("CLIENT PAUSE 20", "+OK\r\n");
     ck_assert_uint_eq(atomic_load(&fixture->node.pause_until_ms), NOW_MS + 20);
-    ck_assert(!atomic_load(&fixture->node.pause_writes_only));
+    EXPECT("CLIENT PAUSE 9000 WRITE", "+OK\r\n");
+    EXPECT("CLIENT PAUSE 10 WRITE", "+OK\r\n");
+    EXPECT("CLIENT PAUSE 5 ALL", "+OK\r\n");
+    ck_assert_uint_eq(atomic_load(&fixture->node.pause_until_ms), NOW_MS + 9000);
+    ck_assert_uint_eq(atomic_load(&fixture->node.pause_all_until_ms), NOW_MS + 20);
     EXPECT("CLIENT UNPAUSE", "+OK\r\n");
     ck_assert_uint_eq(atomic_load(&fixture->node.pause_until_ms), 0);
     ck_assert(atomic_load(&fixture->workers[0].look_at_clients));
@@ -444,7 +448,7 @@ START_TEST(test_info)
     expect_part(fixture, "INFO stats", "total_commands_processed:4711\r\n");
     expect_part(fixture, "INFO persistence", "loading:0\r\n");
     expect_part(fixture, "INFO persistence", "\r\nrdb_last_save_time:1699999910\r\n");
-    EXPECT("INFO cluster", "$30\r\n# Cluster\r\ncluster_enabled:1\r\n\r\n");
+    EXPECT("INFO cluster", "$30\r\n# Cluster\r\ncluster_enabled:0\r\n\r\n");
     EXPECT("INFO foo", "$0\r\n\r\n");
     EXPECT("INFO KEYSPACE", "$12\r\n# Keyspace\r\n\r\n");
     struct keyspace *keys = store_keyspace(fixture->node.store, 7);
