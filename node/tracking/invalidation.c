@@ -14,6 +14,8 @@
 #include <string.h>
 
 #define TARGETS_MAX 64 /* clients for one message; memory for all of them is allocated at once */
+#define BATCH_BYTES_MAX 16384 /* of keys; a message to a BCAST client then takes no further ones   \
+                               */
 
 enum kind {
     KIND_KEY,
@@ -23,6 +25,8 @@ enum kind {
 
 struct target {
     client_place to, from;
+    size_t prefix; /* see posting_add */
+    bool is_sent;  /* with the key of an earlier message */
 };
 
 struct invalidation {
@@ -83,7 +87,7 @@ static bool has_target(const struct invalidation *message, client_place to)
     return false;
 }
 
-void posting_add(struct posting *posting, client_place to, client_place from)
+void posting_add(struct posting *posting, client_place to, client_place from, size_t prefix)
 {
     struct node *node = posting->node;
     unsigned index = client_place_worker(to);
@@ -103,7 +107,7 @@ void posting_add(struct posting *posting, client_place to, client_place from)
         message->writer = posting->writer;
         posting->by[index] = message;
     }
-    message->targets[message->count++] = (struct target){to, from};
+    message->targets[message->count++] = (struct target){.to = to, .from = from, .prefix = prefix};
 }
 
 void posting_send(struct posting *posting)
@@ -146,9 +150,44 @@ static bool all_is_invalidated(const struct connection *connection)
            appended(connection) == connection->invalidated_all_at;
 }
 
-static void tell_change(struct connection *connection, struct invalidation *message,
-                        bool redirected)
+static struct invalidation *next_message(const struct invalidation *message)
 {
+    return (struct invalidation *)message->mail.next;
+}
+
+/* True if the next message has the same BCAST client and prefix at `index`. */
+static bool batch_continues(const struct invalidation *message, uint32_t index)
+{
+    const struct invalidation *next = next_message(message);
+    const struct target *target = &message->targets[index];
+    if (target->prefix == 0 || next == NULL || index >= next->count) {
+        return false;
+    }
+    const struct target *other = &next->targets[index];
+    return other->to == target->to && other->from == target->from &&
+           other->prefix == target->prefix;
+}
+
+/* Writes the key of the message, and those of the next messages that belong to its batch. */
+static void write_keys(struct reply_writer *writer, struct invalidation *message, uint32_t index)
+{
+    size_t count = 1;
+    size_t size = message->key_size;
+    for (const struct invalidation *last = message;
+         size < BATCH_BYTES_MAX && batch_continues(last, index); count++) {
+        last = next_message(last);
+        size += last->key_size;
+    }
+    reply_array(writer, count);
+    for (; count > 0; count--, message = next_message(message)) {
+        reply_bulk(writer, (struct bytes){message_key(message), message->key_size});
+        message->targets[index].is_sent = true;
+    }
+}
+
+static void tell_change(struct connection *connection, struct invalidation *message, uint32_t index)
+{
+    const bool redirected = message->targets[index].to != message->targets[index].from;
     const struct session *session = &connection->session;
     unsigned tracking = atomic_load_explicit(&session->modes, memory_order_relaxed);
     struct buf text = {0};
@@ -170,8 +209,7 @@ static void tell_change(struct connection *connection, struct invalidation *mess
     if (all) {
         reply_null(&writer);
     } else {
-        reply_array(&writer, 1);
-        reply_bulk(&writer, (struct bytes){message_key(message), message->key_size});
+        write_keys(&writer, message, index);
     }
     replies_tell(connection, &text);
     if (all && connection->first == NULL) {
@@ -200,15 +238,16 @@ static void tell_broken(struct connection *connection, client_place gone)
     }
 }
 
-static void tell(struct worker *worker, struct invalidation *message, const struct target *target)
+static void tell(struct worker *worker, struct invalidation *message, uint32_t index)
 {
+    const struct target *target = &message->targets[index];
     struct connection *connection =
         client_index_find(worker->client_index, client_place_id(target->to));
     bool redirected = target->to != target->from;
     if (connection != NULL && message->kind == KIND_BROKEN) {
         tell_broken(connection, target->from);
     } else if (connection != NULL) {
-        tell_change(connection, message, redirected);
+        tell_change(connection, message, index);
     } else if (!redirected) {
         struct bytes key = {message_key(message), message->key_size};
         bool all = message->kind == KIND_ALL;
@@ -216,7 +255,7 @@ static void tell(struct worker *worker, struct invalidation *message, const stru
                        message->writer); /* or it is gone */
     } else if (message->kind != KIND_BROKEN) {
         struct invalidation *broken = make(worker->node, KIND_BROKEN, 1, (struct bytes){NULL, 0});
-        broken->targets[broken->count++] = (struct target){target->from, target->to};
+        broken->targets[broken->count++] = (struct target){.to = target->from, .from = target->to};
         post(worker->node->workers[client_place_worker(target->from)], worker, broken);
     }
 }
@@ -228,7 +267,9 @@ void invalidation_collect(struct worker *worker)
         struct invalidation *message = (struct invalidation *)mail;
         mail = mail->next;
         for (uint32_t i = 0; i < message->count; i++) {
-            tell(worker, message, &message->targets[i]);
+            if (!message->targets[i].is_sent) {
+                tell(worker, message, i);
+            }
         }
         free(message);
     }

@@ -50,9 +50,10 @@ struct posting {
 void posting_init(struct posting *posting, struct node *node, const struct worker *self,
                   struct bytes key);
 /* Adds a receiver. The client `from` has cached the key; `to` is the client that gets its
- * invalidations, usually the same one. Ends the process if there is no memory, because the client
- * would keep an outdated value. */
-void posting_add(struct posting *posting, client_place to, client_place from);
+ * invalidations, usually the same one. `prefix`: which of the BCAST prefixes of `from` the key has,
+ * from 1; 0 = none. Consecutive keys with one prefix share a message, as in Redis. Ends the process
+ * if there is no memory, because the client would keep an outdated value. */
+void posting_add(struct posting *posting, client_place to, client_place from, size_t prefix);
 /* Posts the unfinished messages. */
 void posting_send(struct posting *posting);
 

@@ -310,21 +310,27 @@ static void add_watchers(struct posting *posting, const struct tracked_key *key,
         client_place receiver = 0;
         client_place client = 0;
         if (resolve(key->watchers[i].place, key->watchers[i].id, writer, &receiver, &client)) {
-            posting_add(posting, receiver, client);
+            posting_add(posting, receiver, client, 0);
         }
     }
 }
 
-bool tracking_has_prefix(const struct bytes *prefixes, size_t count, struct bytes key)
+/* Which of the prefixes the key has, from 1; 0 = none. */
+static size_t find_prefix(const struct bytes *prefixes, size_t count, struct bytes key)
 {
     for (size_t i = 0; i < count; i++) {
         struct bytes prefix = prefixes[i];
         if (prefix.size <= key.size &&
             (prefix.size == 0 || memcmp(prefix.data, key.data, prefix.size) == 0)) {
-            return true;
+            return i + 1;
         }
     }
-    return false;
+    return 0;
+}
+
+bool tracking_has_prefix(const struct bytes *prefixes, size_t count, struct bytes key)
+{
+    return find_prefix(prefixes, count, key) != 0;
 }
 
 /* Adds the clients that want to hear of all changes of this key, or of any if "everything has
@@ -337,13 +343,16 @@ static void add_listeners(struct tracking *tracking, struct posting *posting,
          tracker = tracker->next) {
         client_place receiver = 0;
         client_place client = 0;
-        bool wants = tracker->broadcast &&
-                     (posting->key.data == NULL ||
-                      tracking_has_prefix(tracker->prefixes, tracker->prefix_count, posting->key));
+        const bool all = posting->key.data == NULL;
+        const size_t prefix =
+            tracker->broadcast && !all
+                ? find_prefix(tracker->prefixes, tracker->prefix_count, posting->key)
+                : 0;
+        const bool wants = all ? tracker->broadcast : prefix != 0;
         if (wants && resolve(tracker, atomic_load(&tracker->id), writer, &receiver, &client) &&
             (worker == NULL ||
              (tracker->everywhere && client_place_worker(client) == worker->index))) {
-            posting_add(posting, receiver, client);
+            posting_add(posting, receiver, client, prefix);
         }
     }
     spin_unlock(&tracking->lock);
@@ -518,7 +527,7 @@ void tracking_tell_all(struct node *node, const struct worker *self)
     spin_lock(&tracking->lock);
     for (const struct tracker *tracker = tracking->first; tracker != NULL;
          tracker = tracker->next) {
-        posting_add(&all, atomic_load(&tracker->receiver), atomic_load(&tracker->client));
+        posting_add(&all, atomic_load(&tracker->receiver), atomic_load(&tracker->client), 0);
     }
     spin_unlock(&tracking->lock);
     posting_send(&all);
@@ -563,7 +572,7 @@ void tracking_forget_at_once(struct worker *worker, const struct session *sessio
     if (tracker != NULL) {
         struct posting posting;
         posting_init(&posting, worker->node, worker, key);
-        posting_add(&posting, atomic_load(&tracker->receiver), atomic_load(&tracker->client));
+        posting_add(&posting, atomic_load(&tracker->receiver), atomic_load(&tracker->client), 0);
         posting_send(&posting);
     }
 }
