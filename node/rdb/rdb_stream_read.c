@@ -6,6 +6,7 @@
 #include "node/store/dump_value.h"
 #include "node/store/stream_form.h"
 #include "node/store/stream_groups.h"
+#include "node/store/stream_lag.h"
 
 #include <endian.h>
 #include <stdlib.h>
@@ -208,8 +209,9 @@ static int read_group(struct reader *in, uint8_t type, struct stream *stream)
     struct stream_group *group;
     const struct bytes name = rdb_read_string(in, &scratch);
     const struct stream_id last_id = read_id_lengths(in);
+    /* Dumps of Redis 5 and 6 lack this count. */
     const int64_t entries_read =
-        type == RDB_STREAM ? GROUP_READ_UNKNOWN : (int64_t)rdb_read_length(in);
+        type == RDB_STREAM ? stream_entry_number(stream, last_id) : (int64_t)rdb_read_length(in);
     int result = in->failed ? TORC_ECORRUPT
                             : groups_add(&stream->groups, name, last_id, entries_read, &group);
     buf_deinit(&scratch);

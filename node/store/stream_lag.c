@@ -14,8 +14,7 @@ static bool is_whole(const struct stream *stream)
            stream_id_compare(stream->max_deleted_id, stream_first_id(stream)) < 0;
 }
 
-/* Which one since the first ever the entry with that id is, or would be. */
-static int64_t number_of(const struct stream *stream, struct stream_id id)
+int64_t stream_entry_number(const struct stream *stream, struct stream_id id)
 {
     if (stream->entries_added == 0) {
         return 0;
@@ -44,7 +43,7 @@ void group_advance(struct stream_group *group, const struct stream *stream, stru
     if (group->entries_read != GROUP_READ_UNKNOWN && skips_none) {
         group->entries_read++;
     } else if (stream->entries_added > 0) {
-        group->entries_read = number_of(stream, id);
+        group->entries_read = stream_entry_number(stream, id);
     }
     group->last_id = id;
 }
@@ -58,7 +57,7 @@ bool group_lag(const struct stream_group *group, const struct stream *stream, ui
     }
     int64_t read = group->entries_read;
     if (read == GROUP_READ_UNKNOWN || has_gap_after(stream, group->last_id)) {
-        read = number_of(stream, group->last_id);
+        read = stream_entry_number(stream, group->last_id);
     }
     *lag = stream->entries_added - (uint64_t)read;
     return read != GROUP_READ_UNKNOWN;

@@ -60,6 +60,31 @@ def test_values_travel_between_redis_and_torc(cluster, redis_server):
         copy_all(torc, server, made)
 
 
+def sealed(value, version):
+    """A dump: the value, the version of its format, and Redis's CRC-64 of both."""
+    data, crc = value + version.to_bytes(2, "little"), 0
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x95AC9329AC4BC9B5 * (crc & 1)
+    return data + crc.to_bytes(8, "little")
+
+
+def test_groups_of_a_stream_of_redis_6_know_how_much_they_have_read(cluster, redis_server):
+    server, key = redis.Redis(port=redis_server), "stream-of-redis-6"
+    for ms in (1, 2, 3):
+        server.xadd(key, {"f": "v"}, id=f"{ms}-0")
+    entries = server.dump(key)[1:-19]  # without the type, nine numbers, version and checksum
+    # Each has a name of one letter, the id that it has read last, nothing pending, and no consumers.
+    groups = b"".join(bytes([1, ord("a") + ms, ms, 0, 0, 0]) for ms in range(4))
+    dump = sealed(b"\x0f" + entries + bytes([3, 3, 0, 4]) + groups, 9)
+    for client in (server, cluster[0].client()):
+        client.restore(key, 0, dump, replace=True)
+        read = [group["entries-read"] for group in client.xinfo_groups(key)]
+        client.delete(key)
+        assert read == [0, 1, None, 3]
+
+
 def test_migrate_of_redis_brings_keys_to_torc(cluster, redis_server):
     server = redis.Redis(port=redis_server)
     server.set("moved", "here", px=600_000)
