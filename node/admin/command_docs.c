@@ -8,6 +8,7 @@
 #include "node/commands/key_access.h"
 #include "node/core/node.h"
 #include "node/resp/glob.h"
+#include "node/resp/number.h"
 
 #include <stdio.h>
 
@@ -442,6 +443,19 @@ void command_list_command(struct call *call)
     list_names(table_of(call), filter, value, call->reply);
 }
 
+/* False if the command says how many keys it has, and that cannot be true. */
+static bool key_count_fits(const struct command *command, const struct bytes *argv, size_t argc)
+{
+    if ((command->flags & COMMAND_KEY_COUNT) == 0) {
+        return true;
+    }
+    const bool has_target = (command->flags & COMMAND_KEY_TARGET) != 0;
+    const size_t first = (size_t)command->first_key + (has_target ? 2 : 0);
+    int64_t count = 0;
+    return first < argc && parse_int64(argv[first - 1], &count) && count > 0 &&
+           (uint64_t)count <= (argc - first) / (size_t)command->key_step;
+}
+
 /* Finds the command at argument 2, and where its keys end. Otherwise replies with an error. */
 static const struct command *read_keyed(struct call *call, size_t *keys_end)
 {
@@ -457,9 +471,14 @@ static const struct command *read_keyed(struct call *call, size_t *keys_end)
         reply_error(call->reply, "ERR The command has no key arguments");
     } else if (!command_arity_ok(command, argc)) {
         reply_error(call->reply, "ERR Invalid number of arguments specified for command");
-    } else {
+    } else if (key_count_fits(command, argv, argc)) {
         *keys_end = command_keys_end(command, argv, argc);
         return command;
+    } else if ((command->flags & COMMAND_SCRIPT) != 0) {
+        *keys_end = 0; /* a script needs no keys */
+        return command;
+    } else {
+        reply_error(call->reply, "ERR Invalid arguments specified for command");
     }
     return NULL;
 }

@@ -283,10 +283,14 @@ static bool read_filter(struct call *call, size_t index, struct kill_filter *fil
             return false;
         }
     } else if (call_argument_is(call, index, "maxage")) {
-        if (!parse_uint64(value, &filter->age_s_min) || filter->age_s_min == 0) {
-            reply_error(call->reply, "ERR maxage should be greater than 0");
+        int64_t age_s = 0;
+        const bool is_number = parse_int64(value, &age_s);
+        if (!is_number || age_s <= 0) {
+            reply_error(call->reply, is_number ? "ERR maxage should be greater than 0"
+                                               : "ERR maxage is not an integer or out of range");
             return false;
         }
+        filter->age_s_min = (uint64_t)age_s;
     } else if (call_argument_is(call, index, "skipme")) {
         filter->skip_me = call_argument_is(call, index + 1, "yes");
         if (!filter->skip_me && !call_argument_is(call, index + 1, "no")) {

@@ -69,17 +69,18 @@ void function_delete_command(struct call *call)
     change(call, FUNCTION_DELETE, call->argv[2]);
 }
 
-static void refuse_arguments(struct call *call, const char *name)
+static void refuse_arguments(struct call *call)
 {
-    reply_error(call->reply,
-                "ERR unknown subcommand or wrong number of arguments for '%s'. Try FUNCTION HELP.",
-                name);
+    reply_error(
+        call->reply,
+        "ERR unknown subcommand or wrong number of arguments for '%.*s'. Try FUNCTION HELP.",
+        (int)call->argv[1].size, call->argv[1].data);
 }
 
 void function_flush_command(struct call *call)
 {
     if (call->argc > 3) {
-        refuse_arguments(call, "FLUSH");
+        refuse_arguments(call);
         return;
     }
     if (call->argc == 3 && !call_argument_is(call, 2, "async") &&
@@ -94,7 +95,7 @@ void function_restore_command(struct call *call)
 {
     enum function_change kind = FUNCTION_RESTORE_APPEND;
     if (call->argc > 4) {
-        refuse_arguments(call, "RESTORE");
+        refuse_arguments(call);
         return;
     }
     if (call->argc == 4 && call_argument_is(call, 3, "replace")) {

@@ -147,6 +147,9 @@ acl setuser u -exec; multi; exec; ping; acl setuser u off resetpass; get a; auth
 client kill user x; reset; acl whoami; client kill user u; acl deluser u u x
 config set requirepass p; ping; reset; ping; get; hello; hello 3; multi; auth q; auth p
 config set requirepass ''; command getkeysandflags set a b; command getkeysandflags set a b get
+command getkeys zinterstore a 2 b; command getkeysandflags zunion x a; command getkeys lmpop 0 a left
+command getkeys zinterstore a 1 b; command getkeys eval x 2 a; command getkeys fcall f 0 a
+client kill maxage x; client kill maxage -1; client kill maxage 0
 """
 
 
