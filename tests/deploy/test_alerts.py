@@ -1,0 +1,175 @@
+"""The alert rules, evaluated by Prometheus's own promtool."""
+
+import dataclasses
+import re
+
+import yaml
+
+from deployment import DEPLOY, run
+from http_port import scrape
+from torc_cluster import ROOT, wait_until
+
+ALERTS = DEPLOY / "monitoring" / "alerts.yml"
+(GROUP,) = yaml.safe_load(ALERTS.read_text())["groups"]
+RULES = {rule["alert"]: rule for rule in GROUP["rules"]}
+JOB = {}  # the labels of an alert, besides the job
+NODE = {"instance": "a"}
+MINUTES = 80  # of samples, one a minute
+DAY = 86400
+MIB = 2**20
+
+
+def steady(value):
+    return f"{value}+0x{MINUTES}"
+
+
+def rising(per_minute):
+    return f"0+{per_minute}x{MINUTES}"
+
+
+def latencies(slow_of_1000):
+    name = "redis_commands_latencies_usec_bucket"
+    return {f'{name}{{cmd="get",le="8192"}}': rising(1000 - slow_of_1000),
+            f'{name}{{cmd="get",le="16384"}}': rising(1000 - slow_of_1000),
+            f'{name}{{cmd="get",le="32768"}}': rising(1000), f'{name}{{cmd="get",le="+Inf"}}': rising(1000)}
+
+
+@dataclasses.dataclass
+class Case:
+    """With the series `bad` the alert fires at `minute`, and not two minutes before. With each of
+    `harmless` in the place of some of them no alert fires."""
+
+    minute: int
+    labels: dict
+    summary: str
+    bad: dict
+    harmless: list
+
+
+ABSENT = "_"
+# A Redis server in the same Prometheus has the metrics redis_*, and none of Torc.
+REDIS = {"torc_node_info": ABSENT, "torc_view_epoch": ABSENT}
+CASES = {
+    "TorcNodeUnreachable": Case(
+        3, NODE, "Prometheus cannot scrape a.", {"up": "1 " + steady(0), "torc_node_info": "1 stale"},
+        [{"up": steady(1)}, {"up": "1 0 0 " + steady(1)}, REDIS]),
+    "TorcNodeDown": Case(
+        2, JOB, "Nodes down in JOB: 1.", {"torc_cluster_nodes_down": steady(1)},
+        [{"torc_cluster_nodes_down": "1 1 " + steady(0)}]),
+    "TorcNoLease": Case(
+        1, NODE, "a has no lease and serves nothing.", {"torc_lease_remaining_seconds": steady(0)},
+        [{"torc_lease_remaining_seconds": "0 " + steady(0.1)}]),
+    "TorcSlotsUnserved": Case(
+        1, JOB, "384 slots of JOB have no primary.", {"redis_cluster_slots_assigned": steady(16000)},
+        [{"redis_cluster_slots_assigned": steady(16384)}, {"torc_view_epoch": steady(0)}, REDIS]),
+    "TorcSlotsBelowCopies": Case(
+        15, JOB, "7 slots of JOB have too few copies.", {"torc_cluster_slots_below_copies": steady(7)},
+        [{"torc_cluster_slots_below_copies": "7+0x14 " + steady(0)}]),
+    "TorcNoMemoryForCopies": Case(
+        1, JOB, "Slots of JOB cannot move or get new copies: a node lacks 3MiB.",
+        {"torc_cluster_memory_lacking_bytes": steady(3 * MIB)},
+        [{"torc_cluster_memory_lacking_bytes": steady(0)}]),
+    "TorcSlotsHeld": Case(
+        6, NODE, "Requests wait for 2 slots at a.",
+        {"torc_slots_held": steady(2), "torc_transactions_committed_total": steady(50)},
+        [{"torc_slots_held": steady(0)}, {"torc_transactions_committed_total": rising(1)}]),
+    "TorcViewsFlapping": Case(
+        26, JOB, "The view of JOB keeps changing.",
+        {"torc_view_epoch": rising(1), "torc_cluster_ring_changing": steady(0)},
+        [{"torc_view_epoch": "0+1x9 " + steady(10)}, {"torc_cluster_ring_changing": steady(1)}]),
+    "TorcMigrationStalled": Case(
+        21, JOB, "90 slots of JOB wait to move, and none has for 20 minutes.",
+        {"torc_cluster_slots_to_move": "0 " + steady(90)},
+        [{"torc_cluster_slots_to_move": f"90-1x{MINUTES}"}, {"torc_cluster_slots_to_move": steady(0)}]),
+    "TorcReplicationLag": Case(
+        5, {**NODE, "replica": "b"}, "Replica b is 17MiB behind a.",
+        {'torc_replication_lag_bytes{replica="b"}': steady(17 * MIB)},
+        [{'torc_replication_lag_bytes{replica="b"}': steady(16 * MIB)}]),
+    "TorcCopiesDiffer": Case(
+        2, NODE, "A check found copies at a that differ from their primary.",
+        {"torc_check_ranges_differing_total": "0 0 " + steady(1)},
+        [{"torc_check_ranges_differing_total": "4 4 " + steady(0)}]),  # a restart
+    "TorcWritesRefusedForMemory": Case(
+        4, {**NODE, "err": "OOM"}, "a refuses writes for lack of memory.",
+        {'redis_errors_total{err="OOM"}': rising(1)},
+        [{'redis_errors_total{err="OOM"}': steady(9), 'redis_errors_total{err="ERR"}': rising(9)}, REDIS]),
+    "TorcClientsNearLimit": Case(
+        5, NODE, "a uses 95% of its client connections.",
+        {"redis_connected_clients": steady(95), "redis_max_clients": steady(100)},
+        [{"redis_connected_clients": steady(90)}, REDIS]),
+    "TorcSlowCommands": Case(
+        11, NODE, "More than 1% of the commands at a take over 10 ms.",
+        latencies(20), [latencies(5), REDIS]),
+    "TorcHotKey": Case(
+        10, NODE, "One key at a gets 60k commands a second.",
+        {"torc_hottest_key_calls_per_second": steady(60000)},
+        [{"torc_hottest_key_calls_per_second": steady(50000)}]),
+    "TorcBigKey": Case(
+        60, NODE, "One key at a uses 600MiB.", {"torc_biggest_key_bytes": steady(600 * MIB)},
+        [{"torc_biggest_key_bytes": steady(512 * MIB)}]),
+    "TorcCertificateExpiring": Case(
+        10, NODE, "The certificate of a has less than 14 days left.",
+        {"torc_tls_certificate_expiry_timestamp_seconds": steady(13 * DAY)},
+        [{"torc_tls_certificate_expiry_timestamp_seconds": steady(15 * DAY)}]),
+    "TorcFailedLogins": Case(
+        13, NODE, "Logins keep failing at a.", {"redis_acl_access_denied_auth_total": rising(12)},
+        [{"redis_acl_access_denied_auth_total": rising(5)}, REDIS]),
+    "TorcRateLimited": Case(
+        17, NODE, "Rate limits refuse 3 commands a second at a.",
+        {"torc_rate_limited_commands_total": rising(180)},
+        [{"torc_rate_limited_commands_total": rising(50)}]),
+}
+
+
+def input_series(job, series):
+    """Of the node a, which also has what rules join with. Each case is a job: promtool is slow to begin."""
+    found = []
+    for name, values in {"torc_node_info": steady(1), "torc_view_epoch": steady(7), **series}.items():
+        metric, _, labels = name.partition("{")
+        found.append({"series": f'{metric}{{job="{job}",instance="a",{labels or "}"}', "values": values})
+    return found
+
+
+NONE_HAS_FIRED = [{"expr": 'count_over_time(ALERTS{alertstate="firing"}[1d])', "eval_time": f"{MINUTES}m",
+                   "exp_samples": []}]
+
+
+def evaluate(folder, **test):
+    path = folder / "tests.yml"
+    path.write_text(yaml.safe_dump({"rule_files": [str(ALERTS)], "evaluation_interval": "1m",
+                                    "tests": [{"interval": "1m", **test}]}))
+    assert "SUCCESS" in run(ROOT / "tools/promtool.sh", "test", "rules", path, limit=300)
+
+
+def test_every_rule_fires_in_time_and_says_why(tmp_path):
+    assert list(CASES) == list(RULES)
+    series, checks = [], []
+    for alert, case in CASES.items():
+        series += input_series(alert, case.bad)
+        expected = {"exp_labels": {"job": alert, **case.labels, **RULES[alert]["labels"]},
+                    "exp_annotations": {"summary": case.summary.replace("JOB", alert)}}
+        checks += [{"alertname": alert, "eval_time": f"{max(case.minute - 2, 0)}m", "exp_alerts": []},
+                   {"alertname": alert, "eval_time": f"{case.minute}m", "exp_alerts": [expected]}]
+    evaluate(tmp_path, input_series=series, alert_rule_test=checks)
+
+
+def test_no_rule_fires_for_what_is_harmless(tmp_path):
+    series = [each for alert, case in CASES.items() for number, harmless in enumerate(case.harmless)
+              for each in input_series(f"{alert}-{number}", {**case.bad, **harmless})]
+    evaluate(tmp_path, input_series=series, promql_expr_test=NONE_HAS_FIRED)
+
+
+def test_a_real_node_has_the_series_of_the_cases(new_cluster):
+    """With the same labels. Only a node with TLS has a certificate: see test_metrics.py."""
+    node = new_cluster(2)[0]
+    node.ask("no-such-command")
+    made = {(name.partition("{")[0], frozenset(re.findall(r'(\w+)="', name)))
+            for case in CASES.values() for name in case.bad if name not in ("up", "torc_node_info")}
+    made.remove(("torc_tls_certificate_expiry_timestamp_seconds", frozenset()))
+
+    def has_all():
+        for key in range(20):
+            node.ask("SET", key, "value")
+        return made <= {(sample.name, frozenset(sample.labels)) for sample in scrape(node).samples}
+
+    wait_until(has_all)
