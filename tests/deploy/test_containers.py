@@ -58,6 +58,29 @@ def test_services_budget_and_spread_select_the_pods(chart):
     assert headless["spec"]["publishNotReadyAddresses"]
 
 
+def test_the_network_policy_keeps_the_bus_to_the_pods(chart):
+    policy = chart.all("NetworkPolicy")[0]["spec"]
+    pods = {"matchLabels": chart.template["metadata"]["labels"]}
+    own, *others = policy["ingress"]
+    assert policy["podSelector"] == pods and own == {"from": [{"podSelector": pods}]}
+    assert [[port["port"] for port in rule["ports"]] for rule in others] == [
+        [chart.ports["client"], chart.ports["direct"]], [chart.ports["admin"]]]
+
+
+def test_the_network_policy_admits_everyone_or_those_that_are_named():
+    def peers(name):
+        rules = Chart(name).all("NetworkPolicy")[0]["spec"]["ingress"][1:]
+        return [[list(peer) for peer in rule.get("from", [])] for rule in rules]
+
+    assert peers("default") == [[], []]
+    assert peers("full") == [[["podSelector"]], [["namespaceSelector"]]]
+
+
+def test_with_ipv6_a_pod_listens_on_every_address():
+    """test_addresses.py runs such nodes."""
+    assert as_options(Chart("full").arguments(0, ""))["--bind"] == "::"
+
+
 def test_prometheus_scrapes_each_pod_once():
     chart = Chart("full")
     monitor = chart.all("ServiceMonitor")[0]["spec"]

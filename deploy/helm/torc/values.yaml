@@ -37,6 +37,22 @@ shutdown:
   # How long it may then spend on handing its slots over.
   handOverSeconds: 30
 
+upgrade:
+  # helm upgrade refuses to begin while a pod is not ready and one with a higher number is. This lets it.
+  whilePodsAreDown: false
+
+# Set this where pods have IPv6 addresses only, or where the DNS names of pods lead to IPv6.
+ipv6: false
+
+# Only the pods themselves reach the bus. Each list has peers as in the "from" of a NetworkPolicy, for example
+# [{podSelector: {matchLabels: {app: shop}}}]. An empty list admits everyone.
+networkPolicy:
+  enabled: true
+  # To the ports 7001 and 8001.
+  clients: []
+  # To the port 9001: metrics and the dashboard.
+  monitoring: []
+
 # The volume of each pod holds its identity, its votes and the cluster's settings, but no keys.
 storage:
   size: 1Gi

@@ -1,4 +1,29 @@
-# Made by tools/render_chart.sh from sources with the digest 2d7b4ab33cdc03a418cdb079cc290dfd. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest ec03271615ea84b052e7e1a784ca9ff7. Do not edit.
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: torc
+      app.kubernetes.io/instance: "cache"
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: torc
+              app.kubernetes.io/instance: "cache"
+    - ports: [{port: 7001}, {port: 8001}]
+    - ports: [{port: 9001}]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

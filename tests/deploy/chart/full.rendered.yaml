@@ -1,4 +1,31 @@
-# Made by tools/render_chart.sh from sources with the digest 6be5d20e25b8728da1dd86f853a090f9. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 5021b42733256445950a826b092a4fdc. Do not edit.
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: cache-torc
+  namespace: "shop"
+  labels:
+    app.kubernetes.io/name: torc
+    app.kubernetes.io/instance: "cache"
+    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: torc
+      app.kubernetes.io/instance: "cache"
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: torc
+              app.kubernetes.io/instance: "cache"
+    - ports: [{port: 7001}, {port: 8001}]
+      from: [{"podSelector":{"matchLabels":{"app":"shop"}}}]
+    - ports: [{port: 9001}]
+      from: [{"namespaceSelector":{"matchLabels":{"team":"monitoring"}}}]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -143,6 +170,7 @@ spec:
                 configMapKeyRef: {name: cache-torc, key: join}
           args:
             - --announce=$(POD_NAME).cache-torc-nodes.shop.svc.cluster.local
+            - "--bind=::"
             - --join=$(JOIN)
             - --bootstrap=yes
             - --zone=$(ZONE)

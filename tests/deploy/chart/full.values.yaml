@@ -17,3 +17,7 @@ podAnnotations: {team: shop}
 priorityClassName: high
 nodeSelector: {pool: memory}
 tolerations: [{key: cache, operator: Exists}]
+ipv6: true
+networkPolicy:
+  clients: [{podSelector: {matchLabels: {app: shop}}}]
+  monitoring: [{namespaceSelector: {matchLabels: {team: monitoring}}}]

@@ -8,7 +8,8 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes
-  # No pod becomes ready without a majority, so all start at once. Updates still go one by one.
+  # No pod becomes ready without a majority, so all start at once. Updates go one by one,
+  # but do not look at lower pods: see upgrade-check.yaml.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 5
@@ -69,6 +70,9 @@ spec:
                 configMapKeyRef: {name: {{ $name }}, key: join}
           args:
             - --announce=$(POD_NAME).{{ include "torc.domain" . }}
+            {{- if .Values.ipv6 }}
+            - "--bind=::"
+            {{- end }}
             - --join=$(JOIN)
             - --bootstrap=yes
             - --zone=$(ZONE)
@@ -96,7 +100,7 @@ spec:
             - {name: admin, containerPort: 9001}
             - {name: bus, containerPort: 17001}
             - {name: gossip, containerPort: 17001, protocol: UDP}
-          # Ready means that the pod has all its copies. Only then does an update stop the next one.
+          # Ready means that the pod has all its copies. Only then does an update go on to the next one.
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2

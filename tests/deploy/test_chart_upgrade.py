@@ -1,0 +1,108 @@
+"""What helm does with the chart at an upgrade, beside a stand-in for the API server that knows only pods."""
+
+import http.server
+import json
+import os
+import shutil
+import subprocess
+import threading
+
+import pytest
+import yaml
+
+from deployment import DEPLOY, Chart, run
+from torc_cluster import PATIENCE, ROOT
+
+KINDS = {"v1": ["Pod", "Secret", "Service", "ConfigMap"], "apps/v1": ["StatefulSet"],
+         "policy/v1": ["PodDisruptionBudget"], "networking.k8s.io/v1": ["NetworkPolicy"]}
+DISCOVERY = {
+    "/version": {"major": "1", "minor": "35", "gitVersion": "v1.35.0"},
+    "/api": {"kind": "APIVersions", "versions": ["v1"]},
+    "/apis": {"kind": "APIGroupList", "apiVersion": "v1", "groups": [
+        {"name": group.removesuffix("/v1"), "versions": [{"groupVersion": group, "version": "v1"}]}
+        for group in KINDS if group != "v1"]},
+    **{"/api/v1" if group == "v1" else f"/apis/{group}": {
+        "kind": "APIResourceList", "groupVersion": group, "resources": [
+            {"name": kind.lower() + "s", "kind": kind, "namespaced": True, "verbs": ["get"]}
+            for kind in kinds]}
+       for group, kinds in KINDS.items()},
+}
+
+
+def pod(state):
+    conditions = [{"type": "Ready", "status": str(state != "down")},
+                  {"type": "Initialized", "status": "True"}]
+    return {"apiVersion": "v1", "kind": "Pod",
+            "metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"} if state == "stopping" else {},
+            "status": {} if state == "pending" else {"conditions": conditions}}
+
+
+class Api(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        found = self.server.objects.get(self.path.partition("?")[0])
+        self.send_response(200 if found else 404)
+        self.send_header("Content-Type", "application/json")
+        self.end_headers()
+        self.wfile.write(json.dumps(found).encode() if found else b"")
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture(scope="module")
+def helm():
+    run(ROOT / "tools/render_chart.sh", "--check", limit=600)  # fetches helm
+    program = shutil.which("helm", path=f"{os.environ['PATH']}:{ROOT}/build-helm/bin")
+    if program is None:
+        pytest.skip("Debian has no helm; install it, or micromamba")
+    return program
+
+
+@pytest.fixture
+def upgrade(helm, tmp_path):
+    """upgrade("up down up", ARGUMENT...) renders an upgrade while the pods are in these states."""
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Api) as server:
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        (tmp_path / "config").write_text(yaml.safe_dump({
+            "apiVersion": "v1", "kind": "Config", "current-context": "test",
+            "clusters": [{"name": "test", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test"}}]}))
+
+        def render(states, *arguments):
+            server.objects = DISCOVERY | {
+                f"/api/v1/namespaces/shop/pods/cache-torc-{index}": pod(state)
+                for index, state in enumerate(states.split()) if state != "missing"}
+            return subprocess.run(
+                [helm, "template", "cache", DEPLOY / "helm/torc", "--namespace=shop", "--is-upgrade",
+                 "--dry-run=server", "--disable-openapi-validation", "--kube-version=1.35.0",
+                 "--set=image.repository=torc", *arguments],
+                env={"HOME": str(tmp_path), "KUBECONFIG": str(tmp_path / "config")},
+                capture_output=True, text=True, timeout=60 * PATIENCE, check=False)
+
+        yield render
+        server.shutdown()
+
+
+@pytest.mark.parametrize("states, named", [
+    ("down up up", 0), ("up stopping up", 1), ("missing up down", 0), ("up pending up", 1)])
+def test_an_upgrade_that_could_stop_a_second_node_is_refused(upgrade, states, named):
+    done = upgrade(states)
+    assert done.returncode != 0 and f"not ready: cache-torc-{named}. " in done.stderr, done.stderr
+
+
+@pytest.mark.parametrize("states, values", [
+    ("up up up", "replicas=3"), ("up up up", "replicas=5"), ("up up up down", "replicas=3"),
+    ("up up down", "replicas=3"), ("down down down", "replicas=3"),
+    ("down up up", "upgrade.whilePodsAreDown=true"),
+    ("up up up", "upgrade=null,networkPolicy=null,ipv6=null")])
+def test_other_upgrades_go_ahead(upgrade, states, values):
+    done = upgrade(states, f"--set={values}")
+    assert done.returncode == 0, done.stderr
+
+
+def test_the_fields_that_kubernetes_cannot_change_are_those_of_the_released_chart():
+    released = (ROOT / "tools/released_commits.txt").read_text().split()[-1]
+    text = run("git", "-C", ROOT, "show", f"{released}:tests/deploy/chart/default.rendered.yaml")
+    (old,) = [each for each in yaml.safe_load_all(text) if each and each["kind"] == "StatefulSet"]
+    for field in ("serviceName", "selector", "podManagementPolicy", "volumeClaimTemplates"):
+        assert Chart("default").stateful_set["spec"][field] == old["spec"][field]
