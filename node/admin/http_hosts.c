@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/core/node.h"
 #include "node/os/net.h"
+#include "node/security/credentials.h"
 
 #include <string.h>
 #include <strings.h>
@@ -80,5 +81,6 @@ bool http_host_is_own(struct node *node, const char *header, char name[HOST_SIZE
     (void)gethostname(machine, sizeof(machine) - 1);
     return net_parse_address(name, 0, &address) == TORC_OK || is_localhost(name) ||
            is_full_or_short(name, node->announce) || is_full_or_short(name, machine) ||
-           is_of_kubernetes(name, node->announce) || is_listed(name, node->config.http_hosts);
+           is_of_kubernetes(name, node->announce) || is_listed(name, node->config.http_hosts) ||
+           credentials_certify(node->credentials, name);
 }

@@ -54,8 +54,32 @@ static bool load_secrets(struct credentials *credentials)
     return true;
 }
 
+/* A machine's clock may be behind the authority's. At the start there is nothing better to serve.
+ */
+static bool accepts_dates(struct credentials *credentials, SSL_CTX *context)
+{
+    int64_t retry_s = 0;
+    const int64_t now_s = time(NULL);
+    const char *why = tls_context_check_dates(context, credentials->config, now_s, &retry_s);
+    if (why == NULL) {
+        return true;
+    }
+    if (credentials->certificate_loads == 0) {
+        log_warning(credentials->log, "%s: TLS handshakes will fail", why);
+        return true;
+    }
+    if (retry_s == 0) {
+        log_error(credentials->log, "%s", why);
+    } else {
+        log_error(credentials->log, "%s: trying again in %" PRId64 " s", why, retry_s - now_s);
+    }
+    credentials->reload_due_s = retry_s;
+    return false;
+}
+
 static bool load_certificate(struct credentials *credentials)
 {
+    credentials->reload_due_s = 0;
     struct buf error = {0};
     SSL_CTX *context = tls_context_load(credentials->config, &error);
     if (context == NULL) {
@@ -64,6 +88,12 @@ static bool load_certificate(struct credentials *credentials)
         buf_deinit(&error);
         return false;
     }
+    if (!accepts_dates(credentials, context)) {
+        SSL_CTX_free(context);
+        return false;
+    }
+    ticket_keys_attach(&credentials->ticket_keys, context);
+    ticket_keys_erase(&credentials->ticket_keys);
     if (!tls_context_names(context, credentials->host)) {
         log_warning(
             credentials->log,
@@ -115,10 +145,13 @@ static void on_poll(struct ev_loop *loop, ev_timer *timer, int events)
 {
     (void)events;
     struct credentials *credentials = timer->data;
+    ticket_keys_rotate(&credentials->ticket_keys, clock_wall_ms());
     if (watched_files_poll(&credentials->secret_file)) {
         log_reload(credentials, "cluster secret", load_secrets(credentials));
     }
-    if (watched_files_poll(&credentials->tls_files)) {
+    const bool due = credentials->reload_due_s != 0 && time(NULL) >= credentials->reload_due_s;
+    if (watched_files_poll(&credentials->tls_files) ||
+        (due && !watched_files_are_changing(&credentials->tls_files))) {
         log_reload(credentials, "certificate", load_certificate(credentials));
     }
     warn_of_expiry(credentials);
@@ -204,6 +237,8 @@ struct credentials *credentials_create(const struct config *config, const struct
         .config = config, .log = log, .host = host, .udp_fd = -1, .refusals = {.log = log}};
     pthread_mutex_init(&credentials->lock, NULL);
     pthread_mutex_init(&credentials->refusals.lock, NULL);
+    ticket_keys_init(&credentials->ticket_keys);
+    ticket_keys_rotate(&credentials->ticket_keys, clock_wall_ms());
     if ((config->secret_file[0] != '\0' && !start_secret(credentials)) ||
         (config->tls_port != 0 && !start_certificate(credentials))) {
         credentials_destroy(credentials);
@@ -216,6 +251,7 @@ void credentials_destroy(struct credentials *credentials)
 {
     if (credentials != NULL) {
         sealer_deinit(&credentials->sealer);
+        ticket_keys_deinit(&credentials->ticket_keys);
         SSL_CTX_free(credentials->certificate);
         SSL_CTX_free(credentials->secret_context);
         pthread_mutex_destroy(&credentials->refusals.lock);
@@ -240,6 +276,15 @@ SSL *credentials_new_ssl(struct credentials *credentials)
     SSL *ssl = SSL_new(credentials->certificate);
     pthread_mutex_unlock(&credentials->lock);
     return ssl;
+}
+
+bool credentials_certify(struct credentials *credentials, const char *host)
+{
+    pthread_mutex_lock(&credentials->lock);
+    const bool named =
+        credentials->certificate != NULL && tls_context_names(credentials->certificate, host);
+    pthread_mutex_unlock(&credentials->lock);
+    return named;
 }
 
 void credentials_write_info(struct credentials *credentials, struct buf *out)

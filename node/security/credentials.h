@@ -8,6 +8,7 @@
 #include "node/config/config.h"
 #include "node/security/refusals.h"
 #include "node/security/sealer.h"
+#include "node/security/ticket_keys.h"
 #include "node/security/watched_files.h"
 
 #include <ev.h>
@@ -29,6 +30,7 @@ struct credentials {
 
     /* any thread */
     struct refusals refusals;
+    struct ticket_keys ticket_keys;
     _Atomic uint64_t secret_loads; /* open connections check their secret when this grows */
     _Atomic uint64_t certificate_loads, failed_loads;
     _Atomic int64_t expiry_s; /* of the certificate; seconds since 1970 */
@@ -40,6 +42,7 @@ struct credentials {
     ev_timer poll;
     ev_async reload;
     int64_t expiry_warning_due_s;
+    int64_t reload_due_s;  /* when refused TLS files become valid; 0 = none */
     uint8_t strikes[1024]; /* refused datagrams in a row, by a hash of their source */
 };
 
@@ -68,6 +71,8 @@ static inline bool credentials_allow_plain(const struct credentials *credentials
 struct secrets credentials_secrets(struct credentials *credentials);
 /* A TLS connection with the present certificate. NULL without memory. */
 SSL *credentials_new_ssl(struct credentials *credentials);
+/* True if the node has a certificate that is valid for this DNS name or address. */
+bool credentials_certify(struct credentials *credentials, const char *host);
 /* Appends the lines of INFO security. */
 void credentials_write_info(struct credentials *credentials, struct buf *out);
 

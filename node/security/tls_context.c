@@ -123,12 +123,70 @@ SSL_CTX *tls_context_load(const struct config *config, struct buf *error)
     return context;
 }
 
+static int64_t seconds_of(const ASN1_TIME *date)
+{
+    struct tm parts;
+    return ASN1_TIME_to_tm(date, &parts) == 1 ? timegm(&parts) : 0;
+}
+
 int64_t tls_context_expiry(SSL_CTX *context)
 {
-    struct tm end;
-    return ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(context)), &end) == 1
-               ? timegm(&end)
-               : 0;
+    return seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
+}
+
+/* Certificates of which one has to be valid, if there are any. */
+struct candidates {
+    const char *complaint;
+    bool any, valid;
+    int64_t valid_from_s; /* the earliest start in the future; 0 = none */
+};
+
+static void add_candidate(struct candidates *candidates, const X509 *certificate, int64_t now_s)
+{
+    const int64_t from_s = seconds_of(X509_get0_notBefore(certificate));
+    candidates->any = true;
+    candidates->valid |= from_s <= now_s && now_s < seconds_of(X509_get0_notAfter(certificate));
+    if (from_s > now_s && (candidates->valid_from_s == 0 || from_s < candidates->valid_from_s)) {
+        candidates->valid_from_s = from_s;
+    }
+}
+
+const char *tls_context_check_dates(SSL_CTX *context, const struct config *config, int64_t now_s,
+                                    int64_t *retry_s)
+{
+    struct candidates own = {.complaint = "the certificate of --tls-cert is not valid yet"};
+    X509 *certificate = SSL_CTX_get0_certificate(context);
+    add_candidate(&own, certificate, now_s);
+
+    /* Not the rest of the chain: clients find their way around an expired cross-signature. */
+    struct candidates issuers = {.complaint =
+                                     "the issuer in --tls-cert has expired or is not valid yet"};
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        if (X509_check_issued(sk_X509_value(chain, i), certificate) == X509_V_OK) {
+            add_candidate(&issuers, sk_X509_value(chain, i), now_s);
+        }
+    }
+
+    struct candidates authorities = {.complaint = "no authority in --tls-ca is valid now"};
+    const STACK_OF(X509_OBJECT) *trusted = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+    for (int i = 0; config->tls_clients != TLS_CLIENTS_NO && i < sk_X509_OBJECT_num(trusted); i++) {
+        const X509 *authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(trusted, i));
+        if (authority != NULL) {
+            add_candidate(&authorities, authority, now_s);
+        }
+    }
+
+    const struct candidates all[] = {own, issuers, authorities};
+    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+        if (all[i].any && !all[i].valid) {
+            *retry_s = all[i].valid_from_s;
+            return all[i].complaint;
+        }
+    }
+    *retry_s = 0;
+    return NULL;
 }
 
 bool tls_context_names(SSL_CTX *context, const char *host)

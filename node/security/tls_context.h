@@ -20,6 +20,10 @@ SSL_CTX *tls_context_load(const struct config *config, struct buf *error);
 SSL_CTX *tls_context_for_secret(void);
 /* When the context's certificate expires, in seconds since 1970. */
 int64_t tls_context_expiry(SSL_CTX *context);
+/* NULL, or why handshakes would fail at `now_s`: the certificate, its issuer in the chain, or all
+ * authorities for clients are out of date. Sets *retry_s to when that passes; 0 = never. */
+const char *tls_context_check_dates(SSL_CTX *context, const struct config *config, int64_t now_s,
+                                    int64_t *retry_s);
 /* True if the certificate is valid for this DNS name or address. */
 bool tls_context_names(SSL_CTX *context, const char *host);
 /* The cause of this thread's last failure in OpenSSL; static storage. Clears the error queue. */

@@ -157,10 +157,11 @@ void tunnel_accept_certificate(struct tunnel *tunnel, unsigned clients)
         [TLS_CLIENTS_OPTIONAL] = SSL_VERIFY_PEER,
         [TLS_CLIENTS_REQUIRED] = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
     };
+    /* A ticket from a port where certificates are optional must not open one that requires them.
+     * Nor does one count whose handshake began before a reload, with the old authorities. */
+    const uint64_t scope[] = {clients, tunnel->credentials->certificate_loads};
     if (start_tls(tunnel, TUNNEL_CERTIFICATE)) {
-        /* A ticket from a port where certificates are optional must not open one that requires
-         * them. */
-        SSL_set_session_id_context(tunnel->ssl, (const uint8_t *)&clients, sizeof(clients));
+        SSL_set_session_id_context(tunnel->ssl, (const uint8_t *)scope, sizeof(scope));
         SSL_set_verify(tunnel->ssl, modes[clients], NULL);
         SSL_set_accept_state(tunnel->ssl);
     }

@@ -1,7 +1,13 @@
-"""A machine whose clock is wrong is named in its own log: keys expire by that clock."""
+"""A machine whose clock is wrong is named in its own log: keys expire by that clock.
+So do the keys of TLS tickets."""
+
+import os
+import ssl
+import time
 
 import pytest
 
+from secure_cluster import Keys, TlsCluster, connect, security
 from torc_cluster import BUILD, wait_until
 
 SHIFTED = BUILD / "tests" / "programs" / "libshifted-clock.so"
@@ -20,3 +26,39 @@ def test_a_wrong_clock_is_logged_where_it_is(new_cluster, ahead_ms, said):
     shown = float(line.split(WRONG)[1].split()[0])
     assert 4.5 < shown < 5.5 and said.split(" s ")[1] in line
     assert all(WRONG not in other.log() for other in (cluster[0], cluster[2]))
+
+
+def test_the_key_of_a_ticket_lasts_into_the_next_hour_only(tmp_path):
+    keys, shift = Keys(tmp_path), tmp_path / "shift"
+    shift.write_bytes(bytes(3601 - int(time.time()) % 3600))  # an hour has just begun
+    contexts = [keys.context(None, version) for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)]
+    with TlsCluster(keys, 1) as cluster:
+        node = cluster[0]
+        node.kill()
+        node.runner = ("env", f"LD_PRELOAD={SHIFTED}", f"TORC_TEST_CLOCK_FILE={shift}")
+        node.start().wait_answers()
+
+        def visit(sessions=(None, None)):
+            """The new sessions, and whether the old ones were resumed."""
+            seen = []
+            for context, session in zip(contexts, sessions):
+                with connect(node.tls_port, context, session) as raw:
+                    assert raw.command("PING") == b"PONG"
+                    seen.append((raw.socket.session, raw.socket.session_reused))
+            return list(zip(*seen))
+
+        def pass_an_hour():
+            """A refused reload shows that the node has looked at the clock, and changes no key."""
+            before = security(node)["failed_reloads"]
+            os.truncate(shift, shift.stat().st_size + 3600)
+            spoiled = tmp_path / "spoiled"
+            spoiled.write_text("x" * (before + 1))
+            spoiled.replace(keys.pair("node")[1])
+            wait_until(lambda: security(node)["failed_reloads"] > before)
+
+        first = visit()[0]
+        pass_an_hour()
+        second = visit()[0]
+        assert visit(first)[1] == (True, True)
+        pass_an_hour()
+        assert (visit(first)[1], visit(second)[1]) == ((False, False), (True, True))

@@ -5,6 +5,7 @@ import contextlib
 import os
 import random
 import shutil
+import signal
 import ssl
 import subprocess
 
@@ -246,6 +247,36 @@ def test_changed_files_are_reloaded_unless_they_are_bad(keys, other_keys, tmp_pa
         assert status_of(node, "/view", cluster.context) == 200
         assert not is_served(node.tls_port, old, session=session)
         assert earlier.command("PING") == b"PONG"
+
+
+def test_certificates_are_reloaded_only_while_they_are_valid(tmp_path):
+    own, day = Keys(tmp_path), 86400
+    own.issue_for("early", day, 2 * day)
+    own.issue_for("lapsed", -2 * day, -day, authority=True)
+    own.issue_for("orphan", -day, day, issuer="lapsed")
+    with TlsCluster(own, 1, ["--tls-clients", "required"]) as cluster:
+        node = cluster[0]
+
+        def install(name, target="node"):
+            for source, path in zip(own.pair(name), own.pair(target)):
+                shutil.copy(source, path)
+            node.signal(signal.SIGHUP)
+
+        for name, complaint in ("early", "not valid yet: trying again"), ("orphan", "the issuer in"):
+            before = security(node)["failed_reloads"]
+            install(name)
+            wait_until(lambda: complaint in node.log() and security(node)["failed_reloads"] > before)
+            assert security(node)["tls_cert_loads"] == 1
+
+        own.issue_for("soon", 2, day)
+        install("soon")
+        wait_until(lambda: security(node)["tls_cert_loads"] > 1)
+        assert http_get(node, "/", cluster.context, {"Host": "soon.example"})[0] == 200
+        assert http_get(node, "/", cluster.context, {"Host": "early.example"})[0] == 403
+
+        install("lapsed", "ca")
+        wait_until(lambda: "no authority in --tls-ca is valid now" in node.log())
+        assert node.ask("PING") == b"PONG"
 
 
 def test_bad_files_stop_the_start(keys, tmp_path):
