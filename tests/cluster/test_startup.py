@@ -135,7 +135,7 @@ def test_a_node_that_looks_for_its_cluster_survives_every_command(new_cluster):
     cluster.wait_formed()
 
 
-@pytest.mark.parametrize("limit_kb", [64, 1024])
+@pytest.mark.parametrize("limit_kb", [64, 512])
 def test_threads_have_their_stack_whatever_the_limit_is(new_cluster, limit_kb):
     node = new_cluster(1)[0]
     node.kill()
@@ -143,6 +143,7 @@ def test_threads_have_their_stack_whatever_the_limit_is(new_cluster, limit_kb):
     node.start()
     node.cluster.wait_formed()
     deep = ("local depth = 0 local function f() depth = depth + 1 "
-            "if depth > 185 then cmsgpack.unpack(('\\145'):rep(1e5)) end ('a'):gsub('a', f) end f()")
-    assert "stack overflow" in str(node.ask("EVAL", deep, 0))
+            "if depth > 185 then cjson.decode_max_depth(1e9) cjson.decode(('['):rep(1e5)) end "
+            "('a'):gsub('a', f) end f()")
+    assert "too many nested" in str(node.ask("EVAL", deep, 1, "key"))
     assert "torc_" in fetch(node, "/metrics")
