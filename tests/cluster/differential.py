@@ -25,11 +25,7 @@ class Wire(Raw):
         if kind in AGGREGATES:
             return [line] + [self.reply() for _ in range(AGGREGATES[kind] * int(line[1:]))]
         if kind in (b"$", b"=") and line != b"$-1":
-            size = int(line[1:]) + 2
-            while len(self.buffer) < size:
-                self._more()
-            data, self.buffer = self.buffer[:size], self.buffer[size:]
-            return (line, data)
+            return (line, self._take(int(line[1:]) + 2))
         return line
 
 

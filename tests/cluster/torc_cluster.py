@@ -150,7 +150,7 @@ class Raw:
 
     def __init__(self, port, limit=10.0, host="127.0.0.1"):
         self.socket = socket.create_connection((host, port), timeout=limit * PATIENCE)
-        self.buffer = b""
+        self.buffer = bytearray()  # grows and loses its head without a copy of the rest
 
     def __enter__(self):
         return self
@@ -172,10 +172,17 @@ class Raw:
         self.buffer += data
 
     def _line(self):
-        while b"\r\n" not in self.buffer:
+        while (end := self.buffer.find(b"\r\n")) < 0:
             self._more()
-        line, self.buffer = self.buffer.split(b"\r\n", 1)
-        return line
+        return self._take(end, 2)
+
+    def _take(self, size, dropped=0):
+        """The next `size` bytes. `dropped` more are removed behind them."""
+        while len(self.buffer) < size + dropped:
+            self._more()
+        data = bytes(self.buffer[:size])
+        del self.buffer[:size + dropped]
+        return data
 
     def reply(self):
         """One RESP2 reply: bytes, int, None, list, or an Exception for an error."""
@@ -189,12 +196,7 @@ class Raw:
             return int(rest)
         if kind == b"$":
             size = int(rest)
-            if size < 0:
-                return None
-            while len(self.buffer) < size + 2:
-                self._more()
-            data, self.buffer = self.buffer[:size], self.buffer[size + 2 :]
-            return data
+            return None if size < 0 else self._take(size, 2)
         if kind == b"*":
             count = int(rest)
             return None if count < 0 else [self.reply() for _ in range(count)]
@@ -206,7 +208,7 @@ class Raw:
             while True:
                 self._more()
         except (EOFError, ConnectionResetError):
-            return self.buffer
+            return bytes(self.buffer)
 
 
 def encode(*words):

@@ -27,8 +27,14 @@ struct numbered_key {
 
 static inline void numbered_key(struct numbered_key *out, uint64_t number)
 {
-    int size = snprintf(out->text, sizeof(out->text), "key:%010llu", (unsigned long long)number);
-    out->key = (struct bytes){out->text, (size_t)size};
+    /* Tests make many millions, and snprintf would take longer than the store. */
+    *out = (struct numbered_key){.text = "key:0000000000", .key = {out->text, 14}};
+    for (uint64_t rest = number / 10000000000; rest > 0; rest /= 10) {
+        out->key.size++;
+    }
+    for (size_t at = out->key.size; number > 0; number /= 10) {
+        out->text[--at] = (char)('0' + number % 10);
+    }
     out->hash = key_hash(out->key);
 }
 

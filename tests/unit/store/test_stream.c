@@ -31,6 +31,18 @@ struct sample {
     char text[2 * PAIRS_MAX][4000];
 };
 
+/* The text has a period of 60, so most of a long one is copied. */
+static void fill_text(char *text, size_t size, size_t kind)
+{
+    size_t filled = 0;
+    for (; filled < size && filled < 60; filled++) {
+        text[filled] = (char)('0' + (filled * 7 + kind) % 60);
+    }
+    for (; filled < size; filled *= 2) {
+        memcpy(text + filled, text, filled < size - filled ? filled : size - filled);
+    }
+}
+
 /* Mostly the same fields; numbers, short texts and some long ones. */
 static void make_sample(uint64_t seed, struct sample *out)
 {
@@ -41,20 +53,24 @@ static void make_sample(uint64_t seed, struct sample *out)
     for (size_t i = 0; i < out->count; i++) {
         char *field = out->text[2 * i];
         char *value = out->text[2 * i + 1];
-        int size = snprintf(field, 40, "field%u", (unsigned)(usual ? i : prng_below(&prng, 20)));
-        out->pairs[2 * i] = (struct bytes){field, (size_t)size};
+        const uint64_t number = usual ? i : prng_below(&prng, 20);
+        size_t size = sizeof("field") - 1;
+        memcpy(field, "field", size);
+        if (number >= 10) {
+            field[size++] = '1';
+        }
+        field[size++] = (char)('0' + number % 10);
+        out->pairs[2 * i] = (struct bytes){field, size};
         const uint64_t kind = prng_below(&prng, 20);
         if (kind < 8) {
-            size = snprintf(value, 40, "%lld",
-                            (long long)((int64_t)prng_next(&prng) >> prng_below(&prng, 64)));
+            size = (size_t)snprintf(
+                value, 40, "%lld", (long long)((int64_t)prng_next(&prng) >> prng_below(&prng, 64)));
         } else {
             const uint64_t most = kind < 18 ? 30 : kind == 18 ? 300 : sizeof(out->text[0]);
-            size = (int)prng_below(&prng, most);
-            for (int at = 0; at < size; at++) {
-                value[at] = (char)('0' + (at * 7 + (int)kind) % 60);
-            }
+            size = prng_below(&prng, most);
+            fill_text(value, size, kind);
         }
-        out->pairs[2 * i + 1] = (struct bytes){value, (size_t)size};
+        out->pairs[2 * i + 1] = (struct bytes){value, size};
     }
 }
 
