@@ -221,14 +221,17 @@ static struct sealer_sender *add_sender(struct sealer *sealer, const struct seal
         (void)ignored; /* the next new sender tries again */
         return NULL;
     }
-    struct sealer_sender *senders =
-        realloc(sealer->senders, (sealer->sender_count + 1) * sizeof(*senders));
-    if (senders == NULL) {
-        return NULL;
+    const size_t count = sealer->sender_count;
+    if ((count & (count - 1)) == 0) { /* the array is full at each power of two */
+        struct sealer_sender *senders =
+            realloc(sealer->senders, (count > 0 ? 2 * count : 1) * sizeof(*senders));
+        if (senders == NULL) {
+            return NULL;
+        }
+        sealer->senders = senders;
     }
-    sealer->senders = senders;
-    senders[sealer->sender_count] = (struct sealer_sender){.run = *run};
-    return &senders[sealer->sender_count++];
+    sealer->senders[count] = (struct sealer_sender){.run = *run};
+    return &sealer->senders[sealer->sender_count++];
 }
 
 /* `back` describes the sender. A hello may be a recording, so it never changes a route. */
