@@ -25,6 +25,10 @@ set(TORC_SANITIZE "" CACHE STRING "Sanitizers for everything, e.g. address,undef
 option(TORC_COVERAGE "Instrument for coverage" OFF)
 option(TORC_TINY_LIMITS "Limits so small that tests reach every one of them" OFF)
 option(TORC_FUZZ "Build libFuzzer targets (clang only)" OFF)
+string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" Release is_release)
+include(CMakeDependentOption)
+cmake_dependent_option(TORC_HARDEN "Stack protector, FORTIFY and full RELRO" ${is_release}
+                       "PROJECT_IS_TOP_LEVEL;NOT TORC_SANITIZE" OFF)
 
 add_compile_definitions(_GNU_SOURCE)
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes
@@ -33,6 +37,13 @@ add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmi
 add_compile_options(-fno-semantic-interposition)
 if(PROJECT_IS_TOP_LEVEL)
   add_compile_options(-Werror)
+endif()
+# Debian's flags with hardening=+all. Some compilers define _FORTIFY_SOURCE themselves.
+if(TORC_HARDEN)
+  add_compile_options(-fstack-protector-strong -fstack-clash-protection -Wformat -Werror=format-security
+                      "SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2")
+  add_link_options(LINKER:-z,relro,-z,now)
+  add_compile_options(-fno-plt) # all symbols are bound at the start, so a call needs no stub
 endif()
 if(TORC_SANITIZE)
   add_compile_options(-fsanitize=${TORC_SANITIZE} -fno-sanitize-recover=all)

@@ -13,7 +13,7 @@ COPY . ./
 # -w: the warnings of a newer compiler must not stop a user's build.
 ARG CFLAGS="-O2 -g -w"
 ARG VERSION=""
-RUN cmake -G Ninja -B build -DCMAKE_BUILD_TYPE=None -DBUILD_TESTING=OFF \
+RUN cmake -G Ninja -B build -DCMAKE_BUILD_TYPE=None -DTORC_HARDEN=ON -DBUILD_TESTING=OFF \
     && ninja -C build \
     && tools/make_packages.sh build /packages "$VERSION"
 

@@ -45,6 +45,13 @@ add_room(observe torc_requests)
 add_room(control torc_tracking PkgConfig::JANSSON)
 add_room(admin torc_control torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
+# Every command passes through these files, and a canary in each function that takes the address of a local
+# variable would cost GET 3 %. Here only functions with an array of characters get one. No parser is among them.
+if(TORC_HARDEN)
+  set_source_files_properties(commands/call.c core/headroom.c requests/advance.c requests/dispatch.c
+    requests/execute.c requests/forward.c requests/request.c PROPERTIES COMPILE_OPTIONS -fstack-protector)
+endif()
+
 # The dashboard's files are part of the program.
 file(GLOB page_files CONFIGURE_DEPENDS admin/page/*)
 set(embed_page ${PROJECT_SOURCE_DIR}/cmake/embed_page.cmake)

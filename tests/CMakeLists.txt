@@ -5,6 +5,13 @@ if(TORC_HAS_MOLD AND NOT TORC_FUZZ)
   add_link_options(-fuse-ld=mold)
 endif()
 
+# Only the product is hardened. FORTIFY needs optimization, and renames calls that the simulator replaces.
+if(TORC_HARDEN)
+  get_directory_property(options COMPILE_OPTIONS)
+  list(FILTER options EXCLUDE REGEX "FORTIFY|^-fstack-|^-fno-plt")
+  set_directory_properties(PROPERTIES COMPILE_OPTIONS "${options}")
+endif()
+
 add_subdirectory(sim)
 add_subdirectory(unit)
 add_subdirectory(fuzz)
@@ -22,6 +29,10 @@ if(TORC_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL Debug)
       list(REMOVE_ITEM targets torc_${library})
     endforeach()
   endif()
+  # Otherwise the inlined xxHash calls the sanitizer's memcpy for every word that it reads.
+  foreach(library ring store sim_core)
+    target_compile_definitions(torc_${library} PRIVATE XXH_FORCE_MEMORY_ACCESS=1)
+  endforeach()
   # An optimizer with sanitizers warns of faults that are none; the other builds refuse warnings.
   # The check of object sizes does not exist at -O0, and ASan sees the same accesses.
   foreach(target ${targets})

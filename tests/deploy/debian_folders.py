@@ -72,7 +72,7 @@ def begin_stage(base, name, release):
 @functools.cache
 def build_stages(release):
     """Runs the Dockerfile, without optimisation. Returns the folder of each stage; the last is "image"."""
-    variables = {"DEBIAN": release, "CFLAGS": "-O0"}
+    variables = {"DEBIAN": release, "CFLAGS": "-O0 -w"}
     stages = {}
     for instruction, text in dockerfile():
         words = shlex.split(text)

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from deployment import DEPLOY, options_of, run
+from deployment import DEPLOY, dockerfile, options_of, run
 from torc_cluster import BUILD, NODE, ROOT
 
 # Each prints what its shell offers at the end of LINE.
@@ -60,6 +60,20 @@ def test_each_package_has_its_licence_manuals_and_dependencies(packages, root):
     manuals = {path.stem for path in root.glob("usr/share/man/*/*.gz")}
     assert manuals == set(os.listdir(ROOT / "docs/man"))
     assert "/etc/torc/torc.conf" in run("dpkg-deb", "--info", packages["torc-node"], "conffiles")
+
+
+@pytest.mark.parametrize("pattern",
+                         ["bin/torc-node", "bin/torc-ring", "bin/torc-bench", "lib/*/libtorc.so.0"])
+def test_the_programs_are_hardened(root, pattern):
+    (path,) = root.glob(f"usr/{pattern}")
+    text = run("readelf", "--wide", "--segments", "--dynamic", "--dyn-syms", path)
+    assert "GNU_RELRO" in text and "BIND_NOW" in text and "Elf file type is DYN" in text
+    assert "__stack_chk_fail" in text and "__snprintf_chk" in text
+
+
+def test_the_image_is_hardened_whatever_its_other_flags():
+    (build,) = [text for instruction, text in dockerfile() if instruction == "RUN" and "cmake" in text]
+    assert "-DTORC_HARDEN=ON" in build.split()
 
 
 def test_the_image_is_built_with_the_libraries_that_dev_installs():
