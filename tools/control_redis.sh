@@ -35,7 +35,7 @@ from_debian13() {
     local loader
     [ -e /usr/share/keyrings/debian-archive-keyring.gpg ] || return 1
     rm -rf "$folder"
-    "$tools/unpack_debian13.sh" "$folder" redis-server redis-tools libc6 libatomic1 libcap2 libgcc-s1 libjemalloc2 \
+    "$tools/unpack_debian.sh" trixie "$folder" redis-server redis-tools libc6 libatomic1 libcap2 libgcc-s1 libjemalloc2 \
         liblzf1 libssl3t64 libstdc++6 libsystemd0 libzstd1 zlib1g || return 1
     loader=$(find "$folder/usr/lib" -type f -name 'ld-linux*.so.*')
     mkdir "$folder/bin"

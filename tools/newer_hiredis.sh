@@ -13,7 +13,7 @@ rm -rf "$1"
 mkdir -p "$1"/pkgconfig
 folder=$(readlink -f "$1")
 
-"$(dirname "$0")/unpack_debian13.sh" "$folder" libhiredis-dev
+"$(dirname "$0")/unpack_debian.sh" trixie "$folder" libhiredis-dev
 cd "$folder"
 library=$(dirname "$(find usr -name libhiredis.a)")
 rm -f "$library"/*.so*
