@@ -26,7 +26,9 @@ SANITIZED_FEATURES='.*(transaction|watch|several_slots|script|function|pubsub|me
 SANITIZED_CLIENTS='any_key|bad_input|client|direct|lists|review_faults|round_trips|transport|trunks'
 SANITIZED_FAULTS='faults|formation|once|replication'
 
-STAGES=() # that have run
+STAGES=()             # that have run
+declare -A IDLE_JOBS  # the process of each, by its name
+LAST_IDLE_JOB=''
 
 # ---------------------------------------------------------------------------------- stages
 
@@ -55,7 +57,7 @@ run_ctest() {
     shift
     # Check's own limit for one test, 4 s, is no measure on a busy machine or under a sanitizer.
     CK_DEFAULT_TIMEOUT=120 with_fixed_addresses ctest --test-dir "$(build_dir "$preset")" -j "$JOBS" \
-        --timeout 600 --output-on-failure --no-tests=ignore --test-output-size-passed 1000000 \
+        --timeout "${CTEST_SECONDS:-600}" --output-on-failure --no-tests=ignore --test-output-size-passed 1000000 \
         --output-junit "$ROOT/build-results/${STAGES[-1]}.xml" "$@" |
         grep --line-buffered -vE '^ *[0-9]+/[0-9]+ Test .* Passed|^ *Start +[0-9]+:|^Internal ctest'
 }
@@ -97,15 +99,30 @@ run_quick_tier() {
     say "== the quick tier took $((SECONDS - started)) s"
 }
 
-# when_idle NAME COMMAND...: runs it in the background, on the time that waiting tests leave.
+# when_idle NAME COMMAND...: queues it for the time that waiting tests leave. Such jobs run one after the other, so
+# that the one which is needed first is done first.
 when_idle() {
-    local name=$1
+    local name=$1 previous=$LAST_IDLE_JOB
     shift
     (
         self=$BASHPID
         chrt --idle --pid 0 "$self" || renice -n 19 -p "$self"
+        [ -z "$previous" ] || tail --pid "$previous" --sleep-interval 0.2 -f /dev/null
         "$@"
     ) >"build-results/$name.log" 2>&1 </dev/null &
+    LAST_IDLE_JOB=$!
+    IDLE_JOBS[$name]=$!
+}
+
+# await_build NAME: of when_idle.
+await_build() {
+    wait "${IDLE_JOBS[$1]}" || die "$(cat "build-results/$1.log")"
+}
+
+# Simulations have virtual time, so it does not matter how long they wait for a core.
+run_long_simulations() {
+    local JOBS=$CORES
+    CTEST_SECONDS=2400 CK_TIMEOUT_MULTIPLIER=20 stage sim run_ctest release -R '^sim/' -LE quick
 }
 
 # The unit tests in which TSan can find a race, as ROOM/test_NAME|... The sandbox's thread only gives it a stack.
@@ -158,32 +175,33 @@ run_with_newer_hiredis() {
     stage unit-hiredis1 run_ctest hiredis1 -R '^client/test_(near|reply|no_memory|subscribe)'
 }
 
+# Tests of real nodes wait much of the time, and each stage ends with one test on one core. The queue of idle jobs
+# lasts to the end, so that no core is ever without work.
 run_both_tiers() {
-    local released sanitized
+    trap 'jobs -pr | xargs -r kill' EXIT # a run that ends early drops the queue
     prepare_quick_tier
     need_packages "${PACKAGES_RELEASED[@]}"
     when_idle released tools/build_released.sh
-    released=$!
+    when_idle debug build debug
+    when_idle tsan build_tsan
+    when_idle tiny build_units tiny "resp|commands|store_test_zset|$NODE_ROOMS"
+    when_idle sim run_long_simulations
     run_quick_tier
 
     need_packages "${PACKAGES_SLOW[@]}" "${PACKAGES_PROGRAMS[@]}" "${PACKAGES_DEPLOY[@]}"
     need_node_modules
-    wait $released || true # if it has failed, test_upgrade.py says why
-    when_idle debug build debug
-    sanitized=$!
+    wait "${IDLE_JOBS[released]}" || true # if it has failed, test_upgrade.py says why
     stage nodes run_pytest release "${PYTEST_FOLDERS[@]}" -m 'not quick'
-    stage sim run_ctest release -R '^sim/' -LE quick
-    wait $sanitized || die "$(cat build-results/debug.log)"
-    when_idle tsan build_tsan
-    sanitized=$!
+    await_build debug
     run_nodes_under_asan
-    wait $sanitized || die "$(cat build-results/tsan.log)"
-    when_idle tiny build_units tiny "resp|commands|store_test_zset|$NODE_ROOMS"
-    sanitized=$!
+    await_build tsan
     run_nodes_under_tsan
-    wait $sanitized || die "$(cat build-results/tiny.log)"
-    run_sanitized_units
+    await_build tiny
     run_with_newer_hiredis
+    run_sanitized_units
+    wait "${IDLE_JOBS[sim]}" || true # its results say so
+    STAGES+=(sim)
+    cat build-results/sim.log
 }
 
 # Installs, builds and runs no more than the tests whose names match a pattern, in either tier.
