@@ -243,7 +243,7 @@ static int run_control(struct node *node, const struct node_state *remembered)
     struct control *control = node->control;
     struct view *view = join_cluster(control, remembered->view);
     if (view == NULL) {
-        return atomic_load(&node->stopping) ? TORC_OK : TORC_EIO;
+        return atomic_load(&node->stopping) || control->lone.gave_up ? TORC_OK : TORC_EIO;
     }
     int result = gossip_driver_start(control, view);
     if (result == TORC_OK) {
@@ -321,19 +321,20 @@ static void *watch_signals(void *context)
 
 /* ---- the whole ---- */
 
-static int run_node(struct node *node)
+static int run_node(struct node *node, bool *again)
 {
     struct node_state state = {0};
     struct signal_thread signals = {.node = node};
     int result = identify(node, &state);
+    find_announce(node);
     if (result == TORC_OK) {
+        lone_node_examine(node->control, &state);
         result =
             settings_driver_open(node->control, state.view != NULL || node->config.join[0] != '\0');
     }
     if (result != TORC_OK) {
         return result;
     }
-    find_announce(node);
     struct http *http = NULL;
     result = listen_everywhere(node);
     if (result == TORC_OK) {
@@ -354,6 +355,7 @@ static int run_node(struct node *node)
         atomic_store(&signals.ends, true);
         signals_wake(signals.thread);
         pthread_join(signals.thread, NULL);
+        *again = node->control->lone.gave_up && !signals.told_to_stop;
     }
     node_stop(node);
     http_stop(http);
@@ -402,7 +404,7 @@ static void fit_machine(struct node *node)
     buf_deinit(&text);
 }
 
-int process_run(struct node *node, int argc, char **argv)
+static int run_once(struct node *node, int argc, char **argv, bool *again)
 {
     node->listeners = node_listeners;
     node->filters = node_filters;
@@ -431,7 +433,7 @@ int process_run(struct node *node, int argc, char **argv)
         const struct signal_hooks hooks = crash_notice_hooks(node);
         void *signal_stack = signals_stack_create();
         signals_catch_crashes(&hooks);
-        result = choose_io(node) == TORC_OK ? run_node(node) : TORC_EIO;
+        result = choose_io(node) == TORC_OK ? run_node(node, again) : TORC_EIO;
         signals_release_crashes();
         signals_stack_destroy(signal_stack);
     } else {
@@ -440,4 +442,16 @@ int process_run(struct node *node, int argc, char **argv)
     destroy_parts(node);
     session_registry_deinit(&node->sessions);
     return result == TORC_OK ? 0 : EXIT_RUNTIME_FAILURE;
+}
+
+int process_run(struct node *node, int argc, char **argv)
+{
+    for (;;) {
+        bool again = false; /* as a new node: see control/lone_node.h */
+        const int code = run_once(node, argc, argv, &again);
+        if (!again) {
+            return code;
+        }
+        memset(node, 0, sizeof(*node));
+    }
 }

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/quorum_internal.h"
 
 #include <stdlib.h>
@@ -653,6 +654,17 @@ int quorum_check_durable(struct bytes durable, uint16_t level)
         view_release(decoded.view);
     }
     return result;
+}
+
+bool quorum_has_voted_for_others(struct bytes durable)
+{
+    struct durable decoded;
+    if (decode_durable(durable, FEATURE_LEVEL, &decoded) != TORC_OK) {
+        return true;
+    }
+    const bool others = decoded.view != NULL && decoded.view->node_count > 1;
+    view_release(decoded.view);
+    return others;
 }
 
 /* ---- life ---- */

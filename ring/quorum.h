@@ -73,6 +73,9 @@ void quorum_destroy(struct quorum *quorum);
  * TORC_ENOMEM. */
 int quorum_check_durable(struct bytes durable, uint16_t level) TORC_MUST_USE;
 
+/* True if the node has accepted a next view with several nodes, or if that cannot be told. */
+bool quorum_has_voted_for_others(struct bytes durable);
+
 /* A message arrived. 0; TORC_ECORRUPT, TORC_EVERSION (also of a view in it that this software
  * cannot read), TORC_EINVAL (another cluster's): refused, and nothing changed; TORC_ENOMEM. */
 int quorum_receive(struct quorum *quorum, struct bytes message, uint64_t now_ms) TORC_MUST_USE;

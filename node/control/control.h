@@ -11,6 +11,7 @@
 #include "node/bus/links.h"
 #include "node/control/clock_watch.h"
 #include "node/control/crash_notice.h"
+#include "node/control/lone_node.h"
 #include "node/control/old_members.h"
 #include "node/control/peer_figures.h"
 #include "node/control/seed_calls.h"
@@ -56,6 +57,7 @@ struct control {
     struct resolver *resolver;
 
     struct twins twins; /* see there */
+    struct lone_node lone;
     struct peer_figures figures;
     struct watchdog watchdog;
     struct crash_notice crash_notice;

@@ -156,7 +156,8 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
     struct control *control = context;
     struct acquaintance seen;
     if (reply == NULL || !read_acquaintance(control, reply, &seen)) {
-        if (control->alone_since_ms != 0) {
+        if (control->alone_since_ms != 0 ||
+            (reply != NULL && quorum_view(control->quorum)->node_count == 1)) {
             seed_complain(seed, reply == NULL ? why : "it belongs to another cluster, or to none");
         }
         return;

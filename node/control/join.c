@@ -26,6 +26,7 @@ static struct view *found_cluster(struct control *control)
     struct node *node = control->node;
     const struct config *config = &node->config;
     log_info(&node->log, "founding the cluster '%s'", node->config.cluster_name);
+    lone_node_record(control);
     struct view *view = view_create();
     if (view == NULL) {
         return NULL;
@@ -154,6 +155,18 @@ static bool fits(const struct control *control, const struct view *view,
     return true;
 }
 
+/* The view has the members. Gossip and find_members.h find out what has changed since. */
+static struct view *resume(struct control *control, const struct view *remembered)
+{
+    if (!fits(control, remembered, NULL)) {
+        return NULL;
+    }
+    if (remembered->node_count == 1) {
+        lone_node_record(control);
+    }
+    return view_retain(remembered);
+}
+
 /* Joining, until there is a view or no hope for one. */
 struct joining {
     struct control *control;
@@ -169,6 +182,50 @@ static bool all_are_foreign(const struct seed_calls *calls)
         if (!calls->seeds[i].foreign) {
             return false;
         }
+    }
+    return true;
+}
+
+static void keep_own_cluster(struct joining *joining)
+{
+    log_info(&joining->control->node->log,
+             "no node of --join offers another cluster: this node keeps its own");
+    joining->ended = true;
+    joining->view = resume(joining->control, joining->remembered);
+}
+
+/* A seed has given its view to a node that is alone. */
+static void judge_as_lone_node(struct joining *joining, struct seed *seed, const struct view *view)
+{
+    struct control *control = joining->control;
+    if (node_id_equal(&view->cluster_id, &joining->remembered->cluster_id) &&
+        view->node_count == 1) {
+        seed_ask(seed, "INFO torc"); /* it waits to be admitted here, or is a clone */
+    } else if (strcmp(view->cluster_name, control->node->config.cluster_name) == 0) {
+        joining->ended = true;
+        lone_node_give_up(control);
+    } else if (control->lone.state == LONE_ASKS_ONCE) {
+        keep_own_cluster(joining);
+    } else {
+        joining->ended = !fits(control, view, NULL); /* which names both clusters */
+    }
+}
+
+/* True if the reply is that to INFO, see above. */
+static bool take_info(struct joining *joining, struct seed *seed, const redisReply *reply)
+{
+    struct control *control = joining->control;
+    char own[32 + NODE_ID_TEXT_SIZE] = "\nnode_id:";
+    if (control->lone.state == LONE_NO || reply->type != REDIS_REPLY_STRING ||
+        strstr(reply->str, own) == NULL) {
+        return false;
+    }
+    node_id_format(&control->node->id, own + strlen(own));
+    if (strstr(reply->str, own) != NULL && control->lone.state == LONE_WAITS) {
+        joining->ended = true;
+        lone_node_give_up(control);
+    } else if (lone_node_note_answer(seed, reply)) {
+        keep_own_cluster(joining);
     }
     return true;
 }
@@ -190,9 +247,18 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
             seed_ask(seed, "TORC.VIEW"); /* it has level 0, and knows only the plain form */
             return;
         }
+        if (take_info(joining, seed, reply)) {
+            return;
+        }
         outcome = judge_reply(reply, &view, reason, sizeof(reason));
     }
     seed->foreign = outcome == SEED_FOREIGN;
+    const bool lone = joining->control->lone.state != LONE_NO;
+    if (outcome == SEED_VIEW && lone) {
+        judge_as_lone_node(joining, seed, view);
+        view_release(view);
+        return;
+    }
     if (outcome == SEED_VIEW) {
         joining->ended = true;
         if (fits(joining->control, view, joining->remembered)) {
@@ -202,12 +268,20 @@ static void on_seed_answered(void *context, struct seed *seed, const redisReply 
         }
         return;
     }
-    if (bootstrap_note_answer(seed, reply)) {
+    if (lone && lone_node_note_answer(
+                    seed, reply != NULL && reply->type == REDIS_REPLY_ERROR ? reply : NULL)) {
+        keep_own_cluster(joining);
+        return;
+    }
+    if (!lone && bootstrap_note_answer(seed, reply)) {
         joining->ended = true;
         joining->view = found_cluster(joining->control);
         return;
     }
     seed_complain(seed, reason);
+    if (joining->control->lone.state == LONE_ASKS_ONCE) {
+        return; /* whatever the seeds are, it can go on alone */
+    }
     if (outcome == SEED_NEWER) {
         log_error(log, "this release is too old for the cluster to join");
         joining->ended = true;
@@ -259,9 +333,15 @@ struct view *join_cluster(struct control *control, const struct view *remembered
                               "to join it again: name a node of it with --join");
         return NULL;
     }
-    if (remembered != NULL && !remembered->outline) {
-        /* It has the members. Gossip and find_members.h find out what has changed since. */
-        return fits(control, remembered, NULL) ? view_retain(remembered) : NULL;
+    if (remembered != NULL && lone_node_is_outdated(control, remembered)) {
+        lone_node_give_up(control);
+        return NULL;
+    }
+    if (control->lone.state == LONE_WAITS) {
+        log_info(&node->log, "this node has been alone so far, and waits for the nodes of --join; "
+                             "without that option it goes on alone");
+    } else if (control->lone.state == LONE_NO && remembered != NULL && !remembered->outline) {
+        return resume(control, remembered);
     }
     if (node->config.join[0] == '\0') {
         return found_cluster(control);

@@ -34,6 +34,7 @@ struct seed {
     enum seed_proof proof;
     bool foreign; /* for the user of the calls: its last answer was not that of a Torc node */
     bool is_new;  /* for bootstrap.h: its last answer was that it has no cluster */
+    bool yields;  /* for lone_node.h: its last answer lets this node keep its cluster */
     struct gossip_address address;
     struct transport transport; /* open while a question is under way, or is being answered */
     redisReader *reader;

@@ -383,11 +383,19 @@ int settings_driver_open(struct control *control, bool joins)
     const int result = settings_file_open(&driver->file, node->config.state_dir, &node->log,
                                           &driver->cluster_id, &driver->remembered);
     driver->was_member = control->remembers_cluster;
-    const struct access_news news = {.settings = driver->was_member ? driver->remembered : NULL,
+    /* A node that waits to join another cluster logs in there as its options say. */
+    const bool own_users =
+        driver->was_member && !(control->lone.state == LONE_WAITS && node->access->options.given);
+    const struct access_news news = {.settings = own_users ? driver->remembered : NULL,
                                      .shared = true,
                                      .was_member = driver->was_member};
     access_follow(node, &news);
     return result;
+}
+
+const char *settings_driver_path(const struct control *control)
+{
+    return control->settings->file.path;
 }
 
 int settings_driver_start(struct control *control, const struct view *view)

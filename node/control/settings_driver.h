@@ -25,6 +25,8 @@ void settings_driver_destroy(struct settings_driver *driver);
 /* Before the threads start: reads the file. `joins`: the node will not found a cluster. TORC_E...,
  * logged. */
 int settings_driver_open(struct control *control, bool joins) TORC_MUST_USE;
+/* Of that file. */
+const char *settings_driver_path(const struct control *control);
 /* Begins, once the cluster is known. TORC_ENOMEM, logged. */
 int settings_driver_start(struct control *control, const struct view *view) TORC_MUST_USE;
 /* The node is about to install that view. */

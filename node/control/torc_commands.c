@@ -31,10 +31,13 @@ void torc_view_command(struct call *call)
     }
     const struct view *view = node_view(node);
     if (view == NULL) {
+        struct lone_node *lone = &node->control->lone;
+        atomic_store(&lone->was_asked, true);
         /* Only a new node may say that it has no cluster: see bootstrap.h. */
         reply_error(call->reply, "%s",
-                    node->control->remembers_cluster ? "CLUSTERDOWN the node is starting"
-                                                     : CALL_NOT_JOINED);
+                    lone->state == LONE_WAITS          ? lone->reply
+                    : node->control->remembers_cluster ? "CLUSTERDOWN the node is starting"
+                                                       : CALL_NOT_JOINED);
         return;
     }
     struct buf encoded = {0};

@@ -1,0 +1,86 @@
+"""A node that has only been alone, as after a package's first start, and then gets --join."""
+
+import shutil
+
+import pytest
+
+from torc_cluster import Cluster, Node, wait_until
+
+GIVES_UP = "gives up its cluster"
+
+
+@pytest.fixture
+def empty():
+    cluster = Cluster(0, room=3)
+    Cluster.live.append(cluster)
+    yield cluster
+    cluster.close()
+
+
+def new_node(cluster, *arguments):
+    index = len(cluster.nodes)
+    cluster.nodes.append(Node(cluster, index, cluster.base + index, list(arguments)))
+    return cluster.nodes[-1]
+
+
+def serves(node):
+    wait_until(lambda: node.ask("SET", "key", "value") == b"OK", 20)
+
+
+def installed(cluster):
+    """A node that has founded a cluster, with a user of its own, and has stopped."""
+    node = new_node(cluster).start()
+    serves(node)
+    assert node.ask("ACL", "SETUSER", f"user{node.index}") == b"OK"
+    node.terminate()
+    return node
+
+
+def start(node, seeds, *arguments):
+    join = ",".join(f"127.0.0.1:{node.cluster.base + index}" for index in seeds)
+    node.arguments = ["--join", join, *arguments]
+    return node.start()
+
+
+def test_it_waits_for_its_seed_and_joins_but_a_former_member_does_not(empty):
+    seed, node = installed(empty), installed(empty)
+    start(node, [0])
+    wait_until(lambda: "waits for the nodes of --join" in node.log())
+    node.kill()
+    node.start()
+    seed.start()
+    empty.wait_formed()
+    assert node.ask("ACL", "USERS") == [b"default", b"user0"]
+    assert len(list(node.state_dir.glob("*.former"))) == 2
+
+    serves(new_node(empty).start())
+    node.kill()
+    start(node, [2])
+    wait_until(lambda: empty.formed([seed, node]), 20)
+    assert node.log().count(GIVES_UP) == 1
+
+
+@pytest.mark.parametrize("options, users", [([], [b"user0"]), (["--copies", 3], [])], ids=["same", "other"])
+def test_clones_with_equal_options_form_one_cluster(empty, options, users):
+    first = installed(empty)
+    for _ in range(2):
+        shutil.copytree(first.state_dir, new_node(empty).state_dir)
+    for node in reversed(empty.nodes):
+        start(node, [0, 1, 2], "--bootstrap", "yes", *options)
+    empty.wait_formed()
+    assert first.ask("ACL", "USERS") == [b"default", *users]
+
+
+def test_a_founder_keeps_its_cluster_for_nodes_that_join_it(empty):
+    founder = start(installed(empty), [1])
+    start(new_node(empty), [0])
+    empty.wait_formed()
+    assert founder.ask("ACL", "USERS") == [b"default", b"user0"]
+
+
+def test_a_founder_that_names_itself_does_not_wait_for_silent_nodes(empty):
+    founder = start(installed(empty), [0], "--bootstrap", "yes")
+    serves(founder)
+    founder.terminate()
+    serves(start(founder, [0, 1, 2], "--bootstrap", "yes"))
+    assert founder.ask("ACL", "USERS") == [b"default", b"user0"]
