@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define SAMPLE_LINES 100 /* from which the separator is told */
 
@@ -43,17 +44,21 @@ static bool read_field(struct reader *reader, struct buf *out)
 static size_t find_column(struct reader *reader, const char *column, struct buf *field)
 {
     size_t found = SIZE_MAX;
+    size_t in_other_case = SIZE_MAX;
     size_t index = 0;
     do {
         if (!read_field(reader, field)) {
             return SIZE_MAX;
         }
-        if (bytes_equal(text_trim(buf_bytes(field)), bytes_of(column))) {
+        const struct bytes name = text_trim(buf_bytes(field));
+        if (bytes_equal(name, bytes_of(column))) {
             found = index;
+        } else if (name.size == strlen(column) && strncasecmp(name.data, column, name.size) == 0) {
+            in_other_case = index;
         }
         index++;
     } while (!reader->line_ended);
-    return found;
+    return found != SIZE_MAX ? found : in_other_case;
 }
 
 /* True if the first lines all have the same number of fields, and more than one. */

@@ -180,7 +180,7 @@ START_TEST(keys_are_the_same_however_the_file_was_saved)
         {"\xef\xbb\xbfx \r\n y\t\r\n", NULL},
         {"x\ry\r", NULL},
         {"\xef\xbb\xbfkey;size\nx;0,5\ny;1\n", "key"},
-        {"size\t key\n1\t x\n2\ty \n", "key"},
+        {"size\t Key\n1\t x\n2\ty \n", "key"},
         {"x;0,5\ny;1\n", "1"},
         {"x\t1,5\ny\t2,5\n", "1"},
         {"sep=;\nx;0,5\ny;1,5\n", "1"},
