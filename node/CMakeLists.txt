@@ -45,11 +45,14 @@ add_room(observe torc_requests)
 add_room(control torc_tracking PkgConfig::JANSSON)
 add_room(admin torc_control torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
-# Every command passes through these files, and a canary in each function that takes the address of a local
-# variable would cost GET 3 %. Here only functions with an array of characters get one. No parser is among them.
+# GET and SET pass through these files, and a canary in each function that takes the address of a local
+# variable would cost them 3 %. Here only functions with an array of characters get one.
 if(TORC_HARDEN)
-  set_source_files_properties(commands/call.c core/headroom.c requests/advance.c requests/dispatch.c
-    requests/execute.c requests/forward.c requests/request.c PROPERTIES COMPILE_OPTIONS -fstack-protector)
+  set_source_files_properties(
+    commands/call.c commands/common.c core/headroom.c core/prefetch.c replicas/copy_adapter.c
+    requests/advance.c requests/dispatch.c requests/execute.c requests/forward.c requests/request.c
+    store/object.c
+    PROPERTIES COMPILE_OPTIONS -fstack-protector)
 endif()
 
 # The dashboard's files are part of the program.
