@@ -49,7 +49,7 @@ GROUPS = {
 
 ROW = re.compile(r'\{"([a-z._|-]+)",\s*(-?\d+),\s*([A-Z_|\s0]+),\s*(ROUTE_\w+),\s*([\w, -]+?),\s*(GROUP_\w+),'
                  r'\s*(\w+),\s*((?:"[^"]*"\s*)+)')
-REFUSED_ROW = re.compile(r'PLACED_BY_HAND\("([a-z-]+)", -?\d+,\s*"Refused: ([^"]*)"\)')
+REFUSED_ROW = re.compile(r'PLACED_BY_HAND\("([a-z-]+)", -?\d+,\s*"Refused: ([^"]*)",')
 
 
 @dataclass

@@ -1,3 +1,5 @@
+#include "node/admin/command_syntax.h"
+#include "node/admin/command_traits.h"
 #include "node/admin/routing_hints.h"
 #include "node/commands/call.h"
 #include "node/commands/help.h"
@@ -11,25 +13,6 @@
 #include "node/resp/number.h"
 
 #include <stdio.h>
-
-static const struct {
-    unsigned flag;
-    const char *name;
-} flag_names[] = {
-    {COMMAND_WRITE, "write"},
-    {COMMAND_READONLY, "readonly"},
-    {COMMAND_DENYOOM, "denyoom"},
-    {COMMAND_ADMIN, "admin"},
-    {COMMAND_LOADING, "loading"},
-    {COMMAND_FAST, "fast"},
-    {COMMAND_NO_AUTH, "no_auth"},
-    {COMMAND_BLOCKING, "blocking"},
-    {COMMAND_KEY_COUNT, "movablekeys"},
-    {COMMAND_KEY_STREAMS, "movablekeys"},
-    {COMMAND_KEY_OPTIONS, "movablekeys"},
-};
-
-#define FLAG_COUNT (sizeof(flag_names) / sizeof(flag_names[0]))
 
 static const struct command_table *table_of(const struct call *call)
 {
@@ -49,12 +32,6 @@ static size_t count_shown(const struct command_table *table)
         count += is_hidden(command_table_at(table, i)) ? 0 : 1;
     }
     return count;
-}
-
-/* XREAD blocks if it is asked to. */
-static unsigned shown_flags(const struct command *command)
-{
-    return command->flags | ((command->flags & COMMAND_KEY_STREAMS) != 0 ? COMMAND_BLOCKING : 0);
 }
 
 static const char *group_name(enum command_group group)
@@ -88,23 +65,6 @@ static void reply_categories(struct reply_writer *reply, unsigned categories)
             char name[32];
             snprintf(name, sizeof(name), "@%s", category_name(i));
             reply_simple(reply, name);
-        }
-    }
-}
-
-static void reply_flags(struct reply_writer *reply, unsigned flags, bool pubsub)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < FLAG_COUNT; i++) {
-        count += (flags & flag_names[i].flag) != 0 ? 1 : 0;
-    }
-    reply_set(reply, count + (pubsub ? 1 : 0));
-    if (pubsub) {
-        reply_simple(reply, "pubsub"); /* cluster clients then route by the channel */
-    }
-    for (size_t i = 0; i < FLAG_COUNT; i++) {
-        if ((flags & flag_names[i].flag) != 0) {
-            reply_simple(reply, flag_names[i].name);
         }
     }
 }
@@ -257,29 +217,6 @@ static void reply_key_specifications(struct reply_writer *reply, const struct co
     }
 }
 
-/* Tells a client that uses the direct ports how to split the command and combine the replies. On
- * the client port, every node does that itself. */
-static void reply_tips(struct reply_writer *reply, enum command_route route)
-{
-    static const char *const tips[][2] = {
-        [ROUTE_SPLIT_ARRAY] = {"request_policy:multi_shard", NULL},
-        [ROUTE_SPLIT_SUM] = {"request_policy:multi_shard", "response_policy:agg_sum"},
-        [ROUTE_SPLIT_OK] = {"request_policy:multi_shard", "response_policy:all_succeeded"},
-        [ROUTE_ALL_SUM] = {"request_policy:all_shards", "response_policy:agg_sum"},
-        [ROUTE_ALL_CONCAT] = {"request_policy:all_shards", "nondeterministic_output_order"},
-        [ROUTE_ALL_OK] = {"request_policy:all_shards", "response_policy:all_succeeded"},
-        [ROUTE_ALL_PICK] = {"request_policy:all_shards", "response_policy:special"},
-        [ROUTE_ALL_SCAN] = {"request_policy:special", "response_policy:special"},
-    };
-    size_t known = sizeof(tips) / sizeof(tips[0]);
-    const char *const *of_route = (size_t)route < known ? tips[route] : tips[ROUTE_LOCAL];
-    size_t count = of_route[0] == NULL ? 0 : of_route[1] == NULL ? 1 : 2;
-    reply_set(reply, count);
-    for (size_t i = 0; i < count; i++) {
-        reply_bulk_text(reply, of_route[i]);
-    }
-}
-
 /* One element of the reply of COMMAND. */
 static void reply_command(struct reply_writer *reply, const struct command *row)
 {
@@ -293,12 +230,12 @@ static void reply_command(struct reply_writer *reply, const struct command *row)
     reply_array(reply, 10);
     reply_bulk_text(reply, command->name);
     reply_integer(reply, command->arity);
-    reply_flags(reply, shown_flags(command), command->group == GROUP_PUBSUB);
+    command_reply_flags(reply, command);
     reply_integer(reply, told ? command->first_key : 0);
     reply_integer(reply, target ? command->first_key : told ? command->last_key : 0);
     reply_integer(reply, told ? command->key_step : 0);
     reply_categories(reply, categories_of(command));
-    reply_tips(reply, command->route);
+    command_reply_tips(reply, command);
     reply_key_specifications(reply, command);
     reply_array(reply, subcommands);
     for (size_t i = 0; i < subcommands; i++) {
@@ -344,7 +281,7 @@ static void reply_docs(struct reply_writer *reply, const struct command *command
 {
     size_t subcommands = command_subcommand_count(command);
     reply_bulk_text(reply, command->name);
-    reply_map(reply, subcommands > 0 ? 5 : 4);
+    reply_map(reply, (size_t)4 + (command->syntax != NULL) + (subcommands > 0));
     reply_bulk_text(reply, "summary");
     reply_bulk_text(reply, command->summary);
     reply_bulk_text(reply, "since");
@@ -353,6 +290,10 @@ static void reply_docs(struct reply_writer *reply, const struct command *command
     reply_bulk_text(reply, group_name(command->group));
     reply_bulk_text(reply, "complexity");
     reply_bulk_text(reply, command->complexity);
+    if (command->syntax != NULL) {
+        reply_bulk_text(reply, "arguments");
+        command_syntax_reply(reply, command->syntax);
+    }
     if (subcommands > 0) {
         reply_bulk_text(reply, "subcommands");
         reply_map(reply, subcommands);

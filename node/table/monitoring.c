@@ -10,7 +10,9 @@ static const struct command hotkeys_subcommands[] = {
     {"hotkeys|reset", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
      "Drops the results of the last tracking session.", "8.6.0", O_N_NODES, NULL},
     {"hotkeys|start", -2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
-     "Starts tracking CPU time or network bytes by key.", "8.6.0", O_N_NODES, NULL},
+     "Starts tracking CPU time or network bytes by key.", "8.6.0", O_N_NODES,
+     .syntax = "METRICS count:int [CPU] [NET] [COUNT k:int] [DURATION seconds:int] [SAMPLE "
+               "ratio:int] [SLOTS count:int slot:int ...]"},
     {"hotkeys|stop", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, hotkeys_command,
      "Stops tracking and keeps the results.", "8.6.0", O_N_NODES, NULL},
     {0},

@@ -14,7 +14,7 @@ const struct command transaction_rows[] = {
      "Forgets the keys that are watched.", "2.2.0", "O(1)", NULL},
     {"watch", -2, FAST | IN_MULTI, ROUTE_LOCAL, ALL_KEYS, GROUP_TRANSACTIONS, watch_command,
      "Makes the next EXEC execute nothing if one of the keys has changed.", "2.2.0", O_N_ARGUMENTS,
-     NULL},
+     .syntax = "key ..."},
 
     {0},
 };

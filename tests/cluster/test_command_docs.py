@@ -2,6 +2,7 @@
 
 from redis import RedisCluster
 from redis.connection import Connection
+from torc_cluster import Raw
 
 KEY_SPECS = 8  # element of a command's description
 
@@ -34,6 +35,81 @@ def test_keys_are_described_as_in_redis(cluster, redis_server):
     different = {name: (ours[name], theirs[name]) for name in sorted(both)
                  if comparable(ours[name]) != comparable(theirs[name])}
     assert different == {}
+
+
+def ask(port, *words):
+    with Raw(port) as raw:
+        return raw.command(*words)
+
+
+def traits(port):
+    """name -> the flags and tips of a command and its subcommands."""
+    commands = ask(port, "COMMAND")
+    return {one[0]: set(one[2] + one[7]) for command in commands for one in [command, *command[9]]}
+
+
+def test_flags_and_tips_are_those_of_redis(cluster, redis_server):
+    ours, theirs = traits(cluster[0].port), traits(redis_server)
+    # MIGRATE is refused. Redis's releases disagree on the tips of the other two.
+    both = ours.keys() & theirs.keys() - {b"migrate", b"httl", b"hpttl"}
+    assert len(both) > 300
+    # `loading` says what works before a node has joined. Redis's releases disagree on `denyoom`.
+    different = {name: (ours[name] ^ theirs[name]) - {b"loading", b"denyoom"} for name in both}
+    assert {name: words for name, words in different.items() if words} == {}
+
+
+def fields(flat):
+    return dict(zip(flat[::2], flat[1::2]))
+
+
+def hint(arguments):
+    """The arguments as a list of words and brackets, without those that came after Redis 7.4."""
+    words = []
+    for argument in map(fields, arguments):
+        if argument.get(b"since", b"") >= b"8":
+            continue
+        kind, flags = argument[b"type"], argument.get(b"flags", [])
+        own = [argument[b"token"]] if b"token" in argument else []
+        if kind == b"oneof":
+            choices = [hint([one]) for one in argument[b"arguments"]]
+            own += [b"(", *(word for one in choices if one for word in [*one, b"|"]), b")"]
+        elif kind == b"block":
+            own += hint(argument[b"arguments"])
+        elif kind != b"pure-token":
+            own.append(argument[b"display_text"].lower() + b":" + kind)
+        # A block that repeats may have its token itself, or in its first argument.
+        own += [flag for flag in flags if flag == b"multiple" or (flag != b"optional" and kind != b"block")]
+        words += [b"[", *own, b"]"] if b"optional" in flags else own
+    return words
+
+
+def hints(documents):
+    found = {}
+    for name, document in fields(documents).items():
+        found[name] = hint(fields(document).get(b"arguments", []))
+        found.update(hints(fields(document).get(b"subcommands", [])))
+    return found
+
+
+def agrees(ours, theirs):
+    """One of them may have further options: releases differ."""
+    fewer, more = sorted((ours, theirs), key=len)
+    rest = iter(more)
+    has_more = any(word.isupper() for word in set(more) - set(fewer))
+    return all(word in rest for word in fewer) if has_more else ours == theirs
+
+
+def test_arguments_are_described_as_in_redis(cluster, redis_server):
+    ours, theirs = (hints(ask(port, "COMMAND", "DOCS")) for port in (cluster[0].port, redis_server))
+    both = ours.keys() & theirs.keys() - {b"delex"}  # Redis 8 calls its hexadecimal digest an integer
+    assert len(both) > 300
+    assert {name: (ours[name], theirs[name]) for name in both if not agrees(ours[name], theirs[name])} == {}
+
+
+def test_every_command_that_needs_arguments_describes_them(cluster):
+    described = hints(ask(cluster[0].port, "COMMAND", "DOCS"))
+    assert [name for command in ask(cluster[0].port, "COMMAND") for name, arity, *_ in command[9] or [command]
+            if abs(arity) > 1 + name.count(b"|") and not described[name]] == []
 
 
 def test_links_name_the_other_nodes(cluster):

@@ -541,7 +541,7 @@ START_TEST(test_command_docs)
 {
     struct fixture *fixture = fixture_create();
     EXPECT("COMMAND DOCS nothing", "*0\r\n");
-    expect_part(fixture, "COMMAND DOCS get nothing", "*2\r\n$3\r\nget\r\n*8\r\n$7\r\nsummary\r\n");
+    expect_part(fixture, "COMMAND DOCS get nothing", "*2\r\n$3\r\nget\r\n*10\r\n$7\r\nsummary\r\n");
     expect_part(fixture, "COMMAND DOCS debug", "$5\r\ngroup\r\n$6\r\nserver\r\n");
     expect_part(fixture, "COMMAND DOCS debug",
                 "$11\r\nsubcommands\r\n*20\r\n$11\r\ndebug|crash\r\n");
