@@ -31,10 +31,10 @@ struct tracker {
     _Atomic client_place receiver; /* the client that gets the invalidations */
     _Atomic client_place client;   /* the client that caches the keys */
     _Atomic bool noloop;           /* do not tell the client of its own changes */
+    _Atomic bool broadcast;        /* BCAST: it has prefixes instead of single keys */
     /* tracking lock; only the client's worker changes the prefixes, so it may read them without the
      * lock */
     struct tracker *next, *previous;
-    bool broadcast;
     bool everywhere;        /* broadcast, and told also of changes at other nodes */
     struct bytes *prefixes; /* sorted; owned, with their bytes */
     size_t prefix_count;
@@ -309,7 +309,10 @@ static void add_watchers(struct posting *posting, const struct tracked_key *key,
     for (uint32_t i = 0; i < key->count; i++) {
         client_place receiver = 0;
         client_place client = 0;
-        if (resolve(key->watchers[i].place, key->watchers[i].id, writer, &receiver, &client)) {
+        const struct tracker *tracker = key->watchers[i].place;
+        /* A client with BCAST has read the key before it turned tracking off and on again. */
+        if (resolve(tracker, key->watchers[i].id, writer, &receiver, &client) &&
+            !tracker->broadcast) {
             posting_add(posting, receiver, client, 0);
         }
     }

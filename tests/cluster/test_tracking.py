@@ -578,6 +578,15 @@ def test_keys_with_one_prefix_share_a_message(alone):
         assert client.changes() == []
 
 
+def test_reads_before_a_switch_to_bcast_are_forgotten(alone):
+    client = resp3(alone.port, "ON")
+    client.ask("MGET", "{t}in", "{t}out")
+    assert client.ask("CLIENT", "TRACKING", "OFF") == b"+OK"
+    assert client.ask("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "{t}in") == b"+OK"
+    client.ask("MSET", "{t}in", 1, "{t}out", 1)
+    assert client.changes() == ["{t}in"]
+
+
 def test_all_changes_at_the_client_port(quick):
     """BCAST at any node, for the keys of all of them. Each change is told once."""
     wait_recovered(quick)
