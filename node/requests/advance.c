@@ -346,6 +346,22 @@ static bool lacks_nodes(const struct request *request)
            view != NULL && coverage_is_lacking(parent->command, view);
 }
 
+/* True for a part of a client's command on all keys whose node has left the cluster. Any reply will
+ * do for it: under the new view, all nodes are asked again (gather.c). */
+static bool has_lost_target(const struct request *request)
+{
+    const struct request *parent = request->parent;
+    const struct worker *worker = request->worker;
+    if (request->target == PEER_NONE || parent == NULL || parent->join != NULL ||
+        parent->command->number != request->command->number ||
+        !coverage_is_needed(parent->command) || request->uncertain ||
+        request_is_large(buf_size(&request->text))) {
+        return false;
+    }
+    const struct peer *peer = peers_at(worker->node->peers, request->target);
+    return peer != NULL && worker->view != NULL && view_find(worker->view, &peer->id) < 0;
+}
+
 /* It was admitted. */
 static bool route(struct request *request)
 {
@@ -360,6 +376,9 @@ static bool route(struct request *request)
         }
         if (request->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {
             return give_up(request); /* outdated users have permitted it */
+        }
+        if (TORC_UNLIKELY(request->slot == FRAME_NO_SLOT) && has_lost_target(request)) {
+            request->target = PEER_NONE;
         }
         const uint16_t peer = request->slot == FRAME_NO_SLOT
                                   ? request->target

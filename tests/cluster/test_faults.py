@@ -89,6 +89,19 @@ def test_a_paused_node_hangs_nobody_and_goes_on_when_resumed(new_cluster):
                    "every key is back on every node")
 
 
+def test_commands_on_all_keys_wait_for_no_node_that_has_left(new_cluster):
+    cluster = new_cluster(3, ["--proxy-timeout-ms", 120000])
+    names = fill(cluster)
+    leaving = cluster[2].ask("CLUSTER", "MYID")
+    with cluster[0].raw(limit=30) as counting, cluster[0].raw(limit=30) as listing:
+        cluster[2].kill()
+        counting.send(b"DBSIZE\r\n")
+        listing.send(b"KEYS *\r\n")
+        wait_until(lambda: cluster[0].ask("CLUSTER", "FORGET", leaving) == b"OK", 30)
+        assert counting.reply() == len(names)
+        assert sorted(key.decode() for key in listing.reply()) == sorted(names)
+
+
 def test_a_restarted_node_comes_back_and_serves(new_cluster):
     cluster = new_cluster(3)
     names = fill(cluster)
