@@ -38,8 +38,13 @@
 #include <emmintrin.h>
 #endif
 
-#define TAG_BITS 20
-#define ADDRESS_BITS 44      /* user space has 47, but alignment makes three of them zero */
+/* User space has 47 bits on x86-64 and 48 on ARM64. Alignment makes three of them zero. */
+#ifdef __x86_64__
+#define ADDRESS_BITS 44
+#else
+#define ADDRESS_BITS 45
+#endif
+#define TAG_BITS (64 - ADDRESS_BITS)
 #define WINDOW_STEP 4u       /* bits the window moves by: one split in four reads the objects */
 #define SEGMENT_DENSE_MAX 8u /* one cache line; tables up to that have no gaps */
 #define SEGMENT_GROUP 8u     /* entries that a lookup compares at once */
@@ -47,7 +52,7 @@
 #define SEGMENT_PREFETCH_AHEAD 8u /* how far ahead of a walk objects are prefetched */
 #define EXPIRY_NONE UINT64_MAX
 
-static_assert(TAG_BITS + ADDRESS_BITS == 64, "an entry is one word");
+static_assert(sizeof(void *) == 8, "an entry is one word: a tag and an address");
 
 struct segment {
     _Atomic(uint64_t *) entries; /* NULL while capacity is 0 */

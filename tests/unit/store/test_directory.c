@@ -111,6 +111,20 @@ START_TEST(another_depth_holds_the_same)
 }
 END_TEST
 
+/* qemu-user gives a program only the addresses of its host, so no other test meets these. */
+START_TEST(an_entry_holds_the_highest_address_of_user_space)
+{
+#ifdef __x86_64__
+    const struct object *object = (const struct object *)0x7ffffffffff8;
+#else
+    const struct object *object = (const struct object *)0xfffffffffff8;
+#endif
+    const uint64_t entry = entry_make(tag_at_depth(0, UINT64_MAX), object);
+    ck_assert_ptr_eq(entry_object(entry), object);
+    ck_assert_uint_eq(entry_tag(entry), (1u << TAG_BITS) - 1);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("directory");
@@ -120,6 +134,7 @@ int main(void)
     tcase_add_test(tests, a_segment_is_found_by_all_its_hashes);
     tcase_add_loop_test(tests, what_is_due_is_found_in_order, 0, 10);
     tcase_add_test(tests, another_depth_holds_the_same);
+    tcase_add_test(tests, an_entry_holds_the_highest_address_of_user_space);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
