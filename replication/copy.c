@@ -37,7 +37,7 @@ static void forget_transactions(struct transactions **transactions)
     *transactions = NULL;
 }
 
-static void free_members(struct copy *copy)
+void copy_free_members(struct copy *copy)
 {
     for (size_t i = 0; i < copy->member_count; i++) {
         pieces_destroy(copy->members[i].pieces);
@@ -49,7 +49,7 @@ static void free_members(struct copy *copy)
 
 void copy_deinit(struct copy *copy)
 {
-    free_members(copy);
+    copy_free_members(copy);
     forget_outcomes(&copy->outcomes);
     forget_outcomes(&copy->incoming);
     forget_transactions(&copy->transactions);
@@ -60,7 +60,7 @@ void copy_deinit(struct copy *copy)
 
 static void forget_members(struct copy *copy)
 {
-    free_members(copy);
+    copy_free_members(copy);
     copy->movable = false;
     copy->acting = false;
     copy->stage = COPY_IDLE;
@@ -235,7 +235,7 @@ bool copy_yield(struct copy *copy)
     if (!copy->acting) {
         return false;
     }
-    free_members(copy);
+    copy_free_members(copy);
     copy->stage = COPY_IDLE;
     copy->acting = false;
     detach(copy);
@@ -346,6 +346,12 @@ static void install_none(struct copy *copy, const struct copy_host *host,
     }
 }
 
+/* True while copy_send_whole has more to send. */
+static bool sends_whole(const struct copy *copy)
+{
+    return copy->member_count > 0 && copy->role != COPY_PRIMARY;
+}
+
 /* True if the view says of the slot what the one before said, and the copy is as that one would
  * have it: most slots of most views, while others move. */
 static bool is_untouched(const struct copy *copy, const struct copy_host *host,
@@ -353,7 +359,7 @@ static bool is_untouched(const struct copy *copy, const struct copy_host *host,
 {
     const struct view *like = installed->like;
     if (like == NULL || installed->demoted || copy->epoch != like->epoch ||
-        installed->view->epoch != like->epoch + 1 ||
+        installed->view->epoch != like->epoch + 1 || sends_whole(copy) ||
         view_slot_moved(like, copy->index) != view_slot_moved(installed->view, copy->index)) {
         return false;
     }
@@ -423,7 +429,8 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     copy->leaves = placed && view->changing &&
                    !contains(others, view_owners_target(view, copy->index, others), self);
     copy->may_serve = self >= 0 && view->nodes[self].status == NODE_UP;
-    copy->confirmed = copy->confirmed && copy->may_serve; /* see confirms */
+    copy->confirmed = copy->confirmed && copy->may_serve; /* see take_confirm */
+    copy->counts = holds || (copy->counts && copy->may_serve);
     copy_attach_again(copy, host, missed);
     return TORC_OK;
 }
@@ -604,10 +611,11 @@ static enum copy_verdict receive_key(struct copy *copy, const struct copy_host *
 /* A syncing node becomes an owner when it reports that it is confirmed. So only a confirm of its
  * present view counts: in any view since, the sender may have dropped the node and acknowledged
  * writes without it. A sender that still waits for the node confirms it again in each view. */
-static bool confirms(const struct copy *copy, const struct op *op)
+static void take_confirm(struct copy *copy, const struct op *op)
 {
-    return (op->kind == OP_CONFIRM || (op->flags & OP_FLAG_CONFIRM) != 0) &&
-           (copy->may_serve || op->view_epoch == copy->epoch);
+    copy->confirmed = (op->kind == OP_CONFIRM || (op->flags & OP_FLAG_CONFIRM) != 0) &&
+                      (copy->may_serve || op->view_epoch == copy->epoch);
+    copy->counts = copy->counts || copy->confirmed;
 }
 
 /* What we hold is whole, and all that follows comes from the sender. */
@@ -621,7 +629,7 @@ static enum copy_verdict end_refill(struct copy *copy, const struct op *op, uint
         copy->stage = COPY_JOINING;
     } else {
         copy->attached = true;
-        copy->confirmed = confirms(copy, op);
+        take_confirm(copy, op);
     }
     return COPY_APPLIED;
 }
@@ -676,8 +684,27 @@ static enum copy_verdict receive_confirm(struct copy *copy, const struct op *op,
         copy->generation != generation) {
         return COPY_SKIPPED;
     }
-    copy->confirmed = confirms(copy, op);
+    take_confirm(copy, op);
     return COPY_APPLIED;
+}
+
+/* Without memory for a second copy, the first is given up if nothing relies on it. */
+static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host *host,
+                                       const struct op *op, uint16_t sender, uint64_t generation)
+{
+    stop_receiving(copy, host);
+    detach(copy);
+    const bool fits = op->sequence == 0 || host->refill_size == NULL ||
+                      host->incoming_reserve(host->context, copy->index, op->sequence);
+    if (fits) {
+        host->incoming_begin(host->context, copy->index);
+        copy->receiving = true;
+    } else if (copy->complete && (!copy->counts || host->break_drop_counted)) {
+        forget_data(copy, host);
+    }
+    copy->source = sender;
+    copy->generation = generation;
+    return fits ? COPY_APPLIED : COPY_NO_MEMORY;
 }
 
 static enum copy_verdict receive_refill(struct copy *copy, const struct copy_host *host,
@@ -687,13 +714,7 @@ static enum copy_verdict receive_refill(struct copy *copy, const struct copy_hos
         return receive_confirm(copy, op, sender, generation);
     }
     if (op->kind == OP_REFILL_BEGIN) {
-        stop_receiving(copy, host);
-        host->incoming_begin(host->context, copy->index);
-        copy->receiving = true;
-        detach(copy);
-        copy->source = sender;
-        copy->generation = generation;
-        return COPY_APPLIED;
+        return receive_begin(copy, host, op, sender, generation);
     }
     bool keep = op->kind == OP_REFILL_END && (op->flags & OP_FLAG_KEEP) != 0;
     if (keep) {
@@ -723,6 +744,9 @@ enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, 
 {
     if (op->kind == OP_CHECK) {
         return copy_receive_check(copy, host, op, sender, generation);
+    }
+    if (TORC_UNLIKELY(sends_whole(copy))) {
+        copy_free_members(copy); /* the copy may change: copy_send_whole must begin again */
     }
     if (op->kind != OP_EFFECT) {
         if (op->view_epoch > copy->epoch) {

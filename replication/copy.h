@@ -74,7 +74,7 @@ enum member_stage {
 struct copy_member {
     struct replica_stream *stream; /* NULL = none yet */
     uint64_t position;             /* in the stream: end of the last operation sent */
-    uint64_t attached_at;          /* in the stream: end of the operation that attached it */
+    uint64_t attached_at;          /* in the stream: end of what attached it, or of what `asks` */
     uint64_t cursor;               /* where its refill continues */
     struct pieces *pieces;         /* its refill's large keys; owned; NULL = none */
     uint16_t peer;
@@ -85,6 +85,8 @@ struct copy_member {
     bool syncing;   /* by the view */
     bool equal;     /* its copy equals ours: it needs no refill */
     bool no_memory; /* its refill must not begin now; the caller of copy_step says so */
+    bool asks;      /* its large refill waits to hear whether it has the memory */
+    bool refused;   /* it had not; it is asked again after a copy_step without budget */
     bool scanned;   /* its refill has sent every key, except for some of the large ones */
 };
 
@@ -99,6 +101,7 @@ struct copy {
     bool owner;     /* follower: the node is an owner by the view */
     bool may_serve; /* the node is up by the view */
     bool holds;     /* primary: ours is one of the copies that count; else our data is void */
+    bool counts;    /* a view may rely on this copy, now or soon, so a refill must not cost it */
     bool movable;   /* primary: the slot is to move, and its new owners can be reached; changes only
                        in copy_install */
     bool acting;    /* primary: the view gives the slot to another node; served here until that one
@@ -111,7 +114,7 @@ struct copy {
     uint16_t source; /* peer whose operations may change this copy */
     uint16_t index;  /* of the slot; constant */
     uint16_t level;  /* of the view: what every member reads; see ring/feature_level.h */
-    struct copy_member *members; /* primary; owned */
+    struct copy_member *members; /* owned; a follower has one in copy_send_whole */
     uint64_t sequence;           /* of the last effect */
     uint64_t effect_epoch;       /* of the last effect */
     uint64_t generation;         /* of the stream that attached or refills this copy */
@@ -208,6 +211,14 @@ struct copy_host {
     /* Sets count and digest of the range. If they differ between two copies, the copies differ. */
     void (*data_digest)(void *context, uint16_t slot, struct op_range *range);
 
+    /* The bytes that a receiver must reserve for a refill of the slot; 0 if that is too little to
+     * ask. The function may be NULL: then the next two are never called. */
+    uint64_t (*refill_size)(void *context, uint16_t slot);
+    /* True if the member has answered COPY_NO_MEMORY to the refill that it has acknowledged. */
+    bool (*refill_refused)(void *context, uint16_t slot, const struct copy_member *member);
+    /* Reserves so many bytes until incoming_end or incoming_drop. False: they are not free. */
+    bool (*incoming_reserve)(void *context, uint16_t slot, uint64_t size);
+
     /* The second copy, which a refill fills, and which replaces the first at incoming_end. */
     void (*incoming_begin)(void *context, uint16_t slot);
     /* Puts or deletes one key. False: it is malformed. The next one likewise. */
@@ -221,6 +232,7 @@ struct copy_host {
     bool break_serve_before_joined; /* serves before the owners are attached */
     bool break_attach_early;        /* ends a refill one batch before it is done */
     bool break_wrong_cursor_side;   /* does not send again what changes during a refill */
+    bool break_drop_counted;        /* makes room for a refill with a copy that counts */
     bool break_move_early;          /* moves a slot while its new owners are being refilled */
     bool break_old_epoch;           /* takes operations of deposed primaries */
     bool break_apply_prepared;      /* members apply effects before they are decided */
@@ -296,8 +308,8 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
                   const struct copy_answers *answers);
 /* Notes that the member's copy equals ours as it is now, so that it needs no refill. */
 void copy_note_equal(struct copy *copy, uint16_t peer);
-/* Sends the whole copy to the peer, which is the slot's new primary and has asked for it. False:
- * not now (this copy is not complete, or the stream has no room). */
+/* Sends the copy to the peer, which is the slot's new primary and has asked for it, as far as the
+ * stream has room. True: all is sent. Otherwise the next call goes on. */
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer);
 
 /* ---- primary; its effects go through copy_sink.h ---- */
@@ -346,12 +358,13 @@ void copy_attach_again(struct copy *copy, const struct copy_host *host, bool mis
 /* ---- follower ---- */
 
 enum copy_verdict {
-    COPY_APPLIED, /* applied, or nothing had to be done; a check: the copies are equal */
-    COPY_SKIPPED, /* not taken: the sender must be told, and must not count it as acknowledged */
-    COPY_LATER,   /* hold it: it belongs to a view that is not installed here yet */
-    COPY_BROKEN,  /* malformed: close the stream */
-    COPY_DIFFERS, /* a check: this copy differs from the primary's */
-    COPY_PASSED,  /* a check: nothing to compare, as this copy does not follow the sender */
+    COPY_APPLIED,   /* applied, or nothing had to be done; a check: the copies are equal */
+    COPY_SKIPPED,   /* not taken: the sender must be told, and must not count it as acknowledged */
+    COPY_LATER,     /* hold it: it belongs to a view that is not installed here yet */
+    COPY_BROKEN,    /* malformed: close the stream */
+    COPY_NO_MEMORY, /* the beginning of a refill: it does not fit, and the sender must be told */
+    COPY_DIFFERS,   /* a check: this copy differs from the primary's */
+    COPY_PASSED,    /* a check: nothing to compare, as this copy does not follow the sender */
 };
 /* Handles one operation of a stream. `sender` and `generation` name the stream; `own_epoch` is the
  * epoch of the view that the node has installed. */

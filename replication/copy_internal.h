@@ -52,6 +52,8 @@ uint8_t copy_serving_stage(const struct copy *copy);
 void copy_note_outcome(struct outcomes **outcomes, const struct write_name *write_name,
                        struct bytes reply);
 
+void copy_free_members(struct copy *copy);
+
 /* Makes *op the next effect of this primary. */
 static inline void copy_number(const struct copy *copy, struct op *op)
 {

@@ -13,6 +13,7 @@
 #define COPY_TOLD_SIZE_MIN 4096u
 #endif
 #define COPY_TOLD_MAX 1024u
+#define COPY_WHOLE_STEP (64u * 1024) /* bytes between two looks at the stream */
 
 struct feed {
     const struct copy_host *host;
@@ -71,7 +72,11 @@ static void send_whole_key(void *context, const struct copy_key *key)
 static void begin_refill(const struct copy_host *host, const struct copy *copy,
                          struct copy_member *member)
 {
-    copy_append(host, copy, member, (struct op){.kind = OP_REFILL_BEGIN});
+    const uint64_t size =
+        host->refill_size == NULL ? 0 : host->refill_size(host->context, copy->index);
+    copy_append(host, copy, member, (struct op){.kind = OP_REFILL_BEGIN, .sequence = size});
+    member->asks = size > 0;
+    member->attached_at = member->position;
     member->stage = MEMBER_REFILLING;
     member->cursor = 0;
     member->scanned = false;
@@ -83,7 +88,8 @@ static void attach(const struct copy_host *host, const struct copy *copy,
                    struct copy_member *member, bool equal)
 {
     /* An owner is waited for in any case; one that is to be, once it has caught up. */
-    bool confirm = member->owner || member->stage == MEMBER_ATTACHED;
+    bool confirm =
+        copy->role == COPY_PRIMARY && (member->owner || member->stage == MEMBER_ATTACHED);
     copy_append(host, copy, member,
                 (struct op){.kind = OP_REFILL_END,
                             .flags = (uint8_t)((equal ? OP_FLAG_KEEP : 0) |
@@ -302,6 +308,25 @@ static void refill(const struct copy_host *host, const struct copy *copy,
     buf_deinit(&feed.payload);
 }
 
+/* Takes the answer of a member that was asked for memory, if it has come. */
+static void take_answer(const struct copy_host *host, const struct copy *copy,
+                        struct copy_member *member)
+{
+    if (member->stage == MEMBER_REFILLING && member->asks &&
+        host->stream_acks(host->context, member->stream, member->attached_at,
+                          member->attached_at) != MEMBER_ACKS_PENDING) {
+        member->asks = false;
+        member->refused = host->refill_refused(host->context, copy->index, member);
+        member->stage = member->refused ? MEMBER_WANTED : MEMBER_REFILLING;
+    }
+}
+
+static bool may_send_keys(const struct copy_host *host, const struct copy_member *member)
+{
+    return member->stage == MEMBER_REFILLING && !member->asks &&
+           host->stream_has_room(host->context, member->stream);
+}
+
 /* What the member has acknowledged of what attached it and of the last that it was sent. */
 static enum member_acks look(const struct copy_host *host, const struct copy_member *member)
 {
@@ -346,6 +371,8 @@ static bool step_member(const struct copy_host *host, struct copy *copy, struct 
         member->stage = MEMBER_WANTED; /* it lost its place, and says so */
         member->equal = false;
     }
+    member->refused = member->refused && budget > 0;
+    take_answer(host, copy, member);
     if (member->stage == MEMBER_WANTED) {
         member->stream = host->stream_to(host->context, member->peer, copy->index);
         if (member->stream == NULL) {
@@ -355,14 +382,13 @@ static bool step_member(const struct copy_host *host, struct copy *copy, struct 
             attach(host, copy, member, true);
             return member->stage == MEMBER_FOLLOWING;
         }
-        if (budget == 0 || member->no_memory ||
+        if (budget == 0 || member->no_memory || member->refused ||
             !host->stream_has_room(host->context, member->stream)) {
             return true;
         }
         begin_refill(host, copy, member);
     }
-    if (member->stage == MEMBER_REFILLING && budget > 0 &&
-        host->stream_has_room(host->context, member->stream)) {
+    if (budget > 0 && may_send_keys(host, member)) {
         refill(host, copy, member, budget);
     }
     return member->stage != MEMBER_ATTACHED;
@@ -386,7 +412,9 @@ bool copy_awaits(const struct copy *copy)
     for (size_t i = 0; i < copy->member_count; i++) {
         const struct copy_member *member = &copy->members[i];
         awaits = awaits || member->stage == MEMBER_FOLLOWING ||
-                 (member->stage == MEMBER_WANTED && (member->equal || member->stream == NULL));
+                 (member->stage == MEMBER_REFILLING && member->asks) ||
+                 (member->stage == MEMBER_WANTED &&
+                  (member->equal || member->refused || member->stream == NULL));
     }
     return awaits;
 }
@@ -450,19 +478,33 @@ bool copy_can_move(const struct copy *copy, const struct copy_host *host)
     return can;
 }
 
-/* ---- the whole at once, to a new primary that holds less ---- */
+/* ---- from a follower to a new primary that holds less ---- */
 
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer)
 {
-    struct copy_member receiver = {.peer = peer,
-                                   .stream = host->stream_to(host->context, peer, copy->index)};
-    if (receiver.stream == NULL || !copy->complete || copy->role == COPY_PRIMARY ||
-        !host->stream_has_room(host->context, receiver.stream)) {
+    struct replica_stream *stream = host->stream_to(host->context, peer, copy->index);
+    if (stream == NULL || !copy->complete || copy->role == COPY_PRIMARY ||
+        !host->stream_has_room(host->context, stream)) {
         return false;
     }
-    begin_refill(host, copy, &receiver);
-    while (receiver.stage == MEMBER_REFILLING) {
-        refill(host, copy, &receiver, SIZE_MAX);
+    if (copy->member_count == 0 || copy->members->stream != stream) {
+        copy_free_members(copy);
+        copy->members = malloc(sizeof(*copy->members));
+        if (copy->members == NULL) {
+            return false;
+        }
+        copy->member_count = 1;
+        *copy->members = (struct copy_member){.peer = peer, .stream = stream, .owner = true};
+        begin_refill(host, copy, copy->members);
     }
-    return true;
+    struct copy_member *receiver = copy->members;
+    take_answer(host, copy, receiver);
+    while (may_send_keys(host, receiver)) {
+        refill(host, copy, receiver, COPY_WHOLE_STEP);
+    }
+    const bool is_sent = receiver->stage == MEMBER_FOLLOWING;
+    if (receiver->stage != MEMBER_REFILLING) {
+        copy_free_members(copy);
+    }
+    return is_sent;
 }

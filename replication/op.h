@@ -23,7 +23,7 @@
 
 enum op_kind {
     OP_EFFECT = 1,         /* payload: commands as RESP; sequence: where it brings the slot to */
-    OP_REFILL_BEGIN = 2,   /* a whole copy follows; the receiver keeps its own until the end */
+    OP_REFILL_BEGIN = 2,   /* a whole copy follows; sequence: bytes to reserve for it, or 0 */
     OP_REFILL_KEY = 3,     /* payload: key bytes32, expire_at_ms u64, object dump bytes32;
                               sequence: the number of its database, as in the next two on keys */
     OP_REFILL_END = 4,     /* the receiver now holds the slot as of `epoch` and `sequence`, and gets

@@ -149,7 +149,12 @@ int welcome_decode(struct bytes payload, struct welcome *out) TORC_MUST_USE;
 
 /* Acknowledgements, which a replica sends to the primary on a stream connection. */
 #define ACK_SIZE 9
-enum ack_kind { ACK_UP_TO = 1, ACK_SKIPPED = 2, ACK_UP_TO_FULL = 3 };
+enum ack_kind {
+    ACK_UP_TO = 1,
+    ACK_SKIPPED = 2,
+    ACK_UP_TO_FULL = 3,
+    ACK_NO_MEMORY = 4, /* for a refill; it has the slot in place of a position */
+};
 void ack_encode(struct buf *out, enum ack_kind kind, uint64_t position);
 /* 0, TORC_EAGAIN, TORC_ECORRUPT. Reads ACK_SIZE bytes. */
 int ack_decode(struct bytes input, enum ack_kind *kind, uint64_t *position) TORC_MUST_USE;

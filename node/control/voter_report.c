@@ -167,6 +167,21 @@ static bool is_slow(struct control *control, struct peer *peer, uint64_t now_ms)
            progress->since_ms + SLOW_LEASES * (uint64_t)quorum_view(control->quorum)->lease_ms;
 }
 
+/* True if a slot has not been served for a lease, because the peer has no memory for its refill.
+ * Once the peer is taken out, its old copy no longer counts, and it can use that memory. */
+static bool keeps_refusing(struct control *control, const struct peer *peer, uint64_t now_ms)
+{
+    struct peer_progress *progress = &control->report.progress[peer->index];
+    const uint64_t lease_ms = quorum_view(control->quorum)->lease_ms;
+    const uint64_t refused_ms = atomic_load(&peer->room.refused_ms);
+    if (refused_ms == 0 || now_ms > refused_ms + lease_ms / 2) {
+        progress->refuses_since_ms = 0;
+    } else if (progress->refuses_since_ms == 0) {
+        progress->refuses_since_ms = refused_ms;
+    }
+    return progress->refuses_since_ms != 0 && refused_ms >= progress->refuses_since_ms + lease_ms;
+}
+
 /* True if writes wait for the peer. For a peer that is up they may at any time; for one that is
  * syncing, once it has caught up in some slot. */
 static bool is_waited_for(struct node *node, enum node_status status, uint16_t peer)
@@ -199,8 +214,9 @@ static void find_slow(struct control *control, uint64_t now_ms)
     for (size_t i = 0; i < view->node_count; i++) {
         struct peer *peer = peers_find(node->peers, &view->nodes[i].id);
         if (peer != NULL && !node_id_equal(&peer->id, &node->id) &&
-            is_slow(control, peer, now_ms) &&
-            is_waited_for(node, view->nodes[i].status, peer->index) &&
+            ((is_slow(control, peer, now_ms) &&
+              is_waited_for(node, view->nodes[i].status, peer->index)) ||
+             keeps_refusing(control, peer, now_ms)) &&
             report->slow_count < REPORT_SLOW_MAX) {
             report->slow[report->slow_count++] = peer->id;
         }

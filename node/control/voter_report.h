@@ -19,6 +19,7 @@ struct control;
 struct peer_progress {
     uint64_t heard;
     uint64_t since_ms;
+    uint64_t refuses_since_ms; /* refills, for lack of memory; 0 = it does not */
 };
 
 struct voter_report {

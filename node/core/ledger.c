@@ -104,9 +104,9 @@ static uint64_t buffers_quota(struct node *node)
 {
     const struct ledger *ledger = &node->ledger;
     const uint64_t balance = ledger_balance(ledger, ACCOUNT_CLIENT_BUFFERS);
-    const uint64_t reserved = balance + ledger_requests(ledger) +
-                              ledger_balance(ledger, ACCOUNT_EFFECTS) +
-                              ledger_balance(ledger, ACCOUNT_COPIES);
+    const uint64_t reserved =
+        balance + ledger_requests(ledger) + ledger_balance(ledger, ACCOUNT_EFFECTS) +
+        ledger_balance(ledger, ACCOUNT_REFILLS) + ledger_balance(ledger, ACCOUNT_COPIES);
     const uint64_t filled = atomic_load(&ledger->filled);
     const uint64_t taken = resident_before(node, 0) + (reserved > filled ? reserved - filled : 0);
     const uint64_t mark = ledger_mark(node, MARK_FULL);

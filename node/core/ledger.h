@@ -50,6 +50,7 @@ enum account {
     ACCOUNT_PEER_REQUESTS,   /* the same, passed on by another node */
     ACCOUNT_CLIENT_BUFFERS,  /* the first mebibyte of a request, until it is answered */
     ACCOUNT_EFFECTS,         /* large ones, at a replica */
+    ACCOUNT_REFILLS,         /* the part of large slots that has yet to arrive */
     ACCOUNT_COPIES,          /* of large values, which are about to be made: see headroom.h */
     ACCOUNT_REPLIES,         /* that clients have not read yet */
     ACCOUNT_OUTGOING,        /* replies on their way from a helper, or to another node */
@@ -116,6 +117,10 @@ struct ledger {
     _Atomic uint64_t newest_large;   /* size of the last large value, which must not be evicted for
                                         its own sake; 0 = none */
     _Atomic uint64_t large_writes;   /* how many such values were stored */
+
+    /* The size of a refill that does not fit, and that the node needs; 0 = none. Its sender keeps
+     * asking. The first is of this period of measuring, the second of the one before. */
+    _Atomic uint64_t refusing, refused;
 
     /* Nodes that are full: see ledger_is_full. */
     _Atomic uint64_t full_bytes; /* the least that this node has kept since it is; 0 = it is not */

@@ -36,6 +36,7 @@ struct replica_room {
     _Atomic uint64_t until_ms;        /* monotonic clock */
     _Atomic int64_t credit;           /* bytes of slots that may still be sent to move there */
     _Atomic uint64_t credit_until_ms; /* from then on there is no such limit; monotonic clock */
+    _Atomic uint64_t refused_ms;      /* when it last refused a refill that clients wait for */
     /* worker 0 */
     uint64_t measured_for; /* the request that is carried out */
     uint64_t measured_ms;

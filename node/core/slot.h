@@ -41,10 +41,11 @@ struct slot {
     uint64_t commands; /* executed here since the node started */
     uint64_t clock_us; /* wall time at which it was last used: see slot_advance_clock */
     struct copy copy;
-    struct keyspace *incoming; /* built by a refill; replaces `keys` at its end */
-    struct waiters *waiters;   /* blocked commands; NULL = none: see blocking.h */
-    struct tracked *tracked;   /* keys that clients cache; NULL = none, as always while the slot is
-                                  not served here: see tracking.h */
+    struct keyspace *incoming;                 /* built by a refill; replaces `keys` at its end */
+    uint64_t incoming_size, incoming_reserved; /* its announced bytes; those yet to come */
+    struct waiters *waiters;                   /* blocked commands; NULL = none: see blocking.h */
+    struct tracked *tracked; /* keys that clients cache; NULL = none, as always while the slot is
+                                not served here: see tracking.h */
 
     _Atomic uint32_t long_until_s;      /* any thread; see long_hold.h */
     _Atomic uint64_t progress_until_ms; /* the same */

@@ -53,7 +53,8 @@ struct replica_stream {
                                     reply waits for it, or for the next tick */
     uint64_t checked;         /* worker `shard`: end of the last copy check in it */
     _Atomic uint64_t waiting; /* bit w: wake worker w at the next acknowledgement */
-    struct replica_stream *next_closed; /* peers lock; kept until the node stops */
+    _Atomic uint64_t refused[SLOT_COUNT / 64]; /* slots whose refill has found no memory */
+    struct replica_stream *next_closed;        /* peers lock; kept until the node stops */
 };
 
 struct replica_stream *replica_stream_create(uint16_t peer, unsigned shard, uint64_t generation,

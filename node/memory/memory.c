@@ -163,11 +163,17 @@ static int64_t above_share(const struct node *node, struct budget budget)
     return node_led_memory(node) - led_limit(node, budget);
 }
 
+/* What primaries are sending of large effects and large slots. */
+static int64_t arriving(const struct ledger *ledger)
+{
+    return (int64_t)(ledger_balance(ledger, ACCOUNT_EFFECTS) +
+                     ledger_balance(ledger, ACCOUNT_REFILLS));
+}
+
 /* By how many bytes all keys and values, requests, effects and replies exceed their part. */
 static int64_t above_all(const struct node *node, uint64_t limit)
 {
-    return node_kept_memory(node) + passing(node) +
-           (int64_t)ledger_balance(&node->ledger, ACCOUNT_EFFECTS) -
+    return node_kept_memory(node) + passing(node) + arriving(&node->ledger) -
            (int64_t)data_limit(node, limit);
 }
 
@@ -246,7 +252,26 @@ uint64_t memory_shortage(const struct node *node)
 {
     const struct ledger *ledger = &node->ledger;
     return memory_credit(node) == 0 ? atomic_load(&ledger->awaited) + atomic_load(&ledger->missing)
-                                    : 0;
+                                    : atomic_load(&ledger->refused);
+}
+
+bool memory_reserve_refill(struct node *node, uint64_t size, bool makes_room)
+{
+    struct ledger *ledger = &node->ledger;
+    const bool is_alone = ledger_balance(ledger, ACCOUNT_REFILLS) == 0;
+    ledger_enter(node, ACCOUNT_REFILLS, (int64_t)size); /* first, so that other workers see it */
+    /* As in memory_credit, the node must get all that it had when it was full. */
+    const int64_t above = above_all(node, ledger_mark(node, MARK_FULL)) - noise(node);
+    if (limit_of(node) == 0 || above + (int64_t)node_freeing(node) <= 0) {
+        atomic_store(&ledger->refusing, 0); /* or it would count twice */
+        atomic_store(&ledger->refused, 0);
+        return true;
+    }
+    ledger_enter(node, ACCOUNT_REFILLS, -(int64_t)size);
+    if (makes_room && is_alone && above > 0) {
+        atomic_store(&ledger->refusing, size);
+    }
+    return false;
 }
 
 struct capacity memory_capacity(const struct node *node)
@@ -259,7 +284,8 @@ struct capacity memory_capacity(const struct node *node)
                              .bytes_max = data_limit(node, ledger_mark(node, MARK_PLANNED)),
                              .holds_moved_slots =
                                  atomic_load(&ledger->has_moved_slots) &&
-                                 memory_credit(node) < atomic_load(&ledger->awaited)};
+                                 (memory_credit(node) < atomic_load(&ledger->awaited) ||
+                                  atomic_load(&ledger->refused) > 0)};
 }
 
 /* ---- making room ---- */
@@ -480,13 +506,15 @@ static void watch_copies(struct node *node, int64_t resident)
     const struct ledger *ledger = &node->ledger;
     const struct budget budget = standing_budget(node);
     const uint64_t limit = budget.limit;
-    const int64_t effects = (int64_t)ledger_balance(ledger, ACCOUNT_EFFECTS);
+    const int64_t refused = (int64_t)atomic_load(&ledger->refused);
+    const int64_t effects = arriving(ledger) + refused;
     const int64_t coming =
         (int64_t)ledger_requests(ledger) + effects - (int64_t)atomic_load(&ledger->filled);
     const int64_t measured = resident - (int64_t)node_freeing(node) + coming - (int64_t)limit;
-    const int64_t counted = above_all(node, limit);
+    const int64_t counted = above_all(node, limit) + refused;
     const int64_t own = above_share(node, budget);
-    const int64_t lacking = (measured < counted ? measured : counted) - (own > 0 ? own : 0);
+    const int64_t lacking =
+        (measured < counted && refused == 0 ? measured : counted) - (own > 0 ? own : 0);
     /* Slots that are leaving go by themselves. Beside writes they may use the room up to MARK_FULL;
      * without writes, credits keep the node there. */
     const int64_t spare =
@@ -494,8 +522,9 @@ static void watch_copies(struct node *node, int64_t resident)
     const int64_t leaving = (int64_t)atomic_load(&ledger->leaving);
     const uint64_t asked_ms = atomic_load(&node->room_request) / 1000;
     /* A syncing node needs more room until it has all of its slots. */
-    const bool is_stuck = atomic_load(&ledger->missing) > 0 &&
-                          atomic_load(&ledger->full_bytes) > 0 && memory_credit(node) == 0;
+    const bool is_stuck =
+        atomic_load(&ledger->missing) > 0 &&
+        (refused > 0 || (atomic_load(&ledger->full_bytes) > 0 && memory_credit(node) == 0));
     const int64_t margin = (int64_t)(ledger_mark(node, MARK_FULL) - limit_of(node));
     if ((is_stuck || lacking > noise(node) + (leaving < spare ? leaving : spare)) &&
         clock_monotonic_ms() >= asked_ms + LACKING_AGAIN_MS) {
@@ -599,7 +628,8 @@ static void watch_process(struct node *node, bool purged)
     }
     int64_t resident = (int64_t)ledger_measure(node);
     int64_t limit = (int64_t)limit_of(node);
-    int64_t needed = resident + (int64_t)ledger_balance(&node->ledger, ACCOUNT_COPIES);
+    int64_t needed = resident + (int64_t)(ledger_balance(&node->ledger, ACCOUNT_COPIES) +
+                                          atomic_load(&node->ledger.refused));
     bool near = limit != 0 && needed > limit / 100 * NEAR_PERCENT;
     bool pressed = limit != 0 && needed > (int64_t)ledger_mark(node, MARK_OVER);
     bool due = ++node->memory_watch.looks >= COMPACT_LOOKS || pressed;
@@ -673,6 +703,9 @@ static void watch(struct node *node, uint64_t now_ms)
     if (purges) {
         watch->purge_at_ms = now_ms + PURGE_MS;
         allocator_purge();
+    }
+    if (is_due) {
+        atomic_store(&ledger->refused, atomic_exchange(&ledger->refusing, 0));
     }
     if (is_due || atomic_load(&ledger->stock_is_due)) {
         watch->stock_at_ms = now_ms + WATCH_MS;

@@ -10,12 +10,14 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/replicas/piece_effect.h"
 #include "node/replicas/refills.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
 #include "node/store/piece.h"
+#include "ring/capacity.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +26,10 @@
 #define PARTS_BACKLOG_MAX (384u * 1024) /* writes to other slots queue behind so much */
 #define ROOM_LOOK_NS 100000
 #define PIECE_SIZE_MAX (1024u * 1024) /* of a piece, even if all are sent at once */
+/* A refill reserves its memory from this part of --memory on, or from so many bytes. Smaller ones
+ * fit into the overshoot, and credits bound their sum: see memory/replica_room.h. */
+#define LARGE_SLOT_SHARE 256
+#define LARGE_SLOT_BYTES (1024u * 1024)
 
 static struct slot *slot_of(const struct copy_adapter *adapter, uint16_t slot)
 {
@@ -549,6 +555,54 @@ static void data_digest(void *context, uint16_t slot, struct op_range *range)
 
 /* ---- refills ---- */
 
+static uint64_t refill_size(void *context, uint16_t index)
+{
+    const struct copy_adapter *adapter = context;
+    const struct slot *slot = slot_of(adapter, index);
+    const uint64_t size = databases_memory(slot_keys(slot));
+    const uint64_t share = ledger_mark(adapter->node, MARK_LIMIT) / LARGE_SLOT_SHARE;
+    const bool is_large = size >= LARGE_SLOT_BYTES || (share > 0 && size >= share);
+    return is_large && slot->copy.level >= CAPACITY_LEVEL ? size : 0;
+}
+
+static bool refill_refused(void *context, uint16_t slot, const struct copy_member *member)
+{
+    const struct copy_adapter *adapter = context;
+    const uint64_t bit = UINT64_C(1) << slot % 64;
+    const bool refused = (atomic_fetch_and(&member->stream->refused[slot / 64], ~bit) & bit) != 0;
+    if (refused && member->owner) {
+        atomic_store(&peers_at(adapter->node->peers, member->peer)->room.refused_ms,
+                     clock_monotonic_ms());
+    }
+    return refused;
+}
+
+/* No key is evicted for the second copy of an owner, which would need the room only for a moment.
+ * The owner is taken out, and can then give up the first: see control/voter_report.c. */
+static bool incoming_reserve(void *context, uint16_t index, uint64_t size)
+{
+    const struct copy_adapter *adapter = context;
+    struct slot *slot = slot_of(adapter, index);
+    const bool needs_room = !slot->copy.holds && (!slot->copy.complete || slot->copy.counts);
+    const bool fits =
+        size <= INT64_MAX / SLOT_COUNT && memory_reserve_refill(adapter->node, size, needs_room);
+    slot->incoming_size = slot->incoming_reserved = fits ? size : 0;
+    return fits;
+}
+
+/* What has arrived counts as keys and values, and no longer as reserved. */
+static void release_arrived(const struct copy_adapter *adapter, uint16_t index, bool has_ended)
+{
+    struct slot *slot = slot_of(adapter, index);
+    if (slot->incoming_reserved > 0) {
+        const uint64_t arrived = has_ended ? UINT64_MAX : databases_memory(slot->incoming);
+        const uint64_t left = arrived < slot->incoming_size ? slot->incoming_size - arrived : 0;
+        ledger_enter(adapter->node, ACCOUNT_REFILLS,
+                     (int64_t)left - (int64_t)slot->incoming_reserved);
+        slot->incoming_reserved = left;
+    }
+}
+
 static void incoming_begin(void *context, uint16_t slot)
 {
     databases_discard(slot_of(context, slot)->incoming);
@@ -574,6 +628,7 @@ static bool incoming_key(void *context, uint16_t slot, const struct copy_key *ke
         log_error(&adapter->node->log, "out of memory for a copy of slot %u: stopping", slot);
         abort();
     }
+    release_arrived(adapter, slot, false);
     return result == TORC_OK;
 }
 
@@ -586,6 +641,7 @@ static bool incoming_piece(void *context, uint16_t slot, const struct copy_key *
         log_error(&adapter->node->log, "out of memory for a copy of slot %u: stopping", slot);
         abort();
     }
+    release_arrived(adapter, slot, false);
     return result == TORC_OK;
 }
 
@@ -601,11 +657,13 @@ static void incoming_end(void *context, uint16_t index)
     atomic_store_explicit(&slot->keys, slot->incoming, memory_order_relaxed);
     slot->incoming = before;
     databases_discard(before);
+    release_arrived(context, index, true);
 }
 
 static void incoming_drop(void *context, uint16_t slot)
 {
     databases_discard(slot_of(context, slot)->incoming);
+    release_arrived(context, slot, true);
 }
 
 /* ---- taking over ---- */
@@ -657,6 +715,9 @@ void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct w
                                          .incoming_apply = incoming_apply,
                                          .data_digest = data_digest,
                                          .data_range_end = data_range_end,
+                                         .refill_size = refill_size,
+                                         .refill_refused = refill_refused,
+                                         .incoming_reserve = incoming_reserve,
                                          .incoming_begin = incoming_begin,
                                          .incoming_key = incoming_key,
                                          .incoming_end = incoming_end,

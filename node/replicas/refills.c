@@ -140,12 +140,14 @@ static unsigned find_receivers(const struct node *node, struct copy *copy)
     return receivers;
 }
 
-/* Slot lock held. Takes the slot off the credit of those receivers whose refill has begun. */
+/* Slot lock held. Takes the slot off the credit of those receivers whose refill has begun, unless
+ * they reserve it themselves. */
 static void charge(const struct node *node, const struct slot *slot, unsigned receivers)
 {
     for (size_t i = 0; i < slot->copy.member_count; i++) {
         const struct copy_member *member = &slot->copy.members[i];
-        if ((receivers >> i & 1) != 0 && member->stage != MEMBER_WANTED && !member->equal) {
+        if ((receivers >> i & 1) != 0 && member->stage != MEMBER_WANTED && !member->equal &&
+            !member->asks) {
             atomic_fetch_sub(&peers_at(node->peers, member->peer)->room.credit,
                              (int64_t)databases_memory(slot_keys(slot)));
         }

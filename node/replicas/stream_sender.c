@@ -237,6 +237,24 @@ static bool accept_welcome(struct stream_sender *sender, const struct frame *fra
     return true;
 }
 
+/* Stream lock held. */
+static int accept_ack(struct stream_sender *sender, enum ack_kind kind, uint64_t number)
+{
+    struct replica_stream *stream = sender->stream;
+    if (kind == ACK_SKIPPED) {
+        return stream_skip(&stream->stream, number);
+    }
+    if (kind != ACK_NO_MEMORY) {
+        note_full(sender, kind == ACK_UP_TO_FULL); /* before any reply leaves */
+        return stream_ack(&stream->stream, number);
+    }
+    if (number >= SLOT_COUNT) {
+        return TORC_ECORRUPT;
+    }
+    atomic_fetch_or(&stream->refused[number / 64], UINT64_C(1) << number % 64);
+    return TORC_OK;
+}
+
 /* False: the replica has sent something invalid. */
 static bool accept_acks(struct stream_sender *sender)
 {
@@ -251,12 +269,8 @@ static bool accept_acks(struct stream_sender *sender)
         uint64_t position = 0;
         result = ack_decode((struct bytes){all.data + used, all.size - used}, &kind, &position);
         if (result == TORC_OK) {
-            result = kind != ACK_SKIPPED ? stream_ack(&stream->stream, position)
-                                         : stream_skip(&stream->stream, position);
+            result = accept_ack(sender, kind, position);
             skips = skips || kind == ACK_SKIPPED;
-            if (kind != ACK_SKIPPED) {
-                note_full(sender, kind == ACK_UP_TO_FULL); /* before any reply leaves */
-            }
             used += ACK_SIZE;
             stat_add(&stream->heard, 1);
         }

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from test_memory import watched
-from torc_cluster import BUILD, encode, key_for, parse_info, wait_until
+from torc_cluster import BUILD, encode, key_for, parse_info, slot_of, wait_until
 
 MEGABYTE = 1 << 20
 MEMORY = 64 * MEGABYTE
@@ -134,6 +134,53 @@ def test_a_node_that_restarts_with_less_memory_takes_what_fits(new_cluster, evic
     assert small.ask("CONFIG", "SET", "memory", 2 * MEMORY) == b"OK"
     cluster.wait_formed(60)
     assert other.ask("DBSIZE") >= (before if eviction == "none" else before // 2)
+
+
+def keys_of_big(node):
+    return node.ask("CLUSTER", "COUNTKEYSINSLOT", slot_of("{big}"))
+
+
+def fill_one_slot(node, megabytes):
+    with node.raw(limit=60) as raw:
+        for first in range(0, megabytes * 100, 100):
+            raw.send(b"".join(encode("SET", f"{{big}}{i}", "x" * 10_000) for i in range(first, first + 100)))
+            assert all(raw.reply() == b"OK" for _ in range(100))
+
+
+def test_a_large_slot_is_refilled_in_the_place_of_its_old_copy(new_cluster):
+    cluster = new_cluster(3, ["--memory", 3 * MEMORY, "--threads", 1])
+    primary = cluster.primary("{big}")
+    fill_one_slot(primary, 36)
+    replica = next(node for node in cluster.nodes if node is not primary and keys_of_big(node) > 0)
+    assert replica.ask("CONFIG", "SET", "memory", MEMORY) == b"OK"
+    with watched([replica], MEMORY) as peaks:
+        replica.pause()
+        wait_until(lambda: cluster.info(primary)["cluster_nodes_down"] == "1")
+        assert wait_until(lambda: primary.client().set("{big}new", "x"))
+        replica.resume()
+        wait_until(lambda: keys_of_big(replica) == 3601, 60)
+    assert peaks[0] <= 1.10
+
+
+@pytest.mark.parametrize("behind", [0, 1])
+def test_an_owner_without_memory_for_a_large_slot_is_taken_out_first(new_cluster, behind):
+    """One of the two is the next primary, and has to fetch the slot."""
+    cluster = new_cluster(3, ["--memory", 3 * MEMORY, "--threads", 1, "--eviction", "none", "--copies", 3])
+    primary = cluster.primary("{big}")
+    fill_one_slot(primary, 36)
+    others = [node for node in cluster.nodes if node is not primary]
+    for node in others:
+        assert node.ask("CONFIG", "SET", "memory", MEMORY) == b"OK"
+    with watched(others, MEMORY) as peaks, primary.raw() as raw:
+        others[behind].pause()
+        raw.send(b"".join(encode("SET", f"{{big}}{i}", "y" * 10_000) for i in range(200)))
+        raw.send(encode("SET", "{big}new", "y"))
+        wait_until(lambda: keys_of_big(others[1 - behind]) == 3601)
+        primary.kill()
+        others[behind].resume()
+        wait_until(lambda: [keys_of_big(node) for node in others] == [3601, 3601], 60)
+    assert max(peaks) <= 1.10
+    assert wait_until(lambda: others[behind].client().get("{big}3599"), 60) == b"x" * 10_000
 
 
 def test_a_node_that_leads_nothing_passes_large_values_on(new_cluster):

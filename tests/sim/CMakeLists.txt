@@ -89,6 +89,8 @@ endforeach()
 add_test(NAME sim/cluster_compare COMMAND sim_cluster --compare --seeds ${compare_seeds})
 # Slots moved to a node that was about to leave.
 add_test(NAME sim/cluster_compare_moved_to_one_that_goes COMMAND sim_cluster --compare --seed 130)
+# A node without memory for a refill gives up only copies that nothing relies on.
+add_test(NAME sim/cluster_refusals COMMAND sim_cluster --refusals --seeds ${compare_seeds})
 # What was answered about the cluster-wide settings holds everywhere, whatever fails.
 add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds})
 # The first settings waited for nodes that a ring change replaced, and the change for the settings.

@@ -42,6 +42,7 @@ static const char *const variant_names[VARIANT_COUNT] = {
     [VARIANT_MADE_AGAIN] = "made-again",
     [VARIANT_NAMES_STAY] = "names-stay",
     [VARIANT_LEAVE_BLINDLY] = "leave-blindly",
+    [VARIANT_DROP_COUNTED] = "drop-counted",
     [VARIANT_SETTINGS_ANSWERED_EARLY] = "settings-answered-early",
     [VARIANT_SETTINGS_ASK_NOBODY] = "settings-ask-nobody",
     [VARIANT_SETTINGS_OLD_REIGN] = "settings-old-reign",
@@ -198,6 +199,7 @@ struct cluster *cluster_create(uint64_t seed, enum variant variant,
     cluster->history = history_create();
     cluster->settings = focus->settings ? settings_watch_create() : NULL;
     cluster->transactions = focus->transactions ? transaction_history_create() : NULL;
+    cluster->refusing = focus->refusals || variant == VARIANT_DROP_COUNTED;
     draw_setup(cluster);
     cluster_upgrade_draw(cluster);
     cluster->last_port = 10000;

@@ -57,6 +57,7 @@ enum variant {
     VARIANT_NAMES_STAY,         /* a refill does not tell what became of writes */
     VARIANT_LEAVE_BLINDLY,      /* a node that leaves trusts in nodes that may have ended */
     VARIANT_RISE_EARLY,         /* the feature level rises without nodes that are down */
+    VARIANT_DROP_COUNTED,       /* a copy that counts is given up for the memory of a refill */
     /* Of runs with cluster-wide settings: */
     VARIANT_SETTINGS_ANSWERED_EARLY, /* a change is answered before every node has it */
     VARIANT_SETTINGS_ASK_NOBODY,     /* a new leader does not ask for the newest set */
@@ -126,7 +127,7 @@ struct cluster_fault {
 
 /* What a simulated cluster is to show, beside what every one shows. */
 struct cluster_focus {
-    bool settings, transactions;
+    bool settings, transactions, refusals;
 };
 
 struct cluster {
@@ -146,6 +147,7 @@ struct cluster {
     struct settings_watch *settings;          /* owned; NULL: there are none in this run */
     struct transaction_history *transactions; /* the same */
     bool loading;                             /* clients ask */
+    bool refusing;                            /* refills often find no memory */
     bool comparing; /* primaries have their copies compared, all the time */
     bool replacing; /* from now on only the newest release is started */
     struct prng upgrade_prng;

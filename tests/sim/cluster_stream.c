@@ -59,6 +59,30 @@ static enum member_acks stream_acks(void *context, struct replica_stream *stream
                                                             : MEMBER_ACKS_DONE;
 }
 
+static uint64_t refill_size(void *context, uint16_t slot)
+{
+    (void)slot;
+    const struct sim_node *node = context;
+    return node->cluster->refusing;
+}
+
+/* A refusal travels as a skipped operation here. */
+static bool refill_refused(void *context, uint16_t slot, const struct copy_member *member)
+{
+    (void)slot;
+    return stream_acks(context, member->stream, member->attached_at, member->attached_at) ==
+           MEMBER_ACKS_SKIPPED;
+}
+
+/* Memory is lacking in every other second, as long as there are faults. */
+static bool incoming_reserve(void *context, uint16_t slot, uint64_t size)
+{
+    (void)size;
+    const struct sim_node *node = context;
+    return !node->cluster->faulty ||
+           (node->cluster->network.now_us / 1000000 + slot + node->index) % 2 == 0;
+}
+
 void sim_host_init(struct sim_node *node)
 {
     enum variant variant = node->cluster->variant;
@@ -69,6 +93,10 @@ void sim_host_init(struct sim_node *node)
         .stream_has_room = stream_has_room,
         .stream_append = append_op,
         .stream_acks = stream_acks,
+        .refill_size = refill_size,
+        .refill_refused = refill_refused,
+        .incoming_reserve = incoming_reserve,
+        .break_drop_counted = variant == VARIANT_DROP_COUNTED,
         .break_serve_before_joined = variant == VARIANT_SERVE_BEFORE_JOINED,
         .break_attach_early = variant == VARIANT_ATTACH_EARLY,
         .break_wrong_cursor_side = variant == VARIANT_WRONG_CURSOR_SIDE,
@@ -377,7 +405,8 @@ static void apply_all(struct sim_node *node, uint16_t from)
         } else {
             note_op(node, from, &op, verdict);
         }
-        if (verdict == COPY_SKIPPED && (op.kind == OP_EFFECT || op.kind == OP_REFILL_END)) {
+        if (verdict == COPY_NO_MEMORY ||
+            (verdict == COPY_SKIPPED && (op.kind == OP_EFFECT || op.kind == OP_REFILL_END))) {
             receiver->skipped = receiver->position;
             write_ack(&acks, ACK_SKIPPED, receiver->position);
             node->cluster->seen.skips++;

@@ -231,6 +231,9 @@ static uint64_t complete_epoch(struct sim_node *node, uint64_t now_ms)
     bool complete =
         node->in_view && takeover_tick(node->takeover, now_ms) == 0 && sim_settings_current(node);
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (node->cluster->refusing) {
+            copy_step(&node->copies[slot], &node->host, 0); /* those that refused are asked again */
+        }
         copy_step(&node->copies[slot], &node->host, node->cluster->setup.step_budget);
         complete = complete && copy_is_ready(&node->copies[slot]);
     }

@@ -1,6 +1,6 @@
 /*
  * Simulates clusters: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] [--verbose]
- * [--all] [--twice] [--compare] [--settings] [--transactions] [--table N [FILE]].
+ * [--all] [--twice] [--compare] [--settings] [--transactions] [--refusals] [--table N [FILE]].
  *
  * With --compare the copies are compared all the time, as torc-ring check has it done, and no
  * difference may be found. That is a run of its own: what goes over the network is drawn anew.
@@ -9,6 +9,8 @@
  * then all processes end at once. That is a run of its own as well.
  *
  * With --transactions clients also ask for transactions over several slots. The same holds.
+ *
+ * With --refusals every refill asks for memory, and often finds none. The same holds.
  *
  * --table says for each deliberate mistake which checker catches it first, and at which seed up to
  * N. With a file of lines "variant seed", what an earlier run found, it looks there first: a minute
@@ -76,11 +78,12 @@ static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, c
     if (!well && !mode->quiet) {
         cluster_print_lines(cluster);
         printf("seed %llu FAILS: %s\n", (unsigned long long)seed, cluster->failure);
-        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s\n", (unsigned long long)seed,
+        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s\n", (unsigned long long)seed,
                variant == VARIANT_NONE ? "" : " --variant ",
                variant == VARIANT_NONE ? "" : variant_name(variant),
                mode->comparing ? " --compare" : "", mode->focus.settings ? " --settings" : "",
-               mode->focus.transactions ? " --transactions" : "");
+               mode->focus.transactions ? " --transactions" : "",
+               mode->focus.refusals ? " --refusals" : "");
     }
     cluster_destroy(cluster);
     return well;
@@ -155,6 +158,8 @@ static bool parse(int argc, char **argv, struct arguments *out)
             out->mode.focus.settings = true;
         } else if (strcmp(argv[i], "--transactions") == 0) {
             out->mode.focus.transactions = true;
+        } else if (strcmp(argv[i], "--refusals") == 0) {
+            out->mode.focus.refusals = true;
         } else if ((strcmp(argv[i], "--seed") == 0 || strcmp(argv[i], "--from") == 0) &&
                    has_value) {
             out->first = strtoull(argv[++i], NULL, 0);
@@ -183,7 +188,7 @@ int main(int argc, char **argv)
     if (!parse(argc, argv, &arguments)) {
         fprintf(stderr, "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
                         "[--verbose] [--all] [--twice] [--compare] [--settings] [--transactions] "
-                        "[--table SEEDS [FILE]]\n");
+                        "[--refusals] [--table SEEDS [FILE]]\n");
         return 2;
     }
     if (arguments.table > 0) {

@@ -1,7 +1,6 @@
 /* A cluster whose memory is full while faults happen. Every node must stay within --memory and its
  * overshoot, and must release all that it has reserved. */
 #include "node/core/ledger.h"
-#include "ring/slot.h"
 #include "tests/sim/real/scenario.h"
 
 #include <limits.h>
@@ -84,18 +83,6 @@ static void relieve(struct client *client, struct host *host, long limit)
     }
 }
 
-/* The overshoot holds the second copy of one of the few and large slots that a simulated node has.
- * After a fault, each other node may refill one at the same time. */
-static long beyond_overshoot(long limit)
-{
-    if (scenario.is_calm || scenario.node_count <= 2) {
-        return 0;
-    }
-    const unsigned copies =
-        scenario.copies < scenario.node_count ? scenario.copies : scenario.node_count;
-    return limit / (SLOT_COUNT * copies / scenario.node_count) * (scenario.node_count - 2);
-}
-
 static void watch_node(struct client *client)
 {
     struct host *host = client->context;
@@ -103,8 +90,7 @@ static void watch_node(struct client *client)
         const struct reply *info = ask(client, host, "INFO memory");
         const long resident = figure(info, "used_memory_rss:");
         const long limit = figure(info, "maxmemory:");
-        if ((resident - beyond_overshoot(limit)) * 100 > limit * (100 + OVERSHOOT_PERCENT) &&
-            limit > 0) {
+        if (resident * 100 > limit * (100 + OVERSHOOT_PERCENT) && limit > 0) {
             fail("memory", "%s takes %ld %% of --memory", host->name, resident * 100 / limit);
         }
         if (scenario.phase == PHASE_SETTLING && limit > 0) {

@@ -519,7 +519,7 @@ END_TEST
 
 /* ---- the whole, to a primary that holds less ---- */
 
-START_TEST(the_whole_is_sent_at_once_by_who_does_not_lead)
+START_TEST(the_whole_is_sent_by_who_does_not_lead)
 {
     begin_serving();
     fake_write(&cluster, 0, slot, 'a', '1');
@@ -573,7 +573,7 @@ int main(void)
     tcase_add_test(tcase, a_slot_may_move_once_its_new_owners_have_all_of_it);
     tcase_add_test(tcase, a_slot_does_not_move_to_who_may_come_back);
     tcase_add_test(tcase, a_slot_that_is_not_to_move_cannot);
-    tcase_add_test(tcase, the_whole_is_sent_at_once_by_who_does_not_lead);
+    tcase_add_test(tcase, the_whole_is_sent_by_who_does_not_lead);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
