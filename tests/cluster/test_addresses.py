@@ -7,8 +7,8 @@ import select
 import shutil
 import socket
 
-from netns import Namespace
-from torc_cluster import Cluster, Node, wait_until
+from netns import Namespace, ip
+from torc_cluster import Cluster, Node, Raw, wait_until
 
 
 class MovableNode(Node):
@@ -191,6 +191,48 @@ def test_names_lead_to_new_addresses():
             for node in cluster.nodes:
                 wait_until(lambda: node.ask("SET", "key", node.name) == b"OK", 10, "it serves")
             cluster.wait_formed()
+
+
+class Ipv6Node(NamedNode):
+    """As the image and the chart start it. All listen on every address, so each has ports of its own."""
+
+    def __init__(self, cluster, index, port, arguments):
+        super().__init__(cluster, index, port, arguments)
+        self.port, self.host = port, "::1"
+
+    def start(self):
+        kept = self.arguments
+        self.arguments = ["--bind", "0.0.0.0", *kept, "--announce", self.name, "--bind=::"]
+        Node.start(self)
+        self.arguments = kept
+
+
+class Ipv6Cluster(NamedCluster):
+    node_class = Ipv6Node
+
+    def __init__(self, names, secret):
+        super().__init__(names)
+        self.arguments = ["--secret-file", secret]
+
+    def join_words(self):
+        return ["--bootstrap=yes", "--join", ",".join(f"cache-{i}.test:{self.base + i}" for i in range(3))]
+
+
+def test_nodes_whose_names_lead_only_to_ipv6_form_a_cluster_and_return(tmp_path):
+    (tmp_path / "secret").write_text("the secret of this cluster, which is long enough")
+    (tmp_path / "secret").chmod(0o600)
+    with Names() as names:
+        (names.folder / "hosts").write_text("".join(f"fd00::1{i} cache-{i}.test\n" for i in range(3)))
+        for index in range(3):
+            ip("-n", names.namespace.name, "address", "add", f"fd00::1{index}/128", "dev", "lo", "nodad")
+        with Ipv6Cluster(names, tmp_path / "secret") as cluster:
+            cluster.kill_all()
+            cluster.start_all()
+            cluster.wait_formed()
+            for node in cluster.nodes:
+                wait_until(lambda: node.ask("SET", "key", node.name) == b"OK", 10, "it serves")
+                with names.namespace, Raw(node.port, host="127.0.0.1") as probe:  # as torc-probe connects
+                    assert probe.command("GET", "key") == node.name.encode()
 
 
 def test_a_silent_name_server_holds_up_nobody():

@@ -77,6 +77,7 @@ def test_the_network_policy_admits_everyone_or_those_that_are_named():
 
 
 def test_with_ipv6_a_pod_listens_on_every_address():
+    """test_addresses.py runs such nodes."""
     assert as_options(Chart("full").arguments(0, ""))["--bind"] == "::"
 
 
