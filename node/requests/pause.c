@@ -6,6 +6,8 @@
 #include "node/requests/connection.h"
 #include "node/requests/request.h"
 
+#include <string.h>
+
 static void extend(_Atomic uint64_t *end_ms, uint64_t until_ms)
 {
     uint64_t seen = atomic_load(end_ms);
@@ -52,7 +54,7 @@ bool hold_lasts(const struct worker *worker, enum client_hold hold)
 static bool waits_for_start(const struct command *command)
 {
     if (command->group == GROUP_CONNECTION) {
-        return command->handler == select_command || command->handler == client_tracking_command;
+        return command->handler == select_command || strcmp(command->name, "client|tracking") == 0;
     }
     return command->group == GROUP_SERVER
                ? (command->flags & (COMMAND_WRITE | COMMAND_READONLY)) != 0
