@@ -1,5 +1,6 @@
 #include "node/memory/memory.h"
 
+#include "node/core/excess.h"
 #include "node/core/headroom.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
@@ -53,35 +54,9 @@ static uint64_t limit_of(const struct node *node)
     return atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
 }
 
-/* Of measuring. */
-static int64_t noise(const struct node *node)
-{
-    return (int64_t)ledger_mark(node, MARK_OVER) - (int64_t)ledger_mark(node, MARK_LIMIT);
-}
-
 static bool is_lenient(const struct node *node)
 {
     return atomic_load_explicit(&node->ledger.is_lenient, memory_order_relaxed);
-}
-
-/* What clients' buffers take beyond the memory between MARK_LIMIT and MARK_FULL. Evicting for all
- * of them would let more of them in, for which more would be evicted. */
-static int64_t buffers_beyond_margin(const struct node *node)
-{
-    const uint64_t buffered = atomic_load_explicit(&node->ledger.buffered, memory_order_relaxed);
-    if (TORC_LIKELY(buffered == 0)) {
-        return 0;
-    }
-    const uint64_t margin = ledger_mark(node, MARK_FULL) - limit_of(node);
-    return buffered > margin ? (int64_t)(buffered - margin) : 0;
-}
-
-/* Requests on their way in and replies on their way out. They come and go too quickly for an
- * average. */
-static int64_t passing(const struct node *node)
-{
-    return buffers_beyond_margin(node) + (int64_t)(ledger_requests(&node->ledger) +
-                                                   ledger_balance(&node->ledger, ACCOUNT_REPLIES));
 }
 
 static uint64_t data_limit(const struct node *node, uint64_t limit)
@@ -150,7 +125,7 @@ static int64_t led_limit(const struct node *node, struct budget budget)
     const int64_t read =
         (int64_t)atomic_load_explicit(&ledger->replies_whole, memory_order_relaxed);
     const int64_t spare = part > read + read / 4 ? part - read - read / 4 : 0;
-    int64_t left = part - (int64_t)ledger_requests(ledger) - buffers_beyond_margin(node) -
+    int64_t left = part - (int64_t)ledger_requests(ledger) - excess_of_buffers(node) -
                    (replies < spare ? replies : spare);
     const int64_t ceiling = atomic_load_explicit(&ledger->led_ceiling, memory_order_relaxed);
     left = ceiling != 0 && ceiling < left ? ceiling : left;
@@ -163,30 +138,17 @@ static int64_t above_share(const struct node *node, struct budget budget)
     return node_led_memory(node) - led_limit(node, budget);
 }
 
-/* What primaries are sending of large effects and large slots. */
-static int64_t arriving(const struct ledger *ledger)
-{
-    return (int64_t)(ledger_balance(ledger, ACCOUNT_EFFECTS) +
-                     ledger_balance(ledger, ACCOUNT_REFILLS));
-}
-
-/* By how many bytes all keys and values, requests, effects and replies exceed their part. */
-static int64_t above_all(const struct node *node, uint64_t limit)
-{
-    return node_kept_memory(node) + passing(node) + arriving(&node->ledger) -
-           (int64_t)data_limit(node, limit);
-}
-
 bool memory_is_short(const struct node *node)
 {
     const uint64_t limit = limit_of(node);
-    return limit != 0 && node_memory(node) + (uint64_t)passing(node) > data_limit(node, limit);
+    return limit != 0 &&
+           node_memory(node) + (uint64_t)excess_passing(node) > data_limit(node, limit);
 }
 
 bool memory_is_tight(const struct node *node)
 {
     const uint64_t limit = limit_of(node);
-    return limit != 0 && above_all(node, limit) > -(int64_t)(limit / 100 * TIGHT_PERCENT);
+    return limit != 0 && excess_of_all(node, limit) > -(int64_t)(limit / 100 * TIGHT_PERCENT);
 }
 
 bool memory_is_above(const struct node *node)
@@ -237,13 +199,13 @@ uint64_t memory_credit(const struct node *node)
     if (limit_of(node) == 0 || (atomic_load(&ledger->awaited) == 0 && !is_syncing)) {
         return UINT64_MAX;
     }
-    int64_t free = -above_all(node, ledger_mark(node, MARK_FULL));
+    int64_t free = -excess_of_all(node, ledger_mark(node, MARK_FULL));
     if (is_syncing) {
         const int64_t least = (int64_t)atomic_load(&ledger->full_bytes);
         const int64_t measured =
             (int64_t)ledger_mark(node, MARK_FULL) - (int64_t)atomic_load(&ledger->resident);
         free = measured < free ? measured : free; /* the overhead lags behind a refill */
-        free = (least == 0 ? free : least - node_kept_memory(node)) + noise(node);
+        free = (least == 0 ? free : least - node_kept_memory(node)) + excess_noise(node);
     }
     return free <= 0 ? 0 : (uint64_t)free;
 }
@@ -253,25 +215,6 @@ uint64_t memory_shortage(const struct node *node)
     const struct ledger *ledger = &node->ledger;
     return memory_credit(node) == 0 ? atomic_load(&ledger->awaited) + atomic_load(&ledger->missing)
                                     : atomic_load(&ledger->refused);
-}
-
-bool memory_reserve_refill(struct node *node, uint64_t size, bool makes_room)
-{
-    struct ledger *ledger = &node->ledger;
-    const bool is_alone = ledger_balance(ledger, ACCOUNT_REFILLS) == 0;
-    ledger_enter(node, ACCOUNT_REFILLS, (int64_t)size); /* first, so that other workers see it */
-    /* As in memory_credit, the node must get all that it had when it was full. */
-    const int64_t above = above_all(node, ledger_mark(node, MARK_FULL)) - noise(node);
-    if (limit_of(node) == 0 || above + (int64_t)node_freeing(node) <= 0) {
-        atomic_store(&ledger->refusing, 0); /* or it would count twice */
-        atomic_store(&ledger->refused, 0);
-        return true;
-    }
-    ledger_enter(node, ACCOUNT_REFILLS, -(int64_t)size);
-    if (makes_room && is_alone && above > 0) {
-        atomic_store(&ledger->refusing, size);
-    }
-    return false;
 }
 
 struct capacity memory_capacity(const struct node *node)
@@ -412,7 +355,7 @@ static bool must_shrink(const struct node *node, struct budget budget)
 {
     const struct ledger *ledger = &node->ledger;
     return above_share(node, budget) >= 0 &&
-           (above_all(node, budget.limit) >= 0 || ledger_has_waiters(ledger) ||
+           (excess_of_all(node, budget.limit) >= 0 || ledger_has_waiters(ledger) ||
             atomic_load(&ledger->awaited) > 0);
 }
 
@@ -496,7 +439,7 @@ static bool watch_overhead(struct node *node, int64_t resident, int64_t limit,
                   ? overhead
                   : lasting + (overhead - lasting) * since_ms / LASTING_MS;
     atomic_store_explicit(&ledger->lasting_overhead, lasting, memory_order_relaxed);
-    return above > overhead + noise(node);
+    return above > overhead + excess_noise(node);
 }
 
 /* Asks the primaries for room if the node will exceed --memory although its own keys keep to their
@@ -507,11 +450,11 @@ static void watch_copies(struct node *node, int64_t resident)
     const struct budget budget = standing_budget(node);
     const uint64_t limit = budget.limit;
     const int64_t refused = (int64_t)atomic_load(&ledger->refused);
-    const int64_t effects = arriving(ledger) + refused;
+    const int64_t effects = excess_arriving(ledger) + refused;
     const int64_t coming =
         (int64_t)ledger_requests(ledger) + effects - (int64_t)atomic_load(&ledger->filled);
     const int64_t measured = resident - (int64_t)node_freeing(node) + coming - (int64_t)limit;
-    const int64_t counted = above_all(node, limit) + refused;
+    const int64_t counted = excess_of_all(node, limit) + refused;
     const int64_t own = above_share(node, budget);
     const int64_t lacking =
         (measured < counted && refused == 0 ? measured : counted) - (own > 0 ? own : 0);
@@ -526,7 +469,7 @@ static void watch_copies(struct node *node, int64_t resident)
         atomic_load(&ledger->missing) > 0 &&
         (refused > 0 || (atomic_load(&ledger->full_bytes) > 0 && memory_credit(node) == 0));
     const int64_t margin = (int64_t)(ledger_mark(node, MARK_FULL) - limit_of(node));
-    if ((is_stuck || lacking > noise(node) + (leaving < spare ? leaving : spare)) &&
+    if ((is_stuck || lacking > excess_noise(node) + (leaving < spare ? leaving : spare)) &&
         clock_monotonic_ms() >= asked_ms + LACKING_AGAIN_MS) {
         (void)headroom_shrink_copies(node, node_kept_memory(node) - node_led_memory(node) + effects,
                                      is_stuck && lacking < margin ? margin : lacking);
@@ -574,7 +517,7 @@ static void watch_fragmentation(struct node *node, bool pressed,
     watch->pause = watch->pause > watch->looks ? watch->pause - watch->looks : 0;
     watch->looks = 0;
     uint64_t unused = stats->active > stats->allocated ? stats->active - stats->allocated : 0;
-    if (pressed && unused > watch->unused_paused + (uint64_t)noise(node)) {
+    if (pressed && unused > watch->unused_paused + (uint64_t)excess_noise(node)) {
         watch->pause = 0; /* these pages are not the ones that it has failed on */
     }
     bool urgent = unused * 100 > stats->allocated * COMPACT_URGENT_PERCENT;
@@ -611,7 +554,7 @@ static void watch_fragmentation(struct node *node, bool pressed,
 static void watch_pressure(struct node *node, uint64_t resident, bool may_fall)
 {
     struct ledger *ledger = &node->ledger;
-    const uint64_t level = resident + (uint64_t)noise(node);
+    const uint64_t level = resident + (uint64_t)excess_noise(node);
     const bool gives_back = may_fall || compaction_goes_on(node) || node_freeing(node) > 0 ||
                             atomic_load(&ledger->is_shrinking);
     if (!gives_back || level < atomic_load(&ledger->settled)) {
@@ -663,7 +606,7 @@ static void take_new_limit(struct node *node, uint64_t limit)
 {
     const uint64_t resident = ledger_measure(node);
     /* Nobody is to wait until all is evicted that a lower limit excludes. */
-    atomic_store(&node->ledger.settled, resident + (uint64_t)noise(node));
+    atomic_store(&node->ledger.settled, resident + (uint64_t)excess_noise(node));
     if (limit != 0 && limit < MEMORY_BYTES_LEAST) {
         log_warning(&node->log,
                     "--memory is below %u MiB: the process may exceed it by more than %u %%",

@@ -51,9 +51,6 @@ bool memory_is_only_crowded(const struct node *node);
 /* How many bytes of refills the node can take now. UINT64_MAX: it awaits none, or has no limit. Any
  * thread. */
 uint64_t memory_credit(const struct node *node);
-/* Enters a large slot that is about to arrive in ACCOUNT_REFILLS. False: it does not fit. With
- * `makes_room` the primaries are then asked to evict. Any thread. */
-bool memory_reserve_refill(struct node *node, uint64_t size, bool makes_room) TORC_MUST_USE;
 /* The estimated size of the slots that the node awaits and cannot take. Any thread. */
 uint64_t memory_shortage(const struct node *node);
 /* For the voters, who plan ring changes by it. Any thread. */

@@ -4,13 +4,13 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/expired_fields.h"
+#include "node/core/excess.h"
 #include "node/core/headroom.h"
 #include "node/core/held_events.h"
 #include "node/core/listener.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
-#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/replicas/piece_effect.h"
 #include "node/replicas/refills.h"
@@ -585,7 +585,7 @@ static bool incoming_reserve(void *context, uint16_t index, uint64_t size)
     struct slot *slot = slot_of(adapter, index);
     const bool needs_room = !slot->copy.holds && (!slot->copy.complete || slot->copy.counts);
     const bool fits =
-        size <= INT64_MAX / SLOT_COUNT && memory_reserve_refill(adapter->node, size, needs_room);
+        size <= INT64_MAX / SLOT_COUNT && excess_reserve_refill(adapter->node, size, needs_room);
     slot->incoming_size = slot->incoming_reserved = fits ? size : 0;
     return fits;
 }
