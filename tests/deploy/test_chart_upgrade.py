@@ -53,8 +53,7 @@ class Api(http.server.BaseHTTPRequestHandler):
 def helm():
     run(ROOT / "tools/render_chart.sh", "--check", limit=600)  # fetches helm
     program = shutil.which("helm", path=f"{os.environ['PATH']}:{ROOT}/build-helm/bin")
-    if program is None:
-        pytest.skip("Debian has no helm; install it, or micromamba")
+    assert program is not None, "Debian has no helm; install it, or micromamba"
     return program
 
 
