@@ -545,6 +545,97 @@ START_TEST(the_whole_is_sent_by_who_does_not_lead)
 }
 END_TEST
 
+/* ---- refills that need memory ---- */
+
+static bool has_memory;
+
+static uint64_t every_slot_is_large(void *context, uint16_t index)
+{
+    (void)context;
+    (void)index;
+    return 1;
+}
+
+static bool was_refused(void *context, uint16_t index, const struct copy_member *member)
+{
+    (void)context;
+    (void)index;
+    (void)member;
+    return !has_memory;
+}
+
+static bool reserve(void *context, uint16_t index, uint64_t size)
+{
+    (void)context;
+    (void)index;
+    (void)size;
+    return has_memory;
+}
+
+static void begin_serving_large_slot(void)
+{
+    begin_serving();
+    fake_write(&cluster, 0, slot, 'a', '1');
+    fake_deliver_all(&cluster);
+    for (size_t i = 0; i < FAKE_NODES; i++) {
+        cluster.nodes[i]->host.refill_size = every_slot_is_large;
+        cluster.nodes[i]->host.refill_refused = was_refused;
+        cluster.nodes[i]->host.incoming_reserve = reserve;
+    }
+}
+
+START_TEST(only_a_copy_that_does_not_count_is_dropped_for_a_refill)
+{
+    const bool is_syncing = _i != 0;
+    begin_serving_large_slot();
+    has_memory = false;
+    fake_break_stream(&cluster, 0, 1);
+    struct view *next = fake_next(view);
+    next->nodes[1].status = is_syncing ? NODE_SYNCING : NODE_UP;
+    fake_seal(next);
+    install(next);
+    for (int i = 0; i < 3; i++) { /* it asks once, and sends no keys */
+        ck_assert(copy_step(primary(), host(), 1000));
+        fake_deliver_all(&cluster);
+    }
+    char kinds[64];
+    fake_kinds(&cluster, 0, 1, kinds);
+    ck_assert_str_eq(kinds, "B");
+    ck_assert(fake_copy(&cluster, 1, slot)->complete == !is_syncing);
+    ck_assert_int_eq(cluster.nodes[1]->data[slot][0], is_syncing ? 0 : '1');
+
+    has_memory = true;
+    ck_assert(copy_awaits(primary()));
+    ck_assert(copy_step(primary(), host(), 0));
+    for (int i = 0; i < 3; i++) {
+        (void)copy_step(primary(), host(), 1000);
+        fake_deliver_all(&cluster);
+    }
+    ck_assert(fake_copy(&cluster, 1, slot)->attached);
+    fake_expect_equal(&cluster, 0, 1, slot);
+    view_release(next);
+}
+END_TEST
+
+START_TEST(the_whole_is_sent_anew_if_it_changes_meanwhile)
+{
+    const bool changes = _i != 0;
+    begin_serving_large_slot();
+    has_memory = true;
+    struct copy *holder = fake_copy(&cluster, 1, slot);
+    const struct copy_host *from = &cluster.nodes[1]->host;
+    ck_assert(!copy_send_whole(holder, from, 2)); /* it waits for the answer */
+    if (changes) {
+        fake_write(&cluster, 0, slot, 'b', '2');
+    }
+    fake_deliver_all(&cluster);
+    ck_assert(copy_send_whole(holder, from, 2) == !changes);
+    char kinds[64];
+    fake_kinds(&cluster, 1, 2, kinds);
+    ck_assert_str_eq(kinds, changes ? "BB" : "BKN");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("copy_primary");
@@ -553,6 +644,8 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, a_primary_serves_once_every_owner_is_attached);
     tcase_add_test(tcase, what_is_urgent);
+    tcase_add_loop_test(tcase, only_a_copy_that_does_not_count_is_dropped_for_a_refill, 0, 2);
+    tcase_add_loop_test(tcase, the_whole_is_sent_anew_if_it_changes_meanwhile, 0, 2);
     tcase_add_test(tcase, effects_reach_a_member_in_the_order_they_were_made);
     tcase_add_test(tcase, writes_during_a_refill_are_in_it);
     tcase_add_test(tcase, a_value_may_lie_apart_from_its_effect);
