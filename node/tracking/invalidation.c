@@ -14,8 +14,8 @@
 #include <string.h>
 
 #define TARGETS_MAX 64 /* clients for one message; memory for all of them is allocated at once */
-#define BATCH_BYTES_MAX 16384 /* of keys; a message to a BCAST client then takes no further ones   \
-                               */
+/* Of keys: a message to a BCAST client then takes no further ones. */
+#define BATCH_BYTES_MAX 16384
 
 enum kind {
     KIND_KEY,
