@@ -12,7 +12,7 @@ from recovery import epoch, fast_arguments, wait_recovered
 from test_client import pause
 from test_client_near import Near
 from torc_cluster import PATIENCE, Cluster, Raw, encode, key_for, parse_info, slot_of, wait_until
-from tracking_client import ALL, CHANNEL, Client, NearCache, redirected, resp3, subscriber
+from tracking_client import ALL, CHANNEL, Client, NearCache, redirected, resp3, subscriber, wait_told
 
 
 @pytest.fixture(scope="module")
@@ -551,16 +551,28 @@ def test_a_reply_comes_before_what_it_says_has_changed(quick):
     writer.socket.close()
 
 
-def wait_told(client, *wanted):
-    """Waits until it was told of all these. Returns all that it was told."""
-    seen = []
+def test_keys_with_one_prefix_share_a_message(alone):
+    """As in Redis, for BCAST. A client that tracks single keys gets a message for each."""
+    keys = ["{t}a1", "{t}a2", "{t}a3", "{t}b1", "{t}b2"]
+    some = resp3(alone.port, "ON", "BCAST", "PREFIX", "{t}a", "PREFIX", "{t}b")
+    single = resp3(alone.port, "ON")
+    # The writer's own worker cannot send anything between two of the changes.
+    for client, expected in ((some, [keys[:3], keys[3:]]), (single, [[key] for key in keys])):
+        client.ask("MGET", *keys)
+        client.changes()
+        client.send(encode("MSET", *[word for key in keys for word in (key, 1)]))
+        assert client.next()[0] == b"+OK"
+        assert [client.next()[1] for _ in expected] == expected
+        assert client.changes() == []
 
-    def is_told():
-        seen.extend(client.changes())
-        return set(wanted) <= set(seen)
 
-    wait_until(is_told, 5, f"told of {wanted}")
-    return seen
+def test_reads_before_a_switch_to_bcast_are_forgotten(alone):
+    client = resp3(alone.port, "ON")
+    client.ask("MGET", "{t}in", "{t}out")
+    assert client.ask("CLIENT", "TRACKING", "OFF") == b"+OK"
+    assert client.ask("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "{t}in") == b"+OK"
+    client.ask("MSET", "{t}in", 1, "{t}out", 1)
+    assert client.changes() == ["{t}in"]
 
 
 def test_all_changes_at_the_client_port(quick):

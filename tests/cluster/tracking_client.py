@@ -1,7 +1,7 @@
 """Clients that keep what they read and are told of changes (CLIENT TRACKING), for tests."""
 
 from differential import Wire
-from torc_cluster import encode
+from torc_cluster import encode, wait_until
 
 CHANNEL = b"__redis__:invalidate"
 ALL = "everything"
@@ -146,3 +146,15 @@ class NearCache:
     def settle(self):
         for node in list(self.links):
             self.listen(node)
+
+
+def wait_told(client, *wanted):
+    """Waits until it was told of all these. Returns all that it was told."""
+    seen = []
+
+    def is_told():
+        seen.extend(client.changes())
+        return set(wanted) <= set(seen)
+
+    wait_until(is_told, 5, f"told of {wanted}")
+    return seen
