@@ -12,7 +12,7 @@ import redis
 
 from test_client import ENOTFOUND, ETIMEOUT, EXAMPLES, Shell, error_code
 from test_client_shared import redis_cluster, redis_servers
-from torc_cluster import PATIENCE, key_for, wait_until
+from torc_cluster import PATIENCE, key_for, suspend, wait_until
 
 NEAR = (1_000_000, 2000)
 HIREDIS_HAS_RESP3 = not subprocess.run(["pkg-config", "--modversion", "hiredis"], stdout=subprocess.PIPE, text=True,
@@ -157,7 +157,7 @@ def test_a_silent_server_is_believed_for_a_while_only(tmp_path):
             near.get("k")
             time.sleep(0.02)
         assert near.stats()["misses"] <= misses + (1 if PATIENCE == 1 else 10)
-        processes[0].send_signal(signal.SIGSTOP)
+        suspend(processes[0])
         stopped = time.monotonic()
         while time.monotonic() < stopped + stale:
             time.sleep(0.05)

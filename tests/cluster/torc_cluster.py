@@ -66,6 +66,12 @@ def wait_until(condition, limit=10.0, what=None):
         pause = min(pause * 1.5, 0.05)
 
 
+def suspend(process):
+    """Returns when all threads of a child have stopped. After the signal alone they may still answer requests."""
+    os.kill(process.pid, signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def _port_is_free(port):
     for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
         with socket.socket(socket.AF_INET, kind) as probe:
@@ -292,7 +298,7 @@ class Node:
         return self.process.wait(timeout=limit * PATIENCE)
 
     def pause(self):
-        self.signal(signal.SIGSTOP)
+        suspend(self.process)
 
     def resume(self):
         self.signal(signal.SIGCONT)
