@@ -20,6 +20,7 @@
 #define LOOK_MS 100      /* between two looks at the slots */
 #define SILENCE_MS 200   /* after that a slot asks, and a commit is sent again */
 #define UNANSWERED_MAX 5 /* then a slot that has not voted gives the transaction up */
+#define COMMIT_SLOTS 256 /* that a commit reaches within SILENCE_MS, also on a busy machine */
 #define SEEN_LISTS 251   /* a prime spreads the numbers of attempts */
 
 /* A decision on its way to the slots. */
@@ -168,9 +169,9 @@ static struct seen *see(struct settling *settling, bool decided,
 }
 
 /* True once in each while. */
-static bool is_due(struct seen *seen, uint64_t now_ms)
+static bool is_due(struct seen *seen, uint64_t while_ms, uint64_t now_ms)
 {
-    const bool due = now_ms >= seen->since_ms + SILENCE_MS;
+    const bool due = now_ms >= seen->since_ms + while_ms;
     seen->since_ms = due ? now_ms : seen->since_ms;
     return due;
 }
@@ -244,7 +245,9 @@ static void look_at_decided(void *context, const struct decided *decided)
 {
     struct looking *looking = context;
     struct seen *seen = see(looking->settling, true, &decided->name, looking->now_ms);
-    if (seen != NULL && is_due(seen, looking->now_ms)) {
+    /* To repeat a commit that is still on its way to thousands of slots would slow it down. */
+    const uint64_t while_ms = SILENCE_MS * (1 + decided->slots.size / 2 / COMMIT_SLOTS);
+    if (seen != NULL && is_due(seen, while_ms, looking->now_ms)) {
         decided_encode(&looking->unsettled, decided);
     }
 }
@@ -310,7 +313,7 @@ static void end_look(struct settling *settling, struct seen **at, uint64_t now_m
             continue;
         }
         seen->still = false;
-        if (!seen->decided && is_due(seen, now_ms)) {
+        if (!seen->decided && is_due(seen, SILENCE_MS, now_ms)) {
             ask(settling, seen);
         }
         at = &seen->next;

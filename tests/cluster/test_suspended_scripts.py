@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from test_round_trips import counter, keys_at_each_node
-from torc_cluster import Cluster, encode, raise_file_limit, slot_of, wait_until
+from torc_cluster import PATIENCE, Cluster, encode, raise_file_limit, slot_of, wait_until
 
 OPEN_SCRIPTS_MAX = 256  # of a worker
 EXECUTIONS_MAX = 20  # of a script: in its slot, on a helper, and in attempts that load may spoil
@@ -16,7 +16,8 @@ AWAIT = "while redis.call('PUBSUB', 'NUMSUB', 'go on')[2] == 0 do end "
 
 @pytest.fixture(scope="module")
 def nodes():
-    with Cluster(3, ["--threads", 1, "--copies", 2]) as cluster:
+    # Under a sanitizer a commit in all slots takes twenty times as long, and reads wait for it.
+    with Cluster(3, ["--threads", 1, "--copies", 2, "--proxy-timeout-ms", int(5000 * PATIENCE)]) as cluster:
         yield cluster
 
 
