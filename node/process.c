@@ -30,6 +30,7 @@
 #include "node/replicas/copy_audit.h"
 #include "node/requests/admission.h"
 #include "node/scripts/confined_call.h"
+#include "node/scripts/read_only_form.h"
 #include "node/security/credentials.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
@@ -410,6 +411,7 @@ static int run_once(struct node *node, int argc, char **argv, bool *again)
     node->filters = node_filters;
     node->coordinate = transaction_coordinate;
     node->script_is_confined = script_is_confined;
+    node->script_read_only_form = script_read_only_form;
     node->hand_over_events = events_hand_over;
     config_defaults(&node->config);
     enum config_outcome outcome = config_parse(&node->config, argc, argv);

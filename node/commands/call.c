@@ -2,11 +2,18 @@
 
 #include "base/consume.h"
 #include "base/error.h"
+#include "node/commands/command.h"
 #include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
 
 #include <assert.h>
+
+bool call_may_not_tidy(const struct call *call)
+{
+    return call->from_replica || call->must_wait != NULL ||
+           (call->paused && (call->command->flags & COMMAND_WRITE) == 0);
+}
 
 /* The key has expired, or fields of it may have. */
 static __attribute__((noinline)) struct object *expire(struct call *call, struct object *object,
@@ -16,7 +23,7 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
     if (call->must_wait != NULL && !expired) {
         *call->must_wait = true; /* handlers rely on it that expired fields are removed */
     }
-    if (call->from_replica || call->must_wait != NULL) {
+    if (call_may_not_tidy(call)) {
         return expired ? NULL : object; /* gone for the client; the primary deletes it */
     }
     if (!expired) {

@@ -108,6 +108,7 @@ struct call {
     uint16_t database;         /* that the client has selected; only where `keys` is NULL */
     bool applying;             /* a replica applies an effect: only the primary expires keys */
     bool from_replica;         /* a replica is read: change nothing, not even expired keys */
+    bool paused;               /* CLIENT PAUSE: a read changes nothing, as at a replica */
     bool no_touch;             /* CLIENT NO-TOUCH: reads do not count for eviction */
     bool may_defer;            /* see call_defer */
     bool under_pressure;       /* the node is short of memory: see call_defer_copy */
@@ -132,6 +133,10 @@ static inline bool call_is_deferred(const struct call *call)
     return call->outcome == CALL_TAKES_LONG || call->outcome == CALL_NEEDS_SLOTS ||
            call->outcome == CALL_WAITS;
 }
+
+/* True if a read must leave the slot as it is: it deletes nothing that has expired, and caches
+ * nothing. */
+bool call_may_not_tidy(const struct call *call);
 
 /* Makes the call a part of that transaction. */
 static inline void call_set_clock(struct call *call, struct transaction_clock *clock)

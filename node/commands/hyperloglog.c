@@ -143,7 +143,7 @@ static bool unite(struct call *call, struct hll_union *all)
 static void cache_count(struct call *call, struct bytes text, int64_t count)
 {
     static_assert(HLL_CACHE_AT == 8, "the offset in the effect");
-    if (call->from_replica || call->must_wait != NULL || call->inner) {
+    if (call_may_not_tidy(call) || call->inner) {
         return;
     }
     hll_cache_set(string_edit_in_place(call, text, HLL_CACHE_AT, HLL_CACHE_SIZE), count);

@@ -101,6 +101,11 @@ struct node {
      * See scripts/confinement.h. */
     bool (*script_is_confined)(struct worker *worker, const struct command *command,
                                const struct bytes *argv, size_t argc);
+    /* EVAL_RO for an EVAL whose script has the flag `no-writes`, and likewise for EVALSHA and
+     * FCALL. Otherwise the command itself. `script` is its first argument. */
+    const struct command *(*script_read_only_form)(struct worker *worker,
+                                                   const struct command *command,
+                                                   struct bytes script);
     /* A helper gives its keyspace events to the worker whose task it has run. */
     void (*hand_over_events)(struct worker *helper, struct worker *worker);
     /* A call has reached config_slow_us. Its slot may be locked. NULL = nobody asks. */
@@ -216,6 +221,12 @@ static inline size_t node_led_keys(const struct node *node)
 static inline bool node_has_expiries(const struct node *node)
 {
     return store_has_expiries(node->store) || store_has_expiries(node->incoming_store);
+}
+
+/* True during CLIENT PAUSE of either kind. `now_ms`: wall clock. Any thread. */
+static inline bool node_is_paused(const struct node *node, uint64_t now_ms)
+{
+    return atomic_load_explicit(&node->pause_until_ms, memory_order_relaxed) > now_ms;
 }
 
 /* True if each of the client's commands is a fence. Only for the worker that owns the session. */

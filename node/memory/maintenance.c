@@ -125,7 +125,7 @@ static bool sweep_slot(struct sweep *sweep, bool *expires)
 /* A node that rests gets no new expiry times, so one round over the slots finds the first. */
 bool maintenance_sweep_wanted(const struct worker *worker)
 {
-    return node_has_expiries(worker->node) &&
+    return node_has_expiries(worker->node) && !node_is_paused(worker->node, worker->now_wall_ms) &&
            (!node_rests(worker->node) || worker->swept_at_rest < SLOT_COUNT ||
             worker->sweep_due_ms < worker->now_wall_ms + SWEEP_AHEAD_MS);
 }

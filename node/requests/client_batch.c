@@ -41,9 +41,9 @@ static inline bool awaits_much(const struct connection *connection)
 }
 
 /* Call is_held. */
-static bool begin_hold(struct connection *connection, const struct command *command)
+static bool begin_hold(struct connection *connection, const struct prepared *prepared)
 {
-    const enum client_hold hold = hold_of_command(connection, command);
+    const enum client_hold hold = hold_of_command(connection, prepared);
     if (hold == HOLD_NONE) {
         return false;
     }
@@ -61,7 +61,7 @@ static inline bool is_held(struct connection *connection, const struct prepared 
     const struct worker *worker = connection->worker;
     return TORC_UNLIKELY(worker->view == NULL || atomic_load_explicit(&worker->node->pause_until_ms,
                                                                       memory_order_relaxed) != 0) &&
-           prepared->request.count > 0 && begin_hold(connection, prepared->command);
+           prepared->request.count > 0 && begin_hold(connection, prepared);
 }
 
 bool client_batch_accepts(const struct connection *connection)

@@ -402,6 +402,9 @@ static inline __attribute__((always_inline)) void
 prepare_call(struct worker *worker, struct call *call, struct run run, struct large_value *large)
 {
     call->must_wait = run.must_wait;
+    if (TORC_UNLIKELY(node_is_paused(worker->node, worker->now_wall_ms))) {
+        call->paused = true;
+    }
     switch (run.mode) {
     case RUN_REQUEST:
         call->may_defer = true;

@@ -4,6 +4,7 @@
 #include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/requests/connection.h"
+#include "node/requests/prepared.h"
 #include "node/requests/request.h"
 
 #include <string.h>
@@ -61,24 +62,38 @@ static bool waits_for_start(const struct command *command)
                : command->group != GROUP_CLUSTER;
 }
 
+const struct command *pause_script_form(struct worker *worker, const struct command *command,
+                                        struct bytes script)
+{
+    return pause_left_ms(worker->node, true) > 0
+               ? worker->node->script_read_only_form(worker, command, script)
+               : command;
+}
+
 /* True for what may write or publish, and need not pass a slot for it. */
-static bool waits_for_writes(const struct connection *connection, const struct command *command)
+static bool waits_for_writes(const struct connection *connection, const struct prepared *prepared)
 {
     const struct session *session = &connection->session;
-    const unsigned flags = command->flags;
+    const struct command *command = prepared->command;
     if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0) {
         struct place exec = {0};
         return filters_place(connection->worker->node, session, command, &exec) &&
                (!exec.only_reads || exec.spreads);
     }
+    if ((command->flags & COMMAND_SCRIPT) != 0 && prepared_is_lawful(prepared)) {
+        command = pause_script_form(connection->worker, command, prepared->argv[1]);
+    }
+    const unsigned flags = command->flags;
     return (flags & COMMAND_SPREADS) != 0 ||
            (flags & (COMMAND_SCRIPT | COMMAND_READONLY)) == COMMAND_SCRIPT ||
            ((flags & COMMAND_WRITE) != 0 && command->first_key == 0);
 }
 
-enum client_hold hold_of_command(const struct connection *connection, const struct command *command)
+enum client_hold hold_of_command(const struct connection *connection,
+                                 const struct prepared *prepared)
 {
     const struct worker *worker = connection->worker;
+    const struct command *command = prepared->command;
     if (hold_lasts(worker, HOLD_ALL)) {
         return HOLD_ALL;
     }
@@ -90,8 +105,8 @@ enum client_hold hold_of_command(const struct connection *connection, const stru
         waits_for_start(command)) {
         return HOLD_START;
     }
-    return hold_lasts(worker, HOLD_WRITES) && waits_for_writes(connection, command) ? HOLD_WRITES
-                                                                                    : HOLD_NONE;
+    return hold_lasts(worker, HOLD_WRITES) && waits_for_writes(connection, prepared) ? HOLD_WRITES
+                                                                                     : HOLD_NONE;
 }
 
 static void set_paused(struct node *node, struct session *session, bool paused)

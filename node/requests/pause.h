@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 struct connection;
+struct prepared;
 
 /* Why a client's next command stays in its input. */
 enum client_hold {
@@ -41,10 +42,14 @@ void pause_begin(struct node *node, uint64_t until_ms, bool writes_only);
 /* Ends the pauses that last no longer than that. Any thread. */
 void pause_end(struct node *node, uint64_t until_ms);
 
-/* Why the client's next command has to wait. `command` may be NULL. Only the connection's worker
- * calls these two. */
+/* What a call of a script counts as. While writes are paused, one with the flag `no-writes` counts
+ * as EVAL_RO or its kind, so that it passes. `script`: the first argument. On a worker. */
+const struct command *pause_script_form(struct worker *worker, const struct command *command,
+                                        struct bytes script);
+
+/* Why the client's next command has to wait. Only the connection's worker calls these two. */
 enum client_hold hold_of_command(const struct connection *connection,
-                                 const struct command *command);
+                                 const struct prepared *prepared);
 bool hold_lasts(const struct worker *worker, enum client_hold hold);
 
 /* True if CLIENT PAUSE WRITE is in force and lets the command pass. Then it need not wait behind

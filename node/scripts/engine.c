@@ -202,6 +202,16 @@ static bool read_shebang(struct bytes text, struct bytes *body, unsigned *flags,
     return true;
 }
 
+unsigned script_flags_of_text(struct bytes text)
+{
+    struct buf error = {0};
+    struct bytes body;
+    unsigned flags;
+    const bool is_right = read_shebang(text, &body, &flags, &(struct reply_writer){.out = &error});
+    buf_deinit(&error);
+    return is_right ? flags : 0;
+}
+
 struct source {
     struct bytes rest;
     bool begun;

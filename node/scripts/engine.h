@@ -42,6 +42,8 @@ enum script_flag {
 /* The flag of that name; 0 = there is none. */
 unsigned script_flag_of(struct bytes name);
 const char *script_flag_name(unsigned flag);
+/* Those in the first line of a script; 0 if that line is wrong. */
+unsigned script_flags_of_text(struct bytes text);
 
 /* A compiled script, or a function of a library. */
 struct script {

@@ -24,6 +24,7 @@
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
 #include "node/requests/large_route.h"
+#include "node/requests/pause.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
 #include "node/requests/rewrite.h"
@@ -262,10 +263,11 @@ static void run_inner(struct call *call, const struct script_request *request)
 }
 
 /* Takes `known` over, from which the text is; it may be NULL. */
-static void evaluate(struct call *call, const struct script_request *request,
-                     struct known_script *known)
+static void evaluate(struct call *call, struct script_request *request, struct known_script *known)
 {
     struct bytes key;
+    const struct command *form = pause_script_form(call->worker, call->command, call->argv[1]);
+    request->readonly = (form->flags & COMMAND_READONLY) != 0;
     if (request->key_count > 0) {
         begin_in_slot(call, request, known, NULL);
         return;

@@ -13,6 +13,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/large_route.h"
+#include "node/requests/pause.h"
 #include "node/requests/refuse.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
@@ -92,7 +93,7 @@ static bool is_by_name(const struct command *command)
 
 /* The caller's name follows the arguments of a script. EVALSHA becomes EVAL, because the node that
  * executes it may not know the script. */
-static int queue_script(const struct node *node, struct session *session,
+static int queue_script(struct worker *worker, struct session *session,
                         const struct command *command, const struct bytes *argv, size_t argc,
                         struct argument_list *postponed)
 {
@@ -105,15 +106,17 @@ static int queue_script(const struct node *node, struct session *session,
         memcpy(words, argv, argc * sizeof(*argv));
         words[argc] = caller;
     }
+    const struct command *form = pause_script_form(worker, command, argv[1]);
+    words[0] = form != command ? bytes_of(form->name) : words[0];
     struct known_script *script =
-        is_by_name(command) ? script_cache_find(node->scripts, argv[1]) : NULL;
+        is_by_name(command) ? script_cache_find(worker->node->scripts, argv[1]) : NULL;
     if (script != NULL) {
-        words[0] = bytes_of((command->flags & COMMAND_READONLY) != 0 ? "eval_ro" : "eval");
+        words[0] = bytes_of((form->flags & COMMAND_READONLY) != 0 ? "eval_ro" : "eval");
         words[1] = script->text;
     }
     const int result = postponed != NULL
-                           ? transaction_postpone(session->transaction, command, postponed, &caller)
-                           : transaction_queue(session->transaction, command, words, argc + 1);
+                           ? transaction_postpone(session->transaction, form, postponed, &caller)
+                           : transaction_queue(session->transaction, form, words, argc + 1);
     buf_append(&session->transaction->scripts, &command->number, sizeof(command->number));
     if (script != NULL) {
         script_cache_release(script);
@@ -126,19 +129,19 @@ static int queue_script(const struct node *node, struct session *session,
 
 /* Queues a command. `postponed`: NULL, or the list of its arguments, for transaction_postpone.
  * Returns why it cannot be queued, or NULL. */
-static const char *queue(const struct node *node, struct session *session,
+static const char *queue(struct worker *worker, struct session *session,
                          const struct command *command, const struct bytes *argv, size_t argc,
                          struct argument_list *postponed)
 {
     const enum command_scope scope = command_scope(command);
     session->transaction->needs_home = session->transaction->needs_home || scope != SCOPE_SLOT;
-    const int result = (command->flags & COMMAND_SCRIPT) != 0
-                           ? queue_script(node, session, command, argv, argc, postponed)
-                       : scope == SCOPE_NODE
-                           ? local_commands_queue(session->transaction, node->commands, argv, argc)
-                       : postponed != NULL
-                           ? transaction_postpone(session->transaction, command, postponed, NULL)
-                           : transaction_queue(session->transaction, command, argv, argc);
+    const int result =
+        (command->flags & COMMAND_SCRIPT) != 0
+            ? queue_script(worker, session, command, argv, argc, postponed)
+        : scope == SCOPE_NODE
+            ? local_commands_queue(session->transaction, worker->node->commands, argv, argc)
+        : postponed != NULL ? transaction_postpone(session->transaction, command, postponed, NULL)
+                            : transaction_queue(session->transaction, command, argv, argc);
     return result == TORC_OK        ? NULL
            : result == TORC_ETOOBIG ? "ERR the transaction is too large"
                                     : "ERR out of memory";
@@ -169,7 +172,7 @@ static void deliver_script(struct request *request)
         request->connection->session.transaction->is_fence = true;
         size_t argc = 0;
         const struct bytes *argv = request_arguments(request, request->worker, &argc);
-        const char *fault = queue(node, &request->connection->session,
+        const char *fault = queue(request->worker, &request->connection->session,
                                   command_find(node->commands, argv[2]), argv + 2, argc - 2, NULL);
         buf_reset(&request->answer.bytes, 0);
         struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
@@ -244,7 +247,7 @@ static const char *queue_request(struct connection *connection, const struct pre
          (large > 0 || !worker->node->script_is_confined(worker, command, prepared->argv, argc)));
     const bool postpones =
         place != NULL && command->first_key > 0 && large_route_is_due(worker, argc);
-    return queue(worker->node, session, command, prepared->argv, argc,
+    return queue(worker, session, command, prepared->argv, argc,
                  postpones ? &worker->arguments : NULL);
 }
 

@@ -148,6 +148,48 @@ def test_a_pause_of_writes_holds_messages_and_writes_without_keys(new_cluster):
             assert raw.reply() == reply
 
 
+def test_scripts_that_declare_no_writes_pass_a_pause(new_cluster):
+    cluster = new_cluster(2)
+    text = "#!lua flags=no-writes\nreturn redis.call('GET', KEYS[1] or 'a') .. redis.call('GET', 'b')"
+    library = """#!lua name=paused
+        redis.register_function{function_name='reads', flags={'no-writes'},
+                                callback=function() return redis.call('GET', 'a') .. redis.call('GET', 'b') end}
+        redis.register_function('may_write', function() return 1 end)"""
+    with cluster[0].raw() as reader, cluster[0].raw() as writer:
+        reader.command("MSET", "a", 1, "b", 2)
+        reader.command("FUNCTION", "LOAD", library)
+        sha = reader.command("SCRIPT", "LOAD", text)
+        calls = [(*call, *keys) for call in (("EVAL", text), ("EVALSHA", sha), ("FCALL", "reads"))
+                 for keys in ((0,), (1, "a"))]
+        assert [node.ask("CLIENT", "PAUSE", 60000, "WRITE") for node in cluster.nodes] == [b"OK"] * 2
+        writer.send(b"FCALL may_write 0\r\n")
+        wait_until(lambda: parse_info(cluster[0].ask("INFO", "clients"))["blocked_clients"] == "1")
+        assert [reader.command(*call) for call in calls] == [b"12"] * len(calls)
+        assert [reader.command(*call) for call in [("MULTI",), *calls, ("EXEC",)]][-1] == [b"12"] * len(calls)
+        assert cluster[0].ask("CLIENT", "UNPAUSE") == b"OK"
+        assert writer.reply() == 1
+
+
+def test_a_pause_leaves_the_data_as_it_is(new_cluster):
+    node = new_cluster(1)[0]
+
+    def expired():
+        return int(parse_info(node.ask("INFO", "stats"))["expired_keys"])
+
+    with node.raw() as raw:
+        raw.command("PFADD", "visitors", "a")
+        uncounted = raw.command("GET", "visitors")
+        raw.send(b"SET {k}read 1 PX 500\r\nSET {k}swept 1 PX 500\r\nCLIENT PAUSE 60000 WRITE\r\n")
+        assert [raw.reply() for _ in range(3)] == [b"OK"] * 3
+        before = expired()  # none, unless the machine was very slow
+        wait_until(lambda: raw.command("GET", "{k}read") is None)
+        assert raw.command("PFCOUNT", "visitors") == 1
+        assert raw.command("GET", "visitors") == uncounted
+        assert expired() == before
+        assert raw.command("CLIENT", "UNPAUSE") == b"OK"
+        wait_until(lambda: expired() == 2)
+
+
 def test_a_pause_of_everything(new_cluster):
     """Nobody at the node can see who is held, but another node can."""
     cluster = new_cluster(2)
