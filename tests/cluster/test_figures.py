@@ -152,8 +152,8 @@ def test_scripts_that_declare_no_writes_pass_a_pause(new_cluster):
     cluster = new_cluster(2)
     text = "#!lua flags=no-writes\nreturn redis.call('GET', KEYS[1] or 'a') .. redis.call('GET', 'b')"
     library = """#!lua name=paused
-        redis.register_function{function_name='reads', flags={'no-writes'},
-                                callback=function() return redis.call('GET', 'a') .. redis.call('GET', 'b') end}
+        local function reads() return redis.call('GET', 'a') .. redis.call('GET', 'b') end
+        redis.register_function{function_name='reads', flags={'no-writes'}, callback=reads}
         redis.register_function('may_write', function() return 1 end)"""
     with cluster[0].raw() as reader, cluster[0].raw() as writer:
         reader.command("MSET", "a", 1, "b", 2)
