@@ -256,7 +256,8 @@ static void store_combined(struct call *call, enum bit_operation operation, stru
         reply_stored_nothing(call, key);
         return;
     }
-    if (call_defer_bytes(call, (uint64_t)size * (count + 2) / SCAN_SPEEDUP) ||
+    const uint64_t passes = (operation == BIT_ONE ? 3 * count : count) + 2;
+    if (call_defer_bytes(call, size * passes / SCAN_SPEEDUP) ||
         call_defer_copy(call, size - reused)) {
         return;
     }
@@ -273,18 +274,29 @@ static void store_combined(struct call *call, enum bit_operation operation, stru
 
 void bitop_command(struct call *call)
 {
-    static const char *const names[] = {
-        [BIT_AND] = "and", [BIT_OR] = "or", [BIT_XOR] = "xor", [BIT_NOT] = "not"};
+    static const struct {
+        const char *word, *name;
+    } operations[] = {[BIT_AND] = {"and", "BITOP AND"},
+                      [BIT_OR] = {"or", "BITOP OR"},
+                      [BIT_XOR] = {"xor", "BITOP XOR"},
+                      [BIT_NOT] = {"not", "BITOP NOT"},
+                      [BIT_DIFF] = {"diff", "BITOP DIFF"},
+                      [BIT_DIFF1] = {"diff1", "BITOP DIFF1"},
+                      [BIT_ANDOR] = {"andor", "BITOP ANDOR"},
+                      [BIT_ONE] = {"one", "BITOP ONE"}};
     const size_t count = call->argc - FIRST_SOURCE;
     unsigned operation = 0;
-    while (operation <= BIT_NOT && !call_argument_is(call, 1, names[operation])) {
+    while (operation <= BIT_ONE && !call_argument_is(call, 1, operations[operation].word)) {
         operation++;
     }
-    if (operation > BIT_NOT) {
+    if (operation > BIT_ONE) {
         call_reply_syntax_error(call);
     } else if (operation == BIT_NOT && count != 1) {
         reply_error(call->reply, "ERR BITOP NOT must be called with a single source key.");
-    } else if (known_everywhere(call, "bitmaps")) {
+    } else if (bit_operation_compares_first((enum bit_operation)operation) && count < 2) {
+        reply_error(call->reply, "ERR %s must be called with at least two source keys.",
+                    operations[operation].name);
+    } else if (known_from_level(call, operation > BIT_NOT ? 2 : 1, operations[operation].name)) {
         struct bytes *sources = malloc(count * (sizeof(*sources) + OBJECT_SCRATCH_SIZE));
         if (sources == NULL) {
             call_reply_no_memory(call);

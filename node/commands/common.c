@@ -163,7 +163,12 @@ char *string_edit_in_place(struct call *call, struct bytes text, size_t from, si
 
 bool known_everywhere(struct call *call, const char *feature)
 {
-    if (call->copy == NULL || call->applying || call->copy->level >= 1) {
+    return known_from_level(call, 1, feature);
+}
+
+bool known_from_level(struct call *call, unsigned level, const char *feature)
+{
+    if (call->copy == NULL || call->applying || call->copy->level >= level) {
         return true;
     }
     reply_error(call->reply, "ERR %s can be used once all nodes of the cluster run this release",

@@ -127,9 +127,11 @@ uint64_t bitmap_find(struct bytes map, struct bit_range range, bool bit)
 
 /* ---- combining ---- */
 
+/* All operations are made of these five. */
 #define APPLY(operation, a, b)                                                                     \
     ((operation) == BIT_AND   ? (a) & (b)                                                          \
      : (operation) == BIT_OR  ? (a) | (b)                                                          \
+     : (operation) == BIT_DIFF ? (a) & ~(b) \
      : (operation) == BIT_XOR ? (a) ^ (b)                                                          \
                               : (a) ^ ~0)
 
@@ -178,36 +180,94 @@ static void apply(enum vector_path path, enum bit_operation operation, const cha
     }
 }
 
-/* Returns `size` bytes of the source from `from` on; in `padded` if the source ends earlier. */
-static const char *block_of(struct bytes source, size_t from, size_t size, char *padded)
+/* The same bytes of all sources. Only the last step on a block writes to the result, which may be a
+ * source. */
+struct block {
+    enum vector_path path;
+    const struct bytes *sources;
+    size_t count;
+    size_t from, size;
+    char partial[BLOCK_SIZE], padded[BLOCK_SIZE];
+};
+
+/* Returns the bytes of one source; in `padded` if the source ends earlier. */
+static const char *bytes_in(const struct block *block, size_t index, char *padded)
 {
-    if (from + size <= source.size) {
-        return source.data + from;
+    const struct bytes source = block->sources[index];
+    if (block->from + block->size <= source.size) {
+        return source.data + block->from;
     }
-    memset(padded, 0, size);
-    if (from < source.size) {
-        memcpy(padded, source.data + from, source.size - from);
+    memset(padded, 0, block->size);
+    if (block->from < source.size) {
+        memcpy(padded, source.data + block->from, source.size - block->from);
     }
     return padded;
+}
+
+/* Combines the sources from `first` on. Returns `out`, or the bytes of the only source. */
+static const char *fold(struct block *block, enum bit_operation operation, size_t first, char *out)
+{
+    const char *left = bytes_in(block, first, block->partial);
+    for (size_t i = first + 1; i < block->count; i++) {
+        char *result = i + 1 == block->count ? out : block->partial;
+        apply(block->path, operation, left, bytes_in(block, i, block->padded), result, block->size);
+        left = result;
+    }
+    return left;
+}
+
+static void compare_first(struct block *block, enum bit_operation operation, char *out)
+{
+    const char *others = fold(block, BIT_OR, 1, block->partial);
+    const char *first = bytes_in(block, 0, block->padded);
+    if (operation == BIT_DIFF1) {
+        apply(block->path, BIT_DIFF, others, first, out, block->size);
+    } else {
+        apply(block->path, operation == BIT_ANDOR ? BIT_AND : BIT_DIFF, first, others, out,
+              block->size);
+    }
+}
+
+static void keep_single(struct block *block, char *out)
+{
+    char again[BLOCK_SIZE], repeated[BLOCK_SIZE];
+    const char *seen = bytes_in(block, 0, block->partial);
+    memset(repeated, 0, block->size);
+    for (size_t i = 1; i < block->count; i++) {
+        const char *next = bytes_in(block, i, block->padded);
+        apply(block->path, BIT_AND, seen, next, again, block->size);
+        apply(block->path, BIT_OR, repeated, again, repeated, block->size);
+        apply(block->path, BIT_OR, seen, next, block->partial, block->size);
+        seen = block->partial;
+    }
+    apply(block->path, BIT_DIFF, seen, repeated, out, block->size);
+}
+
+static void combine_block(struct block *block, enum bit_operation operation, char *out)
+{
+    if (block->count == 1) {
+        const char *only = bytes_in(block, 0, block->padded);
+        apply(block->path, operation == BIT_NOT ? BIT_NOT : BIT_OR, only, only, out, block->size);
+    } else if (bit_operation_compares_first(operation)) {
+        compare_first(block, operation, out);
+    } else if (operation == BIT_ONE) {
+        keep_single(block, out);
+    } else {
+        (void)fold(block, operation, 0, out);
+    }
 }
 
 void bitmap_combine(enum vector_path path, enum bit_operation operation,
                     const struct bytes *sources, size_t count, char *out, size_t size)
 {
-    char partial[BLOCK_SIZE], padded[BLOCK_SIZE];
-    for (size_t from = 0, length; from < size; from += length) {
+    struct block block; /* an initializer would clear its buffers */
+    block.path = path;
+    block.sources = sources;
+    block.count = count;
+    for (block.from = 0; block.from < size; block.from += block.size) {
         /* Blocks end at aligned addresses of `out`, so that stores do not straddle cache lines. */
-        length = BLOCK_SIZE - (uintptr_t)(out + from) % BLOCK_SIZE;
-        length = length < size - from ? length : size - from;
-        const char *left = block_of(sources[0], from, length, partial);
-        if (count == 1) {
-            apply(path, operation == BIT_NOT ? BIT_NOT : BIT_OR, left, left, out + from, length);
-        }
-        for (size_t i = 1; i < count; i++) {
-            /* Only the last step writes to `out`, which may be a source. */
-            apply(path, operation, left, block_of(sources[i], from, length, padded),
-                  i + 1 == count ? out + from : partial, length);
-            left = partial;
-        }
+        const size_t room = BLOCK_SIZE - (uintptr_t)(out + block.from) % BLOCK_SIZE;
+        block.size = room < size - block.from ? room : size - block.from;
+        combine_block(&block, operation, out + block.from);
     }
 }

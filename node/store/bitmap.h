@@ -24,10 +24,23 @@ uint64_t bitmap_count(enum vector_path path, struct bytes map, struct bit_range 
 /* Returns the position of the first bit with that value, or range.end. */
 uint64_t bitmap_find(struct bytes map, struct bit_range range, bool bit);
 
-enum bit_operation { BIT_AND, BIT_OR, BIT_XOR, BIT_NOT };
+enum bit_operation {
+    BIT_AND,
+    BIT_OR,
+    BIT_XOR,
+    BIT_NOT,
+    BIT_DIFF,  /* in the first source, and in no other */
+    BIT_DIFF1, /* not in the first source, but in another */
+    BIT_ANDOR, /* in the first source, and in another */
+    BIT_ONE,   /* in exactly one source */
+};
+static inline bool bit_operation_compares_first(enum bit_operation operation)
+{
+    return operation == BIT_DIFF || operation == BIT_DIFF1 || operation == BIT_ANDOR;
+}
 
-/* Writes `size` bytes. Shorter sources are padded with zeros. `count` is at least 1, and exactly 1
- * for BIT_NOT. Sources may begin at `out`, but must not overlap it otherwise. */
+/* Writes `size` bytes. Shorter sources are padded with zeros. `count` is at least 1; exactly 1 for
+ * BIT_NOT, and at least 2 if the first source is compared with the others. Sources may begin at `out`, but must not overlap it otherwise. */
 void bitmap_combine(enum vector_path path, enum bit_operation operation,
                     const struct bytes *sources, size_t count, char *out, size_t size);
 

@@ -16,7 +16,7 @@ const struct command bitmap_rows[] = {
     {"bitop", -4, GROW | COMMAND_LEVEL_ONE, ROUTE_SLOT, 2, -1, 1, GROUP_BITMAP, bitop_command,
      "Combines strings bit by bit and stores the result.", "2.6.0",
      "O(N*K) where N is the size of the longest string and K the number of keys.",
-     .syntax = "(AND | OR | XOR | NOT) destkey:key key ..."},
+     .syntax = "(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey:key key ..."},
     {"bitpos", -3, READ | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY, GROUP_BITMAP, bitpos_command,
      "Finds the first bit that is 1, or 0, in a string.", "2.8.7",
      "O(N) where N is the size of the range.",

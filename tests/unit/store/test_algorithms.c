@@ -64,12 +64,34 @@ START_TEST(bits_are_counted_and_found)
 }
 END_TEST
 
+static char combined_byte(enum bit_operation operation, const struct bytes *sources, size_t count,
+                          size_t at)
+{
+    unsigned byte = 0;
+    for (unsigned bit = 0; bit < 8; bit++) {
+        size_t ones = 0;
+        bool first = false;
+        for (size_t i = 0; i < count; i++) {
+            const bool set = at < sources[i].size && ((uint8_t)sources[i].data[at] >> bit & 1) != 0;
+            ones += set;
+            first = i == 0 ? set : first;
+        }
+        const bool results[] = {[BIT_AND] = ones == count, [BIT_OR] = ones > 0, [BIT_XOR] = ones % 2 == 1,
+            [BIT_NOT] = !first, [BIT_DIFF] = first && ones == 1, [BIT_DIFF1] = !first && ones > 0,
+            [BIT_ANDOR] = first && ones > 1, [BIT_ONE] = ones == 1};
+        byte |= (unsigned)results[operation] << bit;
+    }
+    return (char)byte;
+}
+
 START_TEST(bitmaps_are_combined_also_in_place)
 {
     prng_init(&prng, (uint64_t)_i);
     for (int round = 0; round < 60; round++) {
-        const enum bit_operation operation = (enum bit_operation)below(4);
-        const size_t count = operation == BIT_NOT ? 1 : 1 + below(4), size = 1 + below(10000);
+        const enum bit_operation operation = (enum bit_operation)below(BIT_ONE + 1);
+        const size_t least = bit_operation_compares_first(operation) ? 2 : 1;
+        const size_t count = operation == BIT_NOT ? 1 : least + below(5 - least);
+        const size_t size = 1 + below(10000);
         char *out = random_bytes(size, 256), *other = random_bytes(size, 256),
              *model = malloc(size);
         struct bytes sources[4];
@@ -77,12 +99,9 @@ START_TEST(bitmaps_are_combined_also_in_place)
             const size_t skipped = below(size + 1);
             sources[i] = below(3) == 0 ? (struct bytes){out, size}
                                        : (struct bytes){other + skipped, size - skipped};
-            for (size_t at = 0; at < size; at++) {
-                const int byte = at < sources[i].size ? (uint8_t)sources[i].data[at] : 0;
-                const int left = i > 0 ? (uint8_t)model[at] : operation == BIT_AND ? 0xff : 0;
-                const int results[] = {left & byte, left | byte, left ^ byte, ~byte};
-                model[at] = (char)results[operation];
-            }
+        }
+        for (size_t at = 0; at < size; at++) {
+            model[at] = combined_byte(operation, sources, count, at);
         }
         bitmap_combine(some_path(), operation, sources, count, out, size);
         REQUIRE(memcmp(out, model, size) == 0);
