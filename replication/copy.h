@@ -199,7 +199,7 @@ struct copy_host {
     uint64_t (*data_piece)(void *context, uint16_t slot, const struct piece_key *item,
                            uint64_t cursor, size_t budget, copy_key_visitor *visit,
                            void *visitor_context);
-    /* True if the effects are a single command, on this key and no other. */
+    /* True if the effects are on this key and no other, and can be judged together. */
     bool (*effect_is_on)(void *context, struct bytes effects, struct bytes key);
     /* Decides about such an effect. *cursor is where the next piece of the key begins; it changes
      * when the effect puts something before it. */

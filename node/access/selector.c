@@ -19,7 +19,7 @@ static const char foreign_names[] =
     " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
     " cluster|migrateslots cluster|migration cluster|syncslots commandlog commandlog|get"
     " commandlog|help commandlog|len commandlog|reset trimslots vadd vcard vdim vemb vgetattr vinfo"
-    " vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex xidmprecord "
+    " vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord "
     "xnack";
 
 /* ---- commands ---- */

@@ -276,14 +276,11 @@ void bitop_command(struct call *call)
 {
     static const struct {
         const char *word, *name;
-    } operations[] = {[BIT_AND] = {"and", "BITOP AND"},
-                      [BIT_OR] = {"or", "BITOP OR"},
-                      [BIT_XOR] = {"xor", "BITOP XOR"},
-                      [BIT_NOT] = {"not", "BITOP NOT"},
-                      [BIT_DIFF] = {"diff", "BITOP DIFF"},
-                      [BIT_DIFF1] = {"diff1", "BITOP DIFF1"},
-                      [BIT_ANDOR] = {"andor", "BITOP ANDOR"},
-                      [BIT_ONE] = {"one", "BITOP ONE"}};
+    } operations[] = {
+        [BIT_AND] = {"and", "BITOP AND"},       [BIT_OR] = {"or", "BITOP OR"},
+        [BIT_XOR] = {"xor", "BITOP XOR"},       [BIT_NOT] = {"not", "BITOP NOT"},
+        [BIT_DIFF] = {"diff", "BITOP DIFF"},    [BIT_DIFF1] = {"diff1", "BITOP DIFF1"},
+        [BIT_ANDOR] = {"andor", "BITOP ANDOR"}, [BIT_ONE] = {"one", "BITOP ONE"}};
     const size_t count = call->argc - FIRST_SOURCE;
     unsigned operation = 0;
     while (operation <= BIT_ONE && !call_argument_is(call, 1, operations[operation].word)) {

@@ -163,15 +163,18 @@
     X(torc_scan)                                                                                   \
     X(torc_scanslot)                                                                               \
     X(torc_unlock)                                                                                 \
+    X(torc_xtrim)                                                                                  \
     X(touch)                                                                                       \
     X(ttl)                                                                                         \
     X(torc_streamids)                                                                              \
     X(type)                                                                                        \
     X(xack)                                                                                        \
+    X(xackdel)                                                                                     \
     X(xadd)                                                                                        \
     X(xautoclaim)                                                                                  \
     X(xclaim)                                                                                      \
     X(xdel)                                                                                        \
+    X(xdelex)                                                                                      \
     X(xgroup_create)                                                                               \
     X(xgroup_createconsumer)                                                                       \
     X(xgroup_delconsumer)                                                                          \

@@ -37,8 +37,9 @@ static const struct access accesses[] = {
     {"eval evalsha fcall", RW | KEY_ACCESS | KEY_UPDATE, 0},
     {"set", RW | KEY_ACCESS | KEY_UPDATE | KEY_VARIABLE, 0},
     {"lrem ltrim hdel srem zrem zremrangebylex zremrangebyrank zremrangebyscore xautoclaim xdel "
-     "xgroup|delconsumer xgroup|destroy xtrim",
+     "xdelex xgroup|delconsumer xgroup|destroy xtrim",
      RW | KEY_DELETE, 0},
+    {"xackdel", RW | KEY_UPDATE | KEY_DELETE, 0},
     {"append linsert lpush lpushx rpush rpushx hsetnx sadd xgroup|create "
      "xgroup|createconsumer",
      RW | KEY_INSERT, 0},

@@ -71,6 +71,7 @@ static const struct {
     {"torc.deliver", NULL},
     {"torc.hexpired", "hexpired"},
     {"torc.swapslot", NULL},
+    {"torc.xtrim", "xtrim"},
     {"xack", NULL},
     {"xgroup|create", "xgroup-create"},
     {"xgroup|createconsumer", "xgroup-createconsumer"},

@@ -133,6 +133,18 @@ static void tell(struct call *call, const struct addition *addition, const struc
     }
 }
 
+/* As call_defer, for the trim that will follow the addition. */
+static bool defer_trim(struct call *call, const struct object *object, struct trim trim)
+{
+    const struct stream *stream = object_stream(object);
+    if (TRIM_STEPS(stream->count) <= CALL_STEPS_MAX && stream->size < BLOCK_HUGE &&
+        !reference_rule_minds_groups(trim.rule)) {
+        return false;
+    }
+    trim.count_max -= trim.count_max > 0; /* the new entry is not there yet */
+    return trim_defer(call, object, &trim, trim_count(stream, &trim));
+}
+
 void xadd_command(struct call *call)
 {
     struct addition addition = {.create = true, .trim = {.limit = -1}};
@@ -149,10 +161,7 @@ void xadd_command(struct call *call)
         reply_null(call->reply);
         return;
     }
-    if (object != NULL &&
-        (TRIM_STEPS(object_stream(object)->count) > CALL_STEPS_MAX ||
-         object_stream(object)->size >= BLOCK_HUGE) &&
-        trim_defer(call, object, trim_count(object_stream(object), &addition.trim))) {
+    if (object != NULL && defer_trim(call, object, addition.trim)) {
         return;
     }
     if ((object == NULL && !stream_known_everywhere(call)) || !choose_id(call, object, &addition) ||
@@ -161,12 +170,16 @@ void xadd_command(struct call *call)
                                                     (call->argc - addition.pairs) / 2, &object))) {
         return;
     }
-    const struct stream *stream = object_stream(object);
+    struct stream *stream = object_stream(object);
     const uint64_t count = trim_count(stream, &addition.trim);
-    if (TORC_UNLIKELY(count > 0)) {
+    const bool by_rule = reference_rule_minds_groups(addition.trim.rule);
+    if (TORC_UNLIKELY(count > 0) && !by_rule) {
         keyspace_stream_trim(call->keys, key, call->hash, count);
     }
     keyspace_touch(call->keys, object, call->now_ms);
-    tell(call, &addition, stream, count > 0);
+    tell(call, &addition, stream, count > 0 && !by_rule);
+    if (TORC_UNLIKELY(by_rule)) {
+        (void)trim_by_rule(call, stream, &addition.trim, count);
+    }
     reply_stream_id(call->reply, addition.id);
 }

@@ -103,29 +103,36 @@ bool id_list_read(struct call *call, size_t first, size_t end, struct id_list *l
     return true;
 }
 
-static void effect_acknowledge(struct call *call, const struct group_place *place,
-                               const struct id_list *ids)
+void id_list_write_effect(struct call *call, size_t head_count, const struct bytes *head,
+                          const struct id_list *ids)
 {
-    call_change(call, KEY_USE_GROUPS, place->key);
     if (call->effects == NULL) {
         return;
     }
-    struct bytes *argv = malloc((ids->count + 3) * sizeof(*argv));
+    struct bytes *argv = malloc((head_count + ids->count) * sizeof(*argv));
     char *texts = malloc(ids->count * STREAM_ID_TEXT_SIZE);
     if (argv == NULL || texts == NULL) {
         call->effects->failed = true; /* whoever sends them sees that they are incomplete */
     } else {
-        argv[0] = BYTES_LITERAL("XACK");
-        argv[1] = place->key;
-        argv[2] = place->name;
+        memcpy(argv, head, head_count * sizeof(*argv));
         for (size_t i = 0; i < ids->count; i++) {
             char *text = texts + i * STREAM_ID_TEXT_SIZE;
-            argv[3 + i] = (struct bytes){text, stream_id_format(text, ids->items[i])};
+            argv[head_count + i] = (struct bytes){text, stream_id_format(text, ids->items[i])};
         }
-        call_write_effect(call, ids->count + 3, argv);
+        call_write_effect(call, head_count + ids->count, argv);
     }
     free(argv);
     free(texts);
+}
+
+/* ---- acknowledgements ---- */
+
+void group_effect_acknowledge(struct call *call, const struct group_place *place,
+                              const struct id_list *ids)
+{
+    const struct bytes head[] = {BYTES_LITERAL("XACK"), place->key, place->name};
+    call_change(call, KEY_USE_GROUPS, place->key);
+    id_list_write_effect(call, 3, head, ids);
 }
 
 void group_forget(struct call *call, const struct group_place *place, const struct id_list *ids)
@@ -136,7 +143,7 @@ void group_forget(struct call *call, const struct group_place *place, const stru
             (void)group_remove_pending(place->group, ids->items[i]);
         }
         keyspace_stream_changed(call->keys, place->stream);
-        effect_acknowledge(call, place, ids);
+        group_effect_acknowledge(call, place, ids);
     }
 }
 

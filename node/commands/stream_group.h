@@ -39,6 +39,9 @@ void id_list_deinit(struct id_list *list);
 bool id_list_add(struct id_list *list, struct stream_id id) TORC_MUST_USE; /* false: no memory */
 /* Reads arguments from `first` up to before `end`. False, after a reply, if one is no id. */
 bool id_list_read(struct call *call, size_t first, size_t end, struct id_list *list) TORC_MUST_USE;
+/* As call_write_effect, for the words of `head` followed by the ids. The list is not empty. */
+void id_list_write_effect(struct call *call, size_t head_count, const struct bytes *head,
+                          const struct id_list *ids);
 
 /* Entries that a consumer gets. */
 struct delivery {
@@ -59,5 +62,8 @@ bool group_deliver(struct call *call, const struct group_place *place, struct de
                    size_t mark);
 /* Acknowledges entries that were deleted, which nobody can get any more, and records the effect. */
 void group_forget(struct call *call, const struct group_place *place, const struct id_list *ids);
+/* The effect alone, for entries that the caller has acknowledged: at least one. */
+void group_effect_acknowledge(struct call *call, const struct group_place *place,
+                              const struct id_list *ids);
 
 #endif

@@ -54,23 +54,27 @@ bool trim_option_parse(struct call *call, size_t *index, struct trim *trim, bool
         }
         return true;
     }
-    *known = false;
+    *known = reference_rule_parse(call, *index, &trim->rule);
     return true;
 }
 
 bool trim_options_ok(struct call *call, const struct trim *trim)
 {
-    if (trim->limit >= 0 && trim->by == TRIM_NOTHING) {
+    if (trim->limit > 0 && trim->by == TRIM_NOTHING) {
         reply_error(call->reply, "ERR syntax error, LIMIT cannot be used without specifying a "
                                  "trimming strategy");
         return false;
+    }
+    if (trim->by == TRIM_NOTHING && call->command->handler == xtrim_command) {
+        return refuse_call(call, "syntax error, XTRIM must be called with a trimming strategy");
     }
     if (trim->limit >= 0 && !trim->roughly) {
         reply_error(call->reply,
                     "ERR syntax error, LIMIT cannot be used without the special ~ option");
         return false;
     }
-    return true;
+    return !reference_rule_minds_groups(trim->rule) ||
+           known_from_level(call, 2, "DELREF and ACKED");
 }
 
 /* How many of the stream's entries such a node would have. The stream is not empty. */
@@ -88,19 +92,147 @@ uint64_t trim_count(const struct stream *stream, const struct trim *trim)
     } else if (trim->by == TRIM_BY_ID) {
         count = stream_count_before(stream, trim->id_min);
     }
-    if (trim->roughly) {
-        const uint64_t limit = trim->limit < 0 ? ROUGH_LIMIT : (uint64_t)trim->limit;
-        count = limit > 0 && count > limit ? limit : count;
-        count -= count < stream->count ? count % rough_step(stream) : 0;
+    if (!trim->roughly || count == 0) {
+        return count;
+    }
+    const uint64_t step = rough_step(stream);
+    const uint64_t limit = trim->limit < 0 ? ROUGH_LIMIT : (uint64_t)trim->limit;
+    if (limit > 0 && limit < stream->count && count > limit - limit % step) {
+        return limit - limit % step;
+    }
+    const bool exact = count == stream->count || reference_rule_minds_groups(trim->rule);
+    return exact ? count : count - count % step;
+}
+
+/* The largest id that RULE_ACKED may remove. A trim by id has an entry to remove. */
+static struct stream_id last_removable(const struct stream *stream, const struct trim *trim)
+{
+    struct stream_id last = trim->id_min;
+    const struct stream_id read = references_read_by_all(stream);
+    return trim->by == TRIM_BY_ID && stream_id_previous(&last) && stream_id_compare(last, read) < 0
+               ? last
+               : read;
+}
+
+/* About how often the groups are asked for an entry. */
+static uint64_t reference_steps(const struct stream *stream, const struct trim *trim,
+                                uint64_t count)
+{
+    if (count == 0 || !reference_rule_minds_groups(trim->rule)) {
+        return 0;
+    }
+    const uint64_t groups = groups_count(stream->groups);
+    const uint64_t pending = references_pending_count(stream);
+    if (trim->rule == RULE_DELREF) {
+        return groups + (pending < count * groups ? pending : count * groups);
+    }
+    return groups * (1 + stream_count_between(stream, STREAM_ID_MIN, last_removable(stream, trim),
+                                              count + pending));
+}
+
+bool trim_defer(struct call *call, const struct object *object, const struct trim *trim,
+                uint64_t count)
+{
+    const struct stream *stream = object_stream(object);
+    return call_defer(call, TRIM_STEPS(count) + reference_steps(stream, trim, count)) ||
+           defer_removal(call, object, count, stream->count);
+}
+
+/* ---- by a rule ---- */
+
+/* Entries that follow each other. */
+struct run {
+    struct stream_id first, last;
+    uint64_t count;
+};
+
+static void remove_run(struct call *call, const struct run *run)
+{
+    char first[STREAM_ID_TEXT_SIZE], last[STREAM_ID_TEXT_SIZE];
+    const struct bytes argv[] = {BYTES_LITERAL("torc.xtrim"),
+                                 call->argv[1],
+                                 {first, stream_id_format(first, run->first)},
+                                 {last, stream_id_format(last, run->last)}};
+    keyspace_stream_trim_between(call->keys, call->argv[1], call->hash, run->first, run->last);
+    call_effect_without_event(call, 4, argv);
+}
+
+/* Finds the first entries without references among those that `within` describes: at most its
+ * count. False if there are none. */
+static bool find_run(const struct stream *stream, const struct run *within, struct run *out)
+{
+    struct stream_cursor cursor;
+    struct stream_entry entry;
+    *out = (struct run){.count = 0};
+    stream_cursor_init(&cursor, stream, within->first, false);
+    while (out->count < within->count && stream_next(&cursor, &entry) &&
+           stream_id_compare(entry.id, within->last) <= 0) {
+        if (!references_pending(stream, entry.id)) {
+            out->first = out->count++ == 0 ? entry.id : out->first;
+            out->last = entry.id;
+        } else if (out->count > 0) {
+            break;
+        }
+    }
+    return out->count > 0;
+}
+
+static uint64_t trim_acknowledged(struct call *call, const struct stream *stream,
+                                  const struct trim *trim, uint64_t count)
+{
+    struct run left = {STREAM_ID_MIN, last_removable(stream, trim), count};
+    struct run run;
+    while (find_run(stream, &left, &run)) {
+        remove_run(call, &run);
+        left.first = run.last;
+        left.count -= run.count;
+    }
+    return count - left.count;
+}
+
+uint64_t trim_by_rule(struct call *call, struct stream *stream, const struct trim *trim,
+                      uint64_t count)
+{
+    if (count > 0 && trim->rule == RULE_ACKED) {
+        count = trim_acknowledged(call, stream, trim, count);
+    } else if (count > 0) {
+        const struct run run = {stream_first_id(stream), stream_id_at(stream, count - 1), count};
+        references_drop_up_to(call, stream, run.last);
+        remove_run(call, &run);
+    }
+    if (count > 0) {
+        call_event(call, EVENT_STREAM, "xtrim", call->argv[1]);
     }
     return count;
 }
 
-bool trim_defer(struct call *call, const struct object *object, uint64_t count)
+/* torc.xtrim key first last: the effect of such a trim. */
+void torc_xtrim_command(struct call *call)
 {
-    return call_defer(call, TRIM_STEPS(count)) ||
-           defer_removal(call, object, count, object_stream(object)->count);
+    struct stream_id first, last;
+    bool wrong;
+    if (!stream_id_argument(call, 2, 0, &first) || !stream_id_argument(call, 3, 0, &last)) {
+        return;
+    }
+    const struct object *object =
+        call_find_typed(call, call->argv[1], call->hash, OBJECT_STREAM, &wrong);
+    if (wrong) {
+        return;
+    }
+    const struct stream *stream = object == NULL ? NULL : object_stream(object);
+    const uint64_t count =
+        stream == NULL ? 0 : stream_count_between(stream, first, last, UINT64_MAX);
+    if (count > 0) {
+        if (call_defer(call, count) || defer_removal(call, object, count, stream->count)) {
+            return;
+        }
+        keyspace_stream_trim_between(call->keys, call->argv[1], call->hash, first, last);
+        call_effect_verbatim(call);
+    }
+    reply_integer(call->reply, (int64_t)count);
 }
+
+/* ---- XTRIM ---- */
 
 size_t trim_effect(const struct stream *stream, struct bytes argv[TRIM_EFFECT_WORDS],
                    char text[STREAM_ID_TEXT_SIZE])
@@ -137,14 +269,20 @@ void xtrim_command(struct call *call)
     if (wrong) {
         return;
     }
-    const uint64_t count = object == NULL ? 0 : trim_count(object_stream(object), &trim);
-    if (object != NULL && trim_defer(call, object, count)) {
+    uint64_t count = object == NULL ? 0 : trim_count(object_stream(object), &trim);
+    if (count == 0) {
+        reply_integer(call->reply, 0);
         return;
     }
-    if (count > 0) {
+    if (trim_defer(call, object, &trim, count)) {
+        return;
+    }
+    keyspace_touch(call->keys, object, call->now_ms);
+    if (reference_rule_minds_groups(trim.rule)) {
+        count = trim_by_rule(call, object_stream(object), &trim, count);
+    } else {
         char text[STREAM_ID_TEXT_SIZE];
         struct bytes argv[2 + TRIM_EFFECT_WORDS] = {BYTES_LITERAL("XTRIM"), call->argv[1]};
-        keyspace_touch(call->keys, object, call->now_ms);
         keyspace_stream_trim(call->keys, call->argv[1], call->hash, count);
         call_effect(call, 2 + trim_effect(object_stream(object), argv + 2, text), argv);
     }

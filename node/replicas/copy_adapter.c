@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/commands/command.h"
-#include "node/commands/expired_fields.h"
 #include "node/core/excess.h"
 #include "node/core/headroom.h"
 #include "node/core/held_events.h"
@@ -488,9 +487,7 @@ static bool look_at_keys(void *context, const struct bytes *argv, size_t argc)
     }
     const struct command *command = find_command(look->adapter->worker, argv, argc);
     size_t first = command == NULL ? 0 : (size_t)command->first_key;
-    /* Any command may first remove expired fields. If that restarted the pieces, a busy hash would
-     * never arrive. */
-    look->commands += !bytes_equal(argv[0], BYTES_LITERAL(EFFECT_FIELDS_EXPIRED));
+    look->commands += !piece_effect_has_company(argv[0]);
     look->on_key_alone = first > 0 && command_keys_end(command, argv, argc) == first + 1 &&
                          bytes_equal(argv[first], look->key);
     return look->on_key_alone && look->commands <= 1;

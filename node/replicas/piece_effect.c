@@ -5,13 +5,14 @@
 #include "node/resp/number.h"
 #include "node/store/list.h"
 
-/* Commands that change each member, field or entry independently of the others; of a stream as
- * effects have them. Members that were sent are changed at the receiver too; the others are sent
- * later with their new value. */
+/* Commands that change each member or field independently of the others. Members that were sent are
+ * changed at the receiver too; the others are sent later with their new value. */
 static const char *const by_member[] = {
     "hset", "hmset", "hsetnx",  "hdel", "hincrby",          "hincrbyfloat",   "sadd",
-    "srem", "zadd",  "zincrby", "zrem", "zremrangebyscore", "zremrangebylex", "xadd",
-    "xdel", "xtrim", "xsetid",  "xack", "xgroup",           "torc.deliver",   NULL};
+    "srem", "zadd",  "zincrby", "zrem", "zremrangebyscore", "zremrangebylex", NULL};
+/* The same for the entries of a stream, which effects name by id. */
+static const char *const by_id[] = {"xadd",   "xdel",         "xtrim",      "xsetid", "xack",
+                                    "xgroup", "torc.deliver", "torc.xtrim", NULL};
 /* The same for the expiry of fields. */
 static const char *const by_field[] = {"hpexpireat", "hpersist", "hsetex", EFFECT_FIELDS_EXPIRED,
                                        NULL};
@@ -90,6 +91,11 @@ static enum piece_verdict string_effect(const struct bytes *argv, size_t argc,
     return PIECE_BEGIN;
 }
 
+bool piece_effect_has_company(struct bytes name)
+{
+    return bytes_equal(name, BYTES_LITERAL(EFFECT_FIELDS_EXPIRED)) || is_among(name, by_id);
+}
+
 enum piece_verdict piece_effect(const struct object *object, const struct bytes *argv, size_t argc,
                                 uint64_t *cursor)
 {
@@ -103,6 +109,7 @@ enum piece_verdict piece_effect(const struct object *object, const struct bytes 
     switch (object_type(object)) {
     case OBJECT_STRING: return string_effect(argv, argc, cursor);
     case OBJECT_LIST: return list_effect(object, argv, argc, cursor);
+    case OBJECT_STREAM: return is_among(argv[0], by_id) ? PIECE_TELL : PIECE_BEGIN;
     default: return is_among(argv[0], by_member) ? PIECE_TELL : PIECE_BEGIN;
     }
 }

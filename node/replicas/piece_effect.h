@@ -18,5 +18,9 @@
  * adjusted when values are added or removed at the head. */
 enum piece_verdict piece_effect(const struct object *object, const struct bytes *argv, size_t argc,
                                 uint64_t *cursor);
+/* True for an effect that one command may have beside others: any command may first remove expired
+ * fields, and XACKDEL is XACK and XDEL. If that restarted the pieces, a busy value would never
+ * arrive. Its verdict does not depend on what the others do. */
+bool piece_effect_has_company(struct bytes name);
 
 #endif

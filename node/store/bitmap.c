@@ -129,11 +129,11 @@ uint64_t bitmap_find(struct bytes map, struct bit_range range, bool bit)
 
 /* All operations are made of these five. */
 #define APPLY(operation, a, b)                                                                     \
-    ((operation) == BIT_AND   ? (a) & (b)                                                          \
-     : (operation) == BIT_OR  ? (a) | (b)                                                          \
-     : (operation) == BIT_DIFF ? (a) & ~(b) \
-     : (operation) == BIT_XOR ? (a) ^ (b)                                                          \
-                              : (a) ^ ~0)
+    ((operation) == BIT_AND    ? (a) & (b)                                                         \
+     : (operation) == BIT_OR   ? (a) | (b)                                                         \
+     : (operation) == BIT_DIFF ? (a) & ~(b)                                                        \
+     : (operation) == BIT_XOR  ? (a) ^ (b)                                                         \
+                               : (a) ^ ~0)
 
 /* The compiler maps this type to the baseline of the architecture: SSE2, NEON, or two words. */
 typedef int64_t word_pair __attribute__((vector_size(16)));

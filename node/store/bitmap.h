@@ -40,7 +40,8 @@ static inline bool bit_operation_compares_first(enum bit_operation operation)
 }
 
 /* Writes `size` bytes. Shorter sources are padded with zeros. `count` is at least 1; exactly 1 for
- * BIT_NOT, and at least 2 if the first source is compared with the others. Sources may begin at `out`, but must not overlap it otherwise. */
+ * BIT_NOT, and at least 2 if the first source is compared with the others. Sources may begin at
+ * `out`, but must not overlap it otherwise. */
 void bitmap_combine(enum vector_path path, enum bit_operation operation,
                     const struct bytes *sources, size_t count, char *out, size_t size);
 

@@ -20,6 +20,21 @@ static struct stream *find(struct keyspace *keys, struct bytes key, uint64_t has
     return object_stream(object);
 }
 
+static struct stream_id next_id(struct stream_cursor *cursor)
+{
+    struct stream_entry entry;
+    const bool found = stream_next(cursor, &entry);
+    assert(found);
+    return entry.id;
+}
+
+struct stream_id stream_id_at(const struct stream *stream, uint64_t index)
+{
+    struct stream_cursor cursor;
+    stream_cursor_seek(&cursor, stream, index);
+    return next_id(&cursor);
+}
+
 /* Call it after a change of entries; `before` is stream->memory before that. */
 static void account(struct keyspace *keys, const struct stream *stream, size_t before)
 {
@@ -131,12 +146,33 @@ bool keyspace_stream_delete(struct keyspace *keys, struct bytes key, uint64_t ha
 
 void keyspace_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t count)
 {
-    if (keyspace_is_journaled(keys)) {
-        journal_stream_trim(keys, key, hash, count);
-    }
     struct stream *stream = find(keys, key, hash);
+    if (keyspace_is_journaled(keys) && count > 0) {
+        journal_stream_trim(keys, key, hash, stream_id_at(stream, count - 1), count);
+    }
     const size_t before = stream->memory;
     stream_remove_first(stream, count);
+    account(keys, stream, before);
+}
+
+void keyspace_stream_trim_between(struct keyspace *keys, struct bytes key, uint64_t hash,
+                                  struct stream_id first, struct stream_id last)
+{
+    struct stream *stream = find(keys, key, hash);
+    const uint64_t count = stream_count_between(stream, first, last, UINT64_MAX);
+    if (stream_id_compare(first, stream_first_id(stream)) <= 0) {
+        keyspace_stream_trim(keys, key, hash, count); /* frees whole blocks */
+        return;
+    }
+    if (keyspace_is_journaled(keys)) {
+        journal_stream_trim(keys, key, hash, last, count);
+    }
+    const size_t before = stream->memory;
+    for (uint64_t i = 0; i < count; i++) {
+        struct stream_cursor cursor;
+        stream_cursor_init(&cursor, stream, first, false);
+        (void)stream_remove(stream, next_id(&cursor));
+    }
     account(keys, stream, before);
 }
 

@@ -68,6 +68,8 @@ bool stream_find(const struct stream *stream, struct stream_id id, struct stream
 /* The smallest and the largest id of the entries that are there; 0-0 if there is none. */
 struct stream_id stream_first_id(const struct stream *stream);
 struct stream_id stream_top_id(const struct stream *stream);
+/* The id of the entry before which there are `index` others; there must be one. */
+struct stream_id stream_id_at(const struct stream *stream, uint64_t index);
 /* How many entries have a smaller id. */
 uint64_t stream_count_before(const struct stream *stream, struct stream_id id);
 /* How many entries lie between two ids, which are included; at most `limit`, and then it does not
@@ -91,6 +93,9 @@ bool keyspace_stream_delete(struct keyspace *keys, struct bytes key, uint64_t ha
                             struct stream_id id);
 /* The same. Removes the first `count` entries; there must be so many. */
 void keyspace_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t count);
+/* The same for the entries between two ids, which are included. */
+void keyspace_stream_trim_between(struct keyspace *keys, struct bytes key, uint64_t hash,
+                                  struct stream_id first, struct stream_id last);
 
 /* Whoever changes the ids, entries_added or `groups` of a stream calls the first function before,
  * which notes how to undo it, and the second one after it, which accounts for the memory. */

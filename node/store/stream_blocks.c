@@ -152,7 +152,8 @@ static void index_close(struct stream *stream, size_t block, size_t count)
 {
     struct stream_block *at = stream_block_at(stream, block);
     stream->length -= count;
-    if (block == 0) {
+    if (block <= stream->length / 2) { /* a trim may leave the first blocks in place */
+        memmove(at - block + count, at - block, block * sizeof(*at));
         stream->first += count;
     } else {
         memmove(at, at + count, (stream->length - block) * sizeof(*at));

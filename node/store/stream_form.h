@@ -39,7 +39,9 @@ void journal_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash,
                         struct stream_id id);
 void journal_stream_delete(struct keyspace *keys, struct bytes key, uint64_t hash,
                            struct stream_id id);
-void journal_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t count);
+/* So many entries up to that id. */
+void journal_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash,
+                         struct stream_id last, uint64_t count);
 /* Anything but entries: ids, numbers and groups. */
 void journal_stream_change(struct keyspace *keys, struct bytes key, uint64_t hash);
 /* After it. `groups` are those of the stream. */

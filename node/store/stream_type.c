@@ -115,21 +115,18 @@ void journal_stream_delete(struct keyspace *keys, struct bytes key, uint64_t has
     }
 }
 
-void journal_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t count)
+void journal_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash,
+                         struct stream_id last, uint64_t count)
 {
     const struct object *object = journal_edit(keys, key, hash);
-    if (object == NULL || count == 0) {
+    if (object == NULL) {
         return;
     }
-    const struct stream *stream = object_stream(object);
     struct stream_cursor cursor;
     struct stream_entry entry;
-    stream_cursor_seek(&cursor, stream, count - 1);
-    bool found = stream_next(&cursor, &entry);
-    assert(found);
     /* The last note is undone first: then each entry goes to the end of a block. */
-    stream_cursor_init(&cursor, stream, entry.id, true);
-    while (stream_next(&cursor, &entry)) {
+    stream_cursor_init(&cursor, object_stream(object), last, true);
+    for (; count > 0 && stream_next(&cursor, &entry); count--) {
         note_removed(keys, key, hash, &entry);
     }
 }

@@ -2,6 +2,8 @@
 #include "node/commands/handlers.h"
 #include "node/table/rows.h"
 
+#define O_IDS_IN_GROUPS "O(M*log(N)) for M ids and N entries; with DELREF or ACKED, for each group."
+
 static const struct command xgroup_subcommands[] = {
     {"xgroup|create", -5, GROW | COMMAND_LEVEL_ONE, ROUTE_SLOT, SECOND_IS_KEY, GROUP_STREAM,
      xgroup_create_command, "Creates a consumer group.", "5.0.0", "O(1)",
@@ -42,11 +44,15 @@ const struct command stream_rows[] = {
     {"xack", -4, WRITE | FAST | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY, GROUP_STREAM, xack_command,
      "Acknowledges entries that a consumer group has had.", "5.0.0", O_PENDING,
      .syntax = "key group id ..."},
+    {"xackdel", -6, WRITE | FAST | COMMAND_LEVEL_TWO, ROUTE_SLOT, ONE_KEY, GROUP_STREAM,
+     xackdel_command, "Acknowledges entries that a consumer group has had, and removes them.",
+     "8.2.0", O_IDS_IN_GROUPS,
+     .syntax = "key group [KEEPREF | DELREF | ACKED] IDS numids:int id ..."},
     {"xadd", -5, GROW | FAST | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY, GROUP_STREAM, xadd_command,
      "Adds an entry to a stream, and trims it if asked; creates it when absent.", "5.0.0",
      "O(1), and O(N) for N entries that are trimmed.",
-     .syntax = "key [NOMKSTREAM] [(MAXLEN | MINID) [= | ~] threshold [LIMIT count:int]] (* | id) "
-               "(field value) ..."},
+     .syntax = "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [(MAXLEN | MINID) [= | ~] threshold "
+               "[LIMIT count:int]] (* | id) (field value) ..."},
     {"xautoclaim", -6, WRITE | FAST | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY, GROUP_STREAM,
      xautoclaim_command, "Gives a consumer what others have left pending for long.", "6.2.0",
      O_PENDING, .syntax = "key group consumer min-idle-time start [COUNT count:int] [JUSTID]"},
@@ -59,6 +65,9 @@ const struct command stream_rows[] = {
      "Removes entries from a stream by their ids.", "5.0.0",
      "O(M*log(N)) where N is the size of the stream and M the number of ids.",
      .syntax = "key id ..."},
+    {"xdelex", -5, WRITE | FAST | COMMAND_LEVEL_TWO, ROUTE_SLOT, ONE_KEY, GROUP_STREAM,
+     xdelex_command, "Removes entries from a stream, with regard to its consumer groups.", "8.2.0",
+     O_IDS_IN_GROUPS, .syntax = "key [KEEPREF | DELREF | ACKED] IDS numids:int id ..."},
     {"xgroup", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_STREAM, NULL, "Commands about consumer groups.",
      "5.0.0", O_SUBCOMMAND, xgroup_subcommands},
     {"xinfo", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_STREAM, NULL, "Commands that describe streams.",
@@ -88,7 +97,8 @@ const struct command stream_rows[] = {
     {"xtrim", -4, WRITE | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY, GROUP_STREAM, xtrim_command,
      "Removes the oldest entries of a stream.", "5.0.0",
      "O(N) where N is the number of entries removed.",
-     .syntax = "key (MAXLEN | MINID) [= | ~] threshold [LIMIT count:int]"},
+     .syntax =
+         "key (MAXLEN | MINID) [= | ~] threshold [LIMIT count:int] [KEEPREF | DELREF | ACKED]"},
 
     {0},
 };

@@ -77,7 +77,7 @@ def compare_live(ports, family, program, path):
                      "marks": textwrap.wrap(base64.b64encode(marks(expected)).decode(), 100)}
         path.write_text(json.dumps(recording, indent=1) + "\n")
     for got, theirs in zip(replies_of(ports, steps, commands), expected):
-        assert got == theirs
+        assert got == theirs, f"\n{got}\n{theirs}"
 
 
 def compare_recorded(ports, family, name, variable):

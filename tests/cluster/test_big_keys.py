@@ -37,7 +37,7 @@ class Change(threading.Thread):
         pipe = self.client.pipeline(transaction=False)
         for name, fields in self.stream:
             pipe.xadd("stream", fields, name)
-        pipe.execute()
+        pipe.xgroup_create("stream", "group").execute()
 
     def run(self):
         try:
@@ -72,9 +72,22 @@ class Change(threading.Thread):
         self.client.xadd("stream", fields, name, maxlen=FIELDS - 10, approximate=False)
         self.stream = [*self.stream, (name, fields)][10 - FIELDS:]
         self.client.xdel("stream", self.stream.pop(self.rng.randrange(len(self.stream)))[0])
+        self.remove_by_rules(number)
         key = f"{{tag}}{self.rng.randrange(TAGGED)}"
         self.client.set(key, f"changed {number}")
         self.tagged[key] = f"changed {number}"
+
+    def remove_by_rules(self, number):
+        """The first entry is pending, so ACKED takes the second one."""
+        first, chosen = self.stream[0][0], self.stream.pop(self.rng.randrange(2, len(self.stream)))[0]
+        self.client.xclaim("stream", "group", "consumer", 0, [first, chosen], force=True, justid=True)
+        assert self.client.execute_command("XACKDEL", "stream", "group", "IDS", 1, chosen) == [1]
+        trim = ("XTRIM", "stream", "MAXLEN")
+        assert self.client.execute_command(*trim, len(self.stream) - 1, "ACKED") == 1
+        assert self.client.execute_command(*trim, len(self.stream) - 2, "DELREF") == 1
+        del self.stream[:2]
+        for name in (f"{FIELDS + number}-{sequence}" for sequence in (2, 3, 4)):
+            self.stream.append((self.client.xadd("stream", {"field": "more"}, name), {"field": "more"}))
 
     def stop(self):
         self.stopping.set()
@@ -88,6 +101,7 @@ class Change(threading.Thread):
         assert client.lrange("list", 0, -1) == self.list
         assert client.get("text") == self.text
         assert client.xrange("stream") == self.stream
+        assert client.xpending("stream", "group")["pending"] == 0
         assert 3_000_000 < client.pttl("text") <= 3_600_000
         names = sorted(self.tagged)
         assert client.mget(names) == [self.tagged[name] for name in names]

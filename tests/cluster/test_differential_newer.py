@@ -138,6 +138,74 @@ class Strings(Newer):
     MAKERS = ((set, 20), (delex, 10), (msetex, 8), (increx, 30), (read, 27), (other_type, 2), (stream, 3))
 
 
+class Bits(Newer):
+    def bitop(self):
+        operation = self.one("DIFF", "DIFF1", "ANDOR", "ONE", "one", "XOR")
+        return ["BITOP", operation, *(self.key() for _ in range(self.one(2, 3, 3, 4, 6)))]
+
+    def set(self):
+        return ["SET", self.key(), self.rng.randbytes(self.one(0, 1, 3, 40, 40, 5000)),
+                *self.maybe("EX", 10**5)]
+
+    MAKERS = ((bitop, 30), (set, 20), (lambda s: [s.one("GET", "GET", "PEXPIRETIME"), s.key()], 40),
+              (lambda s: ["DEL", s.key()], 4), (lambda s: ["SADD", s.key(), "x"], 1))
+
+
+class References(Newer):
+    """Streams stay within one node of Redis, whose bounds would show in trims."""
+
+    OWN = (b"radix-", b"idmp-", b"pids-", b"iids-")  # fields of XINFO about what Torc does not have
+    last = 1
+
+    def key(self):
+        return self.one("{t}a", "{t}a", "d")
+
+    def group(self):
+        return self.one("g", "g", "h")
+
+    def id(self):
+        return "x" if self.rng.random() < 0.005 else self.rng.randint(max(self.last - 15, 0), self.last + 1)
+
+    def rule(self):
+        return self.one([], ["KEEPREF"], ["DELREF"], ["delref"], ["ACKED"], ["ACKED"])
+
+    def trim(self):
+        return self.arranged(self.rule(), self.one(["MAXLEN", self.one(0, 3, 6)], ["MINID", self.id()]),
+                             self.maybe("LIMIT", self.one(0, 1), chance=0.02))
+
+    def deletion(self):
+        ids = [self.id() for _ in range(self.one(1, 2, 5))]
+        count = self.one(0, "x", len(ids) + 1) if self.rng.random() < 0.03 else len(ids)
+        return self.arranged(self.rule(), ["IDS", count, *ids])
+
+    def xadd(self):
+        self.last += 1
+        trim = self.maybe(*self.trim(), chance=0.2) or self.maybe(*self.rule(), chance=0.1)
+        return ["XADD", self.key(), *trim, self.last, "f", "v"]
+
+    def read(self):
+        return ["XREADGROUP", "GROUP", self.group(), self.one("c", "d"), "COUNT", self.one(1, 3),
+                *self.maybe("NOACK", chance=0.2), "STREAMS", self.key(), self.one(">", ">", ">", 0)]
+
+    def look(self):
+        return self.one(["XINFO", "GROUPS", self.key()], ["XINFO", "STREAM", self.key()],
+                        ["XPENDING", self.key(), self.group()], ["XRANGE", self.key(), "-", "+"])
+
+    def compared(self, words, reply):
+        if words[:2] == [b"XINFO", b"STREAM"] and not is_error(reply):
+            return [pair for pair in zip(reply[1::2], reply[2::2]) if not pair[0][1].startswith(self.OWN)]
+        return reply
+
+    MAKERS = ((xadd, 25), (read, 18), (look, 25),
+              (lambda s: ["XTRIM", s.key(), *s.trim()], 3),
+              (lambda s: ["XDELEX", s.key(), *s.deletion()], 5),
+              (lambda s: ["XACKDEL", s.key(), s.group(), *s.deletion()], 8),
+              (lambda s: ["XACK", s.key(), s.group(), s.id(), s.id(), s.id()], 8),
+              (lambda s: ["XGROUP", "CREATE", s.key(), s.group(), s.one("$", 0, s.id()), "MKSTREAM"], 6),
+              (lambda s: ["XGROUP", "DESTROY", s.key(), s.group()], 0.5),
+              (lambda s: ["DEL", s.key()], 1.5))
+
+
 class Valkey(Fields):
     """What Valkey alone has, and that the choices made for Redis suit its users. Its errors have other
     words, and its options stand before the fields."""
@@ -168,6 +236,7 @@ class Valkey(Fields):
 
 
 @pytest.mark.parametrize("family, variable",
-                         [(Fields, "TORC_REDIS"), (Strings, "TORC_REDIS"), (Valkey, "TORC_VALKEY")])
+                         [(Fields, "TORC_REDIS"), (Strings, "TORC_REDIS"), (Bits, "TORC_REDIS"),
+                          (References, "TORC_REDIS"), (Valkey, "TORC_VALKEY")])
 def test_replies_are_those_of_the_newer_server(cluster, family, variable):
     compare_recorded([node.port for node in cluster.nodes], family, family.__name__.lower(), variable)

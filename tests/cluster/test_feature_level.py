@@ -4,7 +4,7 @@ import pytest
 
 from recovery import fast_arguments
 from released import COMMITS, FIRST, LATER, NEW, each_of, released
-from torc_cluster import PATIENCE, Node, encode, parse_info, wait_until
+from torc_cluster import PATIENCE, Node, encode, key_for, parse_info, wait_until
 
 EXIT_SECONDS = 8
 
@@ -102,6 +102,20 @@ def test_what_released_nodes_cannot_do_waits_for_the_last_one(new_cluster, old):
         assert raw.reply() == b"PONG"
         raw.send(b"*1048576\r\n$3\r\nDEL\r\n" + b"$1\r\n1\r\n" * 1_048_575)
         assert raw.reply() == 0
+
+
+@each_of(LATER)
+def test_effects_of_level_2_wait_for_the_last_node(new_cluster, old):
+    cluster = new_cluster(2, fast_arguments(), program=old.node)
+    restart(cluster, cluster[0], NEW)
+    primaries = cluster.primaries()
+    own, other = (key_for(lambda slot: primaries[slot] is node) for node in cluster.nodes)
+    for request in (("BITOP", "ONE", own, own), ("XADD", own, "DELREF", "*", "f", "v"),
+                    ("XTRIM", own, "MAXLEN", 0, "ACKED"), ("XDELEX", own, "IDS", 1, 1),
+                    ("XDELEX", other, "IDS", 1, 1), ("XACKDEL", own, "g", "IDS", 1, 1)):
+        assert "once all nodes of the cluster run this release" in str(cluster[0].ask(*request))
+    assert cluster[0].ask("XADD", own, "KEEPREF", "MAXLEN", 0, 1, "f", "v") == b"1-0"
+    assert NEW.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
 
 
 @each_of(COMMITS)

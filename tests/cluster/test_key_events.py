@@ -315,6 +315,12 @@ NEWER_STEPS = [
     ("increx k ex 100 enx", "incrby expire"), ("increx k ex 100 enx", "incrby"),
     ("increx k byfloat 1 persist", "incrbyfloat persist"), ("delex k ifeq 3", "del"),
     ("msetex 1 k v ex 100", "set expire"), ("msetex 1 k v keepttl", "set"),
+    ("bitop one k k", "set"), ("del k", "del"), ("xgroup create k g 0 mkstream", "xgroup-create"),
+    *((f"xadd k acked maxlen 0 {number} f v", "xadd") for number in range(1, 7)),
+    ("xreadgroup group g c streams k >", "xgroup-createconsumer"), ("xdelex k acked ids 1 1", ""),
+    ("xdelex k ids 2 1 2", "xdel"), ("xackdel k g ids 1 1", ""), ("xackdel k g acked ids 1 3", "xdel"),
+    ("xack k g 5", ""), ("xtrim k maxlen 0 acked", "xtrim"), ("xtrim k maxlen 0 acked", ""),
+    ("xadd k delref maxlen 1 7 f v", "xadd xtrim"),
 ]
 
 

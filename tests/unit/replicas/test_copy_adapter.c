@@ -138,6 +138,20 @@ START_TEST(test_expired_fields_do_not_restart_pieces)
 }
 END_TEST
 
+#define XADD_A(id) "*5\r\n$4\r\nXADD\r\n$1\r\na\r\n$1\r\n" id "\r\n$1\r\nf\r\n$1\r\nv\r\n"
+#define XACK_A "*4\r\n$4\r\nXACK\r\n$1\r\na\r\n$1\r\ng\r\n$1\r\n1\r\n"
+#define XDEL_A "*3\r\n$4\r\nXDEL\r\n$1\r\na\r\n$1\r\n1\r\n"
+#define XTRIM_A "*4\r\n$10\r\ntorc.xtrim\r\n$1\r\na\r\n$1\r\n1\r\n$1\r\n2\r\n"
+
+START_TEST(test_several_effects_on_a_stream_do_not_restart_pieces)
+{
+    ck_assert_int_eq(verdict_after(XADD_A("1") XACK_A XDEL_A), PIECE_TELL);
+    ck_assert_int_eq(verdict_after(XADD_A("2") XTRIM_A XTRIM_A), PIECE_TELL);
+    ck_assert_int_eq(verdict_after("*2\r\n$3\r\nDEL\r\n$1\r\na\r\n" XADD_A("1")), PIECE_BEGIN);
+    ck_assert_int_eq(verdict_after(XDEL_A SET_A), PIECE_BEGIN);
+}
+END_TEST
+
 START_TEST(test_effects_that_no_primary_sends)
 {
     static const char *const unlawful[] = {
@@ -583,6 +597,7 @@ int main(void)
     tcase_add_test(tests, test_effects);
     tcase_add_test(tests, test_an_effect_that_fails);
     tcase_add_test(tests, test_expired_fields_do_not_restart_pieces);
+    tcase_add_test(tests, test_several_effects_on_a_stream_do_not_restart_pieces);
     tcase_add_test(tests, test_effects_that_no_primary_sends);
     tcase_add_test(tests, test_refill);
     tcase_add_test(tests, test_bits_change_during_a_refill);

@@ -76,9 +76,10 @@ static char combined_byte(enum bit_operation operation, const struct bytes *sour
             ones += set;
             first = i == 0 ? set : first;
         }
-        const bool results[] = {[BIT_AND] = ones == count, [BIT_OR] = ones > 0, [BIT_XOR] = ones % 2 == 1,
-            [BIT_NOT] = !first, [BIT_DIFF] = first && ones == 1, [BIT_DIFF1] = !first && ones > 0,
-            [BIT_ANDOR] = first && ones > 1, [BIT_ONE] = ones == 1};
+        const bool results[] = {[BIT_AND] = ones == count,       [BIT_OR] = ones > 0,
+                                [BIT_XOR] = ones % 2 == 1,       [BIT_NOT] = !first,
+                                [BIT_DIFF] = first && ones == 1, [BIT_DIFF1] = !first && ones > 0,
+                                [BIT_ANDOR] = first && ones > 1, [BIT_ONE] = ones == 1};
         byte |= (unsigned)results[operation] << bit;
     }
     return (char)byte;
