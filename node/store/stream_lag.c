@@ -41,9 +41,12 @@ void group_advance(struct stream_group *group, const struct stream *stream, stru
     const bool skips_none = stream_id_compare(group->last_id, stream_first_id(stream)) >= 0 &&
                             !has_gap_after(stream, group->last_id);
     if (group->entries_read != GROUP_READ_UNKNOWN && skips_none) {
-        group->entries_read++;
+        group->entries_read = (int64_t)((uint64_t)group->entries_read + 1);
     } else if (stream->entries_added > 0) {
         group->entries_read = stream_entry_number(stream, id);
+    }
+    if (group->entries_read < 0) { /* a client has set a counter so high that it has wrapped */
+        group->entries_read = GROUP_READ_UNKNOWN;
     }
     group->last_id = id;
 }

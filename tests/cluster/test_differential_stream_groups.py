@@ -55,6 +55,10 @@ class GroupCommands(Commands):
     def ids(self):
         return [self.id() for _ in range(self.rng.choice([1, 1, 2, 5, 40]))]
 
+    def entries_read(self):
+        """Not so many that the next one overflows: Redis goes on with negative numbers."""
+        return self.number().replace(b"9223372036854775807", b"4611686018427387904")
+
     def edge(self):
         return self.rng.choice([b"-", b"+", self.id(), b"(" + self.id()])
 
@@ -76,13 +80,13 @@ class GroupCommands(Commands):
                 b"%d-%d" % (self.last[key], self.rng.choice([0, 0, 1])), *pairs]
 
     def create(self):
-        options = self.options(b"MKSTREAM", b"MKSTREAM", [b"ENTRIESREAD", self.number()])
+        options = self.options(b"MKSTREAM", b"MKSTREAM", [b"ENTRIESREAD", self.entries_read()])
         start = self.rng.choice([b"$", b"0", self.id()])
         return [b"XGROUP", b"CREATE", self.key(), self.group(), start, *options]
 
     def set_id(self):
         return [b"XGROUP", b"SETID", self.key(), self.group(), self.rng.choice([b"$", b"0", self.id()]),
-                *self.options([b"ENTRIESREAD", self.number()])]
+                *self.options([b"ENTRIESREAD", self.entries_read()])]
 
     def read(self):
         keys = [self.key() for _ in range(self.rng.choice([1, 1, 1, 2, 3]))]

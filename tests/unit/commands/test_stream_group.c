@@ -221,6 +221,16 @@ START_TEST(describing)
 }
 END_TEST
 
+START_TEST(a_counter_that_wraps_becomes_unknown)
+{
+    add(1, 2);
+    harness_run(&h, "XGROUP CREATE s g 1 ENTRIESREAD 9223372036854775807");
+    harness_run(&h, "XREADGROUP GROUP g c STREAMS s >");
+    ck_assert_ptr_nonnull(strstr(harness_run(&h, "XINFO GROUPS s"), "entries-read\r\n$-1\r\n"));
+    ck_assert_int_eq(*harness_run(&h, "DUMP s"), '$');
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("stream_group");
@@ -234,6 +244,7 @@ int main(void)
     tcase_add_test(tests, claiming_what_is_left);
     tcase_add_test(tests, replicas_follow);
     tcase_add_test(tests, describing);
+    tcase_add_test(tests, a_counter_that_wraps_becomes_unknown);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
