@@ -1,12 +1,9 @@
+#include "node/config/config_checks.h"
 #include "node/config/config_options.h"
 #include "node/config/event_classes.h"
 
 #include "base/log.h"
-#include "node/resp/number.h"
 #include "node/store/store.h"
-
-#include <arpa/inet.h>
-#include <string.h>
 
 #define THREADS_MAX WORKERS_MAX
 
@@ -60,98 +57,6 @@ static const struct config_choice log_level_choices[] = {
     {"error", LOG_ERROR}, {NULL, 0},
 };
 
-static bool is_letter_or_digit(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
-
-static bool check_address(struct bytes text)
-{
-    char copy[INET6_ADDRSTRLEN];
-    struct in6_addr address;
-    if (text.size >= sizeof(copy)) {
-        return false;
-    }
-    memcpy(copy, text.data, text.size);
-    copy[text.size] = '\0';
-    return inet_pton(AF_INET, copy, &address) == 1 || inet_pton(AF_INET6, copy, &address) == 1;
-}
-
-static bool check_host(struct bytes text)
-{
-    if (text.size == 0 || text.size > HOST_SIZE_MAX) {
-        return false;
-    }
-    if (memchr(text.data, ':', text.size) != NULL) {
-        return check_address(text);
-    }
-    for (size_t i = 0; i < text.size; i++) {
-        if (!is_letter_or_digit(text.data[i]) && strchr("-._", text.data[i]) == NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* An empty text is allowed: the node then finds its address itself. */
-static bool check_announce(struct bytes text)
-{
-    return text.size == 0 || check_host(text);
-}
-
-static bool check_word(struct bytes text)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] <= ' ' || text.data[i] > '~') {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* HOST:PORT; IPv6 addresses are in brackets. */
-static bool check_host_port(struct bytes text)
-{
-    const char *colon = memrchr(text.data, ':', text.size);
-    if (colon == NULL) {
-        return false;
-    }
-    struct bytes host = {text.data, (size_t)(colon - text.data)};
-    struct bytes digits = {colon + 1, text.size - host.size - 1};
-    uint64_t port = 0;
-    if (!parse_uint64(digits, &port) || port == 0 || port > UINT16_MAX) {
-        return false;
-    }
-    if (host.size >= 2 && host.data[0] == '[' && host.data[host.size - 1] == ']') {
-        return check_address((struct bytes){host.data + 1, host.size - 2});
-    }
-    return memchr(host.data, ':', host.size) == NULL && check_host(host);
-}
-
-/* Items with commas between them, or none. */
-static bool check_list(struct bytes text, bool (*check_item)(struct bytes item))
-{
-    for (size_t start = 0, end = 0; text.size > 0 && end <= text.size; end++) {
-        if (end == text.size || text.data[end] == ',') {
-            if (!check_item((struct bytes){text.data + start, end - start})) {
-                return false;
-            }
-            start = end + 1;
-        }
-    }
-    return true;
-}
-
-static bool check_join(struct bytes text)
-{
-    return check_list(text, check_host_port);
-}
-
-static bool check_http_hosts(struct bytes text)
-{
-    return bytes_equal(text, BYTES_LITERAL("*")) || check_list(text, check_host);
-}
-
 #define AT(member) .offset = offsetof(struct config, member)
 #define CREDENTIALS_FILE                                                                           \
     .argument = "FILE", .group = CONFIG_GROUP_ENCRYPTION, .kind = CONFIG_TEXT,                     \
@@ -185,7 +90,7 @@ static const struct config_option options[] = {
      .storage = STORE_CHARS,
      AT(http_hosts),
      .max = CONFIG_HOSTS_SIZE_MAX,
-     .check = check_http_hosts,
+     .check = config_check_http_hosts,
      .expected = "NAME[,NAME...] without schemes and ports, or *",
      .initial = "",
      .help = "more DNS names under which the dashboard opens without a password (default none)"},
@@ -201,7 +106,7 @@ static const struct config_option options[] = {
      AT(bind),
      .min = 1,
      .max = HOST_SIZE_MAX,
-     .check = check_address,
+     .check = config_check_address,
      .expected = "an IPv4 or IPv6 address",
      .initial = "127.0.0.1",
      .help = "address to listen on (default 127.0.0.1)"},
@@ -211,7 +116,7 @@ static const struct config_option options[] = {
      .storage = STORE_CHARS,
      AT(announce),
      .max = HOST_SIZE_MAX,
-     .check = check_announce,
+     .check = config_check_announce,
      .expected = "an address or a DNS name",
      .initial = "",
      .help = "address or DNS name by which clients and other nodes reach this one (default: the "
@@ -239,7 +144,7 @@ static const struct config_option options[] = {
      .storage = STORE_CHARS,
      AT(join),
      .max = CONFIG_JOIN_SIZE_MAX,
-     .check = check_join,
+     .check = config_check_join,
      .expected = "HOST:PORT[,HOST:PORT...]",
      .initial = "",
      .help = "client ports of any nodes of the cluster to join (default: found a new one)"},
@@ -261,7 +166,7 @@ static const struct config_option options[] = {
      AT(cluster_name),
      .min = 1,
      .max = CLUSTER_NAME_SIZE_MAX,
-     .check = check_word,
+     .check = config_check_word,
      .expected = "a name of printable characters without spaces",
      .initial = "torc",
      .help = "a node joins only a cluster of this name (default torc)"},
@@ -323,7 +228,7 @@ static const struct config_option options[] = {
      .storage = STORE_CHARS,
      AT(zone),
      .max = ZONE_SIZE_MAX,
-     .check = check_word,
+     .check = config_check_word,
      .expected = "a name of printable characters without spaces",
      .initial = "",
      .help = "copies of a key are kept in different zones where there are enough (default none)"},

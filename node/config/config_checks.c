@@ -1,0 +1,98 @@
+#include "node/config/config_checks.h"
+
+#include "node/config/config.h"
+#include "node/resp/number.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+static bool is_letter_or_digit(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+bool config_check_address(struct bytes text)
+{
+    char copy[INET6_ADDRSTRLEN];
+    struct in6_addr address;
+    if (text.size >= sizeof(copy)) {
+        return false;
+    }
+    memcpy(copy, text.data, text.size);
+    copy[text.size] = '\0';
+    return inet_pton(AF_INET, copy, &address) == 1 || inet_pton(AF_INET6, copy, &address) == 1;
+}
+
+static bool check_host(struct bytes text)
+{
+    if (text.size == 0 || text.size > HOST_SIZE_MAX) {
+        return false;
+    }
+    if (memchr(text.data, ':', text.size) != NULL) {
+        return config_check_address(text);
+    }
+    for (size_t i = 0; i < text.size; i++) {
+        if (!is_letter_or_digit(text.data[i]) && strchr("-._", text.data[i]) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool config_check_announce(struct bytes text)
+{
+    return text.size == 0 || check_host(text);
+}
+
+bool config_check_word(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] <= ' ' || text.data[i] > '~') {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* HOST:PORT; IPv6 addresses are in brackets. */
+static bool check_host_port(struct bytes text)
+{
+    const char *colon = memrchr(text.data, ':', text.size);
+    if (colon == NULL) {
+        return false;
+    }
+    struct bytes host = {text.data, (size_t)(colon - text.data)};
+    struct bytes digits = {colon + 1, text.size - host.size - 1};
+    uint64_t port = 0;
+    if (!parse_uint64(digits, &port) || port == 0 || port > UINT16_MAX) {
+        return false;
+    }
+    if (host.size >= 2 && host.data[0] == '[' && host.data[host.size - 1] == ']') {
+        return config_check_address((struct bytes){host.data + 1, host.size - 2});
+    }
+    return memchr(host.data, ':', host.size) == NULL && check_host(host);
+}
+
+/* Items with commas between them, or none. */
+static bool check_list(struct bytes text, bool (*check_item)(struct bytes item))
+{
+    for (size_t start = 0, end = 0; text.size > 0 && end <= text.size; end++) {
+        if (end == text.size || text.data[end] == ',') {
+            if (!check_item((struct bytes){text.data + start, end - start})) {
+                return false;
+            }
+            start = end + 1;
+        }
+    }
+    return true;
+}
+
+bool config_check_join(struct bytes text)
+{
+    return check_list(text, check_host_port);
+}
+
+bool config_check_http_hosts(struct bytes text)
+{
+    return bytes_equal(text, BYTES_LITERAL("*")) || check_list(text, check_host);
+}

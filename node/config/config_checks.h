@@ -1,0 +1,23 @@
+/*
+ * What the options with names and addresses accept: the `check` of their rows in config_table.c.
+ * Pure.
+ */
+#ifndef TORC_NODE_CONFIG_CONFIG_CHECKS_H
+#define TORC_NODE_CONFIG_CONFIG_CHECKS_H
+
+#include "base/bytes.h"
+
+#include <stdbool.h>
+
+/* An IPv4 or IPv6 address. */
+bool config_check_address(struct bytes text);
+/* A host name or an address. An empty text is allowed: the node then finds its address itself. */
+bool config_check_announce(struct bytes text);
+/* Printable ASCII without spaces. */
+bool config_check_word(struct bytes text);
+/* Any number of HOST:PORT, with commas between them. */
+bool config_check_join(struct bytes text);
+/* Any number of hosts, with commas between them; or "*". */
+bool config_check_http_hosts(struct bytes text);
+
+#endif
