@@ -45,7 +45,8 @@ static const struct trait flags[] = {
     {"no_multi", 0, "psync save shutdown sync", ""},
     {"movablekeys", COMMAND_KEY_COUNT | COMMAND_HAS_FORMS, "", ""},
     {"allow_busy", 0,
-     "auth discard function|kill function|stats hello multi quit replconf reset script|kill "
+     "auth client|capa discard function|kill function|stats hello multi quit replconf reset "
+     "script|kill "
      "shutdown unwatch watch",
      ""},
     {0},

@@ -72,6 +72,7 @@ static void write_server(struct buf *out, struct node *node, const struct call *
 static void write_clients(struct buf *out, struct node *node, const struct call *call)
 {
     (void)call;
+    const struct session_census census = session_registry_census(&node->sessions);
     buf_append_format(out,
                       "connected_clients:%zu\r\n"
                       "maxclients:%u\r\n"
@@ -87,6 +88,14 @@ static void write_clients(struct buf *out, struct node *node, const struct call 
                       atomic_load_explicit(&node->tracking->clients, memory_order_relaxed),
                       (unsigned long long)node_unread_peak(node),
                       (unsigned long long)ledger_balance(&node->ledger, ACCOUNT_REPLIES));
+    buf_append_format(out,
+                      "pubsub_clients:%zu\r\n"
+                      "watching_clients:%zu\r\n"
+                      "total_watched_keys:%zu\r\n"
+                      "total_blocking_keys:%zu\r\n"
+                      "total_blocking_keys_on_nokey:%zu\r\n",
+                      census.subscribers, census.watchers, census.watched_keys, census.awaited_keys,
+                      census.keys_awaiting_deletion);
 }
 
 /* Formats a size as Redis shows it to people: "1.50M". */

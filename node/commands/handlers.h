@@ -243,6 +243,7 @@
     X(asking)                                                                                      \
     X(auth)                                                                                        \
     X(client_caching)                                                                              \
+    X(client_capa)                                                                                 \
     X(client_getname)                                                                              \
     X(client_getredir)                                                                             \
     X(client_help)                                                                                 \

@@ -48,6 +48,8 @@ void session_unregister(struct session_registry *registry, struct session *sessi
     LIST_REMOVE(registry->first, session, next, previous);
     registry->count--;
     pthread_mutex_unlock(&registry->lock);
+    noted_keys_deinit(&session->watched_keys);
+    noted_keys_deinit(&session->awaited_keys);
 }
 
 void session_registry_set_monitored(struct session_registry *registry, bool monitored)
@@ -70,4 +72,26 @@ size_t session_count(struct session_registry *registry)
     size_t count = registry->count;
     pthread_mutex_unlock(&registry->lock);
     return count;
+}
+
+struct session_census session_registry_census(struct session_registry *registry)
+{
+    struct session_census census = {0};
+    struct buf watched = {0};
+    struct buf awaited = {0};
+    struct buf awaiting_deletion = {0};
+    pthread_mutex_lock(&registry->lock);
+    for (struct session *session = registry->first; session != NULL; session = session->next) {
+        census.subscribers += session_is_subscribed(session);
+        census.watchers += noted_keys_collect(&session->watched_keys, &watched);
+        if (noted_keys_collect(&session->awaited_keys, &awaited) &&
+            atomic_load_explicit(&session->awaits_deletion, memory_order_relaxed)) {
+            (void)noted_keys_collect(&session->awaited_keys, &awaiting_deletion);
+        }
+    }
+    pthread_mutex_unlock(&registry->lock);
+    census.watched_keys = noted_keys_count(&watched);
+    census.awaited_keys = noted_keys_count(&awaited);
+    census.keys_awaiting_deletion = noted_keys_count(&awaiting_deletion);
+    return census;
 }

@@ -6,6 +6,7 @@
 #ifndef TORC_NODE_CORE_SESSION_H
 #define TORC_NODE_CORE_SESSION_H
 
+#include "node/core/noted_keys.h"
 #include "ring/interest.h"
 #include "ring/node_id.h"
 
@@ -79,13 +80,11 @@ struct session {
     /* worker that owns it */
     int protocol; /* 2 or 3 */
     enum session_reply_mode reply_mode;
-    bool close_after_reply; /* after QUIT or a protocol error: see session_end */
-    bool halted;            /* execute nothing that it sends: it is closing or blocked */
-    bool no_touch;
+    bool close_after_reply;          /* after QUIT or a protocol error: see session_end */
+    bool halted;                     /* execute nothing that it sends: it is closing or blocked */
     uint8_t pipeline_order;          /* enum pipeline_order: see session_order_is_strict */
     bool anonymous;                  /* it has yet to log in, and may send only a little */
     bool counts_nodes;               /* it adds up what DBSIZE says of each node: see dispatch.c */
-    bool readonly;                   /* READONLY: a replica may answer its reads */
     struct login *login;             /* see access/login.h; NULL for other nodes */
     struct monitor *monitor;         /* see observe/monitor.c; NULL = it is none */
     struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
@@ -112,13 +111,18 @@ struct session {
     _Atomic(const struct command *) last_command;
     _Atomic uint64_t subscriptions[LISTEN_KINDS]; /* how many of each kind */
     _Atomic bool kill_wanted; /* the worker that owns it closes it when it next looks */
-    _Atomic bool no_evict;
-    _Atomic int blocking;       /* enum session_blocking */
-    _Atomic bool paused;        /* CLIENT PAUSE holds something that it has sent */
-    _Atomic int protocol_shown; /* copy of `protocol` for CLIENT LIST in other threads */
-    _Atomic unsigned modes;     /* enum session_mode; usually 0 */
-    _Atomic uint16_t database;  /* that it has selected: see session_select */
-    _Atomic uint64_t redirect;  /* client that gets its invalidations; 0 = itself */
+    _Atomic bool no_evict, no_touch;
+    _Atomic bool readonly;         /* READONLY: a replica may answer its reads */
+    _Atomic bool can_redirect;     /* CLIENT CAPA redirect; only shown */
+    _Atomic int blocking;          /* enum session_blocking */
+    _Atomic bool paused;           /* CLIENT PAUSE holds something that it has sent */
+    _Atomic int protocol_shown;    /* copy of `protocol` for CLIENT LIST in other threads */
+    _Atomic unsigned modes;        /* enum session_mode; usually 0 */
+    _Atomic uint16_t database;     /* that it has selected: see session_select */
+    _Atomic uint64_t redirect;     /* client that gets its invalidations; 0 = itself */
+    _Atomic uint64_t queued_count; /* commands since MULTI */
+    _Atomic bool awaits_deletion;  /* its blocking command also ends when a key is deleted */
+    struct noted_keys watched_keys, awaited_keys;
 };
 
 static inline bool session_is_subscribed(const struct session *session)
@@ -184,5 +188,13 @@ void session_unregister(struct session_registry *registry, struct session *sessi
 /* Sets or clears SESSION_MONITORED of all sessions, also of those that come later. */
 void session_registry_set_monitored(struct session_registry *registry, bool monitored);
 size_t session_count(struct session_registry *registry);
+
+/* What the clients of a node do at the moment. A key counts once, however many clients name it. */
+struct session_census {
+    size_t subscribers, watchers;
+    size_t watched_keys, awaited_keys;
+    size_t keys_awaiting_deletion; /* those of the awaited keys: see `awaits_deletion` */
+};
+struct session_census session_registry_census(struct session_registry *registry);
 
 #endif

@@ -64,6 +64,18 @@ void client_setinfo_command(struct call *call)
     reply_ok(call->reply);
 }
 
+/* Unknown capabilities are ignored, so that clients may announce those of later servers. Valkey's
+ * standalone replicas answer such a client with -REDIRECT; here no node has to. */
+void client_capa_command(struct call *call)
+{
+    for (size_t i = 2; i < call->argc; i++) {
+        if (call_argument_is(call, i, "redirect")) {
+            atomic_store(&call->session->can_redirect, true);
+        }
+    }
+    reply_ok(call->reply);
+}
+
 /* The connection drops this reply, and all others that the mode excludes, before it sends. */
 void client_reply_command(struct call *call)
 {

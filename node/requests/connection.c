@@ -7,6 +7,7 @@ void connection_unblock(struct connection *connection)
     struct worker *worker = connection->worker;
     connection->blocked = NULL;
     connection->session.halted = connection->session.close_after_reply;
+    noted_keys_clear(&connection->session.awaited_keys);
     if (atomic_exchange(&connection->session.blocking, SESSION_FREE) != SESSION_FREE) {
         atomic_fetch_sub_explicit(&worker->node->blocked_clients, 1, memory_order_relaxed);
     }

@@ -16,6 +16,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/forward.h"
 #include "node/requests/gather.h"
+#include "node/requests/inner_command.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/large_copy.h"
 #include "node/requests/large_route.h"
@@ -168,6 +169,20 @@ static void begin_request(struct connection *connection, const struct execution 
     request_start(request);
 }
 
+/* For INFO clients. */
+static void note_awaited_keys(struct session *session, const struct execution *execution)
+{
+    const struct command *command = execution->command;
+    const unsigned of_group = COMMAND_KEY_STREAMS | COMMAND_WRITE;
+    const size_t first = (size_t)command->first_key;
+    const size_t count = command_moves_value(command)
+                             ? 1
+                             : command_keys_end(command, execution->argv, execution->argc) - first;
+    atomic_store_explicit(&session->awaits_deletion, (command->flags & of_group) == of_group,
+                          memory_order_relaxed);
+    noted_keys_add(&session->awaited_keys, execution->database, execution->argv + first, count);
+}
+
 static void begin_blocking(struct connection *connection, const struct execution *execution,
                            bool crosses)
 {
@@ -186,6 +201,7 @@ static void begin_blocking(struct connection *connection, const struct execution
     replies_push(connection, request);
     request_start(request);
     if (connection->blocked != NULL) {
+        note_awaited_keys(&connection->session, execution);
         atomic_store(&connection->session.blocking, SESSION_BLOCKED);
         atomic_fetch_add_explicit(&connection->worker->node->blocked_clients, 1,
                                   memory_order_relaxed);

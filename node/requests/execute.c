@@ -308,22 +308,23 @@ static inline __attribute__((always_inline)) struct call
 call_in_slot(struct worker *worker, struct slot *slot, const struct execution *execution,
              struct reply_writer *writer)
 {
-    return (struct call){.command = execution->command,
-                         .argv = execution->argv,
-                         .argc = execution->argc,
-                         .now_ms = worker->now_wall_ms,
-                         .now_us = worker->now_wall_us,
-                         .keys = slot_keys(slot),
-                         .hash = execution->hash,
-                         .reply = writer,
-                         .session = execution->session,
-                         .worker = worker,
-                         .prng = &worker->prng,
-                         .effects = slot_effects_buffer(worker, slot),
-                         .events = worker->events,
-                         .log.buffer = log_buffer(worker, slot, execution),
-                         .no_touch = execution->session->no_touch,
-                         .copy = &slot->copy};
+    return (struct call){
+        .command = execution->command,
+        .argv = execution->argv,
+        .argc = execution->argc,
+        .now_ms = worker->now_wall_ms,
+        .now_us = worker->now_wall_us,
+        .keys = slot_keys(slot),
+        .hash = execution->hash,
+        .reply = writer,
+        .session = execution->session,
+        .worker = worker,
+        .prng = &worker->prng,
+        .effects = slot_effects_buffer(worker, slot),
+        .events = worker->events,
+        .log.buffer = log_buffer(worker, slot, execution),
+        .no_touch = atomic_load_explicit(&execution->session->no_touch, memory_order_relaxed),
+        .copy = &slot->copy};
 }
 
 /* What a handler has replied before it called call_defer is dropped. */

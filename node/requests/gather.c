@@ -351,6 +351,7 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
         if (all.peer != NULL) {
             start_child(gather, part, index, all.peer->index);
         } else if (node_id_equal(all.id, &node->id)) {
+            parts->own = index;
             gather->rounds > 1 ? start_child(gather, part, index, PEER_NONE)
                                : begin_part(gather, *part, index);
         } else {

@@ -96,7 +96,8 @@ static const struct scope_row {
     {"info lastsave lolwut wait waitaof cluster|keyslot command|count command|docs "
      "command|getkeys command|getkeysandflags command|info command|list",
      SCOPE_NODE, true},
-    {"acl|whoami command config|get role client|getname client|getredir client|id client|info "
+    {"acl|whoami command config|get role client|capa client|getname client|getredir client|id "
+     "client|info "
      "client|no-evict client|no-touch client|setinfo client|setname client|trackinginfo",
      SCOPE_NODE, false},
 };

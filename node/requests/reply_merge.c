@@ -197,7 +197,7 @@ static const struct buf *find_error(const struct part_replies *parts)
                                route == ROUTE_ALL_UNION || route == ROUTE_ALL_COUNTS;
     const struct buf *error = NULL;
     for (size_t i = 0; i < parts->count; i++) {
-        const struct buf *part = &parts->items[i];
+        const struct buf *part = &parts->items[(parts->own + i) % parts->count];
         if (!part_is_error(part)) {
             if (one_is_enough) {
                 return NULL;

@@ -2,10 +2,21 @@
 #include "node/commands/handlers.h"
 #include "node/table/rows.h"
 
+/* What CLIENT KILL and CLIENT LIST have beyond Redis 7.4, with OR between the filters. */
+#define NEWER_FILTERS(OR)                                                                          \
+    "[NAME name]" OR "[IDLE seconds:int]" OR "[FLAGS flags]" OR "[LIB-NAME libname]" OR            \
+    "[LIB-VER libver]" OR "[DB db:int]" OR "[CAPA capa]" OR "[IP ip]" OR                           \
+    "[NOT-ID client-id:int ...]" OR "[NOT-TYPE (NORMAL | MASTER | REPLICA | PUBSUB)]" OR           \
+    "[NOT-USER username]" OR "[NOT-ADDR ip:port]" OR "[NOT-LADDR ip:port]" OR "[NOT-NAME name]" OR \
+    "[NOT-FLAGS flags]" OR "[NOT-LIB-NAME libname]" OR "[NOT-LIB-VER libver]" OR                   \
+    "[NOT-DB db:int]" OR "[NOT-CAPA capa]" OR "[NOT-IP ip]"
+
 static const struct command client_subcommands[] = {
     {"client|caching", 3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_caching_command,
      "Says whether what the next command reads is tracked.", "6.0.0", "O(1)",
      .syntax = "(YES | NO)"},
+    {"client|capa", -3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_capa_command,
+     "Notes what the client is capable of.", "8.0.0", "O(1)", .syntax = "capability ..."},
     {"client|getname", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_getname_command,
      "Returns the name of the connection.", "2.6.9", "O(1)", NULL},
     {"client|getredir", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION, client_getredir_command,
@@ -18,12 +29,14 @@ static const struct command client_subcommands[] = {
      "Describes the connection.", "6.2.0", "O(1)", NULL},
     {"client|kill", -3, ADMIN | LOADING, ROUTE_ALL_ANY, NO_KEY, GROUP_CONNECTION,
      client_kill_command, "Closes connections.", "2.4.0", O_N_CLIENTS,
-     .syntax = "(ip:port | ([ID client-id:int] | [TYPE (NORMAL | MASTER | SLAVE | REPLICA | "
+     .syntax = "(ip:port | ([ID client-id:int ...] | [TYPE (NORMAL | MASTER | SLAVE | REPLICA | "
                "PUBSUB)] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | [SKIPME (YES | "
-               "NO)] | [MAXAGE maxage:int]) ...)"},
+               "NO)] | [MAXAGE maxage:int] | " NEWER_FILTERS(" | ") ") ...)"},
     {"client|list", -2, ADMIN | LOADING, ROUTE_ALL_TEXT, NO_KEY, GROUP_CONNECTION,
      client_list_command, "Describes the connections.", "2.4.0", O_N_CLIENTS,
-     .syntax = "[TYPE (NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id:int ...]"},
+     .syntax =
+         "[TYPE (NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id:int ...] [USER username] [ADDR "
+         "ip:port] [LADDR ip:port] [SKIPME (YES | NO)] [MAXAGE maxage:int] " NEWER_FILTERS(" ")},
     {"client|no-evict", 3, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
      client_no_evict_command, "Exempts the connection from being closed to free memory.", "7.0.0",
      "O(1)", .syntax = "(ON | OFF)"},

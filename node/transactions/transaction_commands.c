@@ -48,6 +48,8 @@ static struct transaction *end_transaction(struct session *session)
 {
     struct transaction *transaction = session->transaction;
     session->transaction = NULL;
+    noted_keys_clear(&session->watched_keys);
+    atomic_store_explicit(&session->queued_count, 0, memory_order_relaxed);
     atomic_fetch_and(&session->modes, ~(unsigned)SESSION_MULTI);
     return transaction;
 }
@@ -142,6 +144,7 @@ static const char *queue(struct worker *worker, struct session *session,
             ? local_commands_queue(session->transaction, worker->node->commands, argv, argc)
         : postponed != NULL ? transaction_postpone(session->transaction, command, postponed, NULL)
                             : transaction_queue(session->transaction, command, argv, argc);
+    stat_add(&session->queued_count, result == TORC_OK);
     return result == TORC_OK        ? NULL
            : result == TORC_ETOOBIG ? "ERR the transaction is too large"
                                     : "ERR out of memory";
@@ -547,6 +550,9 @@ static bool take_states(struct session *session, struct request *request)
     for (size_t i = 0; valid && i < states.count; i++) {
         valid = transaction_watch(transaction, words->items[1 + i], states.items[i]) == TORC_OK;
     }
+    if (valid) {
+        noted_keys_add(&session->watched_keys, request->database, words->items + 1, states.count);
+    }
     argument_list_deinit(&states);
     return valid;
 }
@@ -604,6 +610,7 @@ void unwatch_command(struct call *call)
 {
     if (call->session->transaction != NULL && !in_multi(call->session)) {
         transaction_unwatch(call->session->transaction);
+        noted_keys_clear(&call->session->watched_keys);
     }
     reply_ok(call->reply);
 }

@@ -40,6 +40,69 @@ def test_a_client_of_another_node_is_closed(cluster):
     assert cluster.formed()
 
 
+def test_filters_reach_every_node(cluster):
+    with cluster[0].raw() as admin, cluster[1].raw() as first, cluster[2].raw() as second:
+        for raw in (admin, first, second):
+            assert raw.command("CLIENT", "SETINFO", "LIB-NAME", "filtered") == b"OK"
+        assert second.command("CLIENT", "CAPA", "redirect") == b"OK"
+
+        def count(*filters):
+            return len(admin.command("CLIENT", "LIST", *filters).splitlines())
+
+        assert count("LIB-NAME", "filtered") == 3
+        assert count("LIB-NAME", "filtered", "NOT-CAPA", "r", "SKIPME", "yes") == 1
+        for name in ("ADDR", "LADDR", "IP", "NAME", "LIB-NAME", "LIB-VER"):
+            assert admin.command("CLIENT", "KILL", name, "") == 0
+        assert admin.command("CLIENT", "KILL", "LIB-NAME", "filtered") == 2
+        assert count("LIB-NAME", "filtered") == 1
+
+
+def expect_clients_info(node, **figures):
+    """Clients of earlier tests may still be leaving."""
+    wait_until(lambda: figures.items() <= node.client().info("clients").items(), 10, str(figures))
+
+
+def test_watched_keys_and_queued_commands_are_counted(cluster):
+    node = cluster[0]
+    with node.raw() as one, node.raw() as other:
+        number = one.command("CLIENT", "ID")
+
+        def shown():
+            [client] = cluster[1].client().client_list(client_id=[str(number)])
+            return int(client["multi"]), int(client["watch"])
+
+        assert other.command("WATCH", "a") == b"OK"
+        for end in ("EXEC", "DISCARD", "RESET"):
+            assert one.command("WATCH", "a", "b", "a") == one.command("WATCH", "b", "c") == b"OK"
+            assert shown() == (-1, 3)
+            expect_clients_info(node, watching_clients=2, total_watched_keys=3)
+            for words in (["MULTI"], ["GET", "a"], ["CLIENT", "CAPA", "redirect"], ["EVAL", "return 1", 0]):
+                assert one.command(*words) in (b"OK", b"QUEUED")
+            assert shown() == (3, 3)
+            assert not isinstance(one.command(end), Exception)
+            assert shown() == (-1, 0)
+        assert one.command("SELECT", 1) == one.command("WATCH", "a") == b"OK"
+        expect_clients_info(node, watching_clients=2, total_watched_keys=2)
+        assert one.command("UNWATCH") == b"OK"
+        expect_clients_info(node, watching_clients=1, total_watched_keys=1)
+    expect_clients_info(node, watching_clients=0, total_watched_keys=0)
+
+
+def test_awaited_keys_are_counted(cluster):
+    node = cluster[0]
+    assert node.ask("XGROUP", "CREATE", "awaited:s", "g", "$", "MKSTREAM") == b"OK"
+    with node.raw() as pops, node.raw() as moves, node.raw() as reads, node.raw() as listens:
+        pops.send(encode("BLPOP", "awaited:a", "awaited:b", 0))
+        moves.send(encode("BRPOPLPUSH", "awaited:a", "awaited:target", 0))
+        reads.send(encode("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "awaited:s", ">"))
+        listens.command("SUBSCRIBE", "awaited")
+        expect_clients_info(node, blocked_clients=3, total_blocking_keys=3, total_blocking_keys_on_nokey=1,
+                            pubsub_clients=1)
+        assert node.ask("DEL", "awaited:s") == node.ask("RPUSH", "awaited:b", "v") == 1
+        expect_clients_info(node, blocked_clients=1, total_blocking_keys=1, total_blocking_keys_on_nokey=0)
+    expect_clients_info(node, total_blocking_keys=0, pubsub_clients=0)
+
+
 def test_a_request_that_is_not_complete_is_listed(cluster):
     request = encode("SET", "half", "x" * 100_000)
     with cluster[0].raw() as raw:

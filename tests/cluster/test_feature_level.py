@@ -90,7 +90,7 @@ def test_what_released_nodes_cannot_do_waits_for_the_last_one(new_cluster, old):
     for request in (("EVAL", "return 1", 0), ("EVALSHA", "0" * 40, 0), ("SCRIPT", "LOAD", "return 1"),
                     ("FCALL", "f", 0), ("FUNCTION", "LOAD", "x"), ("FUNCTION", "LIST")):
         assert "scripts wait until all nodes" in str(cluster[0].ask(*request))
-    for request in (("SELECT", 1), ("MOVE", "key", 1), ("SWAPDB", 0, 1)):
+    for request in (("SELECT", 1), ("MOVE", "key", 1), ("SWAPDB", 0, 1), ("CLIENT", "KILL", "NAME", "a")):
         assert "once all nodes of the cluster run this release" in str(cluster[0].ask(*request))
     for key in "abcdefgh":  # of both nodes
         assert "once all nodes" in str(cluster[0].ask("HSETEX", key, "EX", 9, "FIELDS", 1, "f", "v"))

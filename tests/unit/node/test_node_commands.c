@@ -135,7 +135,7 @@ START_TEST(test_client_list)
     snprintf(fixture->sessions[1].name, sizeof(fixture->sessions[1].name), "two");
     expect_part(fixture, "CLIENT LIST",
                 "id=12 addr=10.0.0.2:5000 laddr=10.0.0.9:7001 fd=6 name=two age=120 idle=5 flags=N "
-                "db=0 ");
+                "capa= db=0 ");
     expect_part(fixture, "CLIENT LIST", " cmd=get user=default redir=-1 resp=2 ");
     expect_part(fixture, "CLIENT LIST",
                 "id=13 addr=10.0.0.3:5000 laddr=10.0.0.9:7001 fd=7 name= "
