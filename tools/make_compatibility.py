@@ -84,7 +84,7 @@ def read_table() -> dict[str, Command]:
         reach = reach_of(route, flags)
         # The handlers of these pass them on to all nodes.
         reach = "cluster" if name in ("swapdb", "monitor", "slowlog|get", "clusterscan") else reach
-        reach = "cluster" if handler == "hotkeys_command" else reach
+        reach = "cluster" if handler in ("hotkeys_command", "commandlog_get_command") else reach
         summary = "".join(re.findall(r'"([^"]*)"', summary))
         refused = handler == "refused_command"
         commands[name.upper().replace("|", " ")] = Command(

@@ -17,10 +17,9 @@ static const char foreign_names[] =
     " @array arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen"
     " armget armset arnext arop arring arscan arseek arset client|import-source"
     " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
-    " cluster|migrateslots cluster|migration cluster|syncslots commandlog commandlog|get"
-    " commandlog|help commandlog|len commandlog|reset trimslots vadd vcard vdim vemb vgetattr vinfo"
-    " vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord "
-    "xnack";
+    " cluster|migrateslots cluster|migration cluster|syncslots trimslots vadd vcard vdim vemb"
+    " vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord"
+    " xnack";
 
 /* ---- commands ---- */
 

@@ -25,9 +25,10 @@ static const struct trait flags[] = {
     {"blocking", COMMAND_BLOCKING | COMMAND_KEY_STREAMS, "waitaof", ""},
     {"loading", COMMAND_LOADING, "", ""},
     {"stale", 0,
-     "*|help acl|* client|* cluster|* command|* config|* latency|* pubsub|* slowlog|* eval* fcall* "
-     "*subscribe auth command debug discard echo exec failover hello info lastsave monitor multi "
-     "publish quit readonly readwrite replconf replicaof reset role script|load script|show select "
+     "*|help acl|* client|* cluster|* command|* commandlog|* config|* latency|* pubsub|* slowlog|* "
+     "eval* fcall* *subscribe auth command debug discard echo exec failover hello info lastsave "
+     "monitor multi publish quit readonly readwrite replconf replicaof reset role script|load "
+     "script|show select "
      "shutdown slaveof spublish time unwatch watch",
      ""},
     {"skip_monitor", 0, "eval* fcall*", ""},
@@ -59,16 +60,16 @@ static const struct trait tips[] = {
      "cluster|myshardid cluster|nodes cluster|replicas cluster|shards cluster|slaves "
      "cluster|slot-stats cluster|slots dump function|stats hotkeys|get hrandfield hscan info "
      "lastsave memory|doctor memory|malloc-stats memory|stats migrate pttl randomkey scan "
-     "slowlog|get slowlog|len spop srandmember sscan time ttl xadd xautoclaim xclaim "
-     "xinfo|consumers xpending xtrim zrandmember zscan",
+     "commandlog|get commandlog|len slowlog|get slowlog|len spop srandmember sscan time ttl xadd "
+     "xautoclaim xclaim xinfo|consumers xpending xtrim zrandmember zscan",
      "*|help latency|reset"},
     {"nondeterministic_output_order", 0,
      "command command|docs command|info command|list function|list hgetall hkeys hvals keys "
      "module|list sdiff sinter smembers sunion",
      ""},
     {"request_policy:all_nodes", 0,
-     "latency|* slowlog|* acl|deluser acl|save acl|setuser client|setinfo client|setname "
-     "config|resetstat config|rewrite config|set script|flush script|load",
+     "commandlog|* latency|* slowlog|* acl|deluser acl|save acl|setuser client|setinfo "
+     "client|setname config|resetstat config|rewrite config|set script|flush script|load",
      "*|help"},
     {"request_policy:all_shards", 0,
      "function|* memory|* cluster|slot-stats dbsize flushall flushdb info keys ping randomkey "
@@ -78,11 +79,13 @@ static const struct trait tips[] = {
     {"request_policy:special", 0, "hotkeys|* clusterscan scan", "*|help"},
     {"response_policy:agg_logical_and", 0, "script|exists", ""},
     {"response_policy:agg_min", 0, "wait waitaof", ""},
-    {"response_policy:agg_sum", 0, "dbsize del exists latency|reset slowlog|len touch unlink", ""},
+    {"response_policy:agg_sum", 0,
+     "commandlog|len dbsize del exists latency|reset slowlog|len touch unlink", ""},
     {"response_policy:all_succeeded", 0,
      "acl|deluser acl|save acl|setuser client|setinfo client|setname config|resetstat "
      "config|rewrite config|set flushall flushdb function|delete function|flush function|load "
-     "function|restore memory|purge mset msetex ping script|flush script|load slowlog|reset",
+     "function|restore memory|purge mset msetex ping script|flush script|load slowlog|reset "
+     "commandlog|reset",
      ""},
     {"response_policy:one_succeeded", 0, "function|kill script|kill", ""},
     {"response_policy:special", 0,

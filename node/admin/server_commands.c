@@ -77,7 +77,7 @@ void lolwut_command(struct call *call)
                                  ", compatible with Redis ver. " REDIS_COMPATIBLE_VERSION "\n"));
 }
 
-/* HELP of DEBUG, LATENCY, MODULE and SLOWLOG. */
+/* HELP of COMMANDLOG, DEBUG, LATENCY, MODULE and SLOWLOG. */
 void server_help_command(struct call *call)
 {
     command_reply_help(call, worker_node(call->worker)->commands);

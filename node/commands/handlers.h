@@ -395,10 +395,11 @@
     X(script_debug)                                                                                \
     X(server_help)                                                                                 \
     X(slowlog_get)                                                                                 \
-    X(slowlog_len)                                                                                 \
-    X(slowlog_reset)                                                                               \
+    X(commandlog_get)                                                                              \
+    X(commandlog_len)                                                                              \
+    X(commandlog_reset)                                                                            \
     X(torc_monitor)                                                                                \
-    X(torc_slowlog)                                                                                \
+    X(torc_commandlog)                                                                             \
     X(waitaof)                                                                                     \
     X(shutdown)                                                                                    \
     X(subscribe)                                                                                   \

@@ -38,6 +38,19 @@ enum pipeline_order { ORDER_DEFAULT, ORDER_RANKED, ORDER_STRICT };
 enum tls_clients { TLS_CLIENTS_NO, TLS_CLIENTS_OPTIONAL, TLS_CLIENTS_REQUIRED };
 enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT };
 
+/* The logs of COMMANDLOG. The first is SLOWLOG too. */
+enum command_log_type {
+    COMMAND_LOG_SLOW,
+    COMMAND_LOG_LARGE_REQUEST,
+    COMMAND_LOG_LARGE_REPLY,
+    COMMAND_LOG_TYPES
+};
+
+struct command_log_limits {
+    _Atomic uint64_t threshold; /* microseconds or bytes; CONFIG_OFF = nothing is logged */
+    _Atomic uint64_t count_max; /* default 128 */
+};
+
 struct config {
     /* constant after start */
     uint16_t port;                       /* client; default 7001; 0 = TLS only */
@@ -109,9 +122,8 @@ struct config {
     _Atomic uint32_t event_classes; /* notify-keyspace-events: see event_classes.h; default 0 */
     _Atomic uint64_t helper_stuck_after_ms; /* default 60000; CONFIG_OFF = never */
     _Atomic uint64_t stuck_after_ms; /* see control/watchdog.h; default 2000; CONFIG_OFF = never */
-    _Atomic uint64_t slowlog_threshold_us; /* default 10000; CONFIG_OFF = no slow log */
-    _Atomic uint64_t slowlog_count_max;    /* default 128 */
-    _Atomic uint64_t spike_threshold_ms;   /* latency-monitor-threshold; default 0 = off */
+    struct command_log_limits command_logs[COMMAND_LOG_TYPES];
+    _Atomic uint64_t spike_threshold_ms; /* latency-monitor-threshold; default 0 = off */
     struct percentiles latency_percentiles;
     struct output_limit output_limits[OUTPUT_CLASS_COUNT];
 };
@@ -123,10 +135,15 @@ static inline uint16_t config_main_port(const struct config *config)
     return config->port != 0 ? config->port : config->tls_port;
 }
 
+/* The least time or size of a command in that log. */
+static inline uint64_t config_log_threshold(const struct config *config, enum command_log_type type)
+{
+    return atomic_load_explicit(&config->command_logs[type].threshold, memory_order_relaxed);
+}
 /* The shortest time of a command that the slow log or the latency monitor records. */
 static inline uint64_t config_slow_us(const struct config *config)
 {
-    uint64_t log_us = atomic_load_explicit(&config->slowlog_threshold_us, memory_order_relaxed);
+    uint64_t log_us = config_log_threshold(config, COMMAND_LOG_SLOW);
     uint64_t spike_ms = atomic_load_explicit(&config->spike_threshold_ms, memory_order_relaxed);
     return spike_ms != 0 && spike_ms <= log_us / 1000 ? spike_ms * 1000 : log_us;
 }

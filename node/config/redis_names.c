@@ -62,8 +62,6 @@ static const char *const idle[] = {
     "cluster-slot-migration-handoff-max-lag-bytes", "cluster-slot-migration-log-max-len",
     "cluster-slot-migration-max-archived-tasks", "cluster-slot-migration-sync-buffer-drain-timeout",
     "cluster-slot-migration-write-pause-timeout", "cluster-slot-stats-enabled",
-    "commandlog-large-reply-max-len", "commandlog-large-request-max-len",
-    "commandlog-reply-larger-than", "commandlog-request-larger-than",
     "dual-channel-replication-enabled", "events-per-io-thread", "extended-redis-compatibility",
     "hash-seed", "import-mode", "io-threads-always-active", "key-memory-histograms",
     "lazyexpire-nested-arbitrary-keys", "list-max-ziplist-entries", "list-max-ziplist-value",

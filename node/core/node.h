@@ -110,6 +110,9 @@ struct node {
     void (*hand_over_events)(struct worker *helper, struct worker *worker);
     /* A call has reached config_slow_us. Its slot may be locked. NULL = nobody asks. */
     void (*note_slow_call)(const struct call *call, uint64_t time_us);
+    /* Adds an entry to a log of COMMANDLOG. `words`: see shown_command_write_array. May be NULL. */
+    void (*log_command)(struct node *node, enum command_log_type type,
+                        const struct session *session, const struct buf *words, uint64_t amount);
     uint64_t started_ms; /* wall clock */
 
     /* these have their own locks */

@@ -23,9 +23,9 @@ static const struct {
 static void copy_spikes(const struct call *call, struct spikes out[SPIKE_EVENTS])
 {
     struct observe *observe = worker_node(call->worker)->observe;
-    pthread_mutex_lock(&observe->slow_lock);
+    pthread_mutex_lock(&observe->logs_lock);
     memcpy(out, observe->spikes, sizeof(observe->spikes));
-    pthread_mutex_unlock(&observe->slow_lock);
+    pthread_mutex_unlock(&observe->logs_lock);
 }
 
 /* SPIKE_EVENTS if there is none of that name. */
@@ -129,14 +129,14 @@ void latency_reset_command(struct call *call)
     for (size_t i = 2; i < call->argc; i++) {
         named[find_event(call->argv[i])] = true;
     }
-    pthread_mutex_lock(&observe->slow_lock);
+    pthread_mutex_lock(&observe->logs_lock);
     for (size_t i = 0; i < SPIKE_EVENTS; i++) {
         if (call->argc == 2 || named[i]) {
             count += observe->spikes[i].count > 0;
             observe->spikes[i] = (struct spikes){0};
         }
     }
-    pthread_mutex_unlock(&observe->slow_lock);
+    pthread_mutex_unlock(&observe->logs_lock);
     reply_integer(call->reply, count);
 }
 

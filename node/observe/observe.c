@@ -2,26 +2,29 @@
 
 #include "base/error.h"
 #include "node/commands/call.h"
+#include "node/core/shown_command.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 
 #include <stdlib.h>
 
-static void log_slow_call(const struct call *call, const struct shown_command *shown,
-                          uint64_t time_us)
+static void log_command(struct node *node, enum command_log_type type,
+                        const struct session *session, const struct buf *words, uint64_t amount)
 {
-    struct node *node = call->worker->node;
-    const struct session *session = call->session;
+    if (words->failed) {
+        return;
+    }
+    struct command_log *log = &node->observe->logs[type];
     const bool known = session != NULL && session->access != ACCESS_BUS && *session->address != 0;
-    const struct slow_call slow = {.command = shown,
-                                   .ended_us = clock_wall_us(),
-                                   .time_us = time_us,
-                                   .address = known ? session->address : UNKNOWN_CLIENT,
-                                   .name = known ? session->name : ""};
-    pthread_mutex_lock(&node->observe->slow_lock);
-    slowlog_add(&node->observe->slowlog, &slow);
-    slowlog_trim(&node->observe->slowlog, stat_read(&node->config.slowlog_count_max));
-    pthread_mutex_unlock(&node->observe->slow_lock);
+    const struct logged_command entry = {.words = buf_bytes(words),
+                                         .at_us = clock_wall_us(),
+                                         .amount = amount,
+                                         .address = known ? session->address : UNKNOWN_CLIENT,
+                                         .name = known ? session->name : ""};
+    pthread_mutex_lock(&node->observe->logs_lock);
+    command_log_add(log, &entry);
+    command_log_trim(log, stat_read(&node->config.command_logs[type].count_max));
+    pthread_mutex_unlock(&node->observe->logs_lock);
 }
 
 static void note_slow_call(const struct call *call, uint64_t time_us)
@@ -33,16 +36,19 @@ static void note_slow_call(const struct call *call, uint64_t time_us)
         !shown_command_init(&shown, call->command, call->argv, call->argc)) {
         return;
     }
-    if (time_us >= stat_read(&node->config.slowlog_threshold_us)) {
-        log_slow_call(call, &shown, time_us);
+    if (time_us >= config_log_threshold(&node->config, COMMAND_LOG_SLOW)) {
+        struct buf words = {0};
+        shown_command_write_array(&shown, &words);
+        log_command(node, COMMAND_LOG_SLOW, call->session, &words, time_us);
+        buf_deinit(&words);
     }
     const uint64_t threshold_ms = stat_read(&node->config.spike_threshold_ms);
     if (threshold_ms != 0 && time_us / 1000 >= threshold_ms) {
         const bool fast = (call->command->flags & COMMAND_FAST) != 0;
-        pthread_mutex_lock(&node->observe->slow_lock);
+        pthread_mutex_lock(&node->observe->logs_lock);
         spikes_add(&node->observe->spikes[fast ? SPIKE_FAST_COMMAND : SPIKE_COMMAND],
                    (struct spike){.at_s = clock_wall_ms() / 1000, .time_ms = time_us / 1000});
-        pthread_mutex_unlock(&node->observe->slow_lock);
+        pthread_mutex_unlock(&node->observe->logs_lock);
     }
 }
 
@@ -52,9 +58,10 @@ int observe_create(struct node *node)
     if (node->observe == NULL) {
         return TORC_ENOMEM;
     }
-    pthread_mutex_init(&node->observe->slow_lock, NULL);
+    pthread_mutex_init(&node->observe->logs_lock, NULL);
     pthread_mutex_init(&node->observe->feed_lock, NULL);
     node->note_slow_call = note_slow_call;
+    node->log_command = log_command;
     return TORC_OK;
 }
 
@@ -64,9 +71,11 @@ void observe_destroy(struct node *node)
     if (observe == NULL) {
         return;
     }
-    slowlog_trim(&observe->slowlog, 0);
+    for (size_t type = 0; type < COMMAND_LOG_TYPES; type++) {
+        command_log_trim(&observe->logs[type], 0);
+    }
     monitor_feed_stop(&observe->feed);
-    pthread_mutex_destroy(&observe->slow_lock);
+    pthread_mutex_destroy(&observe->logs_lock);
     pthread_mutex_destroy(&observe->feed_lock);
     free(observe);
     node->observe = NULL;

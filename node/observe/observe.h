@@ -1,5 +1,5 @@
 /*
- * What operators can see of the commands that clients send: the slow log, latency spikes, and
+ * What operators can see of the commands that clients send: the command logs, latency spikes, and
  * MONITOR. None of them costs a fast command anything until an operator asks for it. The node owns
  * this state; any thread, under the lock above each group of fields.
  */
@@ -7,9 +7,10 @@
 #define TORC_NODE_OBSERVE_OBSERVE_H
 
 #include "base/attributes.h"
+#include "node/config/config.h"
 #include "node/core/filter.h"
+#include "node/observe/command_log.h"
 #include "node/observe/monitor_feed.h"
-#include "node/observe/slowlog.h"
 #include "node/observe/spikes.h"
 
 #include <pthread.h>
@@ -19,8 +20,8 @@
 #define UNKNOWN_CLIENT "?:0" /* as in Redis; client libraries expect a colon and a number */
 
 struct observe {
-    pthread_mutex_t slow_lock; /* may be taken under a slot's lock */
-    struct slowlog slowlog;
+    pthread_mutex_t logs_lock; /* may be taken under a slot's lock */
+    struct command_log logs[COMMAND_LOG_TYPES];
     struct spikes spikes[SPIKE_EVENTS];
 
     pthread_mutex_t feed_lock; /* the lock of the session registry is taken under it */

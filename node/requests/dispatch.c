@@ -19,6 +19,7 @@
 #include "node/requests/inner_command.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/large_copy.h"
+#include "node/requests/large_logs.h"
 #include "node/requests/large_route.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
@@ -87,6 +88,9 @@ static struct request *make_empty_request(struct connection *connection,
         if (execution->write_name != NULL) {
             request_set_name(request, execution->write_name, execution->write_name_age_ms);
         }
+        if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
+            large_logs_remember(request, execution->sent);
+        }
     }
     return request;
 }
@@ -130,6 +134,7 @@ static void carry_out_in_parts(struct connection *connection, const struct execu
         return;
     }
     request->slot = FRAME_NO_SLOT;
+    large_logs_remember(request, execution->sent);
     if (execution->asker != NULL) { /* it needs the reply, and may want to know what was asked */
         request_append(&request->text, execution->argc, execution->argv);
     }
@@ -555,6 +560,7 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
                                   .session = session,
                                   .protocol = session->protocol,
                                   .answer = chunk,
+                                  .sent = prepared,
                                   .rank = place.rank,
                                   .deferred = turn == TURN_DEFERRED};
     const bool plain = atomic_load_explicit(&session->modes, memory_order_relaxed) == 0;
@@ -567,6 +573,11 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
             filters_before(connection->worker->node, connection, prepared, &answer, &rewrite);
         is_error = answer.errors > 0;
         execution.tracked = filtered == FILTER_NOTE_READS;
+    }
+    if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REQUEST,
+                        prepared->request.consumed) &&
+        !is_error) {
+        large_logs_add_request(connection, prepared);
     }
     const size_t before = buf_size(&chunk->bytes);
     const struct request *last = connection->last;
@@ -593,6 +604,9 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
         if (session->reply_mode == REPLY_SKIP_THIS) {
             session->reply_mode = REPLY_ON;
         }
+    }
+    if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY, buf_size(&chunk->bytes))) {
+        large_logs_add_reply(connection, prepared, before);
     }
     return true;
 }

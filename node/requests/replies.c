@@ -6,6 +6,7 @@
 #include "node/os/clock.h"
 #include "node/requests/advance.h"
 #include "node/requests/connection.h"
+#include "node/requests/large_logs.h"
 #include "node/requests/order.h"
 #include "node/requests/request.h"
 #include "node/requests/unread.h"
@@ -230,6 +231,9 @@ void replies_advance(struct connection *connection)
         }
         connection->pending_count--;
         const size_t size = buf_size(reply);
+        if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY, size)) {
+            large_logs_add_late_reply(connection, request);
+        }
         connection->reply_size = (3 * connection->reply_size + size) / 4;
         if (buf_size(out) == 0 && out->capacity < buf_size(reply) && !out->failed) {
             struct buf swapped = *out;

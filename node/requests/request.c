@@ -17,7 +17,8 @@
 static size_t memory_of(const struct request *request)
 {
     return sizeof(*request) + request->text.capacity + request->answer.bytes.capacity +
-           request->following.capacity + request->reads.list.capacity;
+           request->following.capacity + request->reads.list.capacity +
+           request->sent_words.capacity;
 }
 
 static struct request *pop_spare(struct worker *worker)
@@ -33,6 +34,7 @@ static void free_request(struct request *request)
     answer_deinit(&request->answer);
     buf_deinit(&request->text);
     buf_deinit(&request->following);
+    buf_deinit(&request->sent_words);
     buf_deinit(&request->reads.list);
     free(request);
 }
@@ -66,6 +68,9 @@ static void keep_spare(struct worker *worker, struct request *request)
     answer_reset(&request->answer, REQUEST_BUFFER_KEPT);
     buf_reset(&request->text, REQUEST_BUFFER_KEPT);
     buf_reset(&request->following, REQUEST_BUFFER_KEPT);
+    if (TORC_UNLIKELY(request->sent_words.end > 0 || request->sent_words.failed)) {
+        buf_reset(&request->sent_words, REQUEST_BUFFER_KEPT);
+    }
     if (TORC_UNLIKELY(request->reads.list.data != NULL || request->reads.list.failed)) {
         buf_reset(&request->reads.list, REQUEST_BUFFER_KEPT);
     }

@@ -140,6 +140,7 @@ struct request {
     struct buf text; /* the command and its arguments, as RESP */
     struct answer answer;
     struct read_keys reads; /* if it is tracked */
+    struct buf sent_words;  /* usually empty: see large_logs_remember */
     struct buf following;   /* a client's output that waits only for its turn behind this */
 };
 

@@ -1,8 +1,23 @@
-/* Rows of the command table: the slow log, latency and MONITOR. */
+/* Rows of the command table: the command logs, latency and MONITOR. */
 #include "node/commands/handlers.h"
 #include "node/table/rows.h"
 
 #define O_N_ENTRIES "O(N) where N is the number of entries."
+#define LOG_TYPE "(SLOW | LARGE-REQUEST | LARGE-REPLY)"
+
+static const struct command commandlog_subcommands[] = {
+    {"commandlog|get", 4, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
+     commandlog_get_command, "Returns the latest slow commands, large requests or large replies.",
+     "8.1.0", O_N_ENTRIES, .syntax = "count:int " LOG_TYPE},
+    {"commandlog|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, server_help_command,
+     "Lists the subcommands.", "8.1.0", "O(1)", NULL},
+    {"commandlog|len", 3, ADMIN | COMMAND_LEVEL_TWO, ROUTE_ALL_ANY, NO_KEY, GROUP_SERVER,
+     commandlog_len_command, "Returns the number of entries in a command log.", "8.1.0", O_N_NODES,
+     .syntax = LOG_TYPE},
+    {"commandlog|reset", 3, ADMIN | COMMAND_LEVEL_TWO, ROUTE_ALL_ANY, NO_KEY, GROUP_SERVER,
+     commandlog_reset_command, "Empties a command log.", "8.1.0", O_N_ENTRIES, .syntax = LOG_TYPE},
+    {0},
+};
 
 static const struct command latency_subcommands[] = {
     {"latency|doctor", 2, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
@@ -32,25 +47,31 @@ static const struct command slowlog_subcommands[] = {
     {"slowlog|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, server_help_command,
      "Lists the subcommands.", "6.2.0", "O(1)", NULL},
     {"slowlog|len", 2, ADMIN | COMMAND_LEVEL_ONE, ROUTE_ALL_ANY, NO_KEY, GROUP_SERVER,
-     slowlog_len_command, "Returns the number of entries in the slow log.", "2.2.12", O_N_NODES,
+     commandlog_len_command, "Returns the number of entries in the slow log.", "2.2.12", O_N_NODES,
      NULL},
     {"slowlog|reset", 2, ADMIN | COMMAND_LEVEL_ONE, ROUTE_ALL_ANY, NO_KEY, GROUP_SERVER,
-     slowlog_reset_command, "Empties the slow log.", "2.2.12", O_N_ENTRIES, NULL},
+     commandlog_reset_command, "Empties the slow log.", "2.2.12", O_N_ENTRIES, NULL},
     {0},
 };
 
 const struct command observe_rows[] = {
+    {"commandlog", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, NULL,
+     "Commands about the logs of slow and large commands.", "8.1.0", O_SUBCOMMAND,
+     commandlog_subcommands},
     {"latency", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, NULL, "Commands about latency.", "2.8.13",
      O_SUBCOMMAND, latency_subcommands},
     {"monitor", 1, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, monitor_command,
      "Streams the commands that clients send.", "1.0.0", O_N_CLIENTS, NULL},
     {"slowlog", -2, 0, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, NULL, "Commands about the slow log.",
      "2.2.12", O_SUBCOMMAND, slowlog_subcommands},
+    {"torc.commandlog", 3, COMMAND_INTERNAL | COMMAND_LEVEL_TWO, ROUTE_ALL_TEXT, NO_KEY,
+     GROUP_SERVER, torc_commandlog_command, "Returns the latest entries of one node's command log.",
+     "8.1.0", O_N_ENTRIES, NULL},
     {"torc.monitor", 2, COMMAND_INTERNAL | COMMAND_LEVEL_ONE, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
      torc_monitor_command, "Returns the lines for monitors from a position on.", "7.2.0",
      "O(N) where N is the size of the lines.", NULL},
     {"torc.slowlog", 2, COMMAND_INTERNAL | COMMAND_LEVEL_ONE, ROUTE_ALL_TEXT, NO_KEY, GROUP_SERVER,
-     torc_slowlog_command, "Returns the latest slow commands of one node.", "7.2.0", O_N_ENTRIES,
+     torc_commandlog_command, "Returns the latest slow commands of one node.", "7.2.0", O_N_ENTRIES,
      NULL},
     {0},
 };

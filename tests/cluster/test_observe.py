@@ -23,7 +23,8 @@ def observed(cluster):
     cluster[0].ask("LATENCY", "RESET")
     yield cluster
     configure(cluster, "slowlog-log-slower-than", 10000, "slowlog-max-len", 128,
-              "latency-monitor-threshold", 0)
+              "latency-monitor-threshold", 0, "commandlog-request-larger-than", 1 << 20,
+              "commandlog-reply-larger-than", 1 << 20, "commandlog-large-reply-max-len", 128)
 
 
 def configure(cluster, *words):
@@ -120,6 +121,79 @@ def test_commands_are_shown_as_in_redis(observed, redis_server):
     assert seen[0] == seen[1]
     observed[0].ask("CONFIG", "SET", "requirepass", "hunter2", "no-such-option", 1)
     assert logged(observed[0], b"CONFIG")[-1][3][2:4] == [b"requirepass", b"(redacted)"]
+
+
+def take_log(node, log):
+    """(size, words, client's name) of each entry, oldest first. Empties the log."""
+    entries = node.ask("COMMANDLOG", "GET", -1, log)
+    assert node.ask("COMMANDLOG", "LEN", log) == len(entries)
+    assert node.ask("COMMANDLOG", "RESET", log) == b"OK"
+    return [(size, words, name) for _, _, size, words, _, name in entries[::-1]]
+
+
+def cut(word):
+    return word[:128] + b"... (%d more bytes)" % (len(word) - 128)
+
+
+def test_large_requests_and_replies_are_logged_by_default(observed):
+    value = b"v" * (1 << 20)
+    for log in ("large-request", "large-reply"):
+        take_log(observed[0], log)
+    with observed[0].raw() as raw:
+        raw.command("CLIENT", "SETNAME", "large")
+        for key in key_of_each_node(observed)[:2]:
+            raw.command("SET", key, value)
+            raw.command("GET", key)
+            raw.command("GETSET", key, value[:-1000])
+            assert take_log(observed[1], "large-request") == [
+                (len(encode("SET", key, value)), [b"SET", key, cut(value)], b"large")]
+            assert take_log(observed[2], "large-reply") == [
+                (len(value) + 12, [b"GET", key], b"large"),
+                (len(value) + 12, [b"GETSET", key, cut(value[:-1000])], b"large")]
+
+
+def test_a_large_reply_is_logged_whole_under_what_the_client_has_sent(observed):
+    keys = key_of_each_node(observed)
+    script = b"return {redis.call('get', KEYS[1]), redis.call('get', KEYS[2])}"
+    with observed[0].raw() as raw:
+        for key in keys:
+            raw.command("SET", key, "v" * 3000)
+        sha = raw.command("SCRIPT", "LOAD", script)
+        raw.command("RPUSH", "list", "v" * 6000)
+        configure(observed, "commandlog-reply-larger-than", 6011)
+        take_log(observed[0], "large-reply")
+        raw.send(b"".join(encode("GET", key) for key in keys * 3))  # large only together
+        assert all(raw.reply() for _ in keys * 3)
+        expected = [(4 + 3 * 3009, [b"MGET", *keys]), (4 + 2 * 3009, [b"MGET", keys[0], keys[0]]),
+                    (4 + 2 * 3009, [b"EVALSHA", sha, b"2", *keys[1:]]),
+                    (4 + 10 + 6009, [b"BLPOP", b"list", b"0"]), (4 + 2 * 3009, [b"EXEC"])]
+        for _, words in expected:
+            if words == [b"EXEC"]:
+                for queued in (["MULTI"], ["GET", keys[1]], ["GET", keys[2]]):
+                    raw.command(*queued)
+            raw.command(*words)
+        assert observed[1].ask("COMMANDLOG", "LEN", "large-reply", direct=True) == 0
+        assert take_log(observed[1], "large-reply") == [(*entry, b"") for entry in expected]
+        configure(observed, "commandlog-large-reply-max-len", 1)
+        repeat(raw, 3, "MGET", *keys)
+        assert len(take_log(observed[1], "large-reply")) == 1
+        configure(observed, "commandlog-reply-larger-than", -1)
+        raw.command("MGET", *keys)
+        assert take_log(observed[1], "large-reply") == []
+
+
+def test_the_command_logs_hide_passwords(observed):
+    configure(observed, "commandlog-execution-slower-than", 0, "commandlog-request-larger-than", 0,
+              "commandlog-reply-larger-than", 0)
+    observed[1].ask("AUTH", "ann", "hunter2")
+    configure(observed, "commandlog-execution-slower-than", -1, "commandlog-request-larger-than", -1,
+              "commandlog-reply-larger-than", -1)
+    assert observed[0].ask("COMMANDLOG", "GET", -1, "SLOW") == observed[2].ask("SLOWLOG", "GET", -1)
+    for log in ("slow", "large-request", "large-reply"):
+        assert [b"AUTH", b"(redacted)", b"(redacted)"] in [entry[1] for entry in take_log(observed[0], log)]
+    for words in (("GET", 1), ("LEN",), ("RESET",)):
+        assert "type should be one of the following" in str(observed[0].ask("COMMANDLOG", *words, "large"))
+    assert "greater than or equal to -1" in str(observed[0].ask("COMMANDLOG", "GET", -2, "large"))
 
 
 def test_latency_spikes(observed):

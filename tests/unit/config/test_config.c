@@ -491,7 +491,7 @@ START_TEST(test_file_of_redis)
                "rdb-version-check strict\ncluster-port 0\ntls-auth-clients-user off\n",
                "", path);
     ck_assert_msg(parse.outcome == CONFIG_RUN, "%s", parse.text);
-    ck_assert_uint_eq(parse.config.slowlog_threshold_us, 5);
+    ck_assert_uint_eq(parse.config.command_logs[COMMAND_LOG_SLOW].threshold, 5);
     ck_assert_uint_eq(parse.config.bus_port, 17001);
 
     /* Without these the node would be open, or hold something else. */

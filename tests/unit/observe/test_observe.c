@@ -2,6 +2,7 @@
 #include "node/observe/observe.h"
 
 #include "base/prng.h"
+#include "node/core/shown_command.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -53,19 +54,17 @@ END_TEST
 START_TEST(the_slow_log_is_bounded_and_its_ids_grow)
 {
     static char name[4096];
-    const struct command command = {.name = "ping"};
-    struct shown_command shown;
-    struct slowlog log = {0};
+    const struct bytes words = BYTES_LITERAL("*1\r\n$4\r\nPING\r\n");
+    struct command_log log = {0};
     memset(name, 'n', sizeof(name) - 1);
-    ck_assert(shown_command_init(&shown, &command, &BYTES_LITERAL("PING"), 1));
     for (uint64_t i = 0; i < 3000; i++) {
-        slowlog_add(&log, &(struct slow_call){&shown, 5000 - i, 1, UNKNOWN_CLIENT, name});
-        slowlog_trim(&log, UINT64_MAX);
+        command_log_add(&log, &(struct logged_command){words, 5000 - i, 1, UNKNOWN_CLIENT, name});
+        command_log_trim(&log, UINT64_MAX);
     }
     ck_assert_uint_eq(log.last_id, 7999);
-    ck_assert_uint_le(log.bytes, SLOWLOG_BYTES_MAX);
+    ck_assert_uint_le(log.bytes, COMMAND_LOG_BYTES_MAX);
     ck_assert_uint_gt(log.count, 2000);
-    slowlog_trim(&log, 0);
+    command_log_trim(&log, 0);
     ck_assert_uint_eq(log.bytes, 0);
 }
 END_TEST

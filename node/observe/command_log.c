@@ -1,4 +1,4 @@
-#include "node/observe/slowlog.h"
+#include "node/observe/command_log.h"
 
 #include "base/list.h"
 #include "node/resp/element.h"
@@ -8,26 +8,26 @@
 
 #define ENTRY_FIELDS 6
 
-struct slowlog_entry {
-    struct slowlog_entry *next, *previous;
+struct command_log_entry {
+    struct command_log_entry *next, *previous;
     size_t size;
     char text[];
 };
 
-void slowlog_add(struct slowlog *log, const struct slow_call *call)
+void command_log_add(struct command_log *log, const struct logged_command *call)
 {
     struct buf text = {0};
     struct reply_writer writer = {.out = &text, .protocol = 2};
     /* Ids grow even if the clock is set back: tools fetch the entries above the last id seen. */
-    log->last_id = call->ended_us > log->last_id ? call->ended_us : log->last_id + 1;
+    log->last_id = call->at_us > log->last_id ? call->at_us : log->last_id + 1;
     reply_array(&writer, ENTRY_FIELDS);
     reply_integer(&writer, (int64_t)log->last_id);
-    reply_integer(&writer, (int64_t)(call->ended_us / 1000000));
-    reply_integer(&writer, (int64_t)call->time_us);
-    shown_command_write_array(call->command, &text);
+    reply_integer(&writer, (int64_t)(call->at_us / 1000000));
+    reply_integer(&writer, (int64_t)call->amount);
+    buf_append(&text, call->words.data, call->words.size);
     reply_bulk_text(&writer, call->address);
     reply_bulk_text(&writer, call->name);
-    struct slowlog_entry *entry = text.failed ? NULL : malloc(sizeof(*entry) + buf_size(&text));
+    struct command_log_entry *entry = text.failed ? NULL : malloc(sizeof(*entry) + buf_size(&text));
     if (entry != NULL) {
         entry->size = buf_size(&text);
         memcpy(entry->text, buf_head(&text), entry->size);
@@ -38,10 +38,10 @@ void slowlog_add(struct slowlog *log, const struct slow_call *call)
     buf_deinit(&text);
 }
 
-void slowlog_trim(struct slowlog *log, uint64_t count)
+void command_log_trim(struct command_log *log, uint64_t count)
 {
-    while (log->newest != NULL && (log->count > count || log->bytes > SLOWLOG_BYTES_MAX)) {
-        struct slowlog_entry *oldest = LIST_LAST(log->newest, previous);
+    while (log->newest != NULL && (log->count > count || log->bytes > COMMAND_LOG_BYTES_MAX)) {
+        struct command_log_entry *oldest = LIST_LAST(log->newest, previous);
         LIST_REMOVE(log->newest, oldest, next, previous);
         log->count--;
         log->bytes -= oldest->size;
@@ -49,9 +49,9 @@ void slowlog_trim(struct slowlog *log, uint64_t count)
     }
 }
 
-void slowlog_write(const struct slowlog *log, uint64_t count, struct buf *out)
+void command_log_write(const struct command_log *log, uint64_t count, struct buf *out)
 {
-    for (const struct slowlog_entry *at = log->newest; at != NULL && count > 0; at = at->next) {
+    for (const struct command_log_entry *at = log->newest; at != NULL && count > 0; at = at->next) {
         buf_append(out, at->text, at->size);
         count--;
     }
@@ -69,7 +69,7 @@ static int newest_first(const void *a, const void *b)
     return left->id > right->id ? -1 : left->id < right->id;
 }
 
-void slowlog_merge(struct bytes entries, uint64_t count, struct reply_writer *reply)
+void command_log_merge(struct bytes entries, uint64_t count, struct reply_writer *reply)
 {
     struct buf table = {0};
     for (size_t size = 0; entries.size > 0 && (size = element_size(entries)) > 0;) {

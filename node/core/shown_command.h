@@ -1,9 +1,9 @@
 /*
- * A command as the slow log and MONITOR show it: without passwords, cut to a bounded size, and
+ * A command as the command logs and MONITOR show it: without passwords, cut to a bounded size, and
  * under the name that clients know if it came from another node. Pure.
  */
-#ifndef TORC_NODE_OBSERVE_SHOWN_COMMAND_H
-#define TORC_NODE_OBSERVE_SHOWN_COMMAND_H
+#ifndef TORC_NODE_CORE_SHOWN_COMMAND_H
+#define TORC_NODE_CORE_SHOWN_COMMAND_H
 
 #include "base/attributes.h"
 #include "base/buf.h"
@@ -19,6 +19,7 @@ struct shown_command {
     size_t head_count;
     const struct bytes *rest;
     size_t rest_count;
+    bool has_secrets;
 };
 
 /* The command accepts `argc` arguments. False: it is the nodes' own business, and is not shown. */
