@@ -9,7 +9,6 @@ what it takes when empty; all objects of a trace have one size.
 
 import argparse
 import json
-import lzma
 import pathlib
 import sys
 import time
@@ -52,11 +51,10 @@ class Trace:
     def __init__(self, path, sizes, megabytes):
         self.path = path
         self.name = path.name.split(".")[0]
-        opened = lzma.open(path, "rt") if path.suffix == ".xz" else open(path)
-        with opened as lines:
-            keys = lines.read().split()
-        self.requests = len(keys)
-        self.objects = len(set(keys))
+        # Only torc-bench reads the file, so that what is counted is what is replayed.
+        with servers.start_torc() as server:
+            replay(server, path, 1, FLIGHT_MAX * FLIGHT_SHARE)
+            self.objects = int(server.command("DBSIZE"))
         smallest = max(1, int(self.objects * min(sizes) / 100))
         self.value_bytes = 64
         while self.value_bytes < VALUE_MAX and self.value_bytes * smallest < megabytes << 20:
@@ -133,7 +131,7 @@ def main():
         prog="traces.py", description="Compares miss ratios on traces, with equal memory.")
     parser.add_argument("traces", nargs="*", type=pathlib.Path, metavar="TRACE",
                         default=[ROOT / "bench" / "traces" / "web12.keys.xz"],
-                        help="keys, one a line, plain or .xz (bench/traces/web12.keys.xz)")
+                        help="keys, one a line, plain or compressed (bench/traces/web12.keys.xz)")
     parser.add_argument("--sizes", type=share, nargs="+", default=[1, 5, 10, 30], metavar="PERCENT",
                         help="shares of the distinct objects (1 5 10 30)")
     parser.add_argument("--policies", nargs="+", choices=TORC_POLICIES, default=TORC_POLICIES,

@@ -9,7 +9,7 @@ foreach(layer secure rules engine api)
   set_target_properties(torc_client_${layer} PROPERTIES C_VISIBILITY_PRESET hidden)
   target_include_directories(torc_client_${layer} PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 endforeach()
-target_link_libraries(torc_client_secure PUBLIC torc_base PkgConfig::HIREDIS PkgConfig::OPENSSL Threads::Threads)
+target_link_libraries(torc_client_secure PUBLIC torc_pem PkgConfig::HIREDIS PkgConfig::OPENSSL Threads::Threads)
 target_link_libraries(torc_client_rules PUBLIC torc_ring torc_base PkgConfig::HIREDIS PkgConfig::XXHASH m)
 target_link_libraries(torc_client_engine PUBLIC torc_client_rules torc_client_secure PkgConfig::XXHASH)
 target_link_libraries(torc_client_api PUBLIC torc_client_engine)
@@ -20,7 +20,8 @@ endforeach()
 # The library is given away: neither its asserts nor its debug information name folders of this machine. Only
 # reports of coverage need them.
 if(NOT TORC_COVERAGE)
-  foreach(part torc_base torc_ring torc_client_secure torc_client_rules torc_client_engine torc_client_api)
+  foreach(part torc_base torc_pem torc_ring torc_client_secure torc_client_rules torc_client_engine
+               torc_client_api)
     target_compile_options(${part} PRIVATE -ffile-prefix-map=${PROJECT_SOURCE_DIR}=torc
                            -ffile-prefix-map=${PROJECT_BINARY_DIR}=torc/build)
   endforeach()
@@ -29,7 +30,8 @@ endif()
 # What users link is made of the same objects; only the names in exports.txt are to be seen in it.
 set(objects $<TARGET_OBJECTS:torc_client_secure>
     $<TARGET_OBJECTS:torc_client_rules> $<TARGET_OBJECTS:torc_client_engine>
-    $<TARGET_OBJECTS:torc_client_api> $<TARGET_OBJECTS:torc_ring> $<TARGET_OBJECTS:torc_base>)
+    $<TARGET_OBJECTS:torc_client_api> $<TARGET_OBJECTS:torc_ring> $<TARGET_OBJECTS:torc_pem>
+    $<TARGET_OBJECTS:torc_base>)
 set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${exports})
 file(STRINGS ${exports} exported)

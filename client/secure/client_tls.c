@@ -1,6 +1,7 @@
 #include "client/secure/client_tls.h"
 
 #include "base/limits.h"
+#include "base/pem_file.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -77,36 +78,30 @@ static long socket_control(BIO *bio, int command, long number, void *pointer)
 
 /* ---- contexts ---- */
 
-static int refuse_file(const char *what, const char *path, char error[SECURITY_ERROR_SIZE])
-{
-    (void)snprintf(error, SECURITY_ERROR_SIZE, "cannot use '%.300s' as %s: %s", path, what,
-                   openssl_reason());
-    return TORC_EINVAL;
-}
-
 static int load_files(SSL_CTX *ssl, const struct torc_security *options,
                       char error[SECURITY_ERROR_SIZE])
 {
-    const char *key_file = options->key_file != NULL ? options->key_file : options->cert_file;
+    const struct {
+        const char *what, *path;
+        const char *(*load)(SSL_CTX *context, const char *path);
+    } files[] = {
+        {"CA certificates", options->ca_file, pem_file_trust},
+        {"a certificate", options->cert_file, pem_file_use_certificate},
+        {"the certificate's unencrypted key",
+         options->key_file != NULL ? options->key_file : options->cert_file, pem_file_use_key},
+    };
     if (options->ca_file == NULL && SSL_CTX_set_default_verify_paths(ssl) != 1) {
         return TORC_ENOMEM;
     }
-    if (options->ca_file != NULL && SSL_CTX_load_verify_file(ssl, options->ca_file) != 1) {
-        return refuse_file("CA certificates", options->ca_file, error);
-    }
-    if (options->ca_file != NULL) {
-        /* As at a node: trusting an intermediate authority must not require trusting its root. */
-        X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ssl), X509_V_FLAG_PARTIAL_CHAIN);
-    }
-    if (options->cert_file == NULL) {
-        return TORC_OK;
-    }
-    if (SSL_CTX_use_certificate_chain_file(ssl, options->cert_file) != 1) {
-        return refuse_file("a certificate", options->cert_file, error);
-    }
-    if (SSL_CTX_use_PrivateKey_file(ssl, key_file, SSL_FILETYPE_PEM) != 1 ||
-        SSL_CTX_check_private_key(ssl) != 1) {
-        return refuse_file("the certificate's unencrypted key", key_file, error);
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        const char *wrong = files[i].path == NULL ? NULL : files[i].load(ssl, files[i].path);
+        if (wrong != NULL) {
+            const bool says_more = ERR_peek_error() != 0;
+            (void)snprintf(error, SECURITY_ERROR_SIZE, "cannot use '%.300s' as %s: %s%s%s",
+                           files[i].path, files[i].what, wrong, says_more ? ": " : "",
+                           says_more ? openssl_reason() : "");
+            return TORC_EINVAL;
+        }
     }
     return TORC_OK;
 }
@@ -123,8 +118,6 @@ static void configure(struct client_tls_context *context)
     SSL_CTX_set_options(context->ssl, SSL_OP_NO_RENEGOTIATION);
     SSL_CTX_set_mode(context->ssl,
                      SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    /* Without a pass phrase OpenSSL would ask for one at the program's terminal. */
-    SSL_CTX_set_default_passwd_cb_userdata(context->ssl, "");
 }
 
 int client_tls_context_create(struct client_tls_context **out, const struct torc_security *options,

@@ -1,5 +1,6 @@
 #include "node/security/tls_context.h"
 
+#include "base/pem_file.h"
 #include "node/config/config.h"
 #include "node/security/watched_files.h"
 
@@ -54,40 +55,13 @@ SSL_CTX *tls_context_for_secret(void)
     return context;
 }
 
-/* The loaders return NULL, or what is wrong. */
-
+/* NULL, or what is wrong. */
 static const char *load_certificate(SSL_CTX *context, const char *path)
 {
-    if (SSL_CTX_use_certificate_chain_file(context, path) != 1) {
-        return "not a complete, usable certificate in PEM format";
-    }
-    return tls_context_expiry(context) <= time(NULL) ? "the certificate has expired" : NULL;
-}
-
-static const char *load_key(SSL_CTX *context, const char *path)
-{
-    char no_passphrase[] = ""; /* without one, OpenSSL would ask at the terminal */
-    BIO *file = BIO_new_file(path, "r");
-    EVP_PKEY *key = file == NULL ? NULL : PEM_read_bio_PrivateKey(file, NULL, NULL, no_passphrase);
-    const char *error = NULL;
-    if (key == NULL) {
-        error = "not a complete private key in PEM format without a passphrase";
-    } else if (SSL_CTX_use_PrivateKey(context, key) != 1 ||
-               SSL_CTX_check_private_key(context) != 1) {
-        error = "the key does not belong to the certificate";
-    }
-    EVP_PKEY_free(key);
-    BIO_free(file);
-    return error;
-}
-
-static const char *load_authorities(SSL_CTX *context, const char *path)
-{
-    /* Trusting an intermediate authority must not require trusting its root. */
-    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
-    return SSL_CTX_load_verify_file(context, path) == 1
-               ? NULL
-               : "not a complete list of certificates in PEM format";
+    const char *wrong = pem_file_use_certificate(context, path);
+    return wrong == NULL && tls_context_expiry(context) <= time(NULL)
+               ? "the certificate has expired"
+               : wrong;
 }
 
 SSL_CTX *tls_context_load(const struct config *config, struct buf *error)
@@ -97,10 +71,9 @@ SSL_CTX *tls_context_load(const struct config *config, struct buf *error)
         const char *(*load)(SSL_CTX *context, const char *path);
     } files[] = {
         {"--tls-cert", config->tls_cert, load_certificate},
-        {"--tls-key", config->tls_key, load_key},
+        {"--tls-key", config->tls_key, pem_file_use_key},
         /* Without --tls-ca no client is verified, and --join trusts this node's own chain. */
-        {"--tls-ca", config->tls_ca[0] == '\0' ? config->tls_cert : config->tls_ca,
-         load_authorities},
+        {"--tls-ca", config->tls_ca[0] == '\0' ? config->tls_cert : config->tls_ca, pem_file_trust},
     };
     ERR_clear_error();
     SSL_CTX *context = create_context(TLS1_2_VERSION, CIPHERS_1_3);

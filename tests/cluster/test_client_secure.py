@@ -37,6 +37,7 @@ def files(keys):
     sign = "x509 -req -in node.csr -CA ca.crt -CAkey ca.key"
     for words in ("req -new -key node.key -subj /CN=node -addext subjectAltName=IP:127.0.0.1 -out node.csr",
                   f"{sign} -copy_extensions copy -days -1 -out expired.crt", f"{sign} -out nameless.crt",
+                  "x509 -in ca.crt -outform der -out ca.der",
                   "pkey -in client.key -aes128 -passout pass:phrase -out locked.key"):
         subprocess.run(["openssl", *words.split()], cwd=folder, check=True, capture_output=True)
     (folder / "half.crt").write_text((folder / "client.crt").read_text()[:300])
@@ -102,6 +103,20 @@ def test_every_kind_of_connection_of_a_user_without_administrative_rights(files,
     for mode in ("any", "direct"):
         succeed(files, PROGRAMS["torc-bench"], f"{address} {CLIENT} --mode {mode}", TORC_USER="ann",
                 TORC_PASSWORD="hunter2")
+
+
+def test_certificates_and_keys_as_editors_and_cat_leave_them(files, keys):
+    other, ca = ((files / name).read_text() for name in ("other/ca.crt", "ca.crt"))
+    (files / "joined.crt").write_text(other + "\ufeff" + other.rstrip() + ca, encoding="utf-8")
+    for name in ("node", "client"):
+        certificate, key = (path.read_text() for path in keys.pair(name))
+        (files / f"wide-{name}.crt").write_text(certificate, "utf-16", newline="\r\n")
+        (files / f"wide-{name}.key").write_text("  " + key.replace("\n", "\n\n  "))
+    options = ["--tls-cert", files / "wide-node.crt", "--tls-key", files / "wide-node.key",
+               "--tls-ca", files / "joined.crt", "--tls-clients", "required", "--copies", 1]
+    with TlsCluster(keys, 1, options) as cluster:
+        succeed(files, PROGRAMS["torc-ring"], f"127.0.0.1:{cluster[0].tls_port} --tls-ca joined.crt "
+                "--tls-cert wide-client.crt --tls-key wide-client.key")
 
 
 def test_a_program_that_knows_only_seeds_gets_a_login(files, protected):
@@ -208,7 +223,7 @@ def test_no_command_is_sent_before_the_login_is_accepted(files):
     ("HERE --tls-ca absent", "No such file"), ("HERE --tls-ca password", "as CA certificates"),
     (f"HERE {CA} --tls-cert half.crt", "'half.crt' as a certificate"),
     (f"HERE {CLIENT} --tls-key node.key", "mismatch"), (f"HERE {CLIENT} --tls-key locked.key", "unencrypted"),
-    ("HERE --tls-key client.key", "needs a certificate"),
+    ("HERE --tls-key client.key", "needs a certificate"), ("HERE --tls-ca ca.der", "convert DER"),
 ])
 def test_bad_options_are_named(files, words, cause):
     with listening_socket() as here:
