@@ -1,5 +1,5 @@
 /*
- * DUMP and RESTORE: a value as bytes that another server takes, be it Torc or Redis.
+ * DUMP and RESTORE: a value as bytes that another server takes, be it Torc, Redis or Valkey.
  */
 #include "base/error.h"
 #include "node/commands/command.h"
@@ -122,9 +122,6 @@ static void refuse_dump(struct call *call, int error)
 {
     switch (error) {
     case TORC_ENOMEM: call_reply_no_memory(call); return;
-    case TORC_EUNSUPPORTED:
-        reply_error(call->reply, "ERR Bad data format: Torc has no values of this type");
-        return;
     case TORC_EINVAL: reply_error(call->reply, "ERR Bad data format"); return;
     default: reply_error(call->reply, "ERR DUMP payload version or checksum are wrong"); return;
     }
@@ -194,6 +191,10 @@ void restore_command(struct call *call)
         if (!call_defer_copy(call, buf_size(&converted) * (call->effects != NULL ? 2 : 1))) {
             restore_value(call, value, expire_at_ms, &options);
         }
+    } else if (result == TORC_EUNSUPPORTED) {
+        char foreign[RDB_FOREIGN_SIZE];
+        rdb_name_foreign(call->argv[3], foreign);
+        reply_error(call->reply, "ERR Bad data format: %s", foreign);
     } else {
         refuse_dump(call, result == TORC_ECORRUPT ? TORC_EINVAL : result);
     }

@@ -3,8 +3,6 @@
 #include "base/error.h"
 #include "node/rdb/rdb.h"
 
-#define FOOTER_SIZE 10 /* u16 version, u64 checksum */
-
 /* Entry n is the checksum of the byte n: the reflected polynomial 0x95ac9329ac4bc9b5. */
 /* clang-format off */
 static const uint64_t table[256] = {
@@ -87,16 +85,24 @@ uint64_t rdb_crc(struct bytes bytes)
 int rdb_open(struct bytes dump, struct reader *in)
 {
     struct reader end;
-    if (dump.size < FOOTER_SIZE) {
+    if (dump.size < RDB_END_SIZE) {
         return TORC_ENOTFOUND;
     }
-    reader_init(&end, (struct bytes){dump.data + dump.size - FOOTER_SIZE, FOOTER_SIZE});
-    const uint16_t version = read_u16(&end);
-    if (read_u64(&end) != rdb_crc((struct bytes){dump.data, dump.size - sizeof(uint64_t)})) {
+    const struct bytes checked = {dump.data, dump.size - sizeof(uint64_t)};
+    reader_init(&end, (struct bytes){dump.data + checked.size, sizeof(uint64_t)});
+    const uint64_t checksum = read_u64(&end);
+    if (checksum != 0 && checksum != rdb_crc(checked)) {
         return TORC_ENOTFOUND;
     }
-    reader_init(in, (struct bytes){dump.data, dump.size - FOOTER_SIZE});
-    return version > RDB_VERSION_MAX ? TORC_EVERSION : TORC_OK;
+    reader_init(in, (struct bytes){dump.data, dump.size - RDB_END_SIZE});
+    return TORC_OK;
+}
+
+uint16_t rdb_version(struct bytes dump)
+{
+    struct reader end;
+    reader_init(&end, (struct bytes){dump.data + dump.size - RDB_END_SIZE, RDB_END_SIZE});
+    return read_u16(&end);
 }
 
 void rdb_close(struct buf *out, size_t begin, uint16_t version)

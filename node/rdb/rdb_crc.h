@@ -12,11 +12,15 @@
 
 #include <stdint.h>
 
+#define RDB_END_SIZE 10
+
 uint64_t rdb_crc(struct bytes bytes);
 
 /* Checks the end, and begins to read what is before it. TORC_ENOTFOUND: not such a dump, by its
- * checksum; TORC_EVERSION: from a newer Redis. */
+ * checksum. As from Redis 8.6 on, a checksum of 0 stands for none. */
 int rdb_open(struct bytes dump, struct reader *in) TORC_MUST_USE;
+/* Of a dump that rdb_open accepts. */
+uint16_t rdb_version(struct bytes dump);
 /* Appends the end of a dump that begins at `begin`. */
 void rdb_close(struct buf *out, size_t begin, uint16_t version);
 

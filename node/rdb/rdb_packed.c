@@ -88,9 +88,13 @@ static void visit_ziplist_entry(struct run *run)
 
 /* ---- listpack: u32 size, u16 count, entries, 0xff ---- */
 
-/* The size of an entry stands behind it, 7 bits a byte. */
+/* The size of an entry stands behind it, 7 bits a byte. Up to Redis 8.6, a zero stands before the
+ * sizes 2^14 - 1, 2^21 - 1 and 2^28 - 1. */
 static void skip_back_length(struct reader *reader, size_t entry_size)
 {
+    if (reader_left(reader) > 0 && *reader->at == 0) {
+        read_u8(reader);
+    }
     do {
         read_u8(reader);
         entry_size >>= 7;

@@ -1,4 +1,4 @@
-/* Reads the dumps of Redis. */
+/* Reads the dumps of Redis and Valkey. */
 #include "node/rdb/rdb.h"
 
 #include "base/codec.h"
@@ -157,10 +157,10 @@ static void read_scored(struct reader *in, bool text, struct values *values)
 
 /* How a type of the format holds its values. */
 struct form {
-    uint8_t rdb;
+    enum rdb_type rdb;
     uint8_t type; /* of the portable dump */
-    void (*read)(struct reader *in, const struct form *form,
-                 struct buf *out);                                /* appends its payload */
+    /* Appends its payload. False: it holds something that Torc does not have. */
+    bool (*read)(struct reader *in, const struct form *form, struct buf *out);
     enum { FORM_STRINGS, FORM_RUN, FORM_RUNS, FORM_SCORED } kind; /* for read_container */
     enum rdb_run run;                                             /* FORM_RUN */
 };
@@ -194,7 +194,7 @@ static void read_zset(struct reader *in, const struct form *form, struct values 
 }
 
 /* A container: the number of its members, then these. */
-static void read_container(struct reader *in, const struct form *form, struct buf *out)
+static bool read_container(struct reader *in, const struct form *form, struct buf *out)
 {
     struct values values = {.out = out};
     bool paired = form->type == OBJECT_HASH || form->type == OBJECT_ZSET;
@@ -212,25 +212,28 @@ static void read_container(struct reader *in, const struct form *form, struct bu
         uint32_t wire = htole32((uint32_t)count);
         memcpy(buf_head(out) + begin - sizeof(wire), &wire, sizeof(wire));
     }
+    return true;
 }
 
-static void read_text(struct reader *in, const struct form *form, struct buf *out)
+static bool read_text(struct reader *in, const struct form *form, struct buf *out)
 {
     (void)form;
     struct buf scratch = {0};
     dump_write_string(out, rdb_read_string(in, &scratch));
     out->failed = out->failed || scratch.failed;
     buf_deinit(&scratch);
+    return true;
 }
 
-static void read_stream(struct reader *in, const struct form *form, struct buf *out)
+static bool read_stream(struct reader *in, const struct form *form, struct buf *out)
 {
-    rdb_read_stream(in, form->rdb, out);
+    return rdb_read_stream(in, form->rdb, out);
 }
 
-static void read_timed_hash(struct reader *in, const struct form *form, struct buf *out)
+static bool read_timed_hash(struct reader *in, const struct form *form, struct buf *out)
 {
     rdb_read_timed_hash(in, form->rdb, out);
+    return true;
 }
 
 static const struct form forms[] = {
@@ -253,11 +256,16 @@ static const struct form forms[] = {
     {.rdb = RDB_STREAM, .type = OBJECT_STREAM, .read = read_stream},
     {.rdb = RDB_STREAM_7_0, .type = OBJECT_STREAM, .read = read_stream},
     {.rdb = RDB_STREAM_7_2, .type = OBJECT_STREAM, .read = read_stream},
+    {.rdb = RDB_STREAM_8_6, .type = OBJECT_STREAM, .read = read_stream},
+    {.rdb = RDB_STREAM_8_8, .type = OBJECT_STREAM, .read = read_stream},
+    {.rdb = RDB_VALKEY_HASH_TIMED, .type = DUMP_TIMED_HASH, .read = read_timed_hash},
+    {.rdb = RDB_HASH_TIMED_EARLY, .type = DUMP_TIMED_HASH, .read = read_timed_hash},
+    {.rdb = RDB_HASH_TIMED_LISTPACK_EARLY, .type = DUMP_TIMED_HASH, .read = read_timed_hash},
     {.rdb = RDB_HASH_TIMED, .type = DUMP_TIMED_HASH, .read = read_timed_hash},
     {.rdb = RDB_HASH_TIMED_LISTPACK, .type = DUMP_TIMED_HASH, .read = read_timed_hash},
 };
 
-static const struct form *find_form(uint8_t rdb)
+static const struct form *find_form(unsigned rdb)
 {
     const struct form *found = NULL;
     for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
@@ -273,15 +281,15 @@ int rdb_to_object(struct bytes dump, struct buf *out)
     if (opened != TORC_OK) {
         return opened;
     }
-    uint8_t type = read_u8(&in);
-    const struct form *form = find_form(type);
+    const struct form *form = find_form(rdb_type_of(read_u8(&in), rdb_version(dump)));
     if (form == NULL) {
-        return type <= RDB_TYPE_MAX ? TORC_EUNSUPPORTED : TORC_ECORRUPT;
+        return TORC_EUNSUPPORTED;
     }
     size_t begin = buf_size(out);
     dump_begin(out, form->type);
-    form->read(&in, form, out);
+    const bool whole = form->read(&in, form, out);
     int result = reader_finish(&in);
+    result = result == TORC_OK && !whole ? TORC_EUNSUPPORTED : result;
     if (out->failed) {
         return TORC_ENOMEM;
     }

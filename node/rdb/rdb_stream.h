@@ -1,7 +1,7 @@
 /*
  * Streams in the dumps of Redis, with their consumer groups. Entries lie in listpacks, of which
  * each begins with a master entry: its fields are not repeated by entries that have the same.
- * Source: the RDB format of Redis 7.2, as its files have it. Pure.
+ * Source: the RDB format of Redis 8.8, as its files have it. Pure.
  *
  *      listpack    count  deleted  fields  field ...  0          the master entry
  *                  flags  ms  seq  value ...            length   SAME_FIELDS; differences to the
@@ -24,8 +24,8 @@ enum rdb_stream_flag {
 };
 
 /* Appends the payload of the portable form. Damage shows in in->failed, no memory in
- * out->failed. */
-void rdb_read_stream(struct reader *in, uint8_t type, struct buf *out);
+ * out->failed. False: the stream remembers ids of idempotent producers, which the payload lacks. */
+bool rdb_read_stream(struct reader *in, enum rdb_type type, struct buf *out) TORC_MUST_USE;
 /* The other way round, as RDB_STREAM_7_0. */
 void rdb_write_stream(struct reader *payload, struct buf *out);
 

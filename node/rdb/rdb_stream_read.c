@@ -170,23 +170,11 @@ static int compare_pending(const void *a, const void *b)
                              ((const struct group_pending *)b)->id);
 }
 
-static int read_consumer(struct reader *in, uint8_t type, const struct pending_list *pending,
-                         struct stream_group *group)
+/* Reads `count` ids of the group's pending entries, and gives these to the consumer. */
+static int read_owned(struct reader *in, uint64_t count, const struct pending_list *pending,
+                      struct stream_group *group, struct stream_consumer *consumer)
 {
-    struct buf scratch = {0};
-    struct stream_consumer *consumer;
-    bool added;
-    const struct bytes name = rdb_read_string(in, &scratch);
-    const uint64_t seen_ms = read_u64(in);
-    int result =
-        in->failed ? TORC_ECORRUPT : group_put_consumer(group, name, seen_ms, &consumer, &added);
-    buf_deinit(&scratch);
-    if (result != TORC_OK || !added) {
-        return result != TORC_OK ? result : TORC_ECORRUPT;
-    }
-    /* Older dumps do not say when it last got something. */
-    consumer->active_ms = type == RDB_STREAM_7_2 ? read_u64(in) : seen_ms;
-    const uint64_t count = rdb_read_length(in);
+    int result = TORC_OK;
     for (uint64_t i = 0; i < count && !in->failed && result == TORC_OK; i++) {
         struct group_pending before;
         const struct group_pending wanted = {.id = read_raw_id(in)};
@@ -202,7 +190,42 @@ static int read_consumer(struct reader *in, uint8_t type, const struct pending_l
     return in->failed ? TORC_ECORRUPT : result;
 }
 
-static int read_group(struct reader *in, uint8_t type, struct stream *stream)
+static int read_consumer(struct reader *in, enum rdb_type type, const struct pending_list *pending,
+                         struct stream_group *group)
+{
+    struct buf scratch = {0};
+    struct stream_consumer *consumer;
+    bool added;
+    const struct bytes name = rdb_read_string(in, &scratch);
+    const uint64_t seen_ms = read_u64(in);
+    int result =
+        in->failed ? TORC_ECORRUPT : group_put_consumer(group, name, seen_ms, &consumer, &added);
+    buf_deinit(&scratch);
+    if (result != TORC_OK || !added) {
+        return result != TORC_OK ? result : TORC_ECORRUPT;
+    }
+    /* Older dumps do not say when it last got something. "Never" is -1 there, and 0 here. */
+    const uint64_t active_ms = type >= RDB_STREAM_7_2 ? read_u64(in) : seen_ms;
+    consumer->active_ms = active_ms == UINT64_MAX ? 0 : active_ms;
+    return read_owned(in, rdb_read_length(in), pending, group, consumer);
+}
+
+/* Entries that XNACK has released are pending for nobody. Here each pending entry has a consumer,
+ * so they get the one with the empty name, which Redis's XPENDING shows for them too. Their time of
+ * delivery is 0, so any consumer can claim them at once. */
+static int read_released(struct reader *in, const struct pending_list *pending,
+                         struct stream_group *group)
+{
+    struct stream_consumer *nobody;
+    const uint64_t count = rdb_read_length(in);
+    if (count == 0) {
+        return TORC_OK;
+    }
+    const int result = group_put_consumer(group, BYTES_LITERAL(""), 0, &nobody, NULL);
+    return result != TORC_OK ? result : read_owned(in, count, pending, group, nobody);
+}
+
+static int read_group(struct reader *in, enum rdb_type type, struct stream *stream)
 {
     struct buf scratch = {0};
     struct pending_list pending = {0};
@@ -223,6 +246,9 @@ static int read_group(struct reader *in, uint8_t type, struct stream *stream)
     for (uint64_t i = 0; i < consumers && result == TORC_OK; i++) {
         result = read_consumer(in, type, &pending, group);
     }
+    if (result == TORC_OK && type >= RDB_STREAM_8_8) {
+        result = read_released(in, &pending, group);
+    }
     if (result == TORC_OK && group->pending.count != pending.count) {
         result = TORC_ECORRUPT; /* an entry is pending for nobody */
     }
@@ -232,7 +258,7 @@ static int read_group(struct reader *in, uint8_t type, struct stream *stream)
 
 /* ---- the whole ---- */
 
-static int read_stream(struct reader *in, uint8_t type, struct stream *stream)
+static int read_stream(struct reader *in, enum rdb_type type, struct stream *stream)
 {
     int result = TORC_OK;
     const uint64_t nodes = rdb_read_length(in);
@@ -257,7 +283,26 @@ static int read_stream(struct reader *in, uint8_t type, struct stream *stream)
     return result;
 }
 
-void rdb_read_stream(struct reader *in, uint8_t type, struct buf *out)
+/* What XADD IDMP needs: two settings, the ids that each producer has sent, and two counters.
+ * Returns the number of those ids. */
+static uint64_t skip_producers(struct reader *in, struct buf *scratch)
+{
+    uint64_t ids = 0;
+    (void)rdb_read_length(in);
+    (void)rdb_read_length(in);
+    for (uint64_t producers = rdb_read_length(in); producers > 0 && !in->failed; producers--) {
+        (void)rdb_read_string(in, scratch);
+        for (uint64_t left = rdb_read_length(in); left > 0 && !in->failed; left--, ids++) {
+            (void)rdb_read_string(in, scratch);
+            (void)read_id_lengths(in);
+        }
+    }
+    (void)rdb_read_length(in);
+    (void)rdb_read_length(in);
+    return ids;
+}
+
+bool rdb_read_stream(struct reader *in, enum rdb_type type, struct buf *out)
 {
     struct stream *stream = stream_create();
     int result = stream == NULL ? TORC_ENOMEM : read_stream(in, type, stream);
@@ -267,4 +312,9 @@ void rdb_read_stream(struct reader *in, uint8_t type, struct buf *out)
     out->failed = out->failed || result == TORC_ENOMEM;
     in->failed = in->failed || result != TORC_OK;
     stream_destroy(stream);
+    struct buf scratch = {0};
+    const bool whole = type < RDB_STREAM_8_6 || skip_producers(in, &scratch) == 0;
+    out->failed = out->failed || scratch.failed;
+    buf_deinit(&scratch);
+    return whole;
 }

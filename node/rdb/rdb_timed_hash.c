@@ -3,18 +3,39 @@
 #include "base/error.h"
 #include "node/rdb/rdb_packed.h"
 #include "node/rdb/rdb_string.h"
-#include "node/rdb/rdb_type.h"
 #include "node/resp/number.h"
 #include "node/store/dump_value.h"
 #include "node/store/hash.h"
 
 #define PER_FIELD 3 /* values of a listpack */
 
-static void read_table(struct reader *in, uint64_t soonest_ms, struct buf *scratch, struct buf *out)
+static uint64_t copy_count(struct reader *in, struct buf *out)
 {
     const uint64_t count = rdb_read_length(in);
     in->failed = in->failed || count > UINT32_MAX;
     write_u32(out, (uint32_t)count);
+    return count;
+}
+
+/* Valkey takes any time as an expiry; Redis and Torc none after the year 4199. */
+static void read_valkey_table(struct reader *in, struct buf *scratch, struct buf *out)
+{
+    const uint64_t count = copy_count(in, out);
+    for (uint64_t i = 0; i < count && !in->failed && !out->failed; i++) {
+        dump_write_value(out, rdb_read_string(in, scratch));
+        dump_write_value(out, rdb_read_string(in, scratch));
+        const uint64_t at_ms = read_u64(in);
+        in->failed = in->failed || (at_ms > INT64_MAX && at_ms != UINT64_MAX);
+        write_u64(out, at_ms == UINT64_MAX           ? 0
+                       : at_ms > FIELD_EXPIRY_MS_MAX ? FIELD_EXPIRY_MS_MAX
+                       : at_ms == 0                  ? 1
+                                                     : at_ms);
+    }
+}
+
+static void read_table(struct reader *in, uint64_t soonest_ms, struct buf *scratch, struct buf *out)
+{
+    const uint64_t count = copy_count(in, out);
     for (uint64_t i = 0; i < count && !in->failed && !out->failed; i++) {
         const uint64_t offset = rdb_read_length(in);
         uint64_t expire_at_ms = 0;
@@ -58,11 +79,14 @@ static void read_listpack(struct reader *in, struct buf *scratch, struct buf *ou
     buf_deinit(&walk.fields);
 }
 
-void rdb_read_timed_hash(struct reader *in, uint8_t type, struct buf *out)
+void rdb_read_timed_hash(struct reader *in, enum rdb_type type, struct buf *out)
 {
     struct buf scratch = {0};
-    const uint64_t soonest_ms = read_u64(in);
-    if (type == RDB_HASH_TIMED) {
+    const bool has_soonest = type == RDB_HASH_TIMED || type == RDB_HASH_TIMED_LISTPACK;
+    const uint64_t soonest_ms = has_soonest ? read_u64(in) : 1;
+    if (type == RDB_VALKEY_HASH_TIMED) {
+        read_valkey_table(in, &scratch, out);
+    } else if (type == RDB_HASH_TIMED || type == RDB_HASH_TIMED_EARLY) {
         read_table(in, soonest_ms, &scratch, out);
     } else {
         read_listpack(in, &scratch, out);

@@ -1,10 +1,14 @@
 /*
- * The numbers that Redis's dumps begin with.
+ * The numbers that dumps begin with. From 22 on, Redis and Valkey give them different meanings.
  */
 #ifndef TORC_NODE_RDB_RDB_TYPE_H
 #define TORC_NODE_RDB_RDB_TYPE_H
 
-/* The types of the format. Those of modules are missing. */
+#include <stdint.h>
+
+#define RDB_VERSION_OF_VALKEY 80 /* Valkey 9.0; before, it wrote Redis's version 11 */
+#define RDB_VALKEY 0x100         /* added here to the types that only Valkey has */
+
 enum rdb_type {
     RDB_STRING = 0,
     RDB_LIST = 1,
@@ -12,6 +16,8 @@ enum rdb_type {
     RDB_ZSET_TEXT = 3, /* scores as text */
     RDB_HASH = 4,
     RDB_ZSET = 5,
+    RDB_MODULE_UNTAGGED = 6,
+    RDB_MODULE = 7,
     RDB_HASH_ZIPMAP = 9,
     RDB_LIST_ZIPLIST = 10,
     RDB_SET_INTSET = 11,
@@ -24,10 +30,25 @@ enum rdb_type {
     RDB_LIST_LISTPACKS = 18,
     RDB_STREAM_7_0 = 19, /* also with what was deleted and read */
     RDB_SET_LISTPACK = 20,
-    RDB_STREAM_7_2 = 21, /* also with when consumers got something */
+    RDB_STREAM_7_2 = 21,       /* also with when consumers got something */
+    RDB_HASH_TIMED_EARLY = 22, /* 24 and 25 as the release candidates of Redis 7.4 had them */
+    RDB_HASH_TIMED_LISTPACK_EARLY = 23,
     RDB_HASH_TIMED = 24, /* with fields that expire, from Redis 7.4 on */
     RDB_HASH_TIMED_LISTPACK = 25,
-    RDB_TYPE_MAX = 25, /* of version 12 */
+    RDB_STREAM_8_6 = 26, /* also with idempotent producers */
+    RDB_STREAM_8_8 = 27, /* also with entries that XNACK has released */
+    RDB_ARRAY = 28,
+    RDB_HASH_TEMPLATE_FIRST = 29, /* from Redis 8.10 on */
+    RDB_HASH_TEMPLATE_LAST = 32,
+    RDB_KEY_METADATA = 243, /* what modules have attached to the key; the value follows */
+    RDB_VALKEY_HASH_TIMED = RDB_VALKEY + 22,
 };
+
+/* The enum rdb_type of a dump's first byte, or a number that is not among them. */
+static inline unsigned rdb_type_of(uint8_t byte, uint16_t version)
+{
+    return version >= RDB_VERSION_OF_VALKEY && byte > RDB_STREAM_7_2 ? RDB_VALKEY + (unsigned)byte
+                                                                     : byte;
+}
 
 #endif

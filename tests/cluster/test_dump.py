@@ -4,6 +4,9 @@ import random
 
 import redis
 
+from server_dumps import recorded, value_of
+from torc_cluster import encode
+
 PLAIN = ("list-max-listpack-size", "hash-max-listpack-entries", "zset-max-listpack-entries")
 
 
@@ -83,6 +86,47 @@ def test_groups_of_a_stream_of_redis_6_know_how_much_they_have_read(cluster, red
         read = [group["entries-read"] for group in client.xinfo_groups(key)]
         client.delete(key)
         assert read == [0, 1, None, 3]
+
+
+FOREIGN = {"array": "no arrays", "vector set": "of type vectorset", "idempotent stream": "XADD IDMP"}
+
+
+def test_dumps_of_every_server_give_the_values_that_it_had(cluster):
+    assert len({server for server, *_ in recorded()}) == 6
+    with cluster[0].raw() as raw:
+        for number, (server, name, dump, value) in enumerate(recorded()):
+            key = f"recorded{number}"
+            if name == "library":
+                assert raw.command("FUNCTION", "RESTORE", dump) == b"OK", server
+                assert raw.command("FCALL", "recorded", 0) == b"ab" * 20
+                assert raw.command("FUNCTION", "DELETE", "recorded") == b"OK"
+            elif name in FOREIGN:
+                assert FOREIGN[name] in str(raw.command("RESTORE", key, 0, dump)), server
+                assert raw.command("EXISTS", key) == 0
+            else:
+                assert raw.command("RESTORE", key, 0, dump) == b"OK", (server, name)
+                assert value_of(raw, key, name == "timed hash") == value, (server, name)
+                raw.command("DEL", key)
+
+
+def test_entries_that_redis_has_released_can_be_claimed_at_once(cluster):
+    dump = next(dump for _, name, dump, _ in recorded() if name == "released stream")
+    with cluster[1].raw() as raw:
+        assert raw.command("RESTORE", "released", 0, dump) == b"OK"
+        claimed = raw.command("XAUTOCLAIM", "released", "g", "c", 10**12, 0, "JUSTID")[1]
+        raw.command("DEL", "released")
+    assert claimed == [b"3-1", b"4-0"]
+
+
+def test_a_dump_that_is_cut_is_refused(cluster):
+    """One dump of each type, the longest. Without a checksum, the value itself is looked at."""
+    longest = {dump[0]: dump for dump in sorted((dump for _, _, dump, _ in recorded()), key=len)}
+    with cluster[2].raw() as raw:
+        for dump in longest.values():
+            sizes = range(len(dump) - 10)
+            end = dump[-10:-8] + bytes(8)
+            raw.send(b"".join(encode("RESTORE", "cut", 0, dump[:size] + end) for size in sizes))
+            assert {str(raw.reply()).removeprefix("ERR ")[:15] for _ in sizes} == {"Bad data format"}
 
 
 def test_migrate_of_redis_brings_keys_to_torc(cluster, redis_server):

@@ -1,12 +1,14 @@
 /*
- * Arbitrary bytes as a dump of Redis, with the right version and checksum behind them: refused, or
- * translated to a value, or read as libraries, and written and read back as the same.
+ * Arbitrary bytes as a dump of Redis and of Valkey, with the right version and checksum behind
+ * them: refused, or translated to a value, or read as libraries, and written and read back as the
+ * same.
  */
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/rdb/rdb.h"
 #include "node/rdb/rdb_crc.h"
 #include "node/rdb/rdb_functions.h"
+#include "node/rdb/rdb_type.h"
 #include "node/store/store.h"
 
 #include <assert.h>
@@ -23,8 +25,9 @@ static struct keyspace *the_keys(void)
     return store_keyspace(store, 0);
 }
 
-/* What the store takes as a value is dumped for Redis, too. */
-static void check_same(struct bytes object)
+/* What the store takes as a value is dumped for Redis, too. `has_more`: than the format that is
+ * written can say, so that only the second round must change nothing. */
+static void check_same(struct bytes object, bool has_more)
 {
     struct keyspace *keys = the_keys();
     struct bytes key = BYTES_LITERAL("key");
@@ -35,9 +38,13 @@ static void check_same(struct bytes object)
     }
     rdb_from_object(object, &dump);
     int result = rdb_to_object(buf_bytes(&dump), &again);
-    assert(result == TORC_OK && bytes_equal(object, buf_bytes(&again)));
+    assert(result == TORC_OK && object.size == buf_size(&again));
+    assert(has_more || bytes_equal(object, buf_bytes(&again)));
     bool deleted = keyspace_delete(keys, key, key_hash(key));
     assert(deleted);
+    if (has_more) {
+        check_same(buf_bytes(&again), false);
+    }
     buf_deinit(&again);
     buf_deinit(&dump);
 }
@@ -65,18 +72,33 @@ static void read_libraries(struct bytes dump)
     buf_deinit(&scratch);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void read_as(struct bytes body, uint16_t version)
 {
     struct buf dump = {0};
     struct buf object = {0};
-    buf_append(&dump, data, size);
-    write_u16(&dump, RDB_VERSION_MAX);
+    buf_append(&dump, body.data, body.size);
+    write_u16(&dump, version);
     write_u64(&dump, rdb_crc(buf_bytes(&dump)));
     read_libraries(buf_bytes(&dump));
-    if (rdb_to_object(buf_bytes(&dump), &object) == TORC_OK) {
-        check_same(buf_bytes(&object));
+    const int result = rdb_to_object(buf_bytes(&dump), &object);
+    if (result == TORC_OK) {
+        /* Streams are written as by Redis 7.0: without when each consumer last got an entry. */
+        const uint8_t type = (uint8_t)body.data[0];
+        check_same(buf_bytes(&object), type == RDB_STREAM_7_2 || type >= RDB_STREAM_8_6);
+    } else if (result == TORC_EUNSUPPORTED) {
+        char foreign[RDB_FOREIGN_SIZE];
+        rdb_name_foreign(buf_bytes(&dump), foreign);
     }
     buf_deinit(&object);
     buf_deinit(&dump);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct bytes body = {(const char *)data, size};
+    read_as(body, RDB_VERSION_OF_VALKEY - 1);
+    if (size > 0 && data[0] > RDB_STREAM_7_2) { /* the other types are the same in both */
+        read_as(body, RDB_VERSION_OF_VALKEY);
+    }
     return 0;
 }

@@ -94,8 +94,9 @@ START_TEST(dumps_are_those_of_redis)
     harness_effects(&h);
     ck_assert_ptr_nonnull(
         memmem(buf_head(&h.text), buf_size(&h.text), buf_head(&portable), buf_size(&portable)));
-    ck_assert_str_eq(restore("d", "0", BYTES_LITERAL(MODULE_DUMP), "", ""),
-                     "-ERR Bad data format: Torc has no values of this type\r\n");
+    ck_assert_str_eq(
+        restore("d", "0", BYTES_LITERAL(MODULE_DUMP), "", ""),
+        "-ERR Bad data format: Torc has no modules, and so no values of type unknown\r\n");
     buf_deinit(&rdb);
     buf_deinit(&portable);
 }

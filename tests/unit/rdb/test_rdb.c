@@ -4,6 +4,7 @@
 #include "node/rdb/rdb.h"
 #include "node/rdb/rdb_crc.h"
 #include "node/store/dump_value.h"
+#include "node/store/hash.h"
 #include "node/store/object.h"
 #include "node/store/stream_blocks.h"
 #include "node/store/stream_form.h"
@@ -83,12 +84,17 @@ static void expect_dump(const char *hex, const char *expected)
 }
 
 /* The same of a value without version and checksum. */
-static struct buf seal(const char *hex)
+static struct buf seal_as(const char *hex, uint16_t version)
 {
     struct buf dump = from_hex(hex);
-    write_u16(&dump, 6);
+    write_u16(&dump, version);
     write_u64(&dump, rdb_crc(buf_bytes(&dump)));
     return dump;
+}
+
+static struct buf seal(const char *hex)
+{
+    return seal_as(hex, 6);
 }
 
 static void expect_body(const char *hex, const char *expected)
@@ -266,17 +272,139 @@ START_TEST(refusals)
 {
     expect_refused(from_hex("000568656c6c6f0a006372df766534200b"), TORC_ENOTFOUND);
     expect_refused(from_hex("00"), TORC_ENOTFOUND);
-    expect_refused(seal("0700"), TORC_EUNSUPPORTED); /* a module's */
-    expect_refused(seal("ff00"), TORC_ECORRUPT);
     expect_refused(seal("000561"), TORC_ECORRUPT);
     expect_refused(seal("00016161"), TORC_ECORRUPT);   /* something is left over */
     expect_refused(seal("0401016101"), TORC_ECORRUPT); /* a field without value */
     expect_refused(seal("00c303bfffffff200061"), TORC_ECORRUPT);
     expect_refused(seal("0301016103787878"), TORC_ECORRUPT); /* a score that is no number */
-    struct buf newer = from_hex("000161");
-    write_u16(&newer, RDB_VERSION_MAX + 1);
-    write_u64(&newer, rdb_crc(buf_bytes(&newer)));
-    expect_refused(newer, TORC_EVERSION);
+}
+END_TEST
+
+START_TEST(any_version_will_do_and_no_checksum)
+{
+    static const uint16_t versions[] = {6, 13, 14, 79, 80, 81, UINT16_MAX};
+    for (size_t i = 0; i < sizeof(versions) / sizeof(versions[0]); i++) {
+        struct buf dump = seal_as("000161", versions[i]);
+        expect_value(&dump, "string:a");
+    }
+    expect_dump("0001610e000000000000000000", "string:a");
+}
+END_TEST
+
+/* Of Redis 8.8: consumer c has read two entries and released the first; i has never read. */
+#define RELEASED_STREAM                                                                            \
+    "1b01100000000000000001000000000000000128280000000f00020100010101816102000102010001000181"     \
+    "620204010201010100018162020401ff02020101010000020101670201020200000000000000010000000000"     \
+    "0000010000000000000000817fffffffffffffff00000000000000020000000000000001db5cc4b5a2010000"     \
+    "01020163db5cc4b5a2010000db5cc4b5a201000001000000000000000200000000000000010169db5cc4b5a2"     \
+    "010000ffffffffffffffff00010000000000000001000000000000000140644064000000"
+/* Of Redis 8.8, after XADD IDMP. */
+#define IDEMPOTENT_STREAM                                                                          \
+    "1b0110000001a2b5c3401d00000000000000001d1d0000000a00010100010101816602000102010001000181"     \
+    "76020401ff0181000001a2b5c3401d0081000001a2b5c3401d000000010040644064010870726f6475636572"     \
+    "0102696481000001a2b5c3401d000100"
+/* Of Valkey 9.1, and in the forms before Redis 7.4: the field a expires, b does not. */
+#define VALKEY_HASH "16020161c001000084e2506ce67c0162c002ffffffffffffffff"
+#define EARLY_HASH "160281000003bb2cc3d800016101310001620132"
+#define EARLY_LISTPACK "171d1d00000006008161020101f400d8c32cbb0300000981620202010001ff"
+
+/* Frees the dump. *payload is borrowed from *object. */
+static uint8_t translate(struct buf dump, struct buf *object, struct reader *payload)
+{
+    uint8_t type;
+    ck_assert_int_eq(rdb_to_object(buf_bytes(&dump), object), 0);
+    ck_assert_int_eq(dump_open(buf_bytes(object), &type, payload), 0);
+    buf_deinit(&dump);
+    return type;
+}
+
+static void expect_expiry(struct buf dump, uint64_t at_ms)
+{
+    struct buf object = {0};
+    struct reader payload;
+    ck_assert_uint_eq(translate(dump, &object, &payload), DUMP_TIMED_HASH);
+    ck_assert_uint_eq(read_u32(&payload), 2);
+    for (size_t i = 0; i < 2; i++) {
+        ck_assert(bytes_equal(dump_read_value(&payload), bytes_of(i == 0 ? "a" : "b")));
+        ck_assert(bytes_equal(dump_read_value(&payload), bytes_of(i == 0 ? "1" : "2")));
+        ck_assert_uint_eq(read_u64(&payload), i == 0 ? at_ms : 0);
+    }
+    buf_deinit(&object);
+}
+
+START_TEST(the_family_decides_what_a_type_means)
+{
+    expect_expiry(seal_as(VALKEY_HASH, 80), FIELD_EXPIRY_MS_MAX);
+    expect_expiry(seal_as(EARLY_HASH, 12), UINT64_C(4102444800000));
+    expect_expiry(seal_as(EARLY_LISTPACK, 12), UINT64_C(4102444800000));
+    expect_refused(seal_as(VALKEY_HASH, 12), TORC_ECORRUPT);
+    expect_refused(seal_as(EARLY_LISTPACK, 81), TORC_EUNSUPPORTED);
+}
+END_TEST
+
+START_TEST(released_entries_stay_pending)
+{
+    struct buf object = {0};
+    struct reader payload;
+    struct stream *stream;
+    struct group_pending pending;
+    ck_assert_uint_eq(translate(seal_as(RELEASED_STREAM, 14), &object, &payload), OBJECT_STREAM);
+    ck_assert_int_eq(stream_read(&payload, &stream), 0);
+    const struct stream_group *group = groups_find(stream->groups, BYTES_LITERAL("g"));
+    ck_assert(group_find_pending(group, (struct stream_id){1, 1}, &pending));
+    ck_assert_uint_eq(consumer_name(pending.consumer).size, 0);
+    ck_assert_uint_eq(pending.delivered_ms, 0);
+    ck_assert_uint_eq(pending.deliveries, UINT32_MAX);
+    ck_assert_uint_eq(group_find_consumer(group, BYTES_LITERAL("c"))->pending.count, 1);
+    ck_assert_uint_eq(group_find_consumer(group, BYTES_LITERAL("i"))->active_ms, 0);
+    stream_destroy(stream);
+    buf_deinit(&object);
+}
+END_TEST
+
+START_TEST(what_torc_does_not_have_is_named)
+{
+    static const struct {
+        const char *body;
+        uint16_t version;
+        const char *name;
+    } cases[] = {
+        {"0781bde72da2bb1eb40000", 14, "no values of type vectorset"},
+        {"07", 9, "no modules"},
+        {"1c010000030178", 14, "no arrays"},
+        {"1d00", 15, "hashes with a template"},
+        {"f301", 13, "no metadata of keys"},
+        {IDEMPOTENT_STREAM, 14, "XADD IDMP"},
+        {"2400", 17, "type 36 of Redis's RDB version 17"},
+        {"1800", 81, "type 24 of Valkey's RDB version 81"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char foreign[RDB_FOREIGN_SIZE];
+        struct buf dump = seal_as(cases[i].body, cases[i].version);
+        rdb_name_foreign(buf_bytes(&dump), foreign);
+        ck_assert_msg(strstr(foreign, cases[i].name) != NULL, "%s", foreign);
+        expect_refused(dump, TORC_EUNSUPPORTED);
+    }
+}
+END_TEST
+
+START_TEST(a_value_that_is_cut_is_refused)
+{
+    static const struct {
+        const char *body;
+        uint16_t version;
+    } cases[] = {{RELEASED_STREAM, 14},
+                 {IDEMPOTENT_STREAM, 14},
+                 {VALKEY_HASH, 80},
+                 {EARLY_HASH, 12},
+                 {EARLY_LISTPACK, 12}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        for (size_t size = 0; size < strlen(cases[i].body); size += 2) {
+            char cut[1024];
+            snprintf(cut, sizeof(cut), "%.*s", (int)size, cases[i].body);
+            expect_refused(seal_as(cut, cases[i].version), TORC_ECORRUPT);
+        }
+    }
 }
 END_TEST
 
@@ -320,6 +448,11 @@ int main(void)
     tcase_add_test(tcase, ziplists);
     tcase_add_test(tcase, a_stream_goes_there_and_back);
     tcase_add_test(tcase, refusals);
+    tcase_add_test(tcase, any_version_will_do_and_no_checksum);
+    tcase_add_test(tcase, the_family_decides_what_a_type_means);
+    tcase_add_test(tcase, released_entries_stay_pending);
+    tcase_add_test(tcase, what_torc_does_not_have_is_named);
+    tcase_add_test(tcase, a_value_that_is_cut_is_refused);
     tcase_add_test(tcase, there_and_back);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);

@@ -1,0 +1,58 @@
+/* Names what a dump holds that Torc does not have. */
+#include "node/rdb/rdb.h"
+#include "node/rdb/rdb_crc.h"
+#include "node/rdb/rdb_string.h"
+#include "node/rdb/rdb_type.h"
+
+#include <stdio.h>
+
+#define MODULE_NAME_SIZE 9
+
+/* A module's value begins with an id: a name of nine characters of 6 bits, and 10 bits of version.
+ */
+static void name_module(struct reader *in, char out[RDB_FOREIGN_SIZE])
+{
+    static const char characters[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    char name[MODULE_NAME_SIZE + 1] = "";
+    const uint64_t id = rdb_read_length(in);
+    for (unsigned i = 0; i < MODULE_NAME_SIZE; i++) {
+        name[i] = characters[id >> (64 - 6 * (i + 1)) & 0x3f];
+    }
+    snprintf(out, RDB_FOREIGN_SIZE, "Torc has no modules, and so no values of type %s",
+             in->failed ? "unknown" : name);
+}
+
+/* NULL: this release does not know the type. */
+static const char *lack_of(unsigned type)
+{
+    if (type >= RDB_HASH_TEMPLATE_FIRST && type <= RDB_HASH_TEMPLATE_LAST) {
+        return "Torc cannot read hashes with a template; copy the fields with HGETALL and HSET";
+    }
+    switch (type) {
+    case RDB_ARRAY: return "Torc has no arrays";
+    case RDB_KEY_METADATA: return "Torc has no modules, and so no metadata of keys";
+    case RDB_STREAM_8_6:
+    case RDB_STREAM_8_8:
+        return "Torc has no idempotent producers (XADD IDMP), and the stream has some; the source "
+               "forgets them after its IDMP-DURATION";
+    default: return NULL;
+    }
+}
+
+void rdb_name_foreign(struct bytes dump, char out[RDB_FOREIGN_SIZE])
+{
+    struct reader in;
+    const uint16_t version = rdb_version(dump);
+    reader_init(&in, (struct bytes){dump.data, dump.size - RDB_END_SIZE});
+    const uint8_t byte = read_u8(&in);
+    const unsigned type = rdb_type_of(byte, version);
+    if (type == RDB_MODULE || type == RDB_MODULE_UNTAGGED) {
+        name_module(&in, out);
+    } else if (lack_of(type) != NULL) {
+        snprintf(out, RDB_FOREIGN_SIZE, "%s", lack_of(type));
+    } else {
+        snprintf(out, RDB_FOREIGN_SIZE, "Torc does not know type %u of %s's RDB version %u", byte,
+                 version >= RDB_VERSION_OF_VALKEY ? "Valkey" : "Redis", version);
+    }
+}
