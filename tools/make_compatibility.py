@@ -172,8 +172,8 @@ def configuration_text(names: list[str]) -> str:
     text = ("## Configuration\n\nThese names have an effect in a `redis.conf`. `man torc-node` says what "
             "each option does.\n\n| name in Redis | option of Torc |\n|---|---|\n")
     for name in names:
-        if name == "include":
-            text += "| `include` | the same, in a file |\n"
+        if name in ("include", "user"):
+            text += f"| `{name}` | the same, in a file |\n"
         elif name in own or name in aliases:
             text += f"| `{name}` | `{aliases.get(name, name)}` |\n"
     text += ("\n**No effect**, because Torc does not have what they tune. They are accepted, and the node "
@@ -182,7 +182,7 @@ def configuration_text(names: list[str]) -> str:
     text += ("\n**Refused**, because a node without them would be open to others, or not do what it was set "
              "up\nfor. A node with such a line does not start:\n")
     text += listed([name for name in names if name in needed and name not in own]) + ".\n"
-    rest = [name for name in names if name not in {*own, *aliases, *idle, *needed, "include"}]
+    rest = [name for name in names if name not in {*own, *aliases, *idle, *needed, "include", "user"}]
     return text + (f"\n**Not known**, and refused like any other word:\n{listed(rest)}.\n" if rest else "")
 
 

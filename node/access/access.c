@@ -81,11 +81,13 @@ void access_write_stats(struct access *access, struct buf *out)
                       "acl_access_denied_cmd:%llu\r\n"
                       "acl_access_denied_key:%llu\r\n"
                       "acl_access_denied_channel:%llu\r\n"
+                      "acl_access_denied_db:%llu\r\n"
                       "rate_limited_commands:%llu\r\n",
                       (unsigned long long)stat_read(&totals[DENIED_LOGIN]),
                       (unsigned long long)stat_read(&totals[DENIED_COMMAND]),
                       (unsigned long long)stat_read(&totals[DENIED_KEY]),
                       (unsigned long long)stat_read(&totals[DENIED_CHANNEL]),
+                      (unsigned long long)stat_read(&totals[DENIED_DATABASE]),
                       (unsigned long long)stat_read(&access->limited));
 }
 

@@ -111,7 +111,9 @@ static enum filtered before(struct connection *connection, const struct prepared
     login_refresh(login);
     login->user_changed = login->user_changed && in_multi(session);
     const struct command *command = prepared->command;
-    const struct invocation request = {command, prepared->argv, prepared->request.count};
+    const struct invocation request = {command, prepared->argv, prepared->request.count,
+                                       in_multi(session) ? session->queued_database
+                                                         : atomic_load(&session->database)};
     const bool lawful = prepared_is_lawful(prepared) && (command->flags & COMMAND_INTERNAL) == 0;
     bool passes = true;
     if (login->user == NULL) {
@@ -146,7 +148,7 @@ static bool may_keep_waiting(struct connection *connection, const struct user *u
     if (request_is_large(buf_size(&request->text))) {
         return false; /* a helper may be using it */
     }
-    struct invocation invocation = {.command = request->command};
+    struct invocation invocation = {.command = request->command, .database = request->database};
     invocation.argv = request_arguments(request, connection->worker, &invocation.argc);
     return permit_request(user, &connection->worker->node->access->catalog, &invocation).denial ==
            DENIED_NOTHING;

@@ -117,16 +117,18 @@ void acl_list_command(struct call *call)
     policy_release(policy);
 }
 
-/* Three pairs of a map. */
-static void reply_selector(struct reply_writer *reply, const struct selector *selector)
+/* The first `count` of its parts, as pairs of a map. */
+static void reply_selector(struct reply_writer *reply, const struct selector *selector,
+                           size_t count)
 {
     static const struct {
         const char *name;
         void (*describe)(const struct selector *selector, struct buf *out);
     } parts[] = {{"commands", selector_describe_commands},
                  {"keys", selector_describe_keys},
-                 {"channels", selector_describe_channels}};
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+                 {"channels", selector_describe_channels},
+                 {"databases", selector_describe_databases}};
+    for (size_t i = 0; i < count; i++) {
         struct buf text = {0};
         parts[i].describe(selector, &text);
         reply_bulk_text(reply, parts[i].name);
@@ -136,7 +138,9 @@ static void reply_selector(struct reply_writer *reply, const struct selector *se
 
 static void reply_user(struct reply_writer *reply, const struct user *user)
 {
-    reply_map(reply, 6);
+    /* A user that Redis could have is described as by Redis, any other as by Valkey. */
+    const size_t parts = user_limits_databases(user) ? 4 : 3;
+    reply_map(reply, 3 + parts);
     reply_bulk_text(reply, "flags");
     reply_set(reply, user->nopass ? 3 : 2);
     reply_bulk_text(reply, user->enabled ? "on" : "off");
@@ -149,12 +153,12 @@ static void reply_user(struct reply_writer *reply, const struct user *user)
     for (size_t i = 0; i < user->passwords.count; i++) {
         reply_bulk(reply, user->passwords.items[i].text);
     }
-    reply_selector(reply, &user->selectors[0]);
+    reply_selector(reply, &user->selectors[0], parts);
     reply_bulk_text(reply, "selectors");
     reply_array(reply, user->selector_count - 1);
     for (size_t i = 1; i < user->selector_count; i++) {
-        reply_map(reply, 3);
-        reply_selector(reply, &user->selectors[i]);
+        reply_map(reply, parts);
+        reply_selector(reply, &user->selectors[i], parts);
     }
 }
 
@@ -174,7 +178,7 @@ static void dry_run(struct call *call, const struct user *user)
 {
     const struct catalog *catalog = &access_of(call)->catalog;
     struct invocation request = {command_find(catalog->table, call->argv[3]), call->argv + 3,
-                                 call->argc - 3};
+                                 call->argc - 3, call->database};
     if (request.command != NULL && request.argc > 1) {
         request.command = command_resolve(request.command, request.argv, request.argc);
     }

@@ -21,6 +21,20 @@ static enum argument_use use_of(const struct command *command)
                                                                : USES_KEYS_ONLY;
 }
 
+static enum database_use databases_of(const struct command *command)
+{
+    const unsigned on_data = category_find(BYTES_LITERAL("keyspace")) |
+                             category_find(BYTES_LITERAL("read")) |
+                             category_find(BYTES_LITERAL("write"));
+    const bool uses_data = command->first_key > 0 || (categories_of(command) & on_data) != 0;
+    return command_is_among(command, "flushall")        ? USES_ALL_DATABASES
+           : command_is_among(command, "select swapdb") ? USES_NAMED
+           : command_is_among(command, "move")          ? USES_SELECTED_AND_LAST
+           : command_is_among(command, "copy")          ? USES_SELECTED_AND_DB
+           : uses_data                                  ? USES_SELECTED
+                                                        : USES_NO_DATABASE;
+}
+
 void catalog_init(struct catalog *catalog, const struct command_table *table)
 {
     *catalog = (struct catalog){.table = table};
@@ -32,6 +46,7 @@ void catalog_init(struct catalog *catalog, const struct command_table *table)
                                        .first_key_access = key_access_first(command),
                                        .other_key_access = key_access_rest(command),
                                        .use = use_of(command),
+                                       .databases = databases_of(command),
                                        .diagnostic = command_is_among(command, diagnostic),
                                        .unlimited = command_is_among(command, unlimited)};
         }

@@ -15,10 +15,20 @@ enum argument_use {
     USES_KEY_PATTERNS,     /* SORT: BY and GET read keys that the request does not name */
 };
 
+enum database_use {
+    USES_NO_DATABASE,
+    USES_SELECTED,          /* the one that the client has selected */
+    USES_SELECTED_AND_LAST, /* MOVE: also that of the last argument */
+    USES_SELECTED_AND_DB,   /* COPY: also that of the option DB */
+    USES_NAMED,             /* SELECT, SWAPDB: those of all arguments */
+    USES_ALL_DATABASES,
+};
+
 struct catalog_entry {
     unsigned categories; /* see categories.h; 0 = clients have no command of this number */
     unsigned first_key_access, other_key_access; /* enum key_access */
     enum argument_use use;
+    enum database_use databases;
     bool diagnostic; /* describes the node or the connection; reveals no data, changes nothing
                         shared */
     bool unlimited;  /* rate limits do not count it */

@@ -106,7 +106,8 @@ void denial_log_add(struct denial_log *log, const struct denial_event *event, si
 static void reply_entry(struct reply_writer *reply, const struct denial_entry *entry,
                         uint64_t now_ms)
 {
-    static const char *const reasons[] = {[DENIED_COMMAND] = "command",
+    static const char *const reasons[] = {[DENIED_DATABASE] = "database",
+                                          [DENIED_COMMAND] = "command",
                                           [DENIED_KEY] = "key",
                                           [DENIED_CHANNEL] = "channel",
                                           [DENIED_LOGIN] = "auth"};

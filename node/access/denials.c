@@ -29,9 +29,8 @@ void denials_add_request(struct node *node, const struct denied_client *client,
 {
     add(node, client,
         (struct denial_event){.denial = verdict.denial == DENIED_SORT ? DENIED_KEY : verdict.denial,
-                              .object = verdict.denial == DENIED_COMMAND
-                                            ? bytes_of(request->command->name)
-                                            : request->argv[verdict.index],
+                              .object = verdict.index == 0 ? bytes_of(request->command->name)
+                                                           : request->argv[verdict.index],
                               .user = bytes_of(user->name)});
 }
 

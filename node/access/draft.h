@@ -9,14 +9,16 @@
 #include "node/access/policy.h"
 
 struct draft {
-    /* The caller sets these three and zeroes the rest. */
+    /* The caller sets these four and zeroes the rest. */
     const struct catalog *catalog;
     const struct settings *settings; /* borrowed */
     uint64_t new_id;                 /* for users that the change creates */
+    bool has_older_nodes;            /* the cluster is below LEVEL_DATABASE_RULES */
 
     struct setting_edit *edits; /* own their names and values */
     size_t count;
-    struct buf error; /* for people; without an error code */
+    bool limits_databases; /* of a user that it edits */
+    struct buf error;      /* for people; without an error code */
 };
 
 void draft_deinit(struct draft *draft);

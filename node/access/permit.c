@@ -2,6 +2,7 @@
 
 #include "node/commands/key_access.h"
 #include "node/resp/glob.h"
+#include "node/resp/number.h"
 
 static bool has_command(const struct selector *selector, const struct invocation *request)
 {
@@ -83,15 +84,44 @@ static struct verdict check_sort(const struct invocation *request)
     return (struct verdict){0};
 }
 
+static bool names_database(enum database_use use, const struct invocation *request, size_t index)
+{
+    return use == USES_NAMED || (use == USES_SELECTED_AND_LAST && index == 2) ||
+           (use == USES_SELECTED_AND_DB && index > 3 &&
+            bytes_equal_nocase(request->argv[index - 1], "db"));
+}
+
+/* An argument that is no number of a database is left to the command, which refuses it. */
+static struct verdict check_databases(const struct database_set *set, enum database_use use,
+                                      const struct invocation *request)
+{
+    if (!set->limited || use == USES_NO_DATABASE) {
+        return (struct verdict){0};
+    }
+    for (size_t i = 1; use != USES_SELECTED && i < request->argc; i++) {
+        int64_t number;
+        if (names_database(use, request, i) && parse_int64(request->argv[i], &number) &&
+            number >= 0 && !database_set_has(set, number)) {
+            return (struct verdict){DENIED_DATABASE, i};
+        }
+    }
+    const bool permitted = use == USES_NAMED ||
+                           (use != USES_ALL_DATABASES && database_set_has(set, request->database));
+    return (struct verdict){permitted ? DENIED_NOTHING : DENIED_DATABASE, 0};
+}
+
 static struct verdict check_selector(const struct selector *selector,
                                      const struct catalog_entry *entry,
                                      const struct invocation *request)
 {
+    struct verdict verdict = check_databases(&selector->databases, entry->databases, request);
+    if (verdict.denial != DENIED_NOTHING) {
+        return verdict;
+    }
     if (!has_command(selector, request)) {
         return (struct verdict){DENIED_COMMAND, 0};
     }
-    const struct verdict verdict =
-        selector->all_keys ? (struct verdict){0} : check_keys(selector, entry, request);
+    verdict = selector->all_keys ? (struct verdict){0} : check_keys(selector, entry, request);
     if (verdict.denial != DENIED_NOTHING || entry->use == USES_KEYS_ONLY) {
         return verdict;
     }
@@ -111,7 +141,7 @@ struct verdict permit_request(const struct user *user, const struct catalog *cat
                               const struct invocation *request)
 {
     const struct catalog_entry *entry = &catalog->entries[request->command->number];
-    struct verdict closest = {DENIED_COMMAND, 0};
+    struct verdict closest = {DENIED_DATABASE, 0};
     for (size_t i = 0; i < user->selector_count; i++) {
         const struct verdict verdict = check_selector(&user->selectors[i], entry, request);
         if (verdict.denial == DENIED_NOTHING) {
@@ -128,7 +158,7 @@ struct verdict permit_request(const struct user *user, const struct catalog *cat
 bool permit_command(const struct user *user, const struct catalog *catalog, const char *name)
 {
     const struct bytes word = bytes_of(name);
-    const struct invocation request = {command_find_public(catalog->table, word), &word, 1};
+    const struct invocation request = {command_find_public(catalog->table, word), &word, 1, 0};
     return permit_request(user, catalog, &request).denial == DENIED_NOTHING;
 }
 
@@ -145,7 +175,7 @@ bool permit_all_reads(const struct user *user)
 {
     bool permitted = false;
     for (size_t i = 0; i < user->selector_count && !permitted; i++) {
-        permitted = reads_all_keys(&user->selectors[i]);
+        permitted = reads_all_keys(&user->selectors[i]) && !user->selectors[i].databases.limited;
     }
     return permitted;
 }
@@ -154,7 +184,7 @@ bool permit_everything(const struct user *user)
 {
     const struct selector *root = &user->selectors[0];
     return root->all_keys && root->all_channels && root->from_all_commands &&
-           root->command_rules.count == 0;
+           root->command_rules.count == 0 && !root->databases.limited;
 }
 
 void verdict_explain(struct verdict verdict, const struct user *user,
@@ -169,6 +199,11 @@ void verdict_explain(struct verdict verdict, const struct user *user,
         buf_append_format(out, "%s option of SORT denied due to insufficient ACL permissions.",
                           bytes_equal_nocase(request->argv[verdict.index - 1], "by") ? "BY"
                                                                                      : "GET");
+    } else if (verdict.denial == DENIED_DATABASE && verbose) {
+        buf_append_format(out, "User %s has no permissions to access database %.*s", user->name,
+                          word_shown(object), object.data);
+    } else if (verdict.denial == DENIED_DATABASE) {
+        buf_append_text(out, "No permissions to access database");
     } else if (verbose) {
         buf_append_format(out, "User %s has no permissions to access the '%.*s' %s", user->name,
                           word_shown(object), object.data, kind);

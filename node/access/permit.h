@@ -1,5 +1,6 @@
 /*
- * Decides whether a user may run a request, as Redis 7.2 does. Pure; any thread.
+ * Decides whether a user may run a request, as Redis 7.2 does; for databases, as Valkey 9.1 does.
+ * Pure; any thread.
  */
 #ifndef TORC_NODE_ACCESS_PERMIT_H
 #define TORC_NODE_ACCESS_PERMIT_H
@@ -12,11 +13,13 @@ struct invocation {
     const struct command *command;
     const struct bytes *argv;
     size_t argc;
+    uint16_t database; /* that is selected when it runs */
 };
 
 /* If all selectors refuse, the reason that comes last here is reported. */
 enum denial {
     DENIED_NOTHING,
+    DENIED_DATABASE,
     DENIED_COMMAND,
     DENIED_KEY,
     DENIED_SORT,
@@ -26,7 +29,9 @@ enum denial {
 
 struct verdict {
     enum denial denial;
-    size_t index; /* of the argument that was refused; DENIED_SORT: the pattern after BY or GET */
+    /* Of the argument that was refused. DENIED_SORT: the pattern after BY or GET. DENIED_DATABASE:
+     * 0 if no argument names it. */
+    size_t index;
 };
 
 struct verdict permit_request(const struct user *user, const struct catalog *catalog,
@@ -35,7 +40,7 @@ struct verdict permit_request(const struct user *user, const struct catalog *cat
 bool permit_command(const struct user *user, const struct catalog *catalog, const char *name);
 /* A pattern is permitted only if a rule has exactly the same one. */
 bool permit_channel(const struct user *user, struct bytes name, bool is_pattern);
-/* True if the user may read every key. */
+/* True if the user may read every key of every database. */
 bool permit_all_reads(const struct user *user);
 /* True if no request of the user needs a check. */
 bool permit_everything(const struct user *user);

@@ -190,13 +190,11 @@ const char *selector_apply(struct selector *selector, const struct rule_reader *
     if (rule.size == 0 || !word_is_plain(rule)) {
         return RULE_SYNTAX_ERROR;
     }
-    /* Valkey writes "alldbs" for every user. Its other rules on databases must not be ignored. */
-    if (apply_keyword(selector, rule) || bytes_equal_nocase(rule, "alldbs")) {
+    if (apply_keyword(selector, rule)) {
         return NULL;
     }
-    if (bytes_equal_nocase(rule, "resetdbs") ||
-        (rule.size > 3 && bytes_equal_nocase((struct bytes){rule.data, 3}, "db="))) {
-        return "Torc cannot limit a user to some databases (db=, resetdbs); use key patterns";
+    if (database_set_is_rule(rule)) {
+        return database_set_apply(&selector->databases, rule);
     }
     switch (rule.data[0]) {
     case '+':
@@ -215,6 +213,7 @@ void selector_deinit(struct selector *selector)
     set_all_commands(selector, false);
     words_clear(&selector->keys);
     words_clear(&selector->channels);
+    database_set_deinit(&selector->databases);
     *selector = (struct selector){0};
 }
 
@@ -251,10 +250,21 @@ void selector_describe_channels(const struct selector *selector, struct buf *out
     }
 }
 
+void selector_describe_databases(const struct selector *selector, struct buf *out)
+{
+    buf_append_text(out, selector->databases.limited ? "" : " alldbs");
+    database_set_describe(&selector->databases, out);
+}
+
 void selector_describe(const struct selector *selector, struct buf *out)
 {
     selector_describe_keys(selector, out);
     buf_append_text(out, selector->all_channels ? "" : " resetchannels");
     selector_describe_channels(selector, out);
+    /* "alldbs" is left out: neither Redis nor an older node could read it. */
+    if (selector->databases.limited && selector->databases.count == 0) {
+        buf_append_text(out, " resetdbs");
+    }
+    database_set_describe(&selector->databases, out);
     selector_describe_commands(selector, out);
 }

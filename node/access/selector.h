@@ -1,13 +1,14 @@
 /*
- * One set of permissions: commands, keys and channels. A user has one or more, and a request must
- * pass one of them as a whole. This file builds and describes them; permit.h checks requests.
- * Pure. Source: Redis's documentation of ACL SETUSER.
+ * One set of permissions: commands, keys, channels and databases. A user has one or more, and a
+ * request must pass one of them as a whole. This file builds and describes them; permit.h checks
+ * requests. Pure. Source: Redis's documentation of ACL SETUSER.
  */
 #ifndef TORC_NODE_ACCESS_SELECTOR_H
 #define TORC_NODE_ACCESS_SELECTOR_H
 
 #include "base/buf.h"
 #include "node/access/catalog.h"
+#include "node/access/database_set.h"
 #include "node/access/words.h"
 
 enum key_permission { MAY_READ = 1, MAY_WRITE = 2 };
@@ -21,9 +22,8 @@ struct selector {
     struct words first_arguments; /* of +select|1: lower case; the tag is the command's number */
     struct words keys;            /* patterns; the tag is enum key_permission */
     struct words channels;        /* patterns */
+    struct database_set databases;
 };
-
-#define RULE_SYNTAX_ERROR "Syntax error"
 
 struct rule_reader {
     const struct catalog *catalog;
@@ -41,6 +41,7 @@ void selector_deinit(struct selector *selector);
 void selector_describe_commands(const struct selector *selector, struct buf *out);
 void selector_describe_keys(const struct selector *selector, struct buf *out);
 void selector_describe_channels(const struct selector *selector, struct buf *out);
+void selector_describe_databases(const struct selector *selector, struct buf *out);
 void selector_describe(const struct selector *selector, struct buf *out);
 
 #endif

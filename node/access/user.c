@@ -193,7 +193,7 @@ static const char *apply_rule(struct user *user, const struct rule_reader *reade
 static void explain(struct buf *error, struct bytes rule, size_t index, const char *fault)
 {
     buf_append_text(error, "Error in ACL SETUSER modifier ");
-    if (begins_with_any(rule, "+-~%&")) {
+    if (begins_with_any(rule, "+-~%&") || database_set_is_rule(rule)) {
         buf_append_format(error, "'%.*s': %s", word_shown(rule), rule.data, fault);
     } else {
         buf_append_format(error, "'(number %zu)': %s", index + 1, fault);
@@ -240,6 +240,15 @@ bool user_apply_text(struct user *user, const struct rule_reader *reader, struct
     const bool applied = user_apply(user, reader, rules, count, error);
     free(rules);
     return applied;
+}
+
+bool user_limits_databases(const struct user *user)
+{
+    bool limited = false;
+    for (size_t i = 0; i < user->selector_count; i++) {
+        limited = limited || user->selectors[i].databases.limited;
+    }
+    return limited;
 }
 
 void user_describe(const struct user *user, struct buf *out)

@@ -50,6 +50,9 @@ void user_describe(const struct user *user, struct buf *out);
 /* True if the user is on and has this password. The time does not depend on where hashes differ. */
 bool user_accepts(const struct user *user, const struct password_hash *hash);
 
+/* True if a selector of it may not use every database. */
+bool user_limits_databases(const struct user *user);
+
 /* True if it can log in without a password. */
 static inline bool user_is_open(const struct user *user)
 {

@@ -16,6 +16,7 @@
 #define SETTING_IMPORTED "access:imported" /* digest of the options that were imported last */
 #define SETTING_OPTIONS "access:options:"  /* and a node's id: digest of that node's options */
 #define RETRY_MS 1000
+#define USER_LINES "the list of users in --config"
 
 /* ---- files ---- */
 
@@ -55,6 +56,15 @@ static void read_password(struct draft *draft, const struct node *node, struct b
         log_warning(&node->log, "the password in %s %s; clients must send it exactly so",
                     config->requirepass_file, doubt);
     }
+}
+
+static void read_user_lines(struct draft *draft, const struct config *config, struct buf *out)
+{
+    if (config->user_lines[0] != '\0' && config->aclfile[0] != '\0' && !draft_failed(draft)) {
+        buf_append_text(&draft->error, "give user lines in the config file or --aclfile, not both");
+    }
+    buf_append_text(out, config->user_lines);
+    draft->error.failed |= out->failed;
 }
 
 /* ---- the copy of a read-only ACL file ---- */
@@ -168,10 +178,11 @@ static void forget_removed_nodes(struct draft *draft, struct node *node)
 }
 
 /* Always stores the default user: that shows every node that the cluster has users. */
-static void import(struct draft *draft, const struct user_options *options, const char *path)
+static void import(struct draft *draft, const struct user_options *options)
 {
-    const struct user_file file = {path, buf_bytes(&options->file), buf_bytes(&options->password)};
-    if (path[0] != '\0' && draft_load(draft, &file)) {
+    const struct user_file file = {options->source, buf_bytes(&options->file),
+                                   buf_bytes(&options->password)};
+    if (file.path != NULL && draft_load(draft, &file)) {
         return;
     }
     if (file.password.size > 0) {
@@ -223,8 +234,11 @@ int user_options_init(struct user_options *options, const struct node *node)
 {
     const struct config *config = &node->config;
     options->users = settings_create();
+    options->source = config->aclfile[0] != '\0'      ? config->aclfile
+                      : config->user_lines[0] != '\0' ? USER_LINES
+                                                      : NULL;
     options->given = config->requirepass[0] != '\0' || config->requirepass_file[0] != '\0' ||
-                     config->aclfile[0] != '\0';
+                     options->source != NULL;
     if (options->users == NULL || !options->given) {
         return options->users == NULL ? TORC_ENOMEM : TORC_OK;
     }
@@ -233,8 +247,10 @@ int user_options_init(struct user_options *options, const struct node *node)
     read_password(&draft, node, &options->password);
     const bool outdated_copy = config->aclfile[0] != '\0' && !draft_failed(&draft) &&
                                read_users(&draft, node, &options->file);
+    read_user_lines(&draft, config, &options->file);
     options->digest = digest_of(options, &options->file);
-    import(&draft, options, config->aclfile);
+    import(&draft, options);
+    options->limits_databases = draft.limits_databases;
     int result = TORC_EINVAL;
     options->users = NULL;
     if (draft_failed(&draft)) {
@@ -279,7 +295,7 @@ static void post(const struct user_options *options, struct node *node,
 {
     struct draft draft = {.catalog = &node->access->catalog, .settings = settings};
     if (imports) {
-        import(&draft, options, node->config.aclfile);
+        import(&draft, options);
     }
     record(&draft, node, options->digest, imports);
     forget_removed_nodes(&draft, node);
@@ -303,11 +319,25 @@ static void settle(struct user_options *options, struct node *node, const struct
         log_warning(&node->log, "the password in this node's options does not count: the cluster "
                                 "has other rules for the default user");
     }
-    if (node->config.aclfile[0] != '\0' && !has_digest(options, settings, SETTING_IMPORTED)) {
-        log_warning(&node->log, "the cluster's users are not from %s; ACL LOAD would replace them",
-                    node->config.aclfile);
+    if (options->source != NULL && !has_digest(options, settings, SETTING_IMPORTED)) {
+        log_warning(&node->log, "the cluster's users are not from %s%s", options->source,
+                    node->config.aclfile[0] != '\0' ? "; ACL LOAD would replace them" : "");
     }
     user_release(user);
+}
+
+/* An older node would take a user with rules on databases for one that is off. */
+static bool must_postpone(struct user_options *options, const struct node *node)
+{
+    const bool must = options->limits_databases && node_feature_level(node) < LEVEL_DATABASE_RULES;
+    if (must && !options->postponed) {
+        log_warning(
+            &node->log,
+            "%s has db= or resetdbs: the cluster gets its users once all nodes run this release",
+            options->source);
+        options->postponed = true;
+    }
+    return must;
 }
 
 bool user_options_follow(struct user_options *options, struct node *node,
@@ -327,6 +357,9 @@ bool user_options_follow(struct user_options *options, struct node *node,
     /* A new node may come from an old template: it must not replace the cluster's users. */
     const bool imports = !has_digest(options, settings, SETTING_IMPORTED) &&
                          (news->was_member || stored_user_find(settings, USER_DEFAULT).size == 0);
+    if (imports && news->current && must_postpone(options, node)) {
+        return false;
+    }
     const uint64_t now_ms = clock_monotonic_ms();
     if (news->current && (now_ms >= options->retry_at_ms ||
                           settings_number_compare(settings->number, options->tried) != 0)) {

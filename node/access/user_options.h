@@ -1,7 +1,8 @@
 /*
- * The users that --requirepass, --requirepass-file and --aclfile describe. They are in force at
- * this node until the cluster has users. The node imports them into the cluster once, when they are
- * new; so a restart with the same options undoes no ACL SETUSER. Control thread, unless said.
+ * The users that --requirepass, --requirepass-file, --aclfile and the user lines of --config
+ * describe. They are in force at this node until the cluster has users. The node imports them into
+ * the cluster once, when they are new; so a restart with the same options undoes no ACL SETUSER.
+ * Control thread, unless said.
  */
 #ifndef TORC_NODE_ACCESS_USER_OPTIONS_H
 #define TORC_NODE_ACCESS_USER_OPTIONS_H
@@ -15,10 +16,13 @@ struct user_options {
     /* constant after start */
     bool given;
     struct buf password;
-    struct buf file;             /* the text of --aclfile at the start */
+    const char *source;          /* of `file`, for messages; NULL = there is none */
+    struct buf file;             /* the text of --aclfile at the start, or the user lines */
     struct password_hash digest; /* of both */
     struct settings *users;      /* what they describe; empty if none is given */
+    bool limits_databases;       /* of one of them */
 
+    bool postponed;               /* it was logged that they wait for older nodes */
     bool settled;                 /* the cluster has recorded them */
     struct settings_number tried; /* the set on which the last attempt rests */
     uint64_t retry_at_ms;         /* monotonic clock */

@@ -8,6 +8,8 @@
 #include "base/attributes.h"
 #include "base/bytes.h"
 
+#define RULE_SYNTAX_ERROR "Syntax error"
+
 struct word {
     struct bytes text; /* owned */
     unsigned tag;

@@ -34,9 +34,9 @@ static struct http_refusal check_user(const struct node *node, const struct user
         return (struct http_refusal){MHD_HTTP_FORBIDDEN, "the user needs the permission +info\n"};
     }
     if (!shows_no_keys(path) && !permit_all_reads(user)) {
-        return (struct http_refusal){
-            MHD_HTTP_FORBIDDEN,
-            "this page shows names of keys: the user needs the permission %R~*\n"};
+        return (struct http_refusal){MHD_HTTP_FORBIDDEN,
+                                     "this page shows names of keys: the user needs the permission "
+                                     "%R~*, in all databases\n"};
     }
     return (struct http_refusal){0};
 }

@@ -85,6 +85,7 @@ const struct plain_metric plain_metrics[] = {
     {"acl_access_denied_key", "redis_acl_access_denied_key_total", COUNTER, "Keys denied."},
     {"acl_access_denied_channel", "redis_acl_access_denied_channel_total", COUNTER,
      "Channels denied."},
+    {"acl_access_denied_db", "redis_acl_access_denied_db_total", COUNTER, "Databases denied."},
     {"rate_limited_commands", "torc_rate_limited_commands_total", COUNTER,
      "Commands refused by a rate limit."},
     {"tls_cert_expires_at", "torc_tls_certificate_expiry_timestamp_seconds", GAUGE,

@@ -20,6 +20,7 @@
 
 #define CONFIG_PATH_SIZE_MAX 1023
 #define CONFIG_JOIN_SIZE_MAX 4095
+#define CONFIG_USER_LINES_SIZE_MAX 16384 /* about a hundred users */
 #define CONFIG_HOSTS_SIZE_MAX 1023
 
 /* Default distance of the other ports from the client port. */
@@ -96,6 +97,7 @@ struct config {
     char requirepass[PASSWORD_SIZE_MAX + 1];
     char requirepass_file[CONFIG_PATH_SIZE_MAX + 1];
     char aclfile[CONFIG_PATH_SIZE_MAX + 1];
+    char user_lines[CONFIG_USER_LINES_SIZE_MAX + 1]; /* of the config file, as in an ACL file */
 
     char http_hosts[CONFIG_HOSTS_SIZE_MAX + 1]; /* NAME[,NAME...]: see admin/http_hosts.h */
 

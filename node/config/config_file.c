@@ -123,6 +123,7 @@ int config_file_next(struct config_reader *reader, struct config_line *line)
         *line = (struct config_line){.number = reader->number, .name = {text.data, size}};
         const bool spaced = size < text.size && text_is_space(text.data[size]);
         text = text_trim((struct bytes){text.data + size, text.size - size});
+        line->rest = text;
         if (text.size > 0 && text.data[0] == '=') {
             if (spaced && (text.size == 1 || !text_is_space(text.data[1]))) {
                 line->doubt = CONFIG_DOUBT_EQUALS;

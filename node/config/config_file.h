@@ -25,6 +25,7 @@ struct config_line {
     unsigned number; /* 1 is the first of the file */
     struct bytes name;
     struct bytes value; /* without its quotes; empty if there is none */
+    struct bytes rest;  /* all behind the name, as it stands */
     bool quoted;
     enum config_doubt doubt;
 };

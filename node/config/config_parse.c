@@ -187,6 +187,38 @@ static bool include(struct config *config, const struct file *file, const struct
     return good;
 }
 
+/* CONFIG REWRITE writes such a line for every user. A '#' begins the hash of a password there, so
+ * the line has no comment. The rules are checked with those of an ACL file. */
+static bool keep_user_line(struct config *config, const struct file *file,
+                           const struct config_line *line, struct buf *out)
+{
+    const size_t used = strlen(config->user_lines);
+    const size_t room = sizeof(config->user_lines) - used;
+    const bool quoted = line->rest.size > 0 && strchr("\"'=", line->rest.data[0]) != NULL;
+    const char *wrong = NULL;
+    if (line->rest.size == 0 || quoted) {
+        wrong = "write user NAME RULE ..., without quotes";
+    } else if ((size_t)snprintf(config->user_lines + used, room, "user %.*s\n",
+                                (int)line->rest.size, line->rest.data) >= room) {
+        wrong = "these lines are too long together; move them to an --aclfile";
+    }
+    if (wrong != NULL) {
+        buf_append_format(out, PROGRAM ": %s:%u: user: %s\n", file->path, line->number, wrong);
+    }
+    return wrong == NULL;
+}
+
+/* Under Redis's name of an option, the port 0 and the TLS file "" stand for the default. */
+static bool asks_for_default(const struct config_line *line, const struct config_option *option)
+{
+    const bool is_none = option->storage == STORE_U16
+                             ? bytes_equal(line->value, BYTES_LITERAL("0"))
+                             : option->storage == STORE_CHARS &&
+                                   option->group == CONFIG_GROUP_ENCRYPTION && line->quoted &&
+                                   line->value.size == 0;
+    return is_none && !bytes_equal_nocase(line->name, option->name);
+}
+
 static bool apply_line(struct config *config, struct file *file, const struct config_line *line,
                        struct buf *out)
 {
@@ -195,8 +227,16 @@ static bool apply_line(struct config *config, struct file *file, const struct co
     if (bytes_equal_nocase(line->name, "include")) {
         return include(config, file, line, out);
     }
+    if (bytes_equal_nocase(line->name, "user")) {
+        return keep_user_line(config, file, line, out);
+    }
     if (option == NULL) {
         return leave_out(file, line, out);
+    }
+    if (asks_for_default(line, option)) {
+        config_option_store(option, config, &(struct config_value){0});
+        report_repeat(file, line, option, out);
+        return true;
     }
     if (line->value.size == 0 && (option->min > 0 || option->storage == STORE_U16)) {
         buf_append_format(out, PROGRAM ": %s:%u: %s needs a value\n", file->path, line->number,
@@ -214,11 +254,6 @@ static bool apply_line(struct config *config, struct file *file, const struct co
     char where[CONFIG_PATH_SIZE_MAX + 64];
     snprintf(where, sizeof(where), "%s:%u: %.*s", file->path, line->number, shown(line->name),
              line->name.data);
-    if (option->storage == STORE_U16 && bytes_equal(line->value, BYTES_LITERAL("0")) &&
-        !bytes_equal_nocase(line->name, option->name)) {
-        config_option_store(option, config, &(struct config_value){0}); /* Redis's "the default" */
-        return true;
-    }
     const struct bytes value = is_bind ? first_address(file, line, out) : line->value;
     if (!apply(config, where, option, choices, value, out)) {
         return false;

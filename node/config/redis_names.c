@@ -47,6 +47,7 @@ static const char *const idle[] = {
     "slave-serve-stale-data", "socket-mark-id",
     "stop-writes-on-bgsave-error", "stream-node-max-bytes", "stream-node-max-entries",
     "supervised", "syslog-enabled", "syslog-facility", "syslog-ident", "tcp-backlog",
+    "tls-session-cache-size", "tls-session-cache-timeout", "tls-session-caching",
     "unixsocket", "unixsocketperm", "zset-max-listpack-entries",
     "zset-max-listpack-value", "zset-max-ziplist-entries", "zset-max-ziplist-value",
     "aof-rewrite-cpulist", "bgsave-cpulist", "bio-cpulist", "hide-user-data-from-log",
@@ -81,8 +82,7 @@ static const char *const needed[] = {
     "tls-ciphers", "tls-ciphersuites", "tls-client-cert-file",
     "tls-client-key-file", "tls-client-key-file-pass", "tls-cluster", "tls-dh-params-file",
     "tls-key-file-pass", "tls-prefer-server-ciphers", "tls-protocols",
-    "tls-replication", "tls-session-cache-size", "tls-session-cache-timeout",
-    "tls-session-caching", "user", "primaryauth", "primaryuser", "tls-auth-clients-user",
+    "tls-replication", "primaryauth", "primaryuser", "tls-auth-clients-user",
 };
 /* clang-format on */
 

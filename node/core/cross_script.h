@@ -23,7 +23,7 @@ struct cross_script {
     struct buf messages; /* that this execution has sent */
     uint64_t seed;       /* of math.random: the same in all executions */
     uint16_t home;       /* slot where the transaction is decided */
-    uint16_t database;   /* that the script has selected */
+    uint16_t database;   /* in which the script begins */
     /* RPOPLPUSH and LMOVE between two slots become a pop and a push. The push need not be awaited,
      * but if it fails the script was misled. */
     bool splits_moves;

@@ -92,7 +92,8 @@ struct session {
     struct subscription *subscribed[LISTEN_KINDS]; /* see pubsub/subscriptions.h */
     unsigned held_requests;                        /* by CLIENT PAUSE: see pause.h */
     struct buf *after_exec; /* of the EXEC under way: see transactions/local_commands.h; or NULL */
-    uint16_t next_database; /* to be selected once the EXEC under way has succeeded */
+    uint16_t queued_database; /* in MULTI: where the next command will work */
+    uint16_t next_database;   /* to be selected once the EXEC under way has succeeded */
 
     /* registry lock */
     const char *user_name; /* borrowed from the login; NULL = "default" */

@@ -4,7 +4,9 @@
 #include "node/commands/command.h"
 #include "node/core/worker.h"
 #include "node/requests/inner_command.h"
+#include "node/resp/number.h"
 #include "node/scripts/script_worker.h"
+#include "node/store/databases.h"
 
 #define LIBRARY_TIME_US 5000000        /* that a helper gives a library: it has loaded elsewhere */
 #define CHURN_SHORT (8u * 1024 * 1024) /* bytes that take about SCRIPT_SLICE_US to fill */
@@ -79,6 +81,16 @@ const struct command *called_script_command(const struct called_script *called,
     return command;
 }
 
+void called_script_note_selection(struct called_script *called, const struct invocation *request,
+                                  const struct reply_writer *reply)
+{
+    uint64_t database;
+    if (strcmp(request->command->name, "select") == 0 && buf_size(reply->out) > 0 &&
+        *buf_head(reply->out) == '+' && parse_uint64(request->argv[1], &database)) {
+        called->database = (uint16_t)database;
+    }
+}
+
 bool called_script_knows(void *context, const struct bytes *argv, size_t argc)
 {
     return find_command(context, argv, argc) != NULL;
@@ -87,7 +99,8 @@ bool called_script_knows(void *context, const struct bytes *argv, size_t argc)
 bool called_script_permits(void *context, const struct bytes *argv, size_t argc)
 {
     const struct called_script *called = context;
-    const struct invocation request = {find_command(called, argv, argc), argv, argc};
+    const struct invocation request = {find_command(called, argv, argc), argv, argc,
+                                       called->database};
     return script_access_permits(&called->access, &request);
 }
 
@@ -148,6 +161,7 @@ enum load_result called_script_init(struct called_script *called, struct call *c
                                     const struct script_request *request, uint16_t slot)
 {
     *called = (struct called_script){.call = call, .request = *request};
+    called->database = call->keys == NULL ? call->database : (uint16_t)keyspace_number(call->keys);
     if (!script_access_init(&called->access, call->worker->node, request->caller, call->reply)) {
         return LOAD_REFUSED;
     }

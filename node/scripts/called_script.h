@@ -34,6 +34,7 @@ struct called_script {
     struct script_request request; /* borrows from the call; `text` only until it is loaded */
     const struct script *script;   /* of the engine that loaded it */
     struct script_access access;
+    uint16_t database; /* that it has selected */
     bool readonly;
     bool has_written;
 };
@@ -64,6 +65,9 @@ struct script_run *called_script_show(const struct called_script *called, uint16
 const struct command *called_script_command(const struct called_script *called,
                                             const struct bytes *argv, size_t argc,
                                             struct reply_writer *reply) TORC_MUST_USE;
+/* Follows a SELECT. Call it after each command without keys, with that command's reply. */
+void called_script_note_selection(struct called_script *called, const struct invocation *request,
+                                  const struct reply_writer *reply);
 /* For an engine_host whose context begins with a struct called_script. */
 bool called_script_knows(void *context, const struct bytes *argv, size_t argc);
 bool called_script_permits(void *context, const struct bytes *argv, size_t argc);

@@ -8,7 +8,6 @@
 #include "node/os/clock.h"
 #include "node/os/fiber.h"
 #include "node/requests/inner_command.h"
-#include "node/resp/number.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/script_worker.h"
 #include "ring/slot.h"
@@ -177,7 +176,6 @@ static void call_here(struct cross_execution *self, const struct invocation *req
                       struct reply_writer *reply)
 {
     struct cross_script *script = self->script;
-    uint64_t database;
     if (!make_room(self, arguments_size(request->argv, request->argc))) {
         return;
     }
@@ -187,10 +185,7 @@ static void call_here(struct cross_execution *self, const struct invocation *req
                       false);
     messages_move(messages, before, &script->messages);
     check_footprint(self);
-    if (strcmp(request->command->name, "select") == 0 && buf_size(reply->out) > 0 &&
-        *buf_head(reply->out) == '+' && parse_uint64(request->argv[1], &database)) {
-        script->database = (uint16_t)database;
-    }
+    called_script_note_selection(&self->called, request, reply);
 }
 
 static void call_command(void *context, const struct bytes *argv, size_t argc,
@@ -201,7 +196,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
                                            [REPLY_IGNORED] = NEEDS_NOTHING};
     struct cross_execution *self = context;
     const struct command *command = called_script_command(&self->called, argv, argc, reply);
-    const struct invocation request = {command, argv, argc};
+    const struct invocation request = {command, argv, argc, self->called.database};
     if (command == NULL) {
         return;
     }
@@ -217,7 +212,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
     const struct script_call call = {.argv = argv,
                                      .argc = argc,
                                      .protocol = reply->protocol,
-                                     .database = self->script->database,
+                                     .database = self->called.database,
                                      .writes = (command->flags & COMMAND_WRITE) != 0,
                                      .has_keys = command->first_key > 0,
                                      .need = needs[engine_reply_use(self->own->engine)]};
@@ -250,6 +245,7 @@ static void run(void *context)
                                      .shares_thread = true};
     const struct engine_arguments arguments = called_script_arguments(
         &self->called, (struct engine_limits){SCRIPT_MEMORY_MAX, SIZE_MAX}, self->script->seed);
+    self->called.database = self->script->database;
     self->result = engine_run(self->own->engine, self->called.script, &arguments, &host,
                               self->called.call->reply);
 }

@@ -161,7 +161,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
     if (command == NULL) {
         return;
     }
-    const struct invocation request = {command, argv, argc};
+    const struct invocation request = {command, argv, argc, execution->called.database};
     if (!script_access_permits(&execution->called.access, &request)) {
         script_access_refuse(&execution->called.access, &request, true, reply);
         return;
@@ -175,6 +175,9 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         return;
     }
     inner_command_run(call, command, argv, argc, reply, call->may_defer);
+    if (command->first_key == 0) {
+        called_script_note_selection(&execution->called, &request, reply);
+    }
     execution->was_quick =
         (command->flags & COMMAND_FAST) != 0 && execution->quick_commands++ < QUICK_COMMANDS_MAX;
 }

@@ -28,8 +28,7 @@ struct transaction {
     bool needs_home; /* a command without keys has to be executed in a slot, or by a coordinator */
     bool aborted;    /* a command was refused: EXEC executes nothing */
     unsigned missing_watches; /* WATCHes that have not succeeded: EXEC replies nil */
-    bool selects;             /* it has a SELECT that will succeed, */
-    uint16_t database;        /* the last one of this database */
+    bool selects;             /* it has a SELECT that will succeed */
 };
 
 struct transaction *transaction_create(void); /* NULL without memory */

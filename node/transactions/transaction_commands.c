@@ -219,17 +219,18 @@ static bool lacks_script(const struct node *node, const struct prepared *prepare
     return script == NULL;
 }
 
-/* What a SELECT in a transaction means for the client afterwards. */
-static void note_selection(const struct node *node, struct session *session,
-                           const struct prepared *prepared)
+/* True if the command is a SELECT that will succeed; then it sets *database. */
+static bool selects(const struct node *node, const struct session *session,
+                    const struct command *command, const struct bytes *argv, uint16_t *database)
 {
     int64_t number;
-    if (strcmp(prepared->command->name, "select") == 0 && parse_int64(prepared->argv[1], &number) &&
-        number >= 0 && number < (int64_t)atomic_load(&node->config.databases) &&
-        (number == 0 || session->access != ACCESS_DIRECT)) {
-        session->transaction->selects = true;
-        session->transaction->database = (uint16_t)number;
+    if (strcmp(command->name, "select") != 0 || !parse_int64(argv[1], &number) || number < 0 ||
+        number >= (int64_t)atomic_load(&node->config.databases) ||
+        (number != 0 && session->access == ACCESS_DIRECT)) {
+        return false;
     }
+    *database = (uint16_t)number;
+    return true;
 }
 
 /* Returns why it cannot be queued, or NULL. */
@@ -285,7 +286,8 @@ static enum filtered before(struct connection *connection, const struct prepared
         return FILTER_REWRITE;
     }
     if (fault == NULL) {
-        note_selection(node, session, prepared);
+        session->transaction->selects |=
+            selects(node, session, prepared->command, prepared->argv, &session->queued_database);
         fault = queue_request(connection, prepared);
     }
     reply_queued(writer, fault);
@@ -332,6 +334,7 @@ void multi_command(struct call *call)
         reply_error(call->reply, "ERR out of memory");
         session_end(call->session); /* or its commands would be executed one by one */
     } else {
+        call->session->queued_database = atomic_load(&call->session->database);
         atomic_fetch_or(&call->session->modes, SESSION_MULTI);
         reply_ok(call->reply);
     }
@@ -447,7 +450,7 @@ static bool is_still_permitted(struct call *call, const struct exec *exec)
     struct batch_reader reader;
     struct bytes key;
     struct key_state state;
-    struct invocation request;
+    struct invocation request = {.database = atomic_load(&call->session->database)};
     bool permitted = true;
     batch_reader_init(&reader, exec->rewrite.argv, exec->rewrite.argc);
     while (batch_next_watch(&reader, &key, &state)) {
@@ -471,6 +474,8 @@ static bool is_still_permitted(struct call *call, const struct exec *exec)
             request.argc--;
         }
         permitted = access_check_queued(call->session, &request, call->reply);
+        (void)selects(call->worker->node, call->session, request.command, request.argv,
+                      &request.database);
     }
     argument_list_deinit(&words);
     return permitted;
@@ -524,9 +529,9 @@ void exec_command(struct call *call)
         return;
     }
     if (transaction->selects && exec->rewrite.command->route == ROUTE_LOCAL) {
-        session_select(call->session, transaction->database);
+        session_select(call->session, call->session->queued_database);
     } else if (transaction->selects) {
-        call->session->next_database = transaction->database;
+        call->session->next_database = call->session->queued_database;
         exec->rewrite.asker = &selecting_asker;
     }
     rewrite_return(call, &exec->rewrite);

@@ -81,6 +81,19 @@ def test_a_node_of_a_lower_level_says_why_it_cannot_join(new_cluster, old):
     cluster.wait_formed()
 
 
+@each_of(LATER)
+def test_a_file_that_limits_databases_waits_for_the_last_node(new_cluster, old, tmp_path):
+    (tmp_path / "users").write_text("user tenant on nopass db=1\n")
+    cluster = new_cluster(2, fast_arguments(), program=old.node)
+    cluster[0].arguments += ["--aclfile", str(tmp_path / "users")]
+    restart(cluster, cluster[0], NEW)
+    wait_until(lambda: "gets its users once all nodes run this release" in cluster[0].log())
+    assert cluster[1].ask("ACL", "USERS") == [b"default"]
+    assert cluster[0].ask("SET", "key", "value") == b"OK"
+    restart(cluster, cluster[1], NEW)
+    wait_until(lambda: "db=1" in str(cluster[1].ask("ACL", "LIST")))
+
+
 @each_of(FIRST)
 def test_what_released_nodes_cannot_do_waits_for_the_last_one(new_cluster, old):
     cluster = new_cluster(2, fast_arguments(), program=old.node)

@@ -1,9 +1,10 @@
 """Files that people write: options, users, passwords and secrets."""
 
+import hashlib
 import subprocess
 
 from secure_cluster import write_secrets
-from torc_cluster import BUILD, run_node, wait_until
+from torc_cluster import BUILD, free_port_base, run_node, wait_until
 from users import LockedCluster, add_user, error, try_login
 
 
@@ -17,7 +18,8 @@ def test_files_as_editors_and_valkey_save_them(tmp_path):
     secret = "5e" * 32
     (tmp_path / "secret").write_text(secret + " \r\n", encoding="utf-16")
     (tmp_path / "password").write_text("pw \r\n \r\n", encoding="utf-8-sig")
-    (tmp_path / "users").write_text("user a on >pw ~* alldbs +@all -@array -vadd (alldbs +get)\n")
+    (tmp_path / "users").write_text(
+        "user a on >pw ~* alldbs +@all -@array -vadd (db=1,2 +get) (resetdbs +ping)\n")
     (tmp_path / "1.conf").write_text(f"secret-file {tmp_path}/secret\naclfile /nothing", encoding="utf-16")
     (tmp_path / "2.conf").write_text(f"aclfile {tmp_path}/users\nrequirepass-file {tmp_path}/password")
     (tmp_path / "main").write_text(f"include {tmp_path}/*.conf\n")
@@ -30,13 +32,32 @@ def test_files_as_editors_and_valkey_save_them(tmp_path):
                                    tmp_path / "login", "-s", f"127.0.0.1:{cluster[0].port}"],
                                   capture_output=True, text=True, check=False)
             assert cause in done.stderr and ("WRONGPASS" in done.stderr) == bool(cause)
-        assert "some databases" in error(cluster[0].ask("ACL", "SETUSER", "b", "db=0,1"))
+        assert b"resetdbs" in cluster[0].ask("ACL", "LIST")[0]
         assert "Unknown command" in error(cluster[0].ask("ACL", "SETUSER", "b", "-flushal"))
         cluster.add("--secret-file", write_secrets(tmp_path / "clean", secret))
         cluster.wait_formed()
     (tmp_path / "2.conf").write_text(f"include {tmp_path}/main")
     status, output = run_node("--config", tmp_path / "main")
     assert status == 2 and "does a file include itself?" in output
+
+
+def test_a_config_file_as_config_rewrite_leaves_it(tmp_path):
+    path, digest = tmp_path / "valkey.conf", hashlib.sha256(b"pw").hexdigest()
+    users = [f"user app on sanitize-payload #{digest} ~a* resetchannels db=1 -@all +get",
+             f"user default on sanitize-payload #{digest} ~* &* +@all"]
+    text = 'requirepass "pw"\ntls-ca-cert-file ""\ntls-session-caching yes\n' + "\n".join(users)
+    path.write_text(text.replace("&*", "&* alldbs"))
+    with LockedCluster(1, ["--config", path], ["pw"]) as cluster:
+        assert cluster[0].ask("ACL", "LIST") == [line.encode() for line in users]
+        assert "no effect in Torc:\n    tls-session-caching" in cluster[0].log()
+    (tmp_path / "acl").write_text("")
+    for more, cause in [('user "b" on', "valkey.conf:6: user: write"),
+                        ("user b on # why", "--config:3: Error"),
+                        (f"aclfile {tmp_path}/acl", "not both"), ("user b " + "on " * 6000, "too long")]:
+        path.write_text(f"{text}\n{more}")
+        status, output = run_node("--config", path, "--port", free_port_base(1),
+                                  "--state-dir", tmp_path / "state")
+        assert status != 0 and cause in output
 
 
 def test_acl_save_with_a_read_only_file(tmp_path):

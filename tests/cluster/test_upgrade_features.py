@@ -7,6 +7,7 @@ import pytest
 
 from recovery import epoch, fast_arguments, wait_recovered
 from released import LATER, NEW, each_of, released
+from server_dumps import recorded, value_of
 from torc_cluster import encode, key_for, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, explained
@@ -81,12 +82,23 @@ def expect_invalidations(node, other, keys):
                            what=f"the reader is told of every key, with {options}")
 
 
+def expect_new_dumps(node, key):
+    """A new primary takes them, whatever the release of its replica."""
+    with node.raw() as raw:
+        for server, name, dump, value in recorded():
+            if (server, name) in {("redis-8.8", "released stream"), ("valkey-9.1", "timed hash")}:
+                assert raw.command("RESTORE", f"{{{key}}}{name}", 0, dump, "REPLACE") == b"OK"
+                assert value_of(raw, f"{{{key}}}{name}", timed=True) == value
+
+
 def expect_features(cluster):
     table = cluster.primaries()
     keys = [key_for(lambda slot: table[slot] is owner) for owner in cluster.nodes]
     with explained(cluster):
         for node in cluster.nodes:
             expect_transactions_and_scripts(node, keys)
+            if node.program == NEW.node:
+                expect_new_dumps(node, keys[node.index])
         for node, other in itertools.permutations(cluster.nodes, 2):
             expect_watch(node, other, keys)
             expect_messages(node, other, keys)
@@ -115,6 +127,9 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
         upgrade(cluster, node)
         expect_features(cluster)
         if node is not cluster.nodes[-1]:  # a released node cannot list its keys for a transaction
+            assert "once all nodes" in str(node.ask("ACL", "SETUSER", "tenant", "db=1"))
+            assert node.ask("ACL", "SETUSER", "tenant", "on", "alldbs") == b"OK"
+            assert all(b"user tenant on" in b"".join(each.ask("ACL", "LIST")) for each in cluster.nodes)
             assert "not allowed from script" in str(node.ask("EVAL", "return redis.call('dbsize')", 0))
             with node.raw() as raw:
                 assert "EXECABORT" in str(transaction(raw, ("DBSIZE",)))

@@ -42,6 +42,13 @@ def test_rules_for_default_reach_connections_that_never_logged_in(cluster):
     assert error(reply) == "NOPERM User default has no permissions to run the 'echo' command"
 
 
+def test_a_user_without_cluster_info_sees_no_cluster(cluster):
+    """JuiceFS takes a server for a cluster if the reply or the error has one of these texts."""
+    add_user(cluster[0], "juicefs", *EVERYTHING, "-cluster|info")
+    with login(cluster[1], "juicefs") as client:
+        assert not re.search("cluster mode|cluster_state:", error(client.command("CLUSTER", "INFO")))
+
+
 def test_concurrent_changes_of_one_user_all_count(cluster):
     patterns = [f"~p{number}" for number in range(18)]
     with ThreadPoolExecutor(6) as pool:

@@ -62,7 +62,7 @@ static void limit_prefix(struct bytes prefix, uint32_t burst)
 static bool passes(const char *key)
 {
     const struct bytes argv[] = {BYTES_LITERAL("get"), bytes_of(key)};
-    const struct invocation request = {command_find(table, argv[0]), argv, 2};
+    const struct invocation request = {command_find(table, argv[0]), argv, 2, 0};
     uint64_t wait_ns = 0;
     return policy_charge(policy, NULL, &request, SECOND_NS, &wait_ns) == NULL;
 }
@@ -120,7 +120,7 @@ START_TEST(test_rules_of_a_newer_release)
 {
     static const char *const cases[][2] = {
         {"on nopass +@all -future", "on nopass sanitize-payload resetchannels +@all -future"},
-        {"on nopass +@all db=1", "off sanitize-payload resetchannels -@all"},
+        {"on nopass +@all future=1", "off sanitize-payload resetchannels -@all"},
     };
     struct buf text = {0};
     write_u64(&text, 0);
