@@ -116,6 +116,7 @@ struct call {
     bool may_cross;            /* that command is undone after CALL_NEEDS_SLOTS */
     bool changes_databases;    /* keys of other databases may have changed too */
     bool no_memory;            /* for COMMAND_SCRIPT: the node is over --memory */
+    bool lacks_replicas;       /* likewise: the slot has fewer than --min-replicas-to-write */
     bool may_consume;          /* nobody needs its arguments again: see base/consume.h */
     uint8_t attempt;           /* enum call_attempt */
     bool *must_wait;           /* NULL unless it reads a locked slot: see requests/locked_read.h */

@@ -46,6 +46,7 @@ static const struct config_alias aliases[] = {
     {"maxmemory-policy", "eviction", REDIS_POLICIES},
     {"maxclients", "clients-max", NULL},
     {"timeout", "idle-timeout", NULL},
+    {"min-slaves-to-write", "min-replicas-to-write", NULL},
     {"lua-time-limit", "busy-reply-threshold", NULL},
     {"commandlog-execution-slower-than", "slowlog-log-slower-than", NULL},
     {"commandlog-slow-execution-max-len", "slowlog-max-len", NULL},
@@ -81,7 +82,6 @@ static const struct config_fixed fixed[] = {
     {"logfile", "", true},
     {"masterauth", "", true},
     {"maxmemory-clients", "0", false},
-    {"min-replicas-to-write", "0", false},
     {"proto-max-bulk-len", NULL, false}, /* REQUEST_BULK_SIZE_MAX */
     {"replica-read-only", "yes", false},
     {"replicaof", "", true},

@@ -109,6 +109,7 @@ struct config {
     _Atomic int eviction;              /* enum eviction_policy; default EVICTION_S3FIFO */
     _Atomic int log_level;
     _Atomic uint32_t proxy_timeout_ms;        /* default 5000 */
+    _Atomic uint32_t min_replicas;            /* see requests/min_replicas.h; default 0 */
     _Atomic uint32_t batch_wait_us;           /* see os/pacing.h; default 200; 0 = never */
     _Atomic uint32_t busy_reply_threshold_ms; /* see core/script_run.h; default 5000; 0 = never */
     _Atomic int protected_mode;               /* default yes */

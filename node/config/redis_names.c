@@ -30,7 +30,7 @@ static const char *const idle[] = {
     "lfu-decay-time", "lfu-log-factor", "list-compress-depth", "list-max-listpack-size",
     "list-max-ziplist-size", "logfile",  "maxmemory-clients",
     "maxmemory-eviction-tenacity", "maxmemory-samples", "min-replicas-max-lag",
-    "min-replicas-to-write", "min-slaves-max-lag", "min-slaves-to-write",
+    "min-slaves-max-lag",
     "no-appendfsync-on-rewrite", "oom-score-adj", "oom-score-adj-values",
     "pidfile", "proc-title-template", "propagation-error-behavior",
     "proto-max-bulk-len", "rdb-del-sync-files", "rdb-save-incremental-fsync", "rdbchecksum",

@@ -7,6 +7,7 @@
 #include "node/core/listener.h"
 #include "node/core/node.h"
 #include "node/replicas/publish.h"
+#include "node/requests/min_replicas.h"
 #include "node/requests/slot_visit.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
@@ -248,6 +249,10 @@ static void flush(struct call *call, bool all)
     }
     if (call->transaction != NULL) {
         list_filled_slots(call, all);
+        return;
+    }
+    if (node_lacks_replicas(worker_node(call->worker))) {
+        reply_error(call->reply, NO_REPLICAS_ERROR);
         return;
     }
     /* If it were deferred halfway, it would empty some slots twice. But a node of feature level 0

@@ -15,6 +15,7 @@
 #include "node/replicas/publish.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/locked_read.h"
+#include "node/requests/min_replicas.h"
 #include "node/requests/outcome.h"
 #include "node/requests/read_keys.h"
 #include "node/store/databases.h"
@@ -150,6 +151,19 @@ bool execute_answer_again(struct node *node, const struct slot *slot,
     return execution->write_name != NULL && answer_known(node, slot, execution, &writer);
 }
 
+/* True if it has replied. A script decides itself, and each slot of a transaction over several. */
+static bool refuse_without_replicas(struct call *call)
+{
+    const unsigned flags = call->command->flags;
+    call->lacks_replicas = true;
+    if ((flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
+        return false;
+    }
+    reply_error(call->reply, "%s" NO_REPLICAS_ERROR,
+                (flags & COMMAND_BATCH) != 0 ? "EXECABORT Transaction discarded because of: " : "");
+    return true;
+}
+
 /* Replies without the handler, if the write cannot be made now. True if it has. Slot lock held. */
 static inline bool refuse_write(const struct slot *slot, struct call *call, bool no_memory)
 {
@@ -159,12 +173,16 @@ static inline bool refuse_write(const struct slot *slot, struct call *call, bool
         call_reply_no_memory(call);
         return true;
     }
-    if (TORC_UNLIKELY((call->command->flags & COMMAND_WRITE) != 0 && replicas_overloaded(slot))) {
+    if ((call->command->flags & COMMAND_WRITE) == 0) {
+        return false;
+    }
+    if (TORC_UNLIKELY(replicas_overloaded(slot))) {
         reply_error(call->reply, "TRYAGAIN a replica of slot %u is too far behind",
                     slot->copy.index);
         return true;
     }
-    return false;
+    return TORC_UNLIKELY(slot_lacks_replicas(call->worker->node, slot)) &&
+           refuse_without_replicas(call);
 }
 
 /* The handler was not called. */

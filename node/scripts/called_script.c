@@ -5,6 +5,7 @@
 #include "node/core/worker.h"
 #include "node/requests/inner_command.h"
 #include "node/resp/number.h"
+#include "node/requests/min_replicas.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/databases.h"
 
@@ -60,6 +61,9 @@ static const char *find_fault(const struct called_script *called, const struct c
     if (((command->flags & COMMAND_WRITE) != 0 && called->readonly) ||
         ((command->flags & COMMAND_SPREADS) != 0 && declared)) {
         return "ERR Write commands are not allowed from read-only scripts.";
+    }
+    if ((command->flags & COMMAND_WRITE) != 0 && called->call->lacks_replicas) {
+        return NO_REPLICAS_ERROR;
     }
     if ((command->flags & COMMAND_DENYOOM) != 0 && called->call->no_memory &&
         !called->has_written && (called->script->flags & SCRIPT_ALLOW_OOM) == 0) {
@@ -120,6 +124,11 @@ static bool refuse(const struct called_script *called)
     if ((flags & SCRIPT_NO_CLUSTER) != 0 && call->session != NULL &&
         call->session->access == ACCESS_DIRECT) {
         reply_error(call->reply, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
+        return true;
+    }
+    if (call->lacks_replicas &&
+        (flags & (SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES)) == SCRIPT_HAS_SHEBANG) {
+        reply_error(call->reply, NO_REPLICAS_ERROR);
         return true;
     }
     if (call->no_memory && (flags & SCRIPT_HAS_SHEBANG) != 0 &&

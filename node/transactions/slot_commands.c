@@ -15,6 +15,7 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execute.h"
+#include "node/requests/min_replicas.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/messages.h"
@@ -197,12 +198,17 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     reply_array(call->reply, has_clock ? 3 : 2);
     reply_integer(call->reply, (int64_t)head->hold);
     const size_t reply_at = buf_size(out);
+    const bool lacks_replicas =
+        (command->flags & COMMAND_WRITE) != 0 && slot_lacks_replicas(worker->node, slot);
     worker->headroom.can_undo = true;
     const enum call_outcome outcome =
-        has_room ? execute_held(worker, slot, &execution, &clock, head->mode != LOCK_EXCLUSIVE)
-                 : CALL_REPLIED;
+        has_room && !lacks_replicas
+            ? execute_held(worker, slot, &execution, &clock, head->mode != LOCK_EXCLUSIVE)
+            : CALL_REPLIED;
     worker->headroom.can_undo = false;
-    if (!has_room) {
+    if (lacks_replicas) {
+        reply_error(call->reply, NO_REPLICAS_ERROR);
+    } else if (!has_room) {
         call_reply_no_memory(call);
     } else if (worker->headroom.refused) {
         out->end = out->start + reply_at; /* the error of a whole step ends the transaction */

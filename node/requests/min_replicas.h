@@ -1,0 +1,27 @@
+/* --min-replicas-to-write: a slot takes writes only while enough replicas are in sync. */
+#ifndef TORC_NODE_REQUESTS_MIN_REPLICAS_H
+#define TORC_NODE_REQUESTS_MIN_REPLICAS_H
+
+#include "base/attributes.h"
+#include "node/core/node.h"
+#include "node/core/slot.h"
+
+#include <stdbool.h>
+
+#define NO_REPLICAS_ERROR "NOREPLICAS Not enough good replicas to write."
+
+/* For a slot that this node leads. Slot lock held. */
+static inline bool slot_lacks_replicas(const struct node *node, const struct slot *slot)
+{
+    const unsigned wanted = atomic_load_explicit(&node->config.min_replicas, memory_order_relaxed);
+    unsigned attached = 0;
+    for (unsigned i = 0; TORC_UNLIKELY(attached < wanted) && i < slot->copy.member_count; i++) {
+        attached += slot->copy.members[i].stage == MEMBER_ATTACHED;
+    }
+    return attached < wanted;
+}
+
+/* The same for any slot that it leads. Those that a long command has are left out. */
+bool node_lacks_replicas(struct node *node);
+
+#endif
