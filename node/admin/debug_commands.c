@@ -38,6 +38,15 @@ void debug_log_command(struct call *call)
     buf_deinit(&text);
 }
 
+void debug_set_active_expire_command(struct call *call)
+{
+    int64_t enabled = 0;
+    if (call_argument_int64(call, 2, &enabled)) {
+        atomic_store(&worker_node(call->worker)->keeps_expired, enabled == 0);
+        reply_ok(call->reply);
+    }
+}
+
 void debug_segfault_command(struct call *call)
 {
     (void)call;

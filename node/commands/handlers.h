@@ -304,6 +304,7 @@
     X(debug_protocol)                                                                              \
     X(debug_segfault)                                                                              \
     X(debug_requests)                                                                              \
+    X(debug_set_active_expire)                                                                     \
     X(debug_sleep)                                                                                 \
     X(discard)                                                                                     \
     X(echo)                                                                                        \

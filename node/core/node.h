@@ -169,6 +169,7 @@ struct node {
     _Atomic uint32_t missed_user_changes; /* times it learned of new users or limits late */
     _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/fingerprint.h */
     _Atomic bool stopping;
+    _Atomic bool keeps_expired; /* DEBUG SET-ACTIVE-EXPIRE 0: only commands delete expired keys */
     _Atomic unsigned quiet_seconds; /* see rest.h */
     _Atomic uint32_t blocked_clients;
     _Atomic uint32_t slot_tasks;      /* sum of slot->tasks */
