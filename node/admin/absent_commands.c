@@ -4,6 +4,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
+#include "node/requests/late_commands.h"
 
 #include <assert.h>
 
@@ -36,7 +37,7 @@ void waitaof_command(struct call *call)
         reply_error(call->reply, "ERR timeout is negative");
     } else if (local < 0 || replicas < 0) {
         reply_error(call->reply, "ERR value is out of range, must be positive");
-    } else if (local > 0 || replicas > 0) {
+    } else if (local > 0 || (replicas > 0 && !call_is_nested(call))) {
         reply_error(call->reply,
                     "ERR WAITAOF cannot be used when %s is set but appendonly is disabled.",
                     local > 0 ? "numlocal" : "numreplicas");

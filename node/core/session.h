@@ -16,8 +16,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct buf;
 struct command;
+struct late_commands;
 struct login;
 struct monitor;
 struct subscription;
@@ -91,9 +91,9 @@ struct session {
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
     struct subscription *subscribed[LISTEN_KINDS]; /* see pubsub/subscriptions.h */
     unsigned held_requests;                        /* by CLIENT PAUSE: see pause.h */
-    struct buf *after_exec; /* of the EXEC under way: see transactions/local_commands.h; or NULL */
-    uint16_t queued_database; /* in MULTI: where the next command will work */
-    uint16_t next_database;   /* to be selected once the EXEC under way has succeeded */
+    struct late_commands *after_exec; /* of the EXEC under way: see late_commands.h; or NULL */
+    uint16_t queued_database;         /* in MULTI: where the next command will work */
+    uint16_t next_database;           /* to be selected once the EXEC under way has succeeded */
 
     /* registry lock */
     const char *user_name; /* borrowed from the login; NULL = "default" */

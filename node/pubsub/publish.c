@@ -9,16 +9,24 @@
 #include "node/requests/advance.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/connection.h"
+#include "node/requests/late_commands.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>
 
+/* A message of a transaction whose receivers are counted apart. */
+struct counted {
+    struct publishing publishing; /* must be first */
+    struct publishing *whole;     /* misses it as one answer; NULL = it was not sent */
+};
+
 /* A request whose messages are under way. */
 struct publisher {
     struct publishing publishing; /* must be first */
     struct request *request;
+    struct counted counted[]; /* one for each of late_counts_of */
 };
 
 bool publish_is_possible(const struct worker *worker)
@@ -47,7 +55,14 @@ static bool counts_receivers(const struct request *request)
 /* The subscribers' nodes have all of its messages. */
 static struct request *end_publishing(struct publishing *publishing)
 {
-    struct request *request = ((struct publisher *)publishing)->request;
+    const struct publisher *publisher = (struct publisher *)publishing;
+    struct request *request = publisher->request;
+    size_t count;
+    struct late_count *counts = late_counts_of(request, &count);
+    for (size_t i = 0; i < count; i++) {
+        counts[i].is_known = publisher->counted[i].whole != NULL;
+        counts[i].receivers = publisher->counted[i].publishing.count;
+    }
     if (counts_receivers(request)) {
         struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
         reply_integer(&writer, (int64_t)publishing->count);
@@ -64,25 +79,55 @@ static void on_published(struct publishing *publishing)
 
 static struct publishing *begin_publishing(struct request *request)
 {
-    struct publisher *publisher = malloc(sizeof(*publisher));
+    size_t count;
+    (void)late_counts_of(request, &count);
+    struct publisher *publisher = calloc(1, sizeof(*publisher) + count * sizeof(struct counted));
     if (publisher == NULL) {
         log_error(&request->worker->node->log, "out of memory for messages: stopping");
         abort();
     }
-    *publisher = (struct publisher){.publishing = {.done = on_published}, .request = request};
+    publisher->publishing.done = on_published;
+    publisher->request = request;
     request_wake_any(request);
     request_wait(request, WAIT_SUBSCRIBERS);
     return &publisher->publishing;
 }
 
+static void on_counted(struct publishing *publishing)
+{
+    struct publishing *whole = ((struct counted *)publishing)->whole;
+    if (--whole->missing == 0) {
+        whole->done(whole);
+    }
+}
+
+/* A script or an event may have sent to the same channel before. That has the same receivers. */
+static bool is_counted_by(const struct message *message, const struct late_count *count)
+{
+    return count->is_shard == (message->kind == LISTEN_SHARD) &&
+           count->channel_hash == key_hash(message->channel);
+}
+
 static void publish_for(struct request *request)
 {
     struct publishing *publishing = begin_publishing(request);
+    struct counted *counted = ((struct publisher *)publishing)->counted;
+    size_t left;
+    const struct late_count *count = late_counts_of(request, &left);
     struct message message;
     struct reader reader;
     reader_init(&reader, buf_bytes(&request->answer.messages));
     while (message_next(&reader, &message)) {
-        publish_message(request->worker, &message, publishing);
+        if (left == 0 || !is_counted_by(&message, count)) {
+            publish_message(request->worker, &message, publishing);
+            continue;
+        }
+        *counted = (struct counted){.publishing = {.done = on_counted}, .whole = publishing};
+        publish_message(request->worker, &message, &counted->publishing);
+        publishing->missing += counted->publishing.missing > 0;
+        counted++;
+        count++;
+        left--;
     }
     buf_deinit(&request->answer.messages);
     if (publishing->missing == 0) {

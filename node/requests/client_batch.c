@@ -10,6 +10,7 @@
 #include "node/requests/dispatch.h"
 #include "node/requests/large_copy.h"
 #include "node/requests/large_request.h"
+#include "node/requests/late_commands.h"
 #include "node/requests/long_command.h"
 #include "node/requests/named_write.h"
 #include "node/requests/order.h"
@@ -363,7 +364,7 @@ void client_batch_run(struct client_input *inputs, size_t count)
 
 void client_batch_resume(struct connection *connection)
 {
-    if (connection->turn_wanted || !may_begin(connection)) {
+    if (connection->turn_wanted || !(may_begin(connection) || late_commands_are_due(connection))) {
         return;
     }
     connection->turn_wanted = true;
@@ -381,6 +382,10 @@ void client_batch_take_turns(struct worker *worker)
         struct connection *connection = worker->turns;
         LIST_REMOVE(worker->turns, connection, turn_next, turn_previous);
         connection->turn_wanted = false;
+        if (TORC_UNLIKELY(late_commands_are_due(connection))) {
+            worker_begin(worker);
+            late_commands_go_on(connection);
+        }
         struct client_input input = client_input_kept(connection);
         if (input.size > 0) {
             client_batch_run(&input, 1);

@@ -154,7 +154,8 @@ static bool is_finished(const struct connection *connection)
     if (TORC_LIKELY(!connection->session.close_after_reply && !connection->half_closed)) {
         return false;
     }
-    return (connection->blocked != NULL && connection->half_closed) ||
+    return (connection->blocked != NULL && connection->half_closed &&
+            !connection_completes_exec(connection)) ||
            (buf_size(&connection->out) == 0 &&
             (connection->gone || !transport_holds_output(&connection->transport)) &&
             connection->first == NULL && !connection->stalled);
@@ -191,7 +192,7 @@ static bool has_unsent_messages(const struct connection *connection)
 static bool outlive_socket(struct connection *connection)
 {
     if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0 &&
-        !has_unsent_messages(connection)) {
+        connection->session.after_exec == NULL && !has_unsent_messages(connection)) {
         connection_close(connection);
         return false;
     }
@@ -230,7 +231,7 @@ static bool on_sent(void *context, ssize_t size)
     if (TORC_UNLIKELY(connection->large.is_executed)) {
         large_request_note_sent(connection);
     }
-    if (connection->stalled) {
+    if (connection->stalled || connection_completes_exec(connection)) {
         client_batch_resume(connection);
     }
     transport_set_reading(&connection->transport, wants_input(connection));

@@ -520,6 +520,21 @@ static inline void carry_out_lawful(struct connection *connection, const struct 
     execution->write_name = NULL;
 }
 
+void dispatch_late(struct connection *connection, const struct prepared *prepared)
+{
+    struct execution execution = {.command = prepared->command,
+                                  .argv = prepared->argv,
+                                  .argc = prepared->request.count,
+                                  .sent = prepared,
+                                  .slot = FRAME_NO_SLOT,
+                                  .session = &connection->session,
+                                  .protocol = connection->session.protocol,
+                                  .answer = &connection->worker->chunk,
+                                  .rank = RANK_FENCE};
+    execution.answer->count++;
+    carry_out_lawful(connection, prepared, &execution, false);
+}
+
 /* A filter has answered the request with an early reply, or replaces it. */
 static void take_filtered(struct connection *connection, const struct execution *execution,
                           bool is_error, struct rewrite *rewrite)

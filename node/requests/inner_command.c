@@ -80,8 +80,8 @@ bool command_moves_value(const struct command *command)
     return is_one_of(command, names);
 }
 
-/* The commands without keys that have a scope. Those that change a node or another client have
- * none: they could not be undone when the transaction begins again. */
+/* The commands without keys that have a scope. Those that change a node or a client have none: they
+ * could not be undone when the transaction begins again. */
 static const struct scope_row {
     const char *commands;
     enum command_scope scope;
@@ -91,15 +91,11 @@ static const struct scope_row {
     {"dbsize flushall flushdb keys randomkey scan pubsub|channels pubsub|numpat pubsub|numsub "
      "pubsub|shardchannels pubsub|shardnumsub",
      SCOPE_ALL_NODES, true},
-    {"client|list script|exists", SCOPE_ALL_NODES, false},
+    {"script|exists", SCOPE_ALL_NODES, false},
     {"script|load", SCOPE_COORDINATOR, false},
     {"info lastsave lolwut wait waitaof cluster|keyslot command|count command|docs "
      "command|getkeys command|getkeysandflags command|info command|list",
      SCOPE_NODE, true},
-    {"acl|whoami command config|get role client|capa client|getname client|getredir client|id "
-     "client|info "
-     "client|no-evict client|no-touch client|setinfo client|setname client|trackinginfo",
-     SCOPE_NODE, false},
 };
 
 static enum command_scope find_scope(const struct command *command, bool in_script)

@@ -20,9 +20,9 @@ bool command_moves_value(const struct command *command);
 
 /* Where a command is executed if it is part of a transaction or of a script. */
 enum command_scope {
-    SCOPE_NONE,        /* it cannot be */
+    SCOPE_NONE,        /* not in a script; after a transaction: see late_commands.h */
     SCOPE_SLOT,        /* in the slots of its keys; anywhere if it has none */
-    SCOPE_NODE,        /* at the client's node, or at that of the script: it is about them */
+    SCOPE_NODE,        /* at the node of the script; after a transaction */
     SCOPE_COORDINATOR, /* where the transaction's scripts are executed */
     SCOPE_ALL_NODES,   /* see transactions/all_nodes.h */
 };

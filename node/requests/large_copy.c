@@ -38,7 +38,9 @@ static bool reserve(struct connection *connection, struct request *request, size
         size += REPLY_FRAMING_MAX + argv[i].size;
         gaps += argv[i].size >= LARGE_COPY_SIZE_MIN;
     }
+    /* The arguments of a late command would not outlive the connection. */
     if (gaps == 0 || (request->command->flags & COMMAND_BLOCKING) != 0 ||
+        connection_completes_exec(connection) ||
         !helpers_are_free(request->worker->node->helpers)) {
         return false;
     }

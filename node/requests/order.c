@@ -247,7 +247,7 @@ enum turn order_decide(struct connection *connection, const struct prepared *pre
     const struct order *order = &connection->order;
     /* Nothing else begins behind a subscription that is unfinished. */
     if (connection->unfinished != NULL && order_is_subscription(connection->unfinished->command) &&
-        order_is_subscription(prepared->command)) {
+        order_is_subscription(prepared->command) && !connection_completes_exec(connection)) {
         *place = everywhere;
         return TURN_NOW;
     }

@@ -51,6 +51,12 @@ static inline bool order_is_subscription(const struct command *command)
            (command->flags & COMMAND_SUBSCRIBED) != 0;
 }
 
+/* True while the commands are carried out that follow a transaction: see late_commands.h. */
+static inline bool connection_completes_exec(const struct connection *connection)
+{
+    return connection->first != NULL && connection->first->is_incomplete;
+}
+
 enum turn { TURN_NOW, TURN_DEFERRED, TURN_STALLED };
 
 /* Call order_turn. */

@@ -112,7 +112,7 @@ static void seal_chunk(struct connection *connection)
         return;
     }
     /* Short replies between forwarded ones need no request. Longer ones must count as pending. */
-    if (last != NULL && is_plain &&
+    if (last != NULL && is_plain && !connection_completes_exec(connection) &&
         buf_size(&last->following) + buf_size(&chunk->bytes) <= REQUEST_BUFFER_KEPT &&
         answer_state(chunk, worker, false) == ACKS_DONE) {
         append_output(&last->following, &chunk->bytes);
@@ -221,7 +221,8 @@ void replies_advance(struct connection *connection)
         (void)await_messages(connection->unfinished);
         connection->unfinished = connection->unfinished->next;
     }
-    while (connection->first != connection->unfinished && connection->first->wait == WAIT_NOTHING) {
+    while (connection->first != connection->unfinished && connection->first->wait == WAIT_NOTHING &&
+           !connection->first->is_incomplete) {
         struct request *request = connection->first;
         struct buf *reply = &request->answer.bytes;
         connection->first = request->next;

@@ -8,6 +8,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/async_reply.h"
+#include "node/requests/late_commands.h"
 #include "node/requests/request.h"
 #include "node/resp/number.h"
 
@@ -79,7 +80,7 @@ void wait_command(struct call *call)
         reply_integer(call->reply, count_replicas(worker->node));
         return;
     }
-    if (call->inner) { /* it does not wait in a transaction or a script */
+    if (call_is_nested(call)) { /* it does not wait in a transaction or a script */
         struct ack_set pending = {0};
         collect_streams(worker, &pending);
         reply_integer(call->reply, pending.count == 0 ? count_replicas(worker->node) : 0);

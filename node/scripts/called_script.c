@@ -4,8 +4,8 @@
 #include "node/commands/command.h"
 #include "node/core/worker.h"
 #include "node/requests/inner_command.h"
-#include "node/resp/number.h"
 #include "node/requests/min_replicas.h"
+#include "node/resp/number.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/databases.h"
 

@@ -2,89 +2,102 @@
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "node/commands/call.h"
-#include "node/core/worker.h"
-#include "node/requests/connection.h"
 #include "node/requests/inner_command.h"
-#include "node/requests/request.h"
-#include "node/resp/element.h"
-#include "node/resp/request_text.h"
+#include "node/requests/late_commands.h"
 #include "node/transactions/transaction.h"
+
+/* Redis refuses the first four. The others are about the replies or reads that follow them. */
+#define NOT_ALLOWED "psync save shutdown sync monitor client|reply client|caching"
+
+#define CANNOT_FOLLOW(later, earlier)                                                              \
+    "ERR " later " cannot follow " earlier " in a transaction: send that before MULTI"
+
+/* A command of the batch must not overtake a local one on which it depends. Without keys it becomes
+ * a local one too. With keys it is refused. */
+static const struct dependency {
+    const char *earlier;
+    const char *later; /* NULL: all */
+    const char *error;
+} dependencies[] = {
+    {"auth hello swapdb", NULL, CANNOT_FOLLOW("a command on keys", "AUTH, HELLO or SWAPDB")},
+    {"client|tracking", NULL, CANNOT_FOLLOW("a command on keys", "CLIENT TRACKING")},
+    {"function|delete function|flush function|load function|restore", "fcall fcall_ro",
+     CANNOT_FOLLOW("FCALL", "a change of functions")},
+    {"script|flush", "evalsha evalsha_ro script|exists script|load",
+     CANNOT_FOLLOW("EVALSHA", "SCRIPT FLUSH")},
+    {"subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe",
+     "ping publish spublish pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels "
+     "pubsub|shardnumsub",
+     NULL},
+};
+#define DEPENDENCY_COUNT (sizeof(dependencies) / sizeof(*dependencies))
+
+static const struct dependency *find_dependency(const struct transaction *transaction,
+                                                const struct command *command)
+{
+    for (size_t i = 0; transaction->dependencies != 0 && i < DEPENDENCY_COUNT; i++) {
+        const struct dependency *row = &dependencies[i];
+        if ((transaction->dependencies >> i & 1) != 0 &&
+            (row->later == NULL || command_is_among(command, row->later))) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
+static bool has_keys(const struct command *command)
+{
+    return command->first_key > 0 || (command->flags & COMMAND_KEY_STREAMS) != 0;
+}
+
+const char *local_commands_fault(const struct transaction *transaction,
+                                 const struct command *command)
+{
+    if (!has_keys(command)) {
+        return command_is_among(command, NOT_ALLOWED)
+                   ? "ERR Command not allowed inside a transaction"
+                   : NULL;
+    }
+    const struct dependency *dependency = find_dependency(transaction, command);
+    return dependency != NULL ? dependency->error : NULL;
+}
+
+bool local_commands_include(const struct transaction *transaction, const struct command *command)
+{
+    const enum command_scope scope = command_scope(command);
+    return scope == SCOPE_NONE || scope == SCOPE_NODE ||
+           (!has_keys(command) && find_dependency(transaction, command) != NULL);
+}
 
 int local_commands_queue(struct transaction *transaction, const struct command_table *commands,
                          const struct bytes *argv, size_t argc)
 {
     const struct bytes ping = BYTES_LITERAL("ping");
-    struct reply_writer writer = {.out = &transaction->local, .protocol = 2};
-    if (buf_size(writer.out) > CONNECTION_INPUT_MAX) {
+    const struct command *command = command_resolve(command_find(commands, argv[0]), argv, argc);
+    if (buf_size(&transaction->local) > CONNECTION_INPUT_MAX) {
         return TORC_ETOOBIG;
     }
-    reply_integer(&writer, (int64_t)transaction->command_count);
-    request_append(writer.out, argc, argv);
-    return writer.out->failed
+    for (size_t i = 0; i < DEPENDENCY_COUNT; i++) {
+        transaction->dependencies |= (unsigned)command_is_among(command, dependencies[i].earlier)
+                                     << i;
+    }
+    transaction->local_flags |= command->flags;
+    late_list_add(&transaction->local, transaction->command_count, argv, argc);
+    return transaction->local.failed
                ? TORC_ENOMEM
                : transaction_queue(transaction, command_find(commands, ping), &ping, 1);
 }
 
-bool local_commands_next_is(const struct buf *list, size_t index)
+int local_commands_note(struct transaction *transaction, const struct command *command,
+                        const struct bytes *argv)
 {
-    struct bytes rest;
-    return buf_size(list) > 0 && element_number(buf_bytes(list), &rest) == (int64_t)index;
-}
-
-bool local_commands_take(struct buf *list, struct argument_list *out)
-{
-    list->start += element_size(buf_bytes(list));
-    char *text = buf_head(list);
-    const size_t size = element_size(buf_bytes(list));
-    list->start += size;
-    return request_parse_whole(text, size, out);
-}
-
-static void execute_next(struct request *request, struct buf *list, struct reply_writer *writer)
-{
-    struct worker *worker = request->worker;
-    struct argument_list words = {0};
-    struct call call = {.session = &request->connection->session,
-                        .worker = worker,
-                        .prng = &worker->prng,
-                        .database = request->database,
-                        .now_ms = worker->now_wall_ms,
-                        .now_us = worker->now_wall_us};
-    if (local_commands_take(list, &words)) {
-        const struct command *command = command_resolve(
-            command_find(worker->node->commands, words.items[0]), words.items, words.count);
-        inner_command_run(&call, command, words.items, words.count, writer, false);
-    } else {
-        reply_error(writer, "ERR out of memory");
+    if ((command->flags & COMMAND_SPREADS) != 0 && command->group == GROUP_PUBSUB &&
+        argv[1].size <= CHANNEL_SIZE_MAX) {
+        const struct late_count count = {.index = transaction->command_count,
+                                         .channel_hash = key_hash(argv[1]),
+                                         .is_shard = command_is_among(command, "spublish")};
+        buf_append(&transaction->counts, &count, sizeof(count));
+        transaction->needs_home = true; /* only a request of its own can wait for the count */
     }
-    argument_list_deinit(&words);
-}
-
-void local_commands_execute(struct request *request, struct buf *list)
-{
-    struct buf *reply = &request->answer.bytes;
-    struct buf out = {0};
-    struct reply_writer writer = {.out = &out, .protocol = request->protocol};
-    struct bytes rest;
-    const size_t count = (size_t)element_number(buf_bytes(reply), &rest);
-    reply_array(&writer, count);
-    for (size_t i = 0; i < count; i++) {
-        const size_t size = element_size(rest);
-        if (local_commands_next_is(list, i)) {
-            execute_next(request, list, &writer);
-        } else {
-            buf_append(&out, rest.data, size);
-        }
-        rest = (struct bytes){rest.data + size, rest.size - size};
-    }
-    if (out.failed) {
-        buf_deinit(&out);
-        buf_reset(reply, SIZE_MAX);
-        buf_append_text(reply, "-UNCERTAIN the transaction was executed, but there is no memory "
-                               "for its reply\r\n");
-        return;
-    }
-    buf_deinit(reply);
-    *reply = out;
+    return transaction->counts.failed ? TORC_ENOMEM : TORC_OK;
 }

@@ -1,33 +1,32 @@
 /*
- * The commands of a transaction that are about the client or its node (SCOPE_NODE), such as INFO
- * and CLIENT SETNAME. The batch has a PING in place of each. If the batch was executed, the
- * client's worker executes them, and puts their replies in. They touch no key, so their order
- * against the other commands does not matter.
- *
- * A list has two RESP elements for each: its index in the batch, and its arguments.
+ * The commands of a transaction that are not about keys, but about the client, its node or the
+ * cluster, such as INFO and CONFIG SET. Many could not be undone if the transaction began again. So
+ * the batch has a PING in place of each, and they follow once it has committed: see
+ * requests/late_commands.h.
  */
 #ifndef TORC_NODE_TRANSACTIONS_LOCAL_COMMANDS_H
 #define TORC_NODE_TRANSACTIONS_LOCAL_COMMANDS_H
 
 #include "base/attributes.h"
-#include "base/buf.h"
+#include "base/bytes.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
-struct argument_list;
+struct command;
 struct command_table;
-struct request;
 struct transaction;
 
+/* Why the command cannot be the transaction's next one; NULL if it can. */
+const char *local_commands_fault(const struct transaction *transaction,
+                                 const struct command *command);
+/* True if the command is one of them as the transaction's next one. */
+bool local_commands_include(const struct transaction *transaction, const struct command *command);
 /* Adds one to transaction->local. 0, TORC_ETOOBIG, TORC_ENOMEM. */
 int local_commands_queue(struct transaction *transaction, const struct command_table *commands,
                          const struct bytes *argv, size_t argc) TORC_MUST_USE;
-/* True if the first command of the list has that index. */
-bool local_commands_next_is(const struct buf *list, size_t index);
-/* Consumes the first command of the list; `out` borrows from its memory. False without memory. */
-bool local_commands_take(struct buf *list, struct argument_list *out) TORC_MUST_USE;
-/* Executes and consumes the list. The request is a client's EXEC, and its reply an array. */
-void local_commands_execute(struct request *request, struct buf *list);
+/* Before another command is queued: notes it if it publishes. 0 or TORC_ENOMEM. */
+int local_commands_note(struct transaction *transaction, const struct command *command,
+                        const struct bytes *argv) TORC_MUST_USE;
 
 #endif

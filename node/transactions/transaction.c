@@ -77,6 +77,7 @@ void transaction_destroy(struct transaction *transaction)
         buf_deinit(&transaction->commands);
         buf_deinit(&transaction->scripts);
         buf_deinit(&transaction->local);
+        buf_deinit(&transaction->counts);
         free(transaction);
     }
 }

@@ -21,14 +21,17 @@ struct transaction {
     struct buf postponed;                /* see transaction_postpone */
     struct buf scripts;                  /* of uint16_t: command->number of each, as it was sent */
     struct buf local;                    /* see local_commands.h */
+    struct buf counts;                   /* of struct late_count: see late_commands.h */
     size_t watched_count, command_count; /* of keys, and of commands */
     unsigned flags;                      /* of all commands together */
+    unsigned local_flags, dependencies;  /* of those in `local`; see local_commands.c */
     bool postpones_keys;                 /* a postponed command has some */
     bool is_fence;   /* a command may publish, or use keys that it does not name */
     bool needs_home; /* a command without keys has to be executed in a slot, or by a coordinator */
     bool aborted;    /* a command was refused: EXEC executes nothing */
     unsigned missing_watches; /* WATCHes that have not succeeded: EXEC replies nil */
-    bool selects;             /* it has a SELECT that will succeed */
+    bool selects;             /* its batch has a SELECT that will succeed, */
+    uint16_t database;        /* the last one of this database */
 };
 
 struct transaction *transaction_create(void); /* NULL without memory */

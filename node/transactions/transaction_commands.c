@@ -13,6 +13,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/inner_command.h"
 #include "node/requests/large_route.h"
+#include "node/requests/late_commands.h"
 #include "node/requests/pause.h"
 #include "node/requests/refuse.h"
 #include "node/requests/replies.h"
@@ -54,26 +55,18 @@ static struct transaction *end_transaction(struct session *session)
     return transaction;
 }
 
-static void drop_local_commands(struct session *session)
-{
-    if (session->after_exec != NULL) {
-        buf_deinit(session->after_exec);
-        free(session->after_exec);
-        session->after_exec = NULL;
-    }
-}
-
 static void ended(struct node *node, struct session *session)
 {
     (void)node;
-    drop_local_commands(session);
+    late_commands_drop(session);
     transaction_destroy(end_transaction(session));
 }
 
 /* ---- queueing ---- */
 
 /* Why the command cannot be part of a transaction; NULL if it can. */
-static const char *find_fault(const struct node *node, const struct command *command)
+static const char *find_fault(const struct node *node, const struct transaction *transaction,
+                              const struct command *command)
 {
     const char *fault = node_level_error(
         node, LEVEL_BATCHES,
@@ -81,11 +74,12 @@ static const char *find_fault(const struct node *node, const struct command *com
     if (fault != NULL) {
         return fault;
     }
-    const enum command_scope scope = command_scope(command);
-    if (scope == SCOPE_NONE || (scope != SCOPE_SLOT && node_feature_level(node) < LEVEL_SCOPES)) {
-        return "ERR this command cannot be part of a transaction";
-    }
-    return NULL;
+    fault = local_commands_fault(transaction, command);
+    return fault != NULL || command_scope(command) == SCOPE_SLOT
+               ? fault
+               : node_level_error(node, LEVEL_SCOPES,
+                                  "ERR this command cannot be part of a transaction until all "
+                                  "nodes of the cluster run this release");
 }
 
 static bool is_by_name(const struct command *command)
@@ -137,11 +131,14 @@ static const char *queue(struct worker *worker, struct session *session,
 {
     const enum command_scope scope = command_scope(command);
     session->transaction->needs_home = session->transaction->needs_home || scope != SCOPE_SLOT;
+    const bool is_local = local_commands_include(session->transaction, command);
+    if (!is_local && local_commands_note(session->transaction, command, argv) != TORC_OK) {
+        return "ERR out of memory";
+    }
     const int result =
         (command->flags & COMMAND_SCRIPT) != 0
             ? queue_script(worker, session, command, argv, argc, postponed)
-        : scope == SCOPE_NODE
-            ? local_commands_queue(session->transaction, worker->node->commands, argv, argc)
+        : is_local ? local_commands_queue(session->transaction, worker->node->commands, argv, argc)
         : postponed != NULL ? transaction_postpone(session->transaction, command, postponed, NULL)
                             : transaction_queue(session->transaction, command, argv, argc);
     stat_add(&session->queued_count, result == TORC_OK);
@@ -279,15 +276,19 @@ static enum filtered before(struct connection *connection, const struct prepared
     if ((command->flags & COMMAND_IN_MULTI) != 0) {
         return FILTER_PASS;
     }
-    const char *fault = prepared->named ? "ERR TORC.ONCE cannot be part of a transaction"
-                                        : find_fault(connection->worker->node, command);
+    const char *fault = prepared->named
+                            ? "ERR TORC.ONCE cannot be part of a transaction"
+                            : find_fault(connection->worker->node, session->transaction, command);
     const struct node *node = connection->worker->node;
     if (fault == NULL && lacks_script(node, prepared)) {
         return FILTER_REWRITE;
     }
     if (fault == NULL) {
-        session->transaction->selects |=
-            selects(node, session, prepared->command, prepared->argv, &session->queued_database);
+        if (selects(node, session, command, prepared->argv, &session->queued_database) &&
+            !local_commands_include(session->transaction, command)) {
+            session->transaction->selects = true;
+            session->transaction->database = session->queued_database;
+        }
         fault = queue_request(connection, prepared);
     }
     reply_queued(writer, fault);
@@ -306,8 +307,9 @@ static bool place_exec(const struct session *session, const struct command *comm
     place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction);
     place->rank =
         transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;
-    place->only_reads = (transaction->flags & (COMMAND_WRITE | COMMAND_DENYOOM)) == 0;
-    place->spreads = (transaction->flags & COMMAND_SPREADS) != 0;
+    const unsigned flags = transaction->flags | transaction->local_flags;
+    place->only_reads = (flags & (COMMAND_WRITE | COMMAND_DENYOOM)) == 0;
+    place->spreads = (flags & COMMAND_SPREADS) != 0;
     return true;
 }
 
@@ -385,10 +387,9 @@ static bool was_executed(const struct request *request)
 static void deliver_completed(struct request *request)
 {
     if (was_executed(request) && request->connection->session.after_exec != NULL) {
-        local_commands_execute(request, request->connection->session.after_exec);
-    }
-    if (request->connection != NULL) {
-        drop_local_commands(&request->connection->session);
+        late_commands_begin(request);
+    } else if (request->connection != NULL) {
+        late_commands_drop(&request->connection->session);
     }
     client_asker.deliver(request);
 }
@@ -410,18 +411,12 @@ static const struct asker selecting_asker = {.deliver = deliver_selecting};
 static bool keep_local_commands(struct session *session, struct exec *exec)
 {
     struct buf *list = &exec->transaction->local;
-    drop_local_commands(session); /* of an EXEC that was refused */
-    if (buf_size(list) == 0) {
+    late_commands_drop(session); /* of an EXEC that was refused */
+    if (buf_size(list) == 0 && buf_size(&exec->transaction->counts) == 0) {
         return true;
     }
-    session->after_exec = malloc(sizeof(*list));
-    if (session->after_exec == NULL) {
-        return false;
-    }
-    *session->after_exec = *list;
-    buf_init(list);
     exec->rewrite.asker = &completing_asker;
-    return true;
+    return late_commands_keep(session, list, &exec->transaction->counts);
 }
 
 /* Gives a transaction without keys a slot, if it needs one. So does a script: it may use keys, or
@@ -458,8 +453,8 @@ static bool is_still_permitted(struct call *call, const struct exec *exec)
     struct buf local = exec->transaction->local; /* borrowed */
     struct argument_list words = {0};
     for (size_t i = 0; permitted && batch_next(&reader, &request.argv, &request.argc); i++) {
-        if (local_commands_next_is(&local, i)) {
-            if (!local_commands_take(&local, &words)) {
+        if (late_list_next_is(&local, i)) {
+            if (!late_list_take(&local, &words)) {
                 reply_error(call->reply, "ERR out of memory");
                 permitted = false;
                 break;
@@ -529,9 +524,9 @@ void exec_command(struct call *call)
         return;
     }
     if (transaction->selects && exec->rewrite.command->route == ROUTE_LOCAL) {
-        session_select(call->session, call->session->queued_database);
+        session_select(call->session, transaction->database);
     } else if (transaction->selects) {
-        call->session->next_database = call->session->queued_database;
+        call->session->next_database = transaction->database;
         exec->rewrite.asker = &selecting_asker;
     }
     rewrite_return(call, &exec->rewrite);

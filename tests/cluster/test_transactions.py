@@ -85,9 +85,10 @@ def test_a_pipeline_waits_for_what_it_watches(cluster):
 def test_what_cannot_be_in_a_transaction_aborts_it(connection):
     raw, key = connection
     named = ("TORC.ONCE", "1" * 32, 1, 1, 0, "INCR", key)
-    for words in (("SCRIPT", "FLUSH"), ("CLIENT", "REPLY", "OFF"), named):
+    for words in (("SAVE",), ("MONITOR",), ("CLIENT", "REPLY", "OFF"), named):
         replies = exchange(raw, [("MULTI",), ("INCR", key), words, ("EXEC",), ("GET", key)])
-        assert "cannot be part of a transaction" in replies[2]
+        assert replies[2] == ("ERR TORC.ONCE cannot be part of a transaction" if words is named
+                              else "ERR Command not allowed inside a transaction")
         assert replies[3:] == [ABORTED, b"1"]
 
 
