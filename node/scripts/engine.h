@@ -74,6 +74,8 @@ struct engine_host {
     /* Others wait for the thread, although the limits are wide. So must_stop is asked as often as
      * under narrow limits, and the script's garbage stays when it ends: see engine_is_bloated. */
     bool shares_thread;
+    /* Older nodes will load this library too, so it must load without the name `server`. */
+    bool has_older_nodes;
 };
 
 struct engine_limits {

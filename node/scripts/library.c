@@ -323,16 +323,32 @@ void add_libraries(lua_State *lua)
     forget_names(lua);
 }
 
+/* Gives the table `redis` of a loading library Valkey's name too, or takes that away. */
+static void name_server(lua_State *lua, bool named)
+{
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, LOADING_GLOBALS);
+    lua_pushliteral(lua, "server");
+    if (named) {
+        lua_getfield(lua, -2, "redis");
+    } else {
+        lua_pushnil(lua);
+    }
+    lua_rawset(lua, -3);
+    lua_pop(lua, 1);
+}
+
 struct loading {
     struct bytes body;
     struct reply_writer *reply;
     bool refused; /* an error was replied */
+    bool has_server;
 };
 
 static int load(lua_State *lua)
 {
     struct loading *loading = lua_touserdata(lua, 1);
     const struct bytes body = loading->body;
+    name_server(lua, loading->has_server);
     show_globals(lua, LOADING_GLOBALS);
     lua_newtable(lua);
     lua_rawseti(lua, LUA_REGISTRYINDEX, LOADING_NAMES);
@@ -368,7 +384,7 @@ struct library *library_load(struct engine *engine, struct bytes text,
 {
     const char *end = text.size == 0 ? NULL : memchr(text.data, '\n', text.size);
     const size_t first_line = end == NULL ? 0 : (size_t)(end - text.data);
-    struct loading loading = {{end, text.size - first_line}, reply, false};
+    struct loading loading = {{end, text.size - first_line}, reply, false, !host->has_older_nodes};
     struct library *library = end == NULL ? NULL : calloc(1, sizeof(*library));
     if (library == NULL) {
         reply_error(reply, end == NULL ? "ERR Invalid library metadata" : "ERR out of memory");

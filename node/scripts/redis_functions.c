@@ -284,5 +284,7 @@ void add_redis(lua_State *lua)
     add_numbers(lua, numbers);
     add_redis_log(lua);
     protect_table(lua);
+    lua_pushvalue(lua, -1);
+    lua_setfield(lua, -3, "server"); /* Valkey's name for it */
     lua_setfield(lua, -2, "redis");
 }

@@ -48,7 +48,8 @@ VALUES = {
     "array": [("ARSET", 3, "x")],
     "vector set": [("VADD", "VALUES", 2, 1, 2, "element")],
 }
-LIBRARY = f"#!lua name=recorded\nredis.register_function('recorded', function() return '{'ab' * 20}' end)"
+LIBRARY = ("#!lua name=recorded\n"
+           "{0}.register_function('recorded', function() return {0}.call('ECHO', '" + "ab" * 20 + "') end)")
 
 PACKED = {"hash-max-ziplist-value": 20_000, "set-max-listpack-value": 20_000, "list-max-ziplist-size": -5}
 PLAIN = {"hash-max-ziplist-entries": 0, "set-max-listpack-entries": 0, "set-max-intset-entries": 0,
@@ -100,7 +101,7 @@ def recorded():
             yield path.stem, name, bytes.fromhex(dump), value
 
 
-def record(raw):
+def record(raw, family):
     """Yields the lines of a recording."""
     for settings in (PACKED, PLAIN):
         for option in settings.items():
@@ -112,7 +113,8 @@ def record(raw):
             refused = any(isinstance(reply, redis.ResponseError) for reply in replies)
             if (varies or settings is PACKED) and not refused:
                 yield name, raw.command("DUMP", "key").hex(), value_of(raw, "key", name == "timed hash")
-    if raw.command("FUNCTION", "LOAD", LIBRARY) == b"recorded":
+    library = LIBRARY.format("server" if family == "Valkey" else "redis")
+    if raw.command("FUNCTION", "LOAD", library) == b"recorded":
         yield "library", raw.command("FUNCTION", "DUMP").hex(), None
 
 
@@ -120,7 +122,7 @@ def main(program):
     family, version = re.match(r"(\w+) server v=(\d+\.\d+)",
                                subprocess.check_output([program, "--version"], text=True)).groups()
     with running_server(program) as port, Raw(port) as raw:
-        lines = [json.dumps(line, separators=(",", ":")) + "\n" for line in record(raw)]
+        lines = [json.dumps(line, separators=(",", ":")) + "\n" for line in record(raw, family)]
     (FOLDER / f"{family.lower()}-{version}.jsonl").write_text("".join(lines))
 
 

@@ -14,6 +14,7 @@ from upgrade_clients import EXIT_SECONDS, explained
 
 COUNT_ALL = "local n = {} for i, key in ipairs(KEYS) do n[i] = redis.call('INCR', key) end return n"
 LIBRARY = f"#!lua name=kept\nredis.register_function('count_all', function(KEYS) {COUNT_ALL} end)"
+LIBRARY_OF_VALKEY = "#!lua name=other\nserver.register_function('other', function() end)"
 
 
 @pytest.fixture
@@ -130,6 +131,7 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
             assert "once all nodes" in str(node.ask("ACL", "SETUSER", "tenant", "db=1"))
             assert node.ask("ACL", "SETUSER", "tenant", "on", "alldbs") == b"OK"
             assert all(b"user tenant on" in b"".join(each.ask("ACL", "LIST")) for each in cluster.nodes)
+            assert "variable 'server'" in str(node.ask("FUNCTION", "LOAD", LIBRARY_OF_VALKEY))
             assert "not allowed from script" in str(node.ask("EVAL", "return redis.call('dbsize')", 0))
             with node.raw() as raw:
                 assert "EXECABORT" in str(transaction(raw, ("DBSIZE",)))
