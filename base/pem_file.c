@@ -44,6 +44,10 @@ static const char *use_file(SSL_CTX *context, const char *path,
                    ? "it is not text; convert DER or PKCS #12 to PEM format with openssl"
                    : wrong;
     }
+    if (text_trim(buf_bytes(&raw)).size == 0) {
+        text_erase(&raw);
+        return "it is empty";
+    }
     BIO *bio = NULL;
     /* A buffer that grows would leave copies of a key behind. */
     if (buf_reserve(&text, 2 * buf_size(&raw) + 1) == TORC_OK) {

@@ -220,6 +220,7 @@ def test_no_command_is_sent_before_the_login_is_accepted(files):
     pytest.param(f"redis://:{'hunter2' * 600}@HERE", "too long", id="long"),
     ("HERE --password-file absent", "'absent': No such file"), ("HERE --password-file empty", "is empty"),
     ("HERE --password-file other", "Is a directory"), ("HERE --password-file /dev/zero", "not text"),
+    ("HERE --tls-ca empty", "it is empty"),
     ("HERE --tls-ca absent", "No such file"), ("HERE --tls-ca password", "as CA certificates"),
     (f"HERE {CA} --tls-cert half.crt", "'half.crt' as a certificate"),
     (f"HERE {CLIENT} --tls-key node.key", "mismatch"), (f"HERE {CLIENT} --tls-key locked.key", "unencrypted"),
