@@ -54,6 +54,7 @@ void access_destroy(struct node *node);
 /* What the control thread knows of the cluster. */
 struct access_news {
     const struct settings *settings; /* the newest here; NULL = none */
+    uint16_t level;                  /* feature level of the view; set if `current` is */
     bool shared;     /* the feature level has cluster-wide settings, or is unknown */
     bool current;    /* the node has missed no change of them */
     bool was_member; /* before this run */

@@ -327,9 +327,9 @@ static void settle(struct user_options *options, struct node *node, const struct
 }
 
 /* An older node would take a user with rules on databases for one that is off. */
-static bool must_postpone(struct user_options *options, const struct node *node)
+static bool must_postpone(struct user_options *options, const struct node *node, uint16_t level)
 {
-    const bool must = options->limits_databases && node_feature_level(node) < LEVEL_DATABASE_RULES;
+    const bool must = options->limits_databases && level < LEVEL_DATABASE_RULES;
     if (must && !options->postponed) {
         log_warning(
             &node->log,
@@ -357,7 +357,7 @@ bool user_options_follow(struct user_options *options, struct node *node,
     /* A new node may come from an old template: it must not replace the cluster's users. */
     const bool imports = !has_digest(options, settings, SETTING_IMPORTED) &&
                          (news->was_member || stored_user_find(settings, USER_DEFAULT).size == 0);
-    if (imports && news->current && must_postpone(options, node)) {
+    if (imports && news->current && must_postpone(options, node, news->level)) {
         return false;
     }
     const uint64_t now_ms = clock_monotonic_ms();
@@ -367,5 +367,5 @@ bool user_options_follow(struct user_options *options, struct node *node,
         options->retry_at_ms = now_ms + RETRY_MS;
         post(options, node, settings, imports);
     }
-    return imports;
+    return imports && !options->postponed; /* a node that has served meanwhile goes on */
 }

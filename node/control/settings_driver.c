@@ -229,6 +229,7 @@ static void tell_access(struct settings_driver *driver)
 {
     if (driver->has_view) {
         const struct access_news news = {.settings = settings_agreement_settings(driver->agreement),
+                                         .level = driver->level,
                                          .shared = driver->level >= SETTINGS_SHARED_LEVEL,
                                          .current =
                                              settings_agreement_is_current(driver->agreement),

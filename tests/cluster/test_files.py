@@ -49,6 +49,7 @@ def test_a_config_file_as_config_rewrite_leaves_it(tmp_path):
     path.write_text(text.replace("&*", "&* alldbs"))
     with LockedCluster(1, ["--config", path], ["pw"]) as cluster:
         assert cluster[0].ask("ACL", "LIST") == [line.encode() for line in users]
+        assert "once all nodes" not in cluster[0].log()
         assert "no effect in Torc:\n    tls-session-caching" in cluster[0].log()
     (tmp_path / "acl").write_text("")
     for more, cause in [('user "b" on', "valkey.conf:6: user: write"),
