@@ -105,9 +105,11 @@ static void all_replied(void *owner)
     struct gather *gather = owner;
     struct worker *worker = gather->join.worker;
     const enum command_route route = gather->parts.route;
-    /* A slot gets another primary only when this node has the view that says so. */
+    /* A slot gets another primary only when this node has the view that says so. A view that
+     * deposes this node changes its term first. */
     if (gather->command != NULL && !gather->failed &&
-        atomic_load(&worker->node->epoch) != gather->epoch) {
+        (atomic_load(&worker->node->epoch) != gather->epoch ||
+         atomic_load(&worker->node->term_epoch) > gather->epoch)) {
         begin_next_round(gather);
         return;
     }
@@ -140,7 +142,13 @@ static void keep_reply(struct gather *gather, size_t index, struct buf *reply)
 
 static void take_reply(void *owner, struct request *child)
 {
-    keep_reply(owner, child->part, &child->answer.bytes);
+    struct gather *gather = owner;
+    const bool had_failed = gather->failed;
+    keep_reply(gather, child->part, &child->answer.bytes);
+    /* The part of a node that was deposed does not count, and the next round makes up for it. */
+    if (gather->command != NULL && child->uncertain) {
+        gather->failed = had_failed;
+    }
 }
 
 /* ---- parts ---- */
@@ -352,8 +360,9 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
             start_child(gather, part, index, all.peer->index);
         } else if (node_id_equal(all.id, &node->id)) {
             parts->own = index;
-            gather->rounds > 1 ? start_child(gather, part, index, PEER_NONE)
-                               : begin_part(gather, *part, index);
+            /* As a child it waits for the lease by itself, before the round is judged. */
+            gather->command != NULL ? start_child(gather, part, index, PEER_NONE)
+                                    : begin_part(gather, *part, index);
         } else {
             buf_append_text(&parts->items[index], "-CLUSTERDOWN a node cannot be reached\r\n");
         }

@@ -102,6 +102,26 @@ def test_commands_on_all_keys_wait_for_no_node_that_has_left(new_cluster):
         assert sorted(key.decode() for key in listing.reply()) == sorted(names)
 
 
+def test_commands_on_all_keys_wait_at_a_node_that_was_replaced(new_cluster):
+    """The node executes its part by the view that it remembers, and only then hears that it was down."""
+    cluster = new_cluster(3, ["--proxy-timeout-ms", 120000])
+    names = fill(cluster)
+    with cluster[2].raw(limit=30) as counting, cluster[2].raw(limit=30) as listing:
+        cluster[2].pause()
+        wait_until(lambda: cluster.info(cluster[0])["cluster_nodes_down"] == "1")
+        counting.send(b"DBSIZE\r\n")
+        listing.send(b"KEYS *\r\n")
+        cluster[2].resume()
+        assert counting.reply() == len(names)
+        assert sorted(key.decode() for key in listing.reply()) == sorted(names)
+    cluster.wait_formed()
+    cluster[2].kill()
+    cluster[2].start()
+    wait_until(lambda: cluster.info(cluster[2])["cluster_known_nodes"] == "3")
+    with cluster[2].raw(limit=30) as counting:
+        assert counting.command("DBSIZE") == len(names)
+
+
 def test_a_restarted_node_comes_back_and_serves(new_cluster):
     cluster = new_cluster(3)
     names = fill(cluster)
