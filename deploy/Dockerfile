@@ -36,6 +36,6 @@ COPY deploy/torc-probe /usr/bin/
 USER 10001:10001
 WORKDIR /var/lib/torc
 VOLUME /var/lib/torc
-EXPOSE 7001 8001 9001 17001 17001/udp
+EXPOSE 7001 8001 9001 17001 17001/udp 26379
 HEALTHCHECK --interval=5s --start-period=60s CMD ["torc-probe", "/readyz"]
 ENTRYPOINT ["torc-node", "--bind", "0.0.0.0", "--state-dir", "/var/lib/torc"]

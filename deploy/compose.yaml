@@ -18,6 +18,7 @@ x-node: &node
     - --state-dir=/var/lib/torc
     - --join=torc-1:7001,torc-2:7001,torc-3:7001
     - --bootstrap=yes
+    - --sentinel-port=26379
     - --secret-file=/etc/torc/secrets/secret
     - --requirepass-file=/etc/torc/secrets/password
   depends_on:

@@ -43,7 +43,8 @@ add_room(transactions torc_access)
 add_room(scripts torc_access Lua PkgConfig::XXHASH m)
 add_room(observe torc_requests)
 add_room(control torc_tracking PkgConfig::JANSSON)
-add_room(admin torc_control torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
+add_room(sentinel torc_control PkgConfig::XXHASH)
+add_room(admin torc_sentinel torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
 # GET and SET pass through these files, and a canary in each function that takes the address of a local
 # variable would cost them 3 %. Here only functions with an array of characters get one.

@@ -14,6 +14,7 @@
 #include "node/os/net.h"
 #include "node/os/signals.h"
 #include "node/os/thread.h"
+#include "node/os/unix_socket.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/pubsub_hooks.h"
 #include "node/replicas/stream_sender.h"
@@ -35,6 +36,8 @@
 #include "node/requests/room_request.h"
 #include "node/requests/unread.h"
 #include "node/scripts/script_worker.h"
+#include "node/sentinel/sentinel.h"
+#include "node/sentinel/subscribers.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/remote_changes.h"
 #include "node/tracking/tracking.h"
@@ -44,6 +47,7 @@
 #include "node/transactions/watched_keys.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -62,8 +66,13 @@
 
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
-const struct session_filter *const node_filters[] = {
-    &access_filter, &pubsub_filter, &monitor_filter, &transaction_filter, &tracking_filter, NULL};
+const struct session_filter *const node_filters[] = {&access_filter,
+                                                     &sentinel_filter,
+                                                     &pubsub_filter,
+                                                     &monitor_filter,
+                                                     &transaction_filter,
+                                                     &tracking_filter,
+                                                     NULL};
 
 /* ---- accepting ---- */
 
@@ -103,14 +112,43 @@ static void on_acceptable(struct ev_loop *loop, ev_io *watcher, int events)
     }
 }
 
+static void start_listener(struct listener *listener)
+{
+    ev_io_init(&listener->watcher, on_acceptable, listener->fd, EV_READ);
+    listener->watcher.data = listener;
+    ev_io_start(listener->worker->loop, &listener->watcher);
+}
+
+/* The first worker makes the socket, and the others share it. Config files that name one began as
+ * those of Redis, and have started nodes while the option had no effect. So a failure is no error.
+ */
+static void listen_at_unix_socket(struct worker *worker)
+{
+    const struct config *config = &worker->node->config;
+    struct listener *listener = &worker->listeners[LISTEN_UNIX];
+    const int first = worker->node->workers[0]->listeners[LISTEN_UNIX].fd;
+    if (worker->index > 0) {
+        listener->fd = first < 0 ? -1 : fcntl(first, F_DUPFD_CLOEXEC, 0);
+    } else if (unix_socket_listen(config->unix_socket,
+                                  (unsigned)strtoul(config->unix_socket_mode, NULL, 8),
+                                  &listener->fd) != TORC_OK) {
+        log_warning(&worker->node->log,
+                    "cannot listen at %s (--unixsocket): %s; going on without it",
+                    config->unix_socket, strerror(errno));
+    }
+    if (listener->fd >= 0) {
+        start_listener(listener);
+    }
+}
+
 int worker_listen(struct worker *worker)
 {
     const struct config *config = &worker->node->config;
-    static const char *const names[] = {"--port", "--direct-port", "--bus-port", "--tls-port",
-                                        "--tls-direct-port"};
-    const uint16_t ports[] = {config->port, config->direct_port, config->bus_port, config->tls_port,
-                              config->tls_direct_port};
-    for (int kind = 0; kind < LISTENER_COUNT; kind++) {
+    static const char *const names[] = {"--port",     "--direct-port",     "--bus-port",
+                                        "--tls-port", "--tls-direct-port", "--sentinel-port"};
+    const uint16_t ports[] = {config->port,     config->direct_port,     config->bus_port,
+                              config->tls_port, config->tls_direct_port, config->sentinel_port};
+    for (int kind = 0; kind < LISTEN_UNIX; kind++) {
         struct listener *listener = &worker->listeners[kind];
         if (ports[kind] == 0) {
             continue;
@@ -126,9 +164,10 @@ int worker_listen(struct worker *worker)
                       result == TORC_ERESOLVE ? torc_strerror(result) : strerror(errno));
             return TORC_EIO;
         }
-        ev_io_init(&listener->watcher, on_acceptable, listener->fd, EV_READ);
-        listener->watcher.data = listener;
-        ev_io_start(worker->loop, &listener->watcher);
+        start_listener(listener);
+    }
+    if (config->unix_socket[0] != '\0') {
+        listen_at_unix_socket(worker);
     }
     return TORC_OK;
 }
@@ -434,6 +473,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     remote_reads_tick(worker, now_ms);
     remote_changes_tick(worker, now_ms);
     pubsub_tick(worker, now_ms);
+    sentinel_tick(worker, now_ms);
     refused_clients_tick(worker, now_ms);
     worker->tracking.is_over_limit =
         worker->tracking.is_over_limit || tracking_is_over(worker->node);
@@ -591,6 +631,9 @@ void worker_destroy(struct worker *worker)
         return;
     }
     close_everything(worker);
+    if (worker->index == 0 && worker->listeners[LISTEN_UNIX].fd >= 0) {
+        (void)unlink(worker->node->config.unix_socket);
+    }
     for (int kind = 0; kind < LISTENER_COUNT; kind++) {
         if (worker->listeners[kind].fd >= 0) {
             close(worker->listeners[kind].fd);
@@ -623,5 +666,6 @@ void worker_follow_view(struct worker *worker)
         remote_reads_follow_view(worker);
         remote_changes_tick(worker, clock_monotonic_ms());
         pubsub_follow_view(worker);
+        subscribers_follow_view(worker);
     }
 }

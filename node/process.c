@@ -32,6 +32,7 @@
 #include "node/scripts/confined_call.h"
 #include "node/scripts/read_only_form.h"
 #include "node/security/credentials.h"
+#include "node/sentinel/sentinel.h"
 #include "node/table/command_table.h"
 #include "node/tracking/tracking.h"
 #include "node/transactions/coordinator.h"
@@ -64,7 +65,7 @@ static int create_parts(struct node *node)
         node->tracking == NULL || node->scripts == NULL || node->copy_audit == NULL ||
         node->peers == NULL || node->cluster_text == NULL || node->slots == NULL ||
         node->workers == NULL || node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
-        observe_create(node) != TORC_OK) {
+        observe_create(node) != TORC_OK || sentinel_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -119,6 +120,7 @@ static void destroy_parts(struct node *node)
     }
     access_destroy(node);
     observe_destroy(node);
+    sentinel_destroy(node);
     tracking_destroy(node->tracking);
     pubsub_destroy(node);
     script_cache_destroy(node->scripts);

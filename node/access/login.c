@@ -72,7 +72,7 @@ void login_accept(struct login *login, const struct user *user, enum login_state
 static bool is_loopback(const struct session *session)
 {
     const struct bytes address = bytes_of(session->address);
-    return word_begins(address, BYTES_LITERAL("127.")) ||
+    return session->is_unix || word_begins(address, BYTES_LITERAL("127.")) ||
            word_begins(address, BYTES_LITERAL("[::1]"));
 }
 

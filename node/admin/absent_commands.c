@@ -5,6 +5,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 #include "node/requests/late_commands.h"
+#include "node/sentinel/sentinel_commands.h"
 
 #include <assert.h>
 
@@ -51,6 +52,10 @@ void waitaof_command(struct call *call)
 /* As in INFO replication: every node accepts writes, and none is a replica of a whole node. */
 void role_command(struct call *call)
 {
+    if (call->session->is_sentinel) {
+        sentinel_reply_role(call);
+        return;
+    }
     reply_array(call->reply, 3);
     reply_bulk_text(call->reply, "master");
     reply_integer(call->reply, (int64_t)NODE_STAT(worker_node(call->worker), effects_sent));

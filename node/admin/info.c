@@ -21,6 +21,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/scripts/library_set.h"
 #include "node/security/credentials.h"
+#include "node/sentinel/sentinel_commands.h"
 #include "node/tracking/tracking.h"
 
 #include <stddef.h>
@@ -533,22 +534,42 @@ static bool section_wanted(const struct call *call, const char *name, bool long_
     return call->argc == 1 && !long_one;
 }
 
+static void write_title(struct buf *out, const char *title)
+{
+    buf_append_format(out, "%s# %s\r\n", buf_size(out) == 0 ? "" : "\r\n", title);
+}
+
 void info_write_sections(struct buf *out, const struct call *call, bool keyspace)
 {
     const size_t count = sizeof(sections) / sizeof(sections[0]) - (keyspace ? 0 : 1);
     for (size_t i = 0; i < count; i++) {
         if (section_wanted(call, sections[i].name, sections[i].long_one)) {
-            buf_append_format(out, "%s# %s\r\n", buf_size(out) == 0 ? "" : "\r\n",
-                              sections[i].title);
+            write_title(out, sections[i].title);
             sections[i].write(out, worker_node(call->worker), call);
         }
+    }
+}
+
+/* A sentinel has no keys, and few sections. */
+static void write_for_sentinel(struct buf *out, const struct call *call)
+{
+    if (section_wanted(call, "server", false)) {
+        write_title(out, "Server");
+        write_server(out, worker_node(call->worker), call);
+    }
+    if (section_wanted(call, "sentinel", false)) {
+        write_title(out, "Sentinel");
+        sentinel_write_info(out, call);
     }
 }
 
 void info_command(struct call *call)
 {
     struct buf text = {0};
-    if (!info_asks_others(call)) {
+    if (call->session->is_sentinel) {
+        write_for_sentinel(&text, call);
+        call_reply_text(call, &text);
+    } else if (!info_asks_others(call)) {
         info_write_sections(&text, call, true);
         call_reply_text(call, &text);
     }

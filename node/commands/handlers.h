@@ -392,6 +392,12 @@
     X(monitor)                                                                                     \
     X(refused)                                                                                     \
     X(replicaof)                                                                                   \
+    X(sentinel_get_master_addr)                                                                    \
+    X(sentinel_master)                                                                             \
+    X(sentinel_masters)                                                                            \
+    X(sentinel_myid)                                                                               \
+    X(sentinel_replicas)                                                                           \
+    X(sentinel_sentinels)                                                                          \
     X(role)                                                                                        \
     X(script_debug)                                                                                \
     X(server_help)                                                                                 \

@@ -87,7 +87,6 @@ static const struct config_fixed fixed[] = {
     {"replicaof", "", true},
     {"save", "", false},
     {"stop-writes-on-bgsave-error", "no", false},
-    {"unixsocket", "", true},
 };
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

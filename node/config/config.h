@@ -22,6 +22,7 @@
 #define CONFIG_JOIN_SIZE_MAX 4095
 #define CONFIG_USER_LINES_SIZE_MAX 16384 /* about a hundred users */
 #define CONFIG_HOSTS_SIZE_MAX 1023
+#define CONFIG_SENTINEL_NAME_SIZE_MAX 127
 
 /* Default distance of the other ports from the client port. */
 #define CONFIG_DIRECT_PORT_OFFSET 1000
@@ -54,20 +55,25 @@ struct command_log_limits {
 
 struct config {
     /* constant after start */
-    uint16_t port;                       /* client; default 7001; 0 = TLS only */
-    uint16_t direct_port;                /* default port + 1000 */
-    uint16_t http_port;                  /* default port + 2000 */
-    uint16_t bus_port;                   /* default port + 10000 */
-    char bind[HOST_SIZE_MAX + 1];        /* an address; default 127.0.0.1 */
-    char announce[HOST_SIZE_MAX + 1];    /* "" = use `bind`, or the address that others see */
-    uint16_t announce_port;              /* where others reach `port`; default the same */
-    uint16_t announce_direct_port;       /* the same of `direct_port` */
-    uint16_t announce_bus_port;          /* the same of `bus_port`, TCP and UDP */
-    char join[CONFIG_JOIN_SIZE_MAX + 1]; /* HOST:PORT[,HOST:PORT...]; "" = found a cluster */
-    unsigned threads;                    /* default: the machine's cores, at most 16 */
-    unsigned io;                         /* enum io_choice */
-    unsigned copies;                     /* default 2; the cluster has its founder's value */
-    uint32_t weight;                     /* thousandths; default WEIGHT_UNIT */
+    uint16_t port;                    /* client; default 7001; 0 = TLS only */
+    uint16_t direct_port;             /* default port + 1000 */
+    uint16_t http_port;               /* default port + 2000 */
+    uint16_t bus_port;                /* default port + 10000 */
+    char bind[HOST_SIZE_MAX + 1];     /* an address; default 127.0.0.1 */
+    char announce[HOST_SIZE_MAX + 1]; /* "" = use `bind`, or the address that others see */
+    uint16_t announce_port;           /* where others reach `port`; default the same */
+    uint16_t announce_direct_port;    /* the same of `direct_port` */
+    uint16_t announce_bus_port;       /* the same of `bus_port`, TCP and UDP */
+    uint16_t sentinel_port;           /* 0 = none */
+    uint16_t announce_sentinel_port;
+    char sentinel_name[CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
+    char unix_socket[CONFIG_PATH_SIZE_MAX + 1]; /* "" = none */
+    char unix_socket_mode[sizeof("0777")];      /* octal; 0 = by the umask */
+    char join[CONFIG_JOIN_SIZE_MAX + 1];        /* HOST:PORT[,HOST:PORT...]; "" = found a cluster */
+    unsigned threads;                           /* default: the machine's cores, at most 16 */
+    unsigned io;                                /* enum io_choice */
+    unsigned copies;                            /* default 2; the cluster has its founder's value */
+    uint32_t weight;                            /* thousandths; default WEIGHT_UNIT */
     char zone[ZONE_SIZE_MAX + 1];
     char cluster_name[CLUSTER_NAME_SIZE_MAX + 1]; /* default "torc" */
     char state_dir[CONFIG_PATH_SIZE_MAX + 1];     /* default ./torc-PORT */

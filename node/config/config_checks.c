@@ -96,3 +96,13 @@ bool config_check_http_hosts(struct bytes text)
 {
     return bytes_equal(text, BYTES_LITERAL("*")) || check_list(text, check_host);
 }
+
+bool config_check_mode(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] < '0' || text.data[i] > (text.size - i > 3 ? '0' : '7')) {
+            return false;
+        }
+    }
+    return true;
+}

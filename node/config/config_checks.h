@@ -15,6 +15,8 @@ bool config_check_address(struct bytes text);
 bool config_check_announce(struct bytes text);
 /* Printable ASCII without spaces. */
 bool config_check_word(struct bytes text);
+/* The permissions of a file, in octal up to 777. */
+bool config_check_mode(struct bytes text);
 /* Any number of HOST:PORT, with commas between them. */
 bool config_check_join(struct bytes text);
 /* Any number of hosts, with commas between them; or "*". */

@@ -22,6 +22,9 @@ static const char *find_conflict(const struct config *config)
          config->announce_tls_direct_port != 0)) {
         return "the options for TLS have no effect without --tls-port";
     }
+    if (config->sentinel_port == 0 && config->announce_sentinel_port != 0) {
+        return "--announce-sentinel-port has no effect without --sentinel-port";
+    }
     if (config->tls_clients != TLS_CLIENTS_NO && config->tls_ca[0] == '\0') {
         return "--tls-clients needs --tls-ca, to verify the certificates of clients";
     }
@@ -43,6 +46,7 @@ static bool derive_listening(struct config *config, struct buf *error)
         {"bus-port", &config->bus_port, base, CONFIG_BUS_PORT_OFFSET},
         {"tls-port", &config->tls_port, &config->tls_port, 0},
         {"tls-direct-port", &config->tls_direct_port, &config->tls_port, CONFIG_DIRECT_PORT_OFFSET},
+        {"sentinel-port", &config->sentinel_port, &config->sentinel_port, 0},
     };
     for (const struct derived_port *at = ports; at < ports + sizeof(ports) / sizeof(ports[0]);
          at++) {
@@ -93,5 +97,6 @@ bool config_derive_ports(struct config *config, struct buf *error)
     default_to(&config->announce_direct_port,
                tls_only ? config->announce_tls_direct_port : config->direct_port);
     default_to(&config->announce_bus_port, config->bus_port);
+    default_to(&config->announce_sentinel_port, config->sentinel_port);
     return true;
 }

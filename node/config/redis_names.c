@@ -48,7 +48,7 @@ static const char *const idle[] = {
     "stop-writes-on-bgsave-error", "stream-node-max-bytes", "stream-node-max-entries",
     "supervised", "syslog-enabled", "syslog-facility", "syslog-ident", "tcp-backlog",
     "tls-session-cache-size", "tls-session-cache-timeout", "tls-session-caching",
-    "unixsocket", "unixsocketperm", "zset-max-listpack-entries",
+    "zset-max-listpack-entries",
     "zset-max-listpack-value", "zset-max-ziplist-entries", "zset-max-ziplist-value",
     "aof-rewrite-cpulist", "bgsave-cpulist", "bio-cpulist", "hide-user-data-from-log",
     "locale-collate", "max-new-connections-per-cycle", "max-new-tls-connections-per-cycle",

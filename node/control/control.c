@@ -338,6 +338,10 @@ static void say_ready(struct control *control)
             log_info(&control->node->log, "ready: clients on port %u, direct %u, with TLS",
                      config->tls_port, config->tls_direct_port);
         }
+        if (config->sentinel_port != 0) {
+            log_info(&control->node->log, "ready: Sentinel clients on port %u, master '%s'",
+                     config->sentinel_port, config->sentinel_name);
+        }
     }
 }
 

@@ -28,6 +28,9 @@ static uint64_t cluster_tag(const struct view *view)
     return XXH3_64bits(view->cluster_id.bytes, NODE_ID_SIZE);
 }
 
+static_assert(sizeof(TORC_VERSION "+level.N.sPORT.tlsPORTPORT") - 1 <= MEMBER_SOFTWARE_SIZE_MAX,
+              "the software text has room for the ports");
+
 static int encode_meta(struct control *control, struct buf *out)
 {
     const struct config *config = &control->node->config;
@@ -37,6 +40,7 @@ static int encode_meta(struct control *control, struct buf *out)
                                .bus_port = config->announce_bus_port,
                                .tls_port = config->announce_tls_port,
                                .tls_direct_port = config->announce_tls_direct_port,
+                               .sentinel_port = config->announce_sentinel_port,
                                .weight = config->weight,
                                .waits = !config->auto_rebalance};
     snprintf(meta.host, sizeof(meta.host), "%s", control->node->announce);

@@ -12,6 +12,8 @@
 #define FLAG_WAITS 1
 #define TLS_MARK ".tls"
 #define TLS_DIGITS 8 /* two ports in hex */
+#define SENTINEL_MARK ".s"
+#define SENTINEL_DIGITS 4
 
 static_assert(1 + 4 * 2 + 4 + 1 + 3 * 2 + HOST_SIZE_MAX + ZONE_SIZE_MAX +
                       MEMBER_SOFTWARE_SIZE_MAX <=
@@ -39,10 +41,14 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     if (!is_lawful(meta)) {
         return TORC_EINVAL;
     }
-    char software[sizeof(meta->software) + sizeof(TLS_MARK) + TLS_DIGITS];
-    snprintf(software, sizeof(software), "%s" TLS_MARK "%04x%04x", meta->software, meta->tls_port,
-             meta->tls_direct_port);
-    struct bytes software_text = bytes_of(meta->tls_port == 0 ? meta->software : software);
+    char sentinel[sizeof(SENTINEL_MARK) + SENTINEL_DIGITS];
+    char tls[sizeof(TLS_MARK) + TLS_DIGITS];
+    char software[sizeof(meta->software) + sizeof(sentinel) + sizeof(tls)];
+    snprintf(sentinel, sizeof(sentinel), SENTINEL_MARK "%04x", meta->sentinel_port);
+    snprintf(tls, sizeof(tls), TLS_MARK "%04x%04x", meta->tls_port, meta->tls_direct_port);
+    snprintf(software, sizeof(software), "%s%s%s", meta->software,
+             meta->sentinel_port == 0 ? "" : sentinel, meta->tls_port == 0 ? "" : tls);
+    const struct bytes software_text = bytes_of(software);
     if (software_text.size > MEMBER_SOFTWARE_SIZE_MAX) {
         return TORC_ETOOBIG;
     }
@@ -59,21 +65,22 @@ int member_meta_encode(const struct member_meta *meta, struct buf *out)
     return out->failed ? TORC_ENOMEM : TORC_OK;
 }
 
-/* Moves the TLS ports from the end of the software text to their fields. */
-static void take_tls_ports(struct member_meta *meta)
+/* Takes a mark and so many hex digits from the end of the software text. 0 if they are not there.
+ */
+static unsigned long take_ports(char *software, const char *mark, size_t digit_count)
 {
-    char *mark = strrchr(meta->software, TLS_MARK[0]);
-    if (mark == NULL || strncmp(mark, TLS_MARK, strlen(TLS_MARK)) != 0) {
-        return;
+    char *end = strrchr(software, mark[0]);
+    if (end == NULL || strncmp(end, mark, strlen(mark)) != 0) {
+        return 0;
     }
-    const char *digits = mark + strlen(TLS_MARK);
-    unsigned long ports = strtoul(digits, NULL, 16);
-    if (strspn(digits, "0123456789abcdef") == TLS_DIGITS && digits[TLS_DIGITS] == '\0' &&
-        ports != 0) {
-        meta->tls_port = (uint16_t)(ports >> 16);
-        meta->tls_direct_port = (uint16_t)ports;
-        *mark = '\0';
+    const char *digits = end + strlen(mark);
+    const unsigned long ports = strtoul(digits, NULL, 16);
+    if (strspn(digits, "0123456789abcdef") != digit_count || digits[digit_count] != '\0' ||
+        ports == 0) {
+        return 0;
     }
+    *end = '\0';
+    return ports;
 }
 
 int member_meta_decode(struct member_meta *out, struct bytes input)
@@ -96,7 +103,10 @@ int member_meta_decode(struct member_meta *out, struct bytes input)
     out->waits = flags == FLAG_WAITS;
     reader.failed = reader.failed || (flags & ~FLAG_WAITS) != 0;
     read_text16(&reader, out->software, MEMBER_SOFTWARE_SIZE_MAX);
-    take_tls_ports(out);
+    const unsigned long tls_ports = take_ports(out->software, TLS_MARK, TLS_DIGITS);
+    out->tls_port = (uint16_t)(tls_ports >> 16);
+    out->tls_direct_port = (uint16_t)tls_ports;
+    out->sentinel_port = (uint16_t)take_ports(out->software, SENTINEL_MARK, SENTINEL_DIGITS);
     int status = reader_finish(&reader);
     if (status == TORC_OK && !is_lawful(out)) {
         status = TORC_ECORRUPT;

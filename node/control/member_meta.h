@@ -6,7 +6,7 @@
  *      software
  *
  * where host, zone and software are a u16 length and the bytes. Released nodes refuse further
- * fields, so the TLS ports travel at the end of the software text.
+ * fields, so the Sentinel port and the TLS ports travel at the end of the software text.
  */
 #ifndef TORC_NODE_CONTROL_MEMBER_META_H
 #define TORC_NODE_CONTROL_MEMBER_META_H
@@ -30,6 +30,7 @@ struct member_meta {
     uint16_t bus_port; /* TCP and UDP */
     uint16_t tls_port; /* both 0 = no TLS */
     uint16_t tls_direct_port;
+    uint16_t sentinel_port;       /* 0 = none */
     char zone[ZONE_SIZE_MAX + 1]; /* "" = none */
     uint32_t weight;              /* thousandths; as its operator has asked */
     bool waits;                   /* --auto-rebalance no: it gets slots only when told to */

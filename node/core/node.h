@@ -43,6 +43,7 @@ struct peers;
 struct pubsub;
 struct script_cache;
 struct session_filter;
+struct sentinel;
 struct tracking;
 struct watched_keys;
 struct worker;
@@ -127,6 +128,7 @@ struct node {
     struct copy_audit *copy_audit;
     struct key_stats *key_stats;
     struct observe *observe;
+    struct sentinel *sentinel; /* NULL without --sentinel-port */
     struct tracking *tracking;
     struct script_cache *scripts;
     struct pubsub *pubsub;                  /* see pubsub/pubsub.h */

@@ -20,6 +20,7 @@ struct command;
 struct late_commands;
 struct login;
 struct monitor;
+struct sentinel_subscriber;
 struct subscription;
 struct tracker;
 struct transaction;
@@ -55,6 +56,7 @@ enum session_mode {
     SESSION_MULTI = 1 << 9,           /* between MULTI and EXEC or DISCARD */
     SESSION_DATABASE = 1 << 10,       /* `database` is not 0 */
     SESSION_CHECKED = 1 << 11,        /* by access rules; set by other threads too: see login.h */
+    SESSION_SENTINEL = 1 << 13,       /* `is_sentinel` */
     SESSION_MONITOR = 1 << 14,        /* it has sent MONITOR */
     SESSION_MONITORED = 1 << 15,      /* monitors see its commands; set by other threads too */
 };
@@ -71,8 +73,10 @@ struct session {
     enum session_access access;
     int fd;
     unsigned worker_index;
-    bool tls;        /* it came to a TLS port, and is sent to TLS ports */
-    bool has_secret; /* a node with --join, which has proved that it has the cluster secret */
+    bool tls;         /* it came to a TLS port, and is sent to TLS ports */
+    bool has_secret;  /* a node with --join, which has proved that it has the cluster secret */
+    bool is_sentinel; /* it came to the Sentinel port */
+    bool is_unix;     /* it came to the Unix socket */
     uint64_t created_ms;
     char address[SESSION_ADDRESS_SIZE];       /* of the client, "ip:port" */
     char local_address[SESSION_ADDRESS_SIZE]; /* the address it connected to */
@@ -89,8 +93,9 @@ struct session {
     struct monitor *monitor;         /* see observe/monitor.c; NULL = it is none */
     struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
-    struct subscription *subscribed[LISTEN_KINDS]; /* see pubsub/subscriptions.h */
-    unsigned held_requests;                        /* by CLIENT PAUSE: see pause.h */
+    struct subscription *subscribed[LISTEN_KINDS];   /* see pubsub/subscriptions.h */
+    struct sentinel_subscriber *sentinel_subscriber; /* see sentinel/subscribers.h */
+    unsigned held_requests;                          /* by CLIENT PAUSE: see pause.h */
     struct late_commands *after_exec; /* of the EXEC under way: see late_commands.h; or NULL */
     uint16_t queued_database;         /* in MULTI: where the next command will work */
     uint16_t next_database;           /* to be selected once the EXEC under way has succeeded */
@@ -159,7 +164,9 @@ static inline void session_select(struct session *session, unsigned database)
 /* How the server looks to a client: only on the direct port does it have to know of slots. */
 static inline const char *session_mode_shown(const struct session *session)
 {
-    return session->access == ACCESS_DIRECT ? "cluster" : "standalone";
+    return session->is_sentinel               ? "sentinel"
+           : session->access == ACCESS_DIRECT ? "cluster"
+                                              : "standalone";
 }
 
 /* Closes the connection once its replies are sent. */

@@ -53,6 +53,8 @@ enum listener_kind {
     LISTEN_BUS,
     LISTEN_TLS_CLIENT,
     LISTEN_TLS_DIRECT,
+    LISTEN_SENTINEL,
+    LISTEN_UNIX,
     LISTENER_COUNT
 };
 

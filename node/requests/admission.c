@@ -32,15 +32,16 @@ static void admit(struct worker *worker, const struct arrival *arrival)
     } else if (room_for_clients(worker->node) == 0) {
         reject(worker, arrival->fd, tunnel_codec(arrival->tunnel));
     } else {
-        const bool direct = arrival->kind == LISTEN_DIRECT || arrival->kind == LISTEN_TLS_DIRECT;
         stat_add(&worker->stats.connections_accepted, 1);
-        connection_open(worker, arrival->fd, direct ? ACCESS_DIRECT : ACCESS_ANY, arrival->tunnel);
+        connection_open(worker, arrival->fd, arrival->kind, arrival->tunnel);
     }
 }
 
 void admission_begin(struct listener *listener, int fd)
 {
-    if (listener->kind == LISTEN_TLS_CLIENT || listener->kind == LISTEN_TLS_DIRECT) {
+    const bool tls_only = listener->worker->node->config.port == 0;
+    if (listener->kind == LISTEN_TLS_CLIENT || listener->kind == LISTEN_TLS_DIRECT ||
+        (listener->kind == LISTEN_SENTINEL && tls_only)) {
         arrival_request_handshake(listener, fd, PORT_TLS_CLIENT, BYTES_LITERAL(""));
     } else if (listener->kind == LISTEN_BUS &&
                credentials_have_secret(listener->worker->node->credentials)) {

@@ -63,12 +63,17 @@ void arrival_request_handshake(struct listener *listener, int fd, enum port_kind
 bool arrival_divert(struct connection *connection, struct bytes first)
 {
     struct worker *worker = connection->worker;
+    const struct session *session = &connection->session;
     if (first.data[0] != TLS_HANDSHAKE_RECORD || connection->transport.codec != NULL ||
-        !credentials_have_secret(worker->node->credentials)) {
+        session->is_unix ||
+        !(session->is_sentinel ? worker->node->config.tls_port != 0
+                               : credentials_have_secret(worker->node->credentials))) {
         return false;
     }
-    const bool direct = connection->session.access == ACCESS_DIRECT;
-    arrival_request_handshake(&worker->listeners[direct ? LISTEN_DIRECT : LISTEN_CLIENT],
-                              transport_release(&connection->transport), PORT_PLAIN_CLIENT, first);
+    const enum listener_kind kind = session->is_sentinel               ? LISTEN_SENTINEL
+                                    : session->access == ACCESS_DIRECT ? LISTEN_DIRECT
+                                                                       : LISTEN_CLIENT;
+    arrival_request_handshake(&worker->listeners[kind], transport_release(&connection->transport),
+                              session->is_sentinel ? PORT_TLS_CLIENT : PORT_PLAIN_CLIENT, first);
     return true;
 }

@@ -30,7 +30,8 @@ void arrival_request_handshake(struct listener *listener, int fd, enum port_kind
 void arrival_pass_trunk(struct worker *to, struct peer *peer, const struct hello *hello, int fd,
                         struct transport_codec *codec);
 /* Call it with a client's first bytes. A node with --join uses the cluster secret on plain ports
- * too. True if this may be one: a handshaker then has the socket, so close the connection. */
+ * too, and the Sentinel port speaks TLS beside plain text. True if a handshake begins: a handshaker
+ * then has the socket, so close the connection. */
 bool arrival_divert(struct connection *connection, struct bytes first) TORC_MUST_USE;
 
 #endif

@@ -51,6 +51,7 @@ void client_flags(const struct session *session, char out[CLIENT_FLAGS_SIZE])
         {'t', (modes & SESSION_TRACKING) != 0},
         {'R', (modes & SESSION_REDIRECT_BROKEN) != 0},
         {'B', (modes & SESSION_BCAST) != 0},
+        {'U', session->is_unix},
         {'r', atomic_load(&session->readonly)},
         {'e', atomic_load(&session->no_evict)},
         {'T', atomic_load(&session->no_touch)},

@@ -61,7 +61,7 @@ bool client_filter_matches(const struct client_filter *filter, const struct sess
                            uint64_t now_ms);
 
 /* What filters compare is what CLIENT LIST shows. */
-#define CLIENT_FLAGS_SIZE 12
+#define CLIENT_FLAGS_SIZE 13
 void client_flags(const struct session *session, char out[CLIENT_FLAGS_SIZE]);
 const char *client_capabilities(const struct session *session);
 uint64_t client_age_s(const struct session *session, uint64_t now_ms);

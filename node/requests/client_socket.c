@@ -23,6 +23,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -33,8 +34,20 @@ static const struct transport_owner client_owner;
 
 /* ---- life ---- */
 
-void connection_open(struct worker *worker, int fd, enum session_access access,
-                     struct tunnel *tunnel)
+/* As in Redis, both ends of a Unix socket have its path and port 0. */
+static void name_addresses(struct session *session, const struct config *config)
+{
+    if (session->is_unix) {
+        snprintf(session->address, sizeof(session->address), "%.*s:0", SESSION_ADDRESS_SIZE - 3,
+                 config->unix_socket);
+        memcpy(session->local_address, session->address, sizeof(session->address));
+    } else {
+        net_peer_name(session->fd, session->address, sizeof(session->address));
+        net_local_name(session->fd, session->local_address, sizeof(session->local_address));
+    }
+}
+
+void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel)
 {
     struct connection *connection = calloc(1, sizeof(*connection));
     if (connection == NULL) {
@@ -47,7 +60,10 @@ void connection_open(struct worker *worker, int fd, enum session_access access,
     connection->worker = worker;
     connection->reply_size = REPLY_SIZE_EXPECTED;
     struct session *session = &connection->session;
-    session->access = access;
+    session->access =
+        kind == LISTEN_DIRECT || kind == LISTEN_TLS_DIRECT ? ACCESS_DIRECT : ACCESS_ANY;
+    session->is_sentinel = kind == LISTEN_SENTINEL;
+    session->is_unix = kind == LISTEN_UNIX;
     session->fd = fd;
     session->tls = tunnel != NULL && tunnel->kind == TUNNEL_CERTIFICATE;
     session->has_secret = tunnel != NULL && tunnel->kind == TUNNEL_SECRET;
@@ -56,8 +72,7 @@ void connection_open(struct worker *worker, int fd, enum session_access access,
     session->protocol = 2;
     session->protocol_shown = 2;
     session->last_active_ms = session->created_ms;
-    net_peer_name(fd, session->address, sizeof(session->address));
-    net_local_name(fd, session->local_address, sizeof(session->local_address));
+    name_addresses(session, &worker->node->config);
     session_register(&worker->node->sessions, session);
     filters_began(worker, session);
     client_index_add(worker->client_index, connection);

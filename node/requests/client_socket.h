@@ -12,8 +12,7 @@
 struct tunnel;
 
 /* Takes over the socket and its tunnel (NULL = none), and closes them on failure. */
-void connection_open(struct worker *worker, int fd, enum session_access access,
-                     struct tunnel *tunnel);
+void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel);
 /* Frees the connection. Requests that have begun finish without it. */
 void connection_close(struct connection *connection);
 /* Ends the wait of a blocking command if CLIENT UNBLOCK has asked for that. False if it has not. */

@@ -23,6 +23,7 @@
     X(pubsub)                                                                                      \
     X(server)                                                                                      \
     X(observe)                                                                                     \
+    X(sentinel)                                                                                    \
     X(absent)                                                                                      \
     X(cluster)
 

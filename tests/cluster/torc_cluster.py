@@ -32,9 +32,10 @@ PATIENCE = float(os.environ.get("TORC_TEST_PATIENCE", "1"))
 # Options of the nodes of this build, unless a test names its own: "--io poll".
 OPTIONS = os.environ.get("TORC_TEST_OPTIONS", "").split()
 
-# Client, direct, HTTP and bus port of a node, counted from its --port. All stay below the range from
-# which the kernel takes ports for outgoing connections (32768 and up).
-PORT_OFFSETS = (0, 1000, 2000, 10000)
+# Client, direct, HTTP, bus and Sentinel port of a node, counted from its --port. All stay below the range
+# from which the kernel takes ports for outgoing connections (32768 and up).
+PORT_OFFSETS = (0, 1000, 2000, 10000, 3000)
+SENTINEL_PORT = "(the Sentinel port)"  # among the options of a cluster: that of each node
 PORT_FIRST, PORT_LAST = 10100, 18900
 # Processes that run tests at one time each keep to their share of every thousand ports, which the offsets
 # above do not leave.
@@ -234,13 +235,13 @@ class Node:
     def __init__(self, cluster, index, port, arguments):
         self.cluster = cluster
         self.index = index
-        self.port, self.direct_port, self.http_port, self.bus_port = (
+        self.port, self.direct_port, self.http_port, self.bus_port, self.sentinel_port = (
             port + offset for offset in PORT_OFFSETS
         )
         self.program = cluster.program
         self.state_dir = cluster.folder / f"node-{index}"
         self.log_path = cluster.folder / f"node-{index}.log"
-        self.arguments = arguments
+        self.arguments = [self.sentinel_port if word == SENTINEL_PORT else word for word in arguments]
         self.process = None
         self.expected_to_end = False
         self._clients = {}

@@ -64,7 +64,7 @@ def test_the_network_policy_keeps_the_bus_to_the_pods(chart):
     own, *others = policy["ingress"]
     assert policy["podSelector"] == pods and own == {"from": [{"podSelector": pods}]}
     assert [[port["port"] for port in rule["ports"]] for rule in others] == [
-        [chart.ports["client"], chart.ports["direct"]], [chart.ports["admin"]]]
+        [chart.ports["client"], chart.ports["direct"], chart.ports["sentinel"]], [chart.ports["admin"]]]
 
 
 def test_the_network_policy_admits_everyone_or_those_that_are_named():

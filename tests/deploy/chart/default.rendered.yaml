@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest ec03271615ea84b052e7e1a784ca9ff7. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest a0f36c64ca5e30b16dd6fc460a25d062. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -22,7 +22,7 @@ spec:
             matchLabels:
               app.kubernetes.io/name: torc
               app.kubernetes.io/instance: "cache"
-    - ports: [{port: 7001}, {port: 8001}]
+    - ports: [{port: 7001}, {port: 8001}, {port: 26379}]
     - ports: [{port: 9001}]
 ---
 apiVersion: policy/v1
@@ -91,6 +91,7 @@ spec:
   ports:
     - {name: client, port: 7001, targetPort: client}
     - {name: direct, port: 8001, targetPort: direct}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
 apiVersion: v1
 kind: Service
@@ -182,6 +183,7 @@ spec:
             - --announce=$(POD_NAME).cache-torc-nodes.shop.svc.cluster.local
             - --join=$(JOIN)
             - --bootstrap=yes
+            - --sentinel-port=26379
             - --zone=$(ZONE)
             - --leave-timeout=30
             - --secret-file=/etc/torc/secrets/secret
@@ -189,6 +191,7 @@ spec:
           ports:
             - {name: client, containerPort: 7001}
             - {name: direct, containerPort: 8001}
+            - {name: sentinel, containerPort: 26379}
             - {name: admin, containerPort: 9001}
             - {name: bus, containerPort: 17001}
             - {name: gossip, containerPort: 17001, protocol: UDP}

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 5021b42733256445950a826b092a4fdc. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest d06215d6f814a8458ad75d7e5c861490. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -22,7 +22,7 @@ spec:
             matchLabels:
               app.kubernetes.io/name: torc
               app.kubernetes.io/instance: "cache"
-    - ports: [{port: 7001}, {port: 8001}]
+    - ports: [{port: 7001}, {port: 8001}, {port: 26379}]
       from: [{"podSelector":{"matchLabels":{"app":"shop"}}}]
     - ports: [{port: 9001}]
       from: [{"namespaceSelector":{"matchLabels":{"team":"monitoring"}}}]
@@ -76,6 +76,7 @@ spec:
   ports:
     - {name: client, port: 7001, targetPort: client}
     - {name: direct, port: 8001, targetPort: direct}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
 apiVersion: v1
 kind: Service
@@ -173,6 +174,7 @@ spec:
             - "--bind=::"
             - --join=$(JOIN)
             - --bootstrap=yes
+            - --sentinel-port=26379
             - --zone=$(ZONE)
             - --leave-timeout=120
             - --secret-file=/etc/torc/secrets/secret
@@ -190,6 +192,7 @@ spec:
           ports:
             - {name: client, containerPort: 7001}
             - {name: direct, containerPort: 8001}
+            - {name: sentinel, containerPort: 26379}
             - {name: admin, containerPort: 9001}
             - {name: bus, containerPort: 17001}
             - {name: gossip, containerPort: 17001, protocol: UDP}

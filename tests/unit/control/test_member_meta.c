@@ -27,6 +27,7 @@ static void expect_equal(const struct member_meta *a, const struct member_meta *
     ck_assert_uint_eq(a->bus_port, b->bus_port);
     ck_assert_uint_eq(a->tls_port, b->tls_port);
     ck_assert_uint_eq(a->tls_direct_port, b->tls_direct_port);
+    ck_assert_uint_eq(a->sentinel_port, b->sentinel_port);
     ck_assert_str_eq(a->zone, b->zone);
     ck_assert_uint_eq(a->weight, b->weight);
     ck_assert_int_eq(a->waits, b->waits);
@@ -168,6 +169,22 @@ START_TEST(test_patched)
 }
 END_TEST
 
+START_TEST(test_the_sentinel_port_stands_before_the_tls_ports)
+{
+    struct member_meta meta = sample;
+    struct buf encoded = {0};
+    strcpy(meta.software, "0.2.0+level.2");
+    meta.sentinel_port = 26379;
+    expect_round_trip(&meta);
+    meta.tls_port = 443;
+    meta.tls_direct_port = 65535;
+    expect_round_trip(&meta);
+    ck_assert_int_eq(member_meta_encode(&meta, &encoded), TORC_OK);
+    ck_assert_mem_eq(buf_tail(&encoded) - 20, ".2.s670b.tls01bbffff", 20);
+    buf_deinit(&encoded);
+}
+END_TEST
+
 START_TEST(test_tls_ports_end_the_software_text)
 {
     struct member_meta meta = sample;
@@ -193,6 +210,7 @@ int main(void)
     tcase_add_test(tests, test_truncations);
     tcase_add_test(tests, test_unlawful);
     tcase_add_test(tests, test_patched);
+    tcase_add_test(tests, test_the_sentinel_port_stands_before_the_tls_ports);
     tcase_add_test(tests, test_tls_ports_end_the_software_text);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

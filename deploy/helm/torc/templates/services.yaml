@@ -12,6 +12,7 @@ spec:
   ports:
     - {name: client, port: 7001, targetPort: client}
     - {name: direct, port: 8001, targetPort: direct}
+    - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
 # Gives each pod its name. The pods must find each other before they are ready.
 apiVersion: v1

@@ -75,6 +75,7 @@ spec:
             {{- end }}
             - --join=$(JOIN)
             - --bootstrap=yes
+            - --sentinel-port=26379
             - --zone=$(ZONE)
             - --leave-timeout={{ .Values.shutdown.handOverSeconds }}
             - --secret-file=/etc/torc/secrets/secret
@@ -97,6 +98,7 @@ spec:
           ports:
             - {name: client, containerPort: 7001}
             - {name: direct, containerPort: 8001}
+            - {name: sentinel, containerPort: 26379}
             - {name: admin, containerPort: 9001}
             - {name: bus, containerPort: 17001}
             - {name: gossip, containerPort: 17001, protocol: UDP}

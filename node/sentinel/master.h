@@ -1,0 +1,20 @@
+/*
+ * Which node a Sentinel client is to take for the master. Every node serves every key, so any one
+ * would do. But all sentinels must name the same one to a client, or it closes its connections
+ * again and again. So the choice depends only on the view and on the client's host. Pure.
+ */
+#ifndef TORC_NODE_SENTINEL_MASTER_H
+#define TORC_NODE_SENTINEL_MASTER_H
+
+#include "base/bytes.h"
+#include "ring/view.h"
+
+/* Spreads hosts evenly over the nodes that are up, by rendezvous hashing: a host gets another node
+ * only if its own goes, or if the other has just come. Nodes that are about to go are the last
+ * choice. `tls`: the client needs a port with TLS; otherwise one without. NULL if no node fits. */
+const struct view_node *master_choose(const struct view *view, struct bytes host, bool tls);
+
+/* The client port of that kind; 0 if the node has none. */
+uint16_t master_port(const struct view_node *node, bool tls);
+
+#endif

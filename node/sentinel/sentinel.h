@@ -1,0 +1,43 @@
+/*
+ * The Sentinel port. A client that knows nothing of clusters asks it for "the master", and is given
+ * the client port of a node that is up (master.h). When that node goes, the client asks again, or
+ * hears +switch-master (subscribers.h). The port serves no keys.
+ */
+#ifndef TORC_NODE_SENTINEL_SENTINEL_H
+#define TORC_NODE_SENTINEL_SENTINEL_H
+
+#include "node/core/filter.h"
+#include "node/core/worker.h"
+#include "ring/view.h"
+
+#include <pthread.h>
+
+#define SENTINEL_NAMES_MAX 16 /* of masters, for which +switch-master is sent */
+
+struct sentinel {
+    /* lock. Clients ignore a message about another name than theirs, and do not say theirs when
+     * they subscribe. These were asked for last, the most recent first. */
+    pthread_mutex_t lock;
+    char names[SENTINEL_NAMES_MAX][CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
+
+    /* each worker its own. Since when the node lacks its lease; monotonic clock; 0 = it has it */
+    uint64_t lapsed_ms[WORKERS_MAX];
+};
+
+/* 0 or TORC_ENOMEM. node->sentinel stays NULL without --sentinel-port. */
+int sentinel_create(struct node *node) TORC_MUST_USE;
+void sentinel_destroy(struct node *node);
+
+/* Any thread. A client has asked for this master, whose name has no blank and is not too long. */
+void sentinel_note_name(struct sentinel *sentinel, struct bytes name);
+
+/* The client's master by the worker's view; NULL if there is none. Borrowed like the view. */
+const struct view_node *sentinel_master_of(struct worker *worker, const struct session *session);
+
+/* Regularly, on each worker: disconnects the clients of a node that is cut off. */
+void sentinel_tick(struct worker *worker, uint64_t now_ms);
+
+/* Refuses the commands that a sentinel does not have, and answers subscriptions. */
+extern const struct session_filter sentinel_filter;
+
+#endif

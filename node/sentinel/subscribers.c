@@ -1,0 +1,211 @@
+#include "node/sentinel/subscribers.h"
+
+#include "node/requests/connection.h"
+#include "node/requests/prepared.h"
+#include "node/requests/replies.h"
+#include "node/resp/glob.h"
+#include "node/sentinel/master.h"
+#include "node/sentinel/sentinel.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CHANNEL "+switch-master"
+#define TOPICS_MAX 64     /* Redis's Sentinel has about 40 channels */
+#define TOPIC_SIZE_MAX 64 /* and their names are half as long */
+#define ADDRESS_SIZE (HOST_SIZE_MAX + sizeof(" 65535"))
+
+/* A channel or a pattern. */
+struct topic {
+    bool is_pattern;
+    uint8_t size;
+    char name[TOPIC_SIZE_MAX];
+};
+
+struct sentinel_subscriber {
+    char master[ADDRESS_SIZE]; /* "host port", as the client knows it */
+    size_t count;
+    struct topic topics[TOPICS_MAX];
+};
+
+static struct bytes name_of(const struct topic *topic)
+{
+    return (struct bytes){topic->name, topic->size};
+}
+
+/* False if the client has no master. */
+static bool format_master(struct connection *connection, char out[ADDRESS_SIZE])
+{
+    const struct view_node *master = sentinel_master_of(connection->worker, &connection->session);
+    if (master != NULL) {
+        snprintf(out, ADDRESS_SIZE, "%s %u", master->host,
+                 master_port(master, connection->session.tls));
+    }
+    return master != NULL;
+}
+
+/* ---- commands ---- */
+
+/* Its index; the number of topics if there is none. */
+static size_t find(const struct sentinel_subscriber *self, bool is_pattern, struct bytes name)
+{
+    size_t at = 0;
+    while (at < self->count && !(self->topics[at].is_pattern == is_pattern &&
+                                 bytes_equal(name_of(&self->topics[at]), name))) {
+        at++;
+    }
+    return at;
+}
+
+/* `name`: data NULL = none. */
+static void confirm(struct reply_writer *writer, const char *command, struct bytes name,
+                    size_t count)
+{
+    reply_push(writer, 3);
+    reply_bulk_text(writer, command);
+    name.data == NULL ? reply_null(writer) : reply_bulk(writer, name);
+    reply_integer(writer, (int64_t)count);
+}
+
+static void subscribe(struct sentinel_subscriber *self, const struct prepared *prepared,
+                      bool is_pattern, struct reply_writer *writer)
+{
+    for (size_t i = 1; i < prepared->request.count; i++) {
+        const struct bytes name = prepared->argv[i];
+        const size_t at = find(self, is_pattern, name);
+        if (at == TOPICS_MAX || name.size > TOPIC_SIZE_MAX) {
+            reply_error(writer, "ERR a client of a sentinel may have %d subscriptions of %d bytes",
+                        TOPICS_MAX, TOPIC_SIZE_MAX);
+            return;
+        }
+        self->topics[at] = (struct topic){.is_pattern = is_pattern, .size = (uint8_t)name.size};
+        memcpy(self->topics[at].name, name.data, name.size);
+        self->count += at == self->count;
+        confirm(writer, prepared->command->name, name, self->count);
+    }
+}
+
+static void drop(struct sentinel_subscriber *self, size_t at)
+{
+    if (at < self->count) {
+        self->count--;
+        memmove(self->topics + at, self->topics + at + 1,
+                (self->count - at) * sizeof(struct topic));
+    }
+}
+
+static void unsubscribe(struct sentinel_subscriber *self, const struct prepared *prepared,
+                        bool is_pattern, struct reply_writer *writer)
+{
+    const char *command = prepared->command->name;
+    if (prepared->request.count > 1) {
+        for (size_t i = 1; i < prepared->request.count; i++) {
+            drop(self, find(self, is_pattern, prepared->argv[i]));
+            confirm(writer, command, prepared->argv[i], self->count);
+        }
+        return;
+    }
+    const size_t before = self->count;
+    for (size_t at = before; at-- > 0;) {
+        if (self->topics[at].is_pattern == is_pattern) {
+            confirm(writer, command, name_of(&self->topics[at]), self->count - 1);
+            drop(self, at);
+        }
+    }
+    if (self->count == before) {
+        confirm(writer, command, (struct bytes){NULL, 0}, before);
+    }
+}
+
+bool subscribers_execute(struct connection *connection, const struct prepared *prepared,
+                         struct reply_writer *writer)
+{
+    struct session *session = &connection->session;
+    const bool adds = command_is_among(prepared->command, "subscribe psubscribe");
+    if (!adds && !command_is_among(prepared->command, "unsubscribe punsubscribe")) {
+        return false;
+    }
+    if (session->sentinel_subscriber == NULL) {
+        session->sentinel_subscriber = calloc(1, sizeof(struct sentinel_subscriber));
+        if (session->sentinel_subscriber == NULL) {
+            reply_error(writer, "ERR out of memory");
+            return true;
+        }
+        if (!format_master(connection, session->sentinel_subscriber->master)) {
+            snprintf(session->sentinel_subscriber->master, ADDRESS_SIZE, "0.0.0.0 0");
+        }
+        atomic_fetch_or(&session->modes, SESSION_SUBSCRIBED);
+    }
+    const bool is_pattern = prepared->command->name[0] == 'p';
+    (adds ? subscribe : unsubscribe)(session->sentinel_subscriber, prepared, is_pattern, writer);
+    if (session->sentinel_subscriber->count == 0) {
+        subscribers_forget(session);
+    }
+    return true;
+}
+
+void subscribers_forget(struct session *session)
+{
+    if (session->sentinel_subscriber != NULL) {
+        free(session->sentinel_subscriber);
+        session->sentinel_subscriber = NULL;
+        atomic_fetch_and(&session->modes, ~(unsigned)SESSION_SUBSCRIBED);
+    }
+}
+
+/* ---- +switch-master ---- */
+
+static void write_messages(struct reply_writer *writer, const struct sentinel_subscriber *self,
+                           const char *name, const char *new_master)
+{
+    for (const struct topic *at = self->topics; at < self->topics + self->count; at++) {
+        if (at->is_pattern ? !glob_match(name_of(at), BYTES_LITERAL(CHANNEL), false)
+                           : !bytes_equal(name_of(at), BYTES_LITERAL(CHANNEL))) {
+            continue;
+        }
+        reply_push(writer, at->is_pattern ? 4 : 3);
+        reply_bulk_text(writer, at->is_pattern ? "pmessage" : "message");
+        if (at->is_pattern) {
+            reply_bulk(writer, name_of(at));
+        }
+        reply_bulk_text(writer, CHANNEL);
+        reply_bulk_format(writer, "%s %s %s", name, self->master, new_master);
+    }
+}
+
+static void notify(struct connection *connection, const char *new_master)
+{
+    const struct node *node = connection->worker->node;
+    const struct sentinel_subscriber *self = connection->session.sentinel_subscriber;
+    struct sentinel *sentinel = node->sentinel;
+    struct buf messages = {0};
+    struct reply_writer writer = {.out = &messages, .protocol = connection->session.protocol};
+    write_messages(&writer, self, node->config.sentinel_name, new_master);
+    pthread_mutex_lock(&sentinel->lock);
+    for (size_t i = 0; i < SENTINEL_NAMES_MAX && sentinel->names[i][0] != '\0'; i++) {
+        if (strcmp(sentinel->names[i], node->config.sentinel_name) != 0) {
+            write_messages(&writer, self, sentinel->names[i], new_master);
+        }
+    }
+    pthread_mutex_unlock(&sentinel->lock);
+    if (!messages.failed && buf_size(&messages) > 0) {
+        replies_tell_bytes(connection, buf_bytes(&messages));
+    }
+    buf_deinit(&messages);
+}
+
+void subscribers_follow_view(struct worker *worker)
+{
+    if (worker->node->sentinel == NULL) {
+        return;
+    }
+    for (struct connection *at = worker->connections; at != NULL; at = at->next) {
+        struct sentinel_subscriber *self = at->session.sentinel_subscriber;
+        char master[ADDRESS_SIZE];
+        if (self != NULL && format_master(at, master) && strcmp(master, self->master) != 0) {
+            notify(at, master);
+            memcpy(self->master, master, strlen(master) + 1);
+        }
+    }
+}

@@ -1,0 +1,20 @@
+// ioredis, set up for Sentinel. `node sentinel_ioredis.mjs PORT...`: see test_sentinel_clients.py.
+import readline from 'node:readline';
+import { setTimeout } from 'node:timers/promises';
+import Redis from 'ioredis';
+
+const sentinels = process.argv.slice(2).map((port) => ({ host: '127.0.0.1', port: Number(port) }));
+const redis = new Redis({ sentinels, name: 'any', failoverDetector: true, sentinelCommandTimeout: 500 });
+redis.on('error', () => {});
+for await (const line of readline.createInterface({ input: process.stdin })) {
+  for (;;) {
+    try {
+      await redis.sadd('ioredis', line);
+      console.log(/tcp_port:(\d+)/.exec(await redis.info('server'))[1]);
+      break;
+    } catch {
+      await setTimeout(50);
+    }
+  }
+}
+process.exit(0);

@@ -1,0 +1,153 @@
+"""The Sentinel port, by the bytes. tests/clients/test_sentinel_clients.py has real clients."""
+
+import socket
+
+import pytest
+
+from secure_cluster import Keys, TlsCluster, connect
+from torc_cluster import PATIENCE, SENTINEL_PORT, Cluster, Raw, encode, parse_info, wait_until
+
+OPTIONS = ["--sentinel-port", SENTINEL_PORT]
+ADDRESS = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME")
+
+
+@pytest.fixture(scope="module")
+def nodes():
+    with Cluster(3, [*OPTIONS, "--sentinel-name", "cache"]) as cluster:
+        yield cluster
+
+
+def ask(node, *words):
+    with Raw(node.sentinel_port) as raw:
+        return raw.command(*words)
+
+
+def fields(reply):
+    return {name.decode(): value.decode() for name, value in zip(reply[::2], reply[1::2])}
+
+
+def master_of(cluster):
+    port = int(wait_until(lambda: ask(cluster.running()[0], *ADDRESS, "any"))[1])
+    return next(node for node in cluster.nodes if node.port == port)
+
+
+def test_all_nodes_name_the_same_master_under_any_name(nodes):
+    master = master_of(nodes)
+    for node in nodes.nodes:
+        assert ask(node, *ADDRESS, f"name{node.index}") == [b"127.0.0.1", b"%d" % master.port]
+        listed, = map(fields, ask(node, "SENTINEL", "MASTERS"))
+        assert listed.items() >= {"name": "cache", "ip": "127.0.0.1", "port": str(master.port),
+                                  "flags": "master", "num-other-sentinels": "2"}.items()
+        assert fields(ask(node, "SENTINEL", "MASTER", "jobs")) == {**listed, "name": "jobs"}
+        others = [fields(other) for other in ask(node, "SENTINEL", "SENTINELS", "jobs")]
+        assert sorted(int(other["port"]) for other in others) == [
+            other.sentinel_port for other in nodes.nodes if other is not node]
+        assert ask(node, "SENTINEL", "REPLICAS", "jobs") == ask(node, "SENTINEL", "SLAVES", "jobs") == []
+    for name in ("", "two words", "x" * 128):
+        assert str(ask(master, *ADDRESS, name)) == "ERR No such master with that name"
+
+
+def test_hosts_get_different_masters(nodes):
+    def port_for(host):
+        with Raw(nodes[0].sentinel_port) as raw:
+            raw.socket.close()
+            raw.socket = socket.create_connection(("127.0.0.1", nodes[0].sentinel_port), 10 * PATIENCE,
+                                                  (host, 0))
+            return int(raw.command(*ADDRESS, "cache")[1])
+
+    assert {port_for(f"127.0.0.{number}") for number in range(1, 80)} == {node.port for node in nodes.nodes}
+
+
+def test_only_the_sentinel_port_looks_like_a_sentinel(nodes):
+    node = nodes[0]
+    info = parse_info(ask(node, "INFO"))
+    assert info["redis_mode"] == "sentinel" and info["sentinel_masters"] == "1"
+    address = f"127.0.0.1:{master_of(nodes).port}"
+    assert info["master0"] == f"name=cache,status=ok,address={address},slaves=0,sentinels=3"
+    assert ask(node, "ROLE") == [b"sentinel", [b"cache"]]
+    assert ask(node, "HELLO", 2)[8:10] == [b"mode", b"sentinel"]
+    assert ask(node, "SENTINEL", "MYID") == node.ask("CLUSTER", "MYID")
+    assert node.ask("INFO", "sentinel") == b""
+    assert "unknown command" in str(node.ask("SENTINEL", "MASTERS"))
+
+
+def test_it_serves_no_keys_even_after_reset(nodes):
+    with Raw(nodes[0].sentinel_port) as raw:
+        for _ in range(2):
+            for words in ("SET a 1", "FLUSHALL", "MULTI", "PUBLISH a b", "SSUBSCRIBE a", "CONFIG GET port"):
+                assert "unknown command" in str(raw.command(*words.split()))
+            assert raw.command("RESET") == b"RESET"
+
+
+def test_subscribers_hear_nothing_of_applications(nodes):
+    with Raw(nodes[0].sentinel_port) as raw:
+        assert raw.command("PSUBSCRIBE", "*") == [b"psubscribe", b"*", 1]
+        assert raw.command("SUBSCRIBE", "+sdown", "+sdown") == raw.reply() == [b"subscribe", b"+sdown", 2]
+        assert nodes[0].ask("PUBLISH", "+sdown", "x") == 0
+        assert raw.command("PING") == [b"pong", b""]
+        assert "only (P|S)SUBSCRIBE" in str(raw.command("SENTINEL", "MASTERS"))
+        assert "64 subscriptions of 64 bytes" in str(raw.command("SUBSCRIBE", "x" * 65))
+        assert raw.command("UNSUBSCRIBE", "other") == [b"unsubscribe", b"other", 2]
+        assert raw.command("UNSUBSCRIBE") == [b"unsubscribe", b"+sdown", 1]
+        assert raw.command("UNSUBSCRIBE") == [b"unsubscribe", None, 1]
+        assert raw.command("PUNSUBSCRIBE") == [b"punsubscribe", b"*", 0]
+        assert raw.command("PING") == b"PONG"
+        raw.send(encode("SUBSCRIBE", *range(66)))
+        assert [raw.reply()[2] for _ in range(64)] == list(range(1, 65))
+        assert "64 subscriptions" in str(raw.reply())
+        assert [raw.command("RESET"), raw.command("PING")] == [b"RESET", b"PONG"]
+
+
+@pytest.mark.parametrize("how", ["kill", "terminate"])
+def test_subscribers_hear_of_the_next_master(new_cluster, how):
+    cluster = new_cluster(3, OPTIONS)
+    old = master_of(cluster)
+    other = next(node for node in cluster.nodes if node is not old)
+    # A node that stops in order still tells its own subscribers.
+    sentinel = old if how == "terminate" else other
+    with Raw(sentinel.sentinel_port) as exact, Raw(other.sentinel_port) as pattern:
+        assert exact.command(*ADDRESS, "jobs")[1] == b"%d" % old.port
+        assert exact.command("SUBSCRIBE", "+switch-master")[2] == pattern.command("PSUBSCRIBE", "+s*")[2] == 1
+        getattr(old, how)()
+        heard = [exact.reply(), exact.reply()]
+        by_pattern = pattern.reply()
+        change = f"127.0.0.1 {old.port} 127.0.0.1 {int(ask(other, *ADDRESS, 'jobs')[1])}".encode()
+        assert heard == [[b"message", b"+switch-master", name + change] for name in (b"mymaster ", b"jobs ")]
+        assert by_pattern == [b"pmessage", b"+s*", b"+switch-master", b"mymaster " + change]
+        assert not change.endswith(b" %d" % old.port)
+
+
+def test_a_node_that_is_cut_off_sends_its_clients_away(new_cluster):
+    cluster = new_cluster(3, [*OPTIONS, "--proxy-timeout-ms", 1000])
+    node, *others = cluster.nodes
+    with node.raw() as client, node.raw(direct=True) as aware:
+        assert client.command("PING") == aware.command("PING") == b"PONG"
+        for other in others:
+            other.pause()
+        assert client.rest() == b""
+        assert aware.command("PING") == b"PONG"
+    assert ask(node, *ADDRESS, "mymaster") is None
+    assert "o_down" in fields(ask(node, "SENTINEL", "MASTERS")[0])["flags"]
+    with node.raw() as late:
+        assert late.command("PING") == b"PONG"
+        assert str(late.command("GET", "a")).startswith("CLUSTERDOWN")
+        assert late.rest() == b""
+    for other in others:
+        other.resume()
+    wait_until(lambda: ask(node, *ADDRESS, "mymaster"), 20)
+
+
+@pytest.mark.parametrize("plain", [True, False], ids=["beside plain ports", "TLS only"])
+def test_users_and_tls_are_those_of_the_client_port(tmp_path, plain):
+    with TlsCluster(Keys(tmp_path), 1, OPTIONS, plain, password="secret") as cluster:
+        node = cluster[0]
+        for context, port in [(cluster.context, node.tls_port), (None, node.port)][:1 + plain]:
+            with connect(node.sentinel_port, context) as raw:
+                assert str(raw.command(*ADDRESS, "a")).startswith("NOAUTH")
+                assert str(raw.command("SUBSCRIBE", "+switch-master")).startswith("NOAUTH")
+                assert raw.command("AUTH", "secret") == b"OK"
+                assert raw.command(*ADDRESS, "a") == [b"127.0.0.1", b"%d" % port]
+        if not plain:
+            with Raw(node.sentinel_port) as raw:
+                raw.send(encode("AUTH", "secret"))
+                assert b"+OK" not in raw.rest()
