@@ -650,6 +650,7 @@ void worker_destroy(struct worker *worker)
     buf_deinit(&worker->frame_head);
     buf_deinit(&worker->effects);
     buf_deinit(&worker->key_log);
+    call_tally_deinit(&worker->tally);
     buf_deinit(&worker->messages);
     answer_deinit(&worker->new_events);
     answer_deinit(&worker->chunk);

@@ -51,6 +51,15 @@ static uint8_t next_weight(uint64_t calls, uint64_t time_ns)
     return (uint8_t)weight;
 }
 
+static void add_time(struct command_cost *cost, uint64_t time_ns, uint64_t weight, bool keep)
+{
+    stat_add(&cost->time_ns, time_ns * weight);
+    if (keep) {
+        size_t bucket = histogram_bucket(time_ns, LATENCY_SUB_BITS);
+        stat_add(&cost->latency[bucket < LATENCY_BUCKETS ? bucket : LATENCY_BUCKETS - 1], weight);
+    }
+}
+
 uint64_t command_stats_time(struct command_stats *stats, const struct command *command,
                             uint64_t time_ns, bool keep)
 {
@@ -61,11 +70,7 @@ uint64_t command_stats_time(struct command_stats *stats, const struct command *c
     struct command_count *count = &stats->counts[command->number];
     const uint64_t calls = stat_read(&count->calls);
     const uint64_t weight = calls > cost->timed_calls ? calls - cost->timed_calls : 1;
-    stat_add(&cost->time_ns, time_ns * weight);
-    if (keep) {
-        size_t bucket = histogram_bucket(time_ns, LATENCY_SUB_BITS);
-        stat_add(&cost->latency[bucket < LATENCY_BUCKETS ? bucket : LATENCY_BUCKETS - 1], weight);
-    }
+    add_time(cost, time_ns, weight, keep);
     cost->timed_calls = calls;
     atomic_store_explicit(&count->timed_at, calls + next_weight(calls - cost->first_calls, time_ns),
                           memory_order_relaxed);
@@ -88,8 +93,27 @@ void command_stats_refused(struct command_stats *stats, const struct command *co
     }
 }
 
-/* The first word of an error, in capitals and followed by a space; ERR if there is none. */
-static struct bytes name_of(struct bytes error)
+void command_stats_add(struct command_stats *stats, const struct command *command,
+                       const struct command_sums *sums, bool keep)
+{
+    struct command_count *count = &stats->counts[command->number];
+    struct command_cost *cost = cost_of(stats, command);
+    if (cost == NULL) {
+        return;
+    }
+    if (sums->timed > 0) {
+        add_time(cost, sums->time_ns / sums->timed, sums->calls, keep);
+    }
+    stat_add(&cost->failed, sums->failed);
+    stat_add(&cost->refused, sums->refused);
+    cost->timed_calls += sums->calls;
+    cost->first_calls += sums->calls;
+    stat_add(&count->calls, sums->calls);
+    /* Another thread may clear it meanwhile, and that must hold. */
+    atomic_fetch_add_explicit(&count->timed_at, sums->calls, memory_order_relaxed);
+}
+
+struct bytes command_stats_error_name(struct bytes error)
 {
     size_t start = error.size > 0 && error.data[0] == '-' ? 1 : 0;
     size_t end = start;
@@ -97,13 +121,13 @@ static struct bytes name_of(struct bytes error)
            error.data[end] <= 'Z') {
         end++;
     }
-    bool named = end > start && end < error.size && error.data[end] == ' ';
+    bool named = end > start && (end == error.size || error.data[end] == ' ');
     return named ? (struct bytes){error.data + start, end - start} : BYTES_LITERAL("ERR");
 }
 
 void command_stats_error(struct command_stats *stats, struct bytes error, uint64_t count)
 {
-    struct bytes name = name_of(error);
+    struct bytes name = command_stats_error_name(error);
     size_t names = atomic_load_explicit(&stats->error_names, memory_order_relaxed);
     size_t at = 0;
     while (at < names && !bytes_equal(name, bytes_of(stats->errors[at].name))) {

@@ -48,6 +48,12 @@ struct command_count {
     _Atomic uint64_t timed_at; /* number of calls after which the next one is timed */
 };
 
+/* Calls of one command that are counted together: see call_tally.h. */
+struct command_sums {
+    uint64_t calls, failed, refused;
+    uint64_t timed, time_ns; /* some of the calls, and their time together */
+};
+
 /* Zeroed: nothing has happened yet. */
 struct command_stats {
     struct command_count counts[COMMANDS_MAX];         /* by number of the command */
@@ -84,6 +90,12 @@ uint64_t command_stats_time(struct command_stats *stats, const struct command *c
                             uint64_t time_ns, bool keep);
 void command_stats_failed(struct command_stats *stats, const struct command *command);
 void command_stats_refused(struct command_stats *stats, const struct command *command);
+/* Counts each call with the mean time of those that were timed. This has no influence on which
+ * other calls are timed, or on what they stand for. */
+void command_stats_add(struct command_stats *stats, const struct command *command,
+                       const struct command_sums *sums, bool keep);
+/* The first word of an error, if it is in capitals and shorter than ERROR_NAME_SIZE; else ERR. */
+struct bytes command_stats_error_name(struct bytes error);
 /* `error` begins with its text, as it is sent or without the '-'. Names beyond ERROR_NAMES_MAX are
  * not counted. */
 void command_stats_error(struct command_stats *stats, struct bytes error, uint64_t count);

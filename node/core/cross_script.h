@@ -8,6 +8,7 @@
 #ifndef TORC_NODE_CORE_CROSS_SCRIPT_H
 #define TORC_NODE_CORE_CROSS_SCRIPT_H
 
+#include "node/core/call_tally.h"
 #include "node/core/script_calls.h"
 
 enum cross_state {
@@ -20,10 +21,11 @@ enum cross_state {
 struct cross_script {
     struct script_calls calls;
     enum cross_state state;
-    struct buf messages; /* that this execution has sent */
-    uint64_t seed;       /* of math.random: the same in all executions */
-    uint16_t home;       /* slot where the transaction is decided */
-    uint16_t database;   /* in which the script begins */
+    struct buf messages;     /* that this execution has sent */
+    struct call_tally tally; /* of this execution */
+    uint64_t seed;           /* of math.random: the same in all executions */
+    uint16_t home;           /* slot where the transaction is decided */
+    uint16_t database;       /* in which the script begins */
     /* RPOPLPUSH and LMOVE between two slots become a pop and a push. The push need not be awaited,
      * but if it fails the script was misled. */
     bool splits_moves;

@@ -114,6 +114,8 @@ struct node {
     /* Adds an entry to a log of COMMANDLOG. `words`: see shown_command_write_array. May be NULL. */
     void (*log_command)(struct node *node, enum command_log_type type,
                         const struct session *session, const struct buf *words, uint64_t amount);
+    /* Gives monitors the lines of scripts. Only while sessions.monitored is set, or was lately. */
+    void (*feed_monitors)(struct node *node, const struct buf *lines);
     uint64_t started_ms; /* wall clock */
 
     /* these have their own locks */

@@ -33,6 +33,13 @@ static void describe(struct buf *out, const struct script_command *command)
     }
 }
 
+static void show_duration(struct buf *out, uint64_t started_ms)
+{
+    struct reply_writer writer = {.out = out, .protocol = 2};
+    reply_bulk_text(&writer, "duration_ms");
+    reply_integer(&writer, (int64_t)(clock_monotonic_ms() - started_ms));
+}
+
 void script_run_begin(struct script_run *run, const struct script_command *command)
 {
     spin_lock(&run->lock);
@@ -60,15 +67,13 @@ void script_run_deinit(struct script_run *run)
 
 bool script_run_show(struct script_run *run, struct buf *out)
 {
-    struct reply_writer writer = {.out = out, .protocol = 2};
     if (!atomic_load(&run->running) || !atomic_load(&run->is_function)) {
         return false;
     }
     spin_lock(&run->lock);
     buf_append(out, buf_head(&run->shown), buf_size(&run->shown));
     spin_unlock(&run->lock);
-    reply_bulk_text(&writer, "duration_ms");
-    reply_integer(&writer, (int64_t)(clock_monotonic_ms() - atomic_load(&run->started_ms)));
+    show_duration(out, atomic_load(&run->started_ms));
     return true;
 }
 
@@ -102,4 +107,31 @@ unsigned script_watches_kill(struct script_watches *all, enum script_kind kind)
     }
     spin_unlock(&all->lock);
     return kinds;
+}
+
+void open_function_begin(struct script_watches *all, struct open_function *function)
+{
+    function->started_ms = clock_monotonic_ms();
+    spin_lock(&all->lock);
+    LIST_APPEND(all->functions, function, next, previous);
+    spin_unlock(&all->lock);
+}
+
+void open_function_end(struct script_watches *all, struct open_function *function)
+{
+    spin_lock(&all->lock);
+    LIST_REMOVE(all->functions, function, next, previous);
+    spin_unlock(&all->lock);
+}
+
+bool open_functions_show(struct script_watches *all, struct buf *out)
+{
+    spin_lock(&all->lock);
+    const struct open_function *oldest = all->functions;
+    if (oldest != NULL) {
+        describe(out, &oldest->command);
+        show_duration(out, oldest->started_ms);
+    }
+    spin_unlock(&all->lock);
+    return oldest != NULL;
 }

@@ -61,10 +61,18 @@ struct script_watch {
     _Atomic bool kill;                    /* it is to be undone */
 };
 
+/* A function over slots that has begun: it runs, or is suspended. */
+struct open_function {
+    struct open_function *next, *previous; /* lock of the list */
+    uint64_t started_ms;                   /* constant; monotonic clock */
+    struct script_command command;         /* constant */
+};
+
 /* Zeroed = none. */
 struct script_watches {
     struct spinlock lock;
-    struct script_watch *first; /* lock */
+    struct script_watch *first;      /* lock */
+    struct open_function *functions; /* lock; the oldest first */
 };
 
 void script_watch_begin(struct script_watches *all, struct script_watch *watch);
@@ -72,6 +80,12 @@ void script_watch_end(struct script_watches *all, struct script_watch *watch);
 /* Sets `kill` of those that have lasted for a while, and do not wait for others. Returns the kinds
  * of all such, also of those that it has left alone. */
 unsigned script_watches_kill(struct script_watches *all, enum script_kind kind);
+
+/* The caller has set `command`. */
+void open_function_begin(struct script_watches *all, struct open_function *function);
+void open_function_end(struct script_watches *all, struct open_function *function);
+/* As script_run_show, for the oldest. `out` is empty. */
+bool open_functions_show(struct script_watches *all, struct buf *out);
 
 #define SCRIPT_ANYWHERE (SLOT_COUNT + 1)
 

@@ -178,9 +178,9 @@ static inline void session_end(struct session *session)
 
 struct session_registry {
     pthread_mutex_t lock;
-    struct session *first; /* lock */
-    size_t count;          /* lock */
-    bool monitored;        /* lock */
+    struct session *first;  /* lock */
+    size_t count;           /* lock */
+    _Atomic bool monitored; /* written under the lock */
     _Atomic uint64_t last_id;
 };
 

@@ -189,3 +189,27 @@ void shown_command_write_quoted(const struct shown_command *shown, struct buf *o
         buf_append_format(out, " \"" MORE_WORDS "\"", count - index);
     }
 }
+
+static void begin_line(const struct line_head *head, struct buf *out)
+{
+    buf_append_format(out, "+%llu.%06u [%u %s]", (unsigned long long)(head->at_us / 1000000),
+                      (unsigned)(head->at_us % 1000000), head->database, head->client);
+}
+
+void shown_command_write_line(const struct line_head *head, const struct command *command,
+                              const struct bytes *argv, size_t argc, struct buf *out)
+{
+    struct shown_command shown;
+    if ((command->flags & (COMMAND_ADMIN | COMMAND_INTERNAL)) == 0 &&
+        shown_command_init(&shown, command, argv, argc)) {
+        begin_line(head, out);
+        shown_command_write_quoted(&shown, out);
+        buf_append_text(out, "\r\n");
+    }
+}
+
+void shown_command_write_loss(const struct line_head *head, struct buf *out)
+{
+    begin_line(head, out);
+    buf_append_text(out, " \"(lines were lost)\"\r\n");
+}

@@ -11,6 +11,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Its words are those of `head`, then those of `rest`. All are borrowed. */
 struct shown_command {
@@ -31,5 +32,17 @@ void shown_command_write_array(const struct shown_command *shown, struct buf *ou
  * before escaping is left out. */
 #define SHOWN_LINE_BYTES (64u * 1024)
 void shown_command_write_quoted(const struct shown_command *shown, struct buf *out);
+
+/* How a line for monitors begins. */
+struct line_head {
+    uint64_t at_us; /* wall clock */
+    unsigned database;
+    const char *client;
+};
+/* Appends a line for monitors, unless the command is an administrative one. */
+void shown_command_write_line(const struct line_head *head, const struct command *command,
+                              const struct bytes *argv, size_t argc, struct buf *out);
+/* Appends the line that says that others are missing. */
+void shown_command_write_loss(const struct line_head *head, struct buf *out);
 
 #endif

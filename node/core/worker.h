@@ -13,6 +13,7 @@
 #include "node/commands/key_events.h"
 #include "node/core/activity.h"
 #include "node/core/answer.h"
+#include "node/core/call_tally.h"
 #include "node/core/command_stats.h"
 #include "node/core/headroom.h"
 #include "node/core/node.h"
@@ -158,6 +159,7 @@ struct worker {
     struct buf messages;      /* of the command that is being executed: see messages.h */
     struct buf effects;       /* of the command that is being executed */
     struct buf key_log;       /* the same */
+    struct call_tally tally;  /* of the commands inside it */
     bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
     struct answer chunk;      /* replies of the batch under way */
     struct buf early_reply;   /* of a filter or a refusal: see requests/refuse.h */

@@ -28,15 +28,15 @@ static size_t whole_lines(struct bytes lines, size_t size)
     return (size_t)(end + 1 - lines.data);
 }
 
-void monitor_feed_add(struct monitor_feed *feed, struct bytes line)
+void monitor_feed_add(struct monitor_feed *feed, struct bytes lines)
 {
-    if (buf_size(&feed->lines) + line.size > FEED_BYTES_MAX) {
+    if (buf_size(&feed->lines) + lines.size > FEED_BYTES_MAX) {
         /* Drop many lines at once: the buffer moves the rest to its front. */
         const size_t dropped = whole_lines(buf_bytes(&feed->lines), FEED_BYTES_MAX / 2);
         buf_consume(&feed->lines, dropped);
         feed->first += dropped;
     }
-    buf_append(&feed->lines, line.data, line.size);
+    buf_append(&feed->lines, lines.data, lines.size);
     if (feed->lines.failed) {
         monitor_feed_stop(feed); /* every monitor learns of the loss */
     }

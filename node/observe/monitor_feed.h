@@ -1,5 +1,5 @@
 /*
- * The latest lines for monitors, of the commands that this node's clients have sent. Each monitor
+ * The latest lines for monitors, of the commands of this node's clients and scripts. Each monitor
  * reads from a position of its own, so a slow one holds up nobody: it loses lines, and learns that.
  * Pure; the caller locks. Zeroed = stopped.
  *
@@ -26,8 +26,8 @@ struct monitor_feed {
 /* Positions derive from the wall clock, so those of an earlier feed or process are not valid. */
 void monitor_feed_start(struct monitor_feed *feed, uint64_t now_us);
 void monitor_feed_stop(struct monitor_feed *feed);
-/* The line ends with its only line feed. */
-void monitor_feed_add(struct monitor_feed *feed, struct bytes line);
+/* Each line ends with its only line feed. */
+void monitor_feed_add(struct monitor_feed *feed, struct bytes lines);
 /* Returns whole lines from *position on, borrowed until the feed changes, and advances *position.
  * *lost: lines before these are missing. */
 struct bytes monitor_feed_read(const struct monitor_feed *feed, uint64_t *position, bool *lost);

@@ -10,36 +10,32 @@
 
 #define FEED_UNREAD_MS 5000 /* then the feed stops */
 
-static void begin_line(struct buf *out, unsigned database, const char *address)
-{
-    const uint64_t now_us = clock_wall_us();
-    buf_append_format(out, "+%llu.%06u [%u %s]", (unsigned long long)(now_us / 1000000),
-                      (unsigned)(now_us % 1000000), database, address);
-}
-
-void monitored_add(struct node *node, const struct session *session,
-                   const struct prepared *prepared)
+void monitored_add_lines(struct node *node, const struct buf *lines)
 {
     struct observe *observe = node->observe;
-    struct shown_command shown;
-    struct buf line = {0};
-    if ((prepared->command->flags & (COMMAND_ADMIN | COMMAND_INTERNAL)) != 0 ||
-        !shown_command_init(&shown, prepared->command, prepared->argv, prepared->request.count)) {
-        return;
-    }
-    begin_line(&line, atomic_load(&session->database), session->address);
-    shown_command_write_quoted(&shown, &line);
-    buf_append_text(&line, "\r\n");
     const uint64_t now_ms = clock_monotonic_ms();
     pthread_mutex_lock(&observe->feed_lock);
-    if (now_ms < observe->feed_until_ms && !line.failed) {
-        monitor_feed_add(&observe->feed, buf_bytes(&line));
+    if (now_ms < observe->feed_until_ms && !lines->failed) {
+        monitor_feed_add(&observe->feed, buf_bytes(lines));
     } else if (observe->feed_until_ms != 0) {
         observe->feed_until_ms = 0;
         monitor_feed_stop(&observe->feed);
         session_registry_set_monitored(&node->sessions, false);
     }
     pthread_mutex_unlock(&observe->feed_lock);
+}
+
+void monitored_add(struct node *node, const struct session *session,
+                   const struct prepared *prepared)
+{
+    const struct line_head head = {clock_wall_us(), atomic_load(&session->database),
+                                   session->address};
+    struct buf line = {0};
+    shown_command_write_line(&head, prepared->command, prepared->argv, prepared->request.count,
+                             &line);
+    if (buf_size(&line) > 0 || line.failed) {
+        monitored_add_lines(node, &line);
+    }
     buf_deinit(&line);
 }
 
@@ -55,8 +51,7 @@ void monitored_read(struct node *node, uint64_t *position, struct buf *out)
     observe->feed_until_ms = clock_monotonic_ms() + FEED_UNREAD_MS;
     const struct bytes lines = monitor_feed_read(&observe->feed, position, &lost);
     if (lost) {
-        begin_line(out, 0, UNKNOWN_CLIENT);
-        buf_append_text(out, " \"(lines were lost)\"\r\n");
+        shown_command_write_loss(&(struct line_head){clock_wall_us(), 0, UNKNOWN_CLIENT}, out);
     }
     buf_append(out, lines.data, lines.size);
     pthread_mutex_unlock(&observe->feed_lock);

@@ -17,6 +17,8 @@ struct session;
 /* Adds a line for a client's request, which is lawful. */
 void monitored_add(struct node *node, const struct session *session,
                    const struct prepared *prepared);
+/* Adds whole lines. Any thread, also with a slot's lock. */
+void monitored_add_lines(struct node *node, const struct buf *lines);
 /* Appends the lines from *position on, as monitors get them, and advances it. */
 void monitored_read(struct node *node, uint64_t *position, struct buf *out);
 

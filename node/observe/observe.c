@@ -4,6 +4,7 @@
 #include "node/commands/call.h"
 #include "node/core/shown_command.h"
 #include "node/core/worker.h"
+#include "node/observe/monitored.h"
 #include "node/os/clock.h"
 
 #include <stdlib.h>
@@ -62,6 +63,7 @@ int observe_create(struct node *node)
     pthread_mutex_init(&node->observe->feed_lock, NULL);
     node->note_slow_call = note_slow_call;
     node->log_command = log_command;
+    node->feed_monitors = monitored_add_lines;
     return TORC_OK;
 }
 

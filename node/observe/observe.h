@@ -24,7 +24,7 @@ struct observe {
     struct command_log logs[COMMAND_LOG_TYPES];
     struct spikes spikes[SPIKE_EVENTS];
 
-    pthread_mutex_t feed_lock; /* the lock of the session registry is taken under it */
+    pthread_mutex_t feed_lock; /* likewise; the lock of the session registry is taken under it */
     struct monitor_feed feed;
     uint64_t feed_until_ms; /* it stops then, unless a monitor reads it; monotonic; 0 = stopped */
 };

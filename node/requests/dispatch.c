@@ -68,6 +68,14 @@ static bool is_node_wide(enum command_route route)
     return route != ROUTE_LOCAL && route != ROUTE_SLOT && !route_is_split(route);
 }
 
+/* EVAL and its kin are counted before they turn into a command for a slot. Whoever sees the reply
+ * at the client's node counts a failure. NULL for other commands. */
+static const struct command *rewritten_script(const struct execution *execution)
+{
+    const struct command *sent = execution->sent->command;
+    return execution->is_rewritten && (sent->flags & COMMAND_SCRIPT) != 0 ? sent : NULL;
+}
+
 /* Creates a request, still without its text. NULL if there is no memory. */
 static struct request *make_empty_request(struct connection *connection,
                                           const struct execution *execution)
@@ -90,6 +98,7 @@ static struct request *make_empty_request(struct connection *connection,
         }
         if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
             large_logs_remember(request, execution->sent);
+            request->script = rewritten_script(execution);
         }
     }
     return request;
@@ -497,7 +506,13 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     } else if (next.asker != NULL) {
         carry_out_first(connection, &next);
     } else {
+        const struct buf *replies = &connection->worker->chunk.bytes;
+        const size_t before = buf_size(replies);
         carry_out(connection, &next);
+        if (buf_size(replies) > before && buf_head(replies)[before] == '-' &&
+            rewritten_script(&next) != NULL) {
+            command_stats_failed(&connection->worker->command_stats, rewritten_script(&next));
+        }
     }
     large_copy_finish(connection, rewrite);
 }

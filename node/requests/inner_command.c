@@ -3,6 +3,7 @@
 #include "node/core/headroom.h"
 #include "node/core/slot.h"
 #include "node/core/worker.h"
+#include "node/os/clock.h"
 #include "node/requests/locked_read.h"
 #include "node/store/databases.h"
 
@@ -64,6 +65,37 @@ void inner_command_run(struct call *call, const struct command *command, const s
     call->log = one.log;
     call->keys = one.keys; /* SELECT */
     call->changes_databases = one.changes_databases;
+}
+
+void inner_command_run_tallied(struct call *call, struct call_tally *tally,
+                               const struct command *command, const struct bytes *argv, size_t argc,
+                               struct reply_writer *reply, bool may_defer)
+{
+    const struct reply_writer before = *reply;
+    const size_t at = buf_size(reply->out);
+    const bool is_timed = call->clock == NULL && call_tally_is_due(tally, command);
+    const uint64_t started_ns = is_timed ? clock_monotonic_ns() : 0;
+    inner_command_run(call, command, argv, argc, reply, may_defer);
+    call_tally_called(tally, command, is_timed ? clock_monotonic_ns() - started_ns : 0);
+    if (reply->errors != before.errors && buf_size(reply->out) > at &&
+        buf_head(reply->out)[at] == '-') {
+        call_tally_failed(tally, command,
+                          (struct bytes){buf_head(reply->out) + at, buf_size(reply->out) - at});
+    }
+    reply->errors = before.errors;
+}
+
+void inner_commands_settle(const struct call *call, bool took_effect)
+{
+    struct call_tally *tally = &call->worker->tally;
+    if (call->inner && call->clock == NULL) {
+        return; /* the transaction around it does that */
+    }
+    if (took_effect && call->clock == NULL && (call->must_wait == NULL || !*call->must_wait)) {
+        call_tally_commit(tally, call->worker);
+    } else {
+        call_tally_reset(tally);
+    }
 }
 
 static bool is_one_of(const struct command *command, const char *const *names)

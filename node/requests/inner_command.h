@@ -9,11 +9,22 @@
 #include "node/commands/command.h"
 #include "ring/slot.h"
 
+struct call_tally;
+
 /* Executes a command, which is known and has the right number of arguments. Its reply goes to
  * `reply`. Nothing waits: a command that would wait for values replies that there are none.
  * `may_defer`: it may be deferred instead; see call_defer. */
 void inner_command_run(struct call *call, const struct command *command, const struct bytes *argv,
                        size_t argc, struct reply_writer *reply, bool may_defer);
+
+/* The same for a command that a client or its script has asked for: it is noted in the tally. So
+ * are its errors, which then do not count as those of `call`. */
+void inner_command_run_tallied(struct call *call, struct call_tally *tally,
+                               const struct command *command, const struct bytes *argv, size_t argc,
+                               struct reply_writer *reply, bool may_defer);
+/* At the end of a transaction or script in one slot, whose commands are in the thread's tally.
+ * Those of a step are dropped: they are counted by its coordinator. */
+void inner_commands_settle(const struct call *call, bool took_effect);
 
 /* True if the command moves a value from one list to another, so that it needs both. */
 bool command_moves_value(const struct command *command);

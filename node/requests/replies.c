@@ -31,6 +31,12 @@ static bool await_messages(struct request *request)
 
 static void deliver(struct request *request)
 {
+    if (TORC_UNLIKELY(request->script != NULL)) {
+        if (buf_size(&request->answer.bytes) > 0 && *buf_head(&request->answer.bytes) == '-') {
+            command_stats_failed(&request->worker->command_stats, request->script);
+        }
+        request->script = NULL; /* it comes here again after its messages */
+    }
     if (TORC_UNLIKELY(request->silent)) {
         buf_reset(&request->answer.bytes, 0);
     }

@@ -101,6 +101,7 @@ struct request {
 
     /* what is asked */
     const struct command *command; /* NULL for a chunk of replies */
+    const struct command *script;  /* EVAL or its kin, if a client has sent that; else NULL */
     struct reservation intake;     /* if its text is large: its room in the ledger */
     uint32_t gaps;                 /* in `text`, which a helper has yet to fill: large_copy.h */
     uint32_t missed_user_changes;  /* of the node, when the client was permitted to ask */

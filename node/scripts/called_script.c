@@ -80,6 +80,7 @@ const struct command *called_script_command(const struct called_script *called,
     const char *fault = find_fault(called, command, argc);
     if (fault != NULL) {
         reply_error(reply, "%s", fault);
+        call_tally_refused(called->tally, command, buf_bytes(reply->out));
         return NULL;
     }
     return command;
@@ -92,6 +93,23 @@ void called_script_note_selection(struct called_script *called, const struct inv
     if (strcmp(request->command->name, "select") == 0 && buf_size(reply->out) > 0 &&
         *buf_head(reply->out) == '+' && parse_uint64(request->argv[1], &database)) {
         called->database = (uint16_t)database;
+    }
+}
+
+void called_script_deny(const struct called_script *called, const struct invocation *request,
+                        bool reports, struct reply_writer *reply)
+{
+    script_access_refuse(&called->access, request, reports, reply);
+    call_tally_refused(called->tally, request->command, buf_bytes(reply->out));
+}
+
+void called_script_show_command(const struct called_script *called,
+                                const struct invocation *request)
+{
+    const struct node *node = called->call->worker->node;
+    if (TORC_UNLIKELY(atomic_load_explicit(&node->sessions.monitored, memory_order_relaxed))) {
+        call_tally_show(called->tally, request->database, request->command, request->argv,
+                        request->argc);
     }
 }
 
@@ -169,7 +187,8 @@ static enum load_result load(struct called_script *called, uint16_t slot)
 enum load_result called_script_init(struct called_script *called, struct call *call,
                                     const struct script_request *request, uint16_t slot)
 {
-    *called = (struct called_script){.call = call, .request = *request};
+    *called =
+        (struct called_script){.call = call, .request = *request, .tally = &call->worker->tally};
     called->database = call->keys == NULL ? call->database : (uint16_t)keyspace_number(call->keys);
     if (!script_access_init(&called->access, call->worker->node, request->caller, call->reply)) {
         return LOAD_REFUSED;
@@ -205,24 +224,29 @@ struct engine_arguments called_script_arguments(const struct called_script *call
                                      .seed = seed};
 }
 
-struct script_run *called_script_show(const struct called_script *called, uint16_t slot)
+struct script_command called_script_describe(const struct called_script *called, uint16_t slot)
 {
     const struct call *call = called->call;
     const struct script_request *request = &called->request;
-    struct worker *worker = call->worker;
+    return (struct script_command){.is_function = request->is_function,
+                                   .has_written = call->inner && call->changes > 0,
+                                   .slot = slot,
+                                   .name = called->script->name,
+                                   .command = request->readonly ? "fcall_ro" : "fcall",
+                                   .keys = request->keys,
+                                   .values = request->values,
+                                   .key_count = request->key_count,
+                                   .value_count = request->value_count};
+}
+
+struct script_run *called_script_show(const struct called_script *called, uint16_t slot)
+{
+    struct worker *worker = called->call->worker;
     if (!worker->is_helper) {
         return NULL;
     }
     struct script_run *run = &worker->node->script_runs[worker->index - worker->node->worker_count];
-    const struct script_command command = {.is_function = request->is_function,
-                                           .has_written = call->inner && call->changes > 0,
-                                           .slot = slot,
-                                           .name = called->script->name,
-                                           .command = request->readonly ? "fcall_ro" : "fcall",
-                                           .keys = request->keys,
-                                           .values = request->values,
-                                           .key_count = request->key_count,
-                                           .value_count = request->value_count};
+    const struct script_command command = called_script_describe(called, slot);
     script_run_begin(run, &command);
     return run;
 }

@@ -7,6 +7,7 @@
 
 #include "node/access/script_access.h"
 #include "node/commands/call.h"
+#include "node/core/script_run.h"
 #include "node/scripts/engine.h"
 
 #define SCRIPT_SLICE_US 1000 /* that a worker gives a script before a helper has to do it */
@@ -18,7 +19,7 @@
 #define SCRIPT_MEMORY_ERROR "ERR the script needs more than %u MiB of memory script: %s"
 #define STOPPING_ERROR "CLUSTERDOWN the node is stopping"
 
-struct script_run;
+struct call_tally;
 
 struct script_request {
     struct bytes text; /* of the script, or the function's name */
@@ -34,7 +35,8 @@ struct called_script {
     struct script_request request; /* borrows from the call; `text` only until it is loaded */
     const struct script *script;   /* of the engine that loaded it */
     struct script_access access;
-    uint16_t database; /* that it has selected */
+    struct call_tally *tally; /* of its commands; borrowed */
+    uint16_t database;        /* that it has selected */
     bool readonly;
     bool has_written;
 };
@@ -57,6 +59,8 @@ void called_script_reply_unloaded(const struct called_script *called);
 struct engine_limits script_limits(const struct worker *thread);
 struct engine_arguments called_script_arguments(const struct called_script *called,
                                                 struct engine_limits limits, uint64_t seed);
+/* The result borrows from the script. */
+struct script_command called_script_describe(const struct called_script *called, uint16_t slot);
 /* On a helper: lets SCRIPT KILL and clients of the slot know of the script, until script_run_end.
  * NULL on a worker. */
 struct script_run *called_script_show(const struct called_script *called, uint16_t slot);
@@ -68,6 +72,12 @@ const struct command *called_script_command(const struct called_script *called,
 /* Follows a SELECT. Call it after each command without keys, with that command's reply. */
 void called_script_note_selection(struct called_script *called, const struct invocation *request,
                                   const struct reply_writer *reply);
+/* For a command that the script's user may not call. `reports`: see script_access_refuse. */
+void called_script_deny(const struct called_script *called, const struct invocation *request,
+                        bool reports, struct reply_writer *reply);
+/* Lets monitors see a command that is about to be executed. */
+void called_script_show_command(const struct called_script *called,
+                                const struct invocation *request);
 /* For an engine_host whose context begins with a struct called_script. */
 bool called_script_knows(void *context, const struct bytes *argv, size_t argc);
 bool called_script_permits(void *context, const struct bytes *argv, size_t argc);

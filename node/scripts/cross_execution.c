@@ -33,9 +33,10 @@ struct cross_execution {
     struct called_script called; /* first: it is the context of the engine's host too */
     struct cross_script *script;
     struct script_worker *own;
-    struct script_run *run; /* while a helper runs it; else NULL */
-    uint64_t slice_ends_us; /* monotonic clock */
-    size_t unasked;         /* bytes that it has taken since it last asked for room */
+    struct script_run *run;        /* while a helper runs it; else NULL */
+    uint64_t slice_ends_us;        /* monotonic clock */
+    size_t unasked;                /* bytes that it has taken since it last asked for room */
+    struct open_function function; /* listed from its beginning on, if it is one */
     enum stop stop;
     enum engine_result result;
 };
@@ -181,8 +182,8 @@ static void call_here(struct cross_execution *self, const struct invocation *req
     }
     struct buf *messages = &thread_of(self)->messages;
     const size_t before = buf_size(messages);
-    inner_command_run(self->called.call, request->command, request->argv, request->argc, reply,
-                      false);
+    inner_command_run_tallied(self->called.call, &script->tally, request->command, request->argv,
+                              request->argc, reply, false);
     messages_move(messages, before, &script->messages);
     check_footprint(self);
     called_script_note_selection(&self->called, request, reply);
@@ -201,10 +202,11 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         return;
     }
     if (!script_access_permits(&self->called.access, &request)) {
-        script_access_refuse(&self->called.access, &request,
-                             script_calls_may_report(&self->script->calls), reply);
+        called_script_deny(&self->called, &request, script_calls_may_report(&self->script->calls),
+                           reply);
         return;
     }
+    called_script_show_command(&self->called, &request);
     if (command->first_key == 0 && command_scope(command) != SCOPE_ALL_NODES) {
         call_here(self, &request, reply);
         return;
@@ -222,6 +224,9 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
     if (!splits || !move_value(self, &call, reply->out)) {
         (void)call_in_round(self, &call, reply->out);
     }
+    /* The script may not wait for the reply, so the plan of the round tallies an error. */
+    call_tally_called(&self->script->tally, command, 0);
+    call_tally_note_reply(&self->script->tally, buf_bytes(reply->out));
 }
 
 static void write_log(void *context, int level, struct bytes text)
@@ -248,6 +253,7 @@ static void run(void *context)
     self->called.database = self->script->database;
     self->result = engine_run(self->own->engine, self->called.script, &arguments, &host,
                               self->called.call->reply);
+    call_tally_end_script(&self->script->tally, buf_bytes(self->called.call->reply->out));
 }
 
 /* ---- outside of it ---- */
@@ -308,6 +314,9 @@ static void resume(void *context, bool abandons)
     if (has_ended) {
         script->state = self->result == ENGINE_REPLIED ? CROSS_ENDED : end_unfinished(self);
         script->resume = NULL;
+        if (self->called.request.is_function) {
+            open_function_end(&thread_of(self)->node->script_watches, &self->function);
+        }
         destroy(self);
     }
 }
@@ -335,6 +344,11 @@ void cross_execution_begin(struct call *call, const struct script_request *reque
         return;
     }
     self->script = script;
+    self->called.tally = &script->tally;
+    if (request->is_function) {
+        self->function.command = called_script_describe(&self->called, script->home);
+        open_function_begin(&call->worker->node->script_watches, &self->function);
+    }
     script->resume = resume;
     script->execution = self;
     fiber_prepare(self->own->fiber, run, self);

@@ -7,6 +7,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/inner_command.h"
+#include "node/requests/outcome.h"
 #include "node/scripts/called_script.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/databases.h"
@@ -163,7 +164,7 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
     }
     const struct invocation request = {command, argv, argc, execution->called.database};
     if (!script_access_permits(&execution->called.access, &request)) {
-        script_access_refuse(&execution->called.access, &request, true, reply);
+        called_script_deny(&execution->called, &request, true, reply);
         return;
     }
     if (!check_keys(execution, command, argv, argc, reply)) {
@@ -174,7 +175,9 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
         reply_error(reply, "ERR out of memory");
         return;
     }
-    inner_command_run(call, command, argv, argc, reply, call->may_defer);
+    called_script_show_command(&execution->called, &request);
+    inner_command_run_tallied(call, execution->called.tally, command, argv, argc, reply,
+                              call->may_defer);
     if (command->first_key == 0) {
         called_script_note_selection(&execution->called, &request, reply);
     }
@@ -324,15 +327,22 @@ static enum script_result run(struct execution_of_script *execution, struct byte
         execution->first = execution->last = measure(execution);
     }
     const struct messages_mark messages = worker_mark_messages(call->worker);
+    const size_t reply_at = buf_size(call->reply->out);
     const enum engine_result result =
         engine_run(own->engine, execution->called.script, &arguments, &host, call->reply);
-    if (result != ENGINE_REPLIED) {
+    bool is_undone = false;
+    if (result == ENGINE_REPLIED) {
+        call_tally_end_script(execution->called.tally, call_reply_from(call, reply_at));
+    } else {
         outcome = end_unfinished(execution, result);
         *key = buf_bytes(&own->wanted);
-        if (outcome != SCRIPT_REPLIED || execution->stopping || call->worker->headroom.refused) {
-            worker_cut_messages(call->worker, messages); /* it was undone */
-        }
+        is_undone =
+            outcome != SCRIPT_REPLIED || execution->stopping || call->worker->headroom.refused;
     }
+    if (is_undone) {
+        worker_cut_messages(call->worker, messages);
+    }
+    inner_commands_settle(call, !is_undone);
     if (engine_memory(own->engine) > LIBRARIES_MEMORY_MAX) {
         library_set_unload(&own->libraries, own->engine);
     }

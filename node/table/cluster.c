@@ -184,6 +184,9 @@ const struct command cluster_rows[] = {
                     torc_transaction_visit_command,
                     "Executes a node's part of a command, as part of a transaction."),
 #undef TRANSACTION_ROW
+    {"torc.placeholder", 1, FAST | COMMAND_INTERNAL | COMMAND_LEVEL_TWO, ROUTE_LOCAL, NO_KEY,
+     GROUP_TRANSACTIONS, ping_command, "Stands in a batch for a command of the client's node.",
+     "0.2.0", "O(1)", NULL},
     {"torc.clearslot", 3, WRITE | COMMAND_INTERNAL | COMMAND_LEVEL_TWO, ROUTE_SLOT, ONE_KEY,
      GROUP_TRANSACTIONS, torc_clearslot_command,
      "Deletes the keys of a slot, as part of a transaction.", "0.2.0",

@@ -40,11 +40,11 @@ static bool watched_changed(struct call *call, struct batch_reader *reader)
     return changed;
 }
 
-/* Of the commands between nodes, a batch may contain only those that a coordinator adds to it. */
+/* Of the commands between nodes, a batch may contain only those that nodes add to it. */
 static bool is_allowed(const struct command *command)
 {
-    return (command->flags & COMMAND_INTERNAL) == 0 || command->handler == torc_clearslot_command ||
-           command->handler == torc_writeback_command;
+    return (command->flags & COMMAND_INTERNAL) == 0 || command->handler == ping_command ||
+           command->handler == torc_clearslot_command || command->handler == torc_writeback_command;
 }
 
 /* Executes one command of the batch as part of `call`. */
@@ -57,7 +57,8 @@ static void run_one(struct call *call, const struct bytes *argv, size_t argc, bo
         reply_error(call->reply, "ERR the slot's node does not know this command");
         return;
     }
-    inner_command_run(call, command, argv, argc, call->reply, may_defer);
+    inner_command_run_tallied(call, &call->worker->tally, command, argv, argc, call->reply,
+                              may_defer);
 }
 
 /* True if a command may take so long that another thread has to execute all of them. The first one
@@ -186,5 +187,6 @@ void torc_batch_command(struct call *call)
     } else {
         (void)run_all(call, &reader, false);
     }
+    inner_commands_settle(call, !call_is_deferred(call));
     call->keys = keys; /* the client itself notes what it has selected: see exec_command */
 }

@@ -456,6 +456,7 @@ static void announce(struct coordinator *self)
     struct worker *worker = self->worker;
     assert(self->decided);
     stat_add(&worker->stats.transactions_committed, 1);
+    plan_commit_tally(self->plan, worker);
     messages_move(plan_messages(self->plan), 0, &self->request->answer.messages);
     if (buf_size(&self->prepared) > 0) {
         settling_commit(worker, &self->head, buf_bytes(&self->prepared), &self->decision);

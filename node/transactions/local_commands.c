@@ -72,7 +72,7 @@ bool local_commands_include(const struct transaction *transaction, const struct 
 int local_commands_queue(struct transaction *transaction, const struct command_table *commands,
                          const struct bytes *argv, size_t argc)
 {
-    const struct bytes ping = BYTES_LITERAL("ping");
+    const struct bytes placeholder = BYTES_LITERAL("torc.placeholder");
     const struct command *command = command_resolve(command_find(commands, argv[0]), argv, argc);
     if (buf_size(&transaction->local) > CONNECTION_INPUT_MAX) {
         return TORC_ETOOBIG;
@@ -85,7 +85,8 @@ int local_commands_queue(struct transaction *transaction, const struct command_t
     late_list_add(&transaction->local, transaction->command_count, argv, argc);
     return transaction->local.failed
                ? TORC_ENOMEM
-               : transaction_queue(transaction, command_find(commands, ping), &ping, 1);
+               : transaction_queue(transaction, command_find(commands, placeholder), &placeholder,
+                                   1);
 }
 
 int local_commands_note(struct transaction *transaction, const struct command *command,

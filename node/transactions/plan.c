@@ -16,6 +16,7 @@
 #include "node/transactions/all_nodes.h"
 #include "node/transactions/batch.h"
 #include "node/transactions/combine.h"
+#include "node/transactions/plan_tally.h"
 #include "node/transactions/script_steps.h"
 #include "node/transactions/transaction.h"
 #include "ring/slot.h"
@@ -42,7 +43,8 @@ struct plan {
     struct script_steps *script; /* or the script */
     uint64_t written_bytes;      /* of the scripts before it */
     struct buf reply, messages;
-    bool begun;
+    struct call_tally tally;
+    bool begun, is_tallied;
     bool flushes; /* the steps of this round empty slots, for one command */
 };
 
@@ -101,6 +103,7 @@ void transaction_plan_destroy(struct plan *plan)
         buf_deinit(&plan->items);
         buf_deinit(&plan->reply);
         buf_deinit(&plan->messages);
+        call_tally_deinit(&plan->tally);
         free(plan);
     }
 }
@@ -116,7 +119,8 @@ void plan_restart(struct plan *plan)
     buf_reset(&plan->items, 0);
     buf_reset(&plan->reply, 0);
     buf_reset(&plan->messages, 0);
-    plan->begun = false;
+    call_tally_reset(&plan->tally);
+    plan->begun = plan->is_tallied = false;
     plan->database = plan->origin.database;
     if (plan->is_batch) {
         batch_reader_init(&plan->reader, plan->argv, plan->argc);
@@ -202,6 +206,11 @@ struct buf *plan_reply(struct plan *plan)
 struct buf *plan_messages(struct plan *plan)
 {
     return &plan->messages;
+}
+
+void plan_commit_tally(struct plan *plan, struct worker *thread)
+{
+    call_tally_commit(&plan->tally, thread);
 }
 
 unsigned plan_copies(const struct plan *plan)
@@ -635,6 +644,7 @@ static bool begin_combining(struct plan *plan, const struct item *item)
         struct plan_origin origin = plan->origin;
         origin.database = plan->database;
         origin.messages = &plan->messages;
+        origin.tally = &plan->tally;
         plan->script = script_steps_create(&origin, item->argv, item->argc);
     } else {
         note_reads(plan, item);
@@ -744,6 +754,16 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
 {
     plan->origin.worker = thread;
     const enum plan_state state = make_round(plan);
+    if (state == PLAN_DONE && !plan->is_tallied) {
+        const struct finished_plan done = {.argv = plan->argv,
+                                           .argc = plan->argc,
+                                           .is_batch = plan->is_batch,
+                                           .is_round = plan->origin.tally != NULL,
+                                           .reply = buf_bytes(&plan->reply)};
+        plan_tally(done.is_round ? plan->origin.tally : &plan->tally, thread->node->commands,
+                   &done);
+        plan->is_tallied = true;
+    }
     /* A script of the direct port may use the keys that KEYS has listed, as in Redis Cluster. */
     if (state == PLAN_STEPS && plan->origin.direct != NULL && leaves_node(plan)) {
         return plan_fail(plan,

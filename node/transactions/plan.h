@@ -19,6 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct call_tally;
 struct command;
 struct transaction_clock;
 struct read_keys;
@@ -57,6 +58,7 @@ struct plan_origin {
     int protocol;                    /* of the replies */
     struct transaction_clock *clock; /* for what the plan executes itself; borrowed */
     struct buf *messages;            /* where a script puts its own: see plan_messages */
+    struct call_tally *tally;        /* the same for its calls; NULL outside of scripts */
     struct read_keys *reads;         /* gets the keys that it reads; may be NULL */
     struct session *direct; /* stands for a client of the direct port; NULL for any other */
     enum script_caution caution;
@@ -103,6 +105,8 @@ uint16_t plan_database(const struct plan *plan);
 struct buf *plan_reply(struct plan *plan);
 /* What is to be published once the transaction is decided: see commands/messages.h. */
 struct buf *plan_messages(struct plan *plan);
+/* The transaction is decided: counts its commands. See core/call_tally.h. */
+void plan_commit_tally(struct plan *plan, struct worker *thread);
 
 /* For combine.c: adds a command to the round, in the slot of its first key or in any; forgets the
  * steps of the last round; and takes the next reply from a slot. */

@@ -140,6 +140,7 @@ void script_steps_destroy(struct script_steps *script, struct worker *thread)
     argument_list_deinit(&script->arguments);
     script_calls_deinit(&script->shared.calls);
     buf_deinit(&script->shared.messages);
+    call_tally_deinit(&script->shared.tally);
     buf_deinit(&script->reply);
     free(script);
 }
@@ -184,6 +185,7 @@ static void execute(struct script_steps *script)
     call_set_clock(&script->call, script->origin.clock);
     buf_reset(&script->reply, WORKER_BUFFER_KEPT);
     buf_reset(&shared->messages, WORKER_BUFFER_KEPT);
+    call_tally_reset(&shared->tally);
     script_calls_begin(&shared->calls);
     shared->database = script->origin.database;
     shared->state = CROSS_ENDED; /* the handler may refuse it */
@@ -318,6 +320,7 @@ enum plan_state script_steps_next(struct script_steps *script, struct worker *th
         return PLAN_LONG; /* for these copies, and for the commands after the script */
     }
     messages_move(&script->shared.messages, 0, script->origin.messages);
+    call_tally_move(script->origin.tally, &script->shared.tally);
     buf_append_consuming(reply, buf_head(&script->reply), buf_size(&script->reply));
     learn(script);
     return PLAN_DONE;

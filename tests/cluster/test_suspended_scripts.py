@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from test_round_trips import counter, keys_at_each_node
-from torc_cluster import PATIENCE, Cluster, encode, raise_file_limit, slot_of, wait_until
+from torc_cluster import PATIENCE, Cluster, encode, pairs, raise_file_limit, slot_of, wait_until
 
 OPEN_SCRIPTS_MAX = 256  # of a worker
 EXECUTIONS_MAX = 20  # of a script: in its slot, on a helper, and in attempts that load may spoil
@@ -194,6 +194,26 @@ def test_a_script_over_all_slots(nodes):
     with nodes[0].raw(limit=60) as raw:
         assert raw.command("EVAL", script, 0, *keys) == 16384
         assert raw.command("MGET", *keys) == [b"1"] * 16384
+
+
+def test_function_stats_shows_a_function_that_waits_for_a_slot(nodes):
+    keys = keys_at_each_node(nodes, "shown")
+    library = """#!lua name=shown
+        redis.register_function('waits', function(KEYS) return redis.call('INCR', KEYS[2]) end)"""
+    assert nodes[0].ask("FUNCTION", "LOAD", library) == b"shown"
+
+    def running():
+        return pairs(nodes[1].ask("FUNCTION", "STATS"))[b"running_script"]
+
+    with nodes[0].raw(limit=60) as holder, nodes[0].raw(limit=60) as caller:
+        holder.send(encode("EVAL", "redis.call('INCR', KEYS[1]) " + BEGIN + AWAIT, 2, *keys[:2], "shown"))
+        wait_until(lambda: beginnings(nodes, "shown"))
+        caller.send(encode("FCALL", "waits", 2, keys[2], keys[0]))
+        shown = pairs(wait_until(running))
+        with going_on(nodes):
+            assert holder.reply() is None and caller.reply() in (1, 2)
+    assert shown[b"command"] == [b"fcall", b"waits", b"2", keys[2].encode(), keys[0].encode()]
+    assert running() is None
 
 
 def test_a_node_stops_beside_a_suspended_script(new_cluster):

@@ -84,11 +84,40 @@ START_TEST(test_threads)
 }
 END_TEST
 
+START_TEST(test_census)
+{
+    struct session_registry registry;
+    struct session sessions[3];
+    memset(sessions, 0, sizeof(sessions));
+    session_registry_init(&registry);
+    for (unsigned i = 0; i < 3; i++) {
+        session_register(&registry, &sessions[i]);
+        for (unsigned number = 500 * i; number < 500 * i + 1000; number++) {
+            const struct bytes key = {(const char *)&number, sizeof(number)};
+            noted_keys_add(&sessions[i].watched_keys, 0, &key, 1);
+            noted_keys_add(&sessions[i].awaited_keys, i, &key, 1);
+        }
+    }
+    sessions[1].awaits_deletion = true;
+    noted_keys_clear(&sessions[2].watched_keys);
+    const struct session_census census = session_registry_census(&registry);
+    ck_assert_uint_eq(census.watchers, 2);
+    ck_assert_uint_eq(census.watched_keys, 1500);
+    ck_assert_uint_eq(census.awaited_keys, 3000);
+    ck_assert_uint_eq(census.keys_awaiting_deletion, 1000);
+    for (size_t i = 0; i < 3; i++) {
+        session_unregister(&registry, &sessions[i]);
+    }
+    session_registry_deinit(&registry);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sessions");
     TCase *tests = tcase_create("all");
     tcase_add_test(tests, test_register);
+    tcase_add_test(tests, test_census);
     tcase_add_test(tests, test_threads);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
