@@ -102,7 +102,7 @@ static void reply_object(struct call *call, const struct object *object, size_t 
 
 void debug_object_command(struct call *call)
 {
-    struct object *object = find_unnoticed(call, call->argv[2], call->hash);
+    struct object *object = find_without_event(call, call->argv[2], call->hash);
     struct buf portable = {0};
     struct buf rdb = {0};
     if (object == NULL) {

@@ -175,6 +175,15 @@ static inline bool call_has_expired(const struct call *call, uint64_t expire_at_
     return object_expired_at(expire_at_ms, call->now_ms);
 }
 
+/* The handler wanted to read that key, which is not there. */
+static inline void call_miss(struct call *call, struct bytes key)
+{
+    call->misses++;
+    if (TORC_UNLIKELY(call->events != NULL)) {
+        key_event_miss(call, key);
+    }
+}
+
 /*
  * Finds a live key of call->keys. An expired key is first deleted, which is an effect.
  * So are expired fields of a hash, but some may remain: see expired_fields.h. The variant
@@ -185,7 +194,7 @@ static inline struct object *call_find_read(struct call *call, struct bytes key,
 {
     struct object *object = call_find(call, key, hash);
     if (object == NULL) {
-        call->misses++;
+        call_miss(call, key);
         return NULL;
     }
     call->hits++;

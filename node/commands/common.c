@@ -37,10 +37,18 @@ struct object *find_unnoticed(struct call *call, struct bytes key, uint64_t hash
 {
     struct object *object = call_find(call, key, hash);
     if (object == NULL) {
-        call->misses++;
+        call_miss(call, key);
     } else {
         call->hits++;
     }
+    return object;
+}
+
+struct object *find_without_event(struct call *call, struct bytes key, uint64_t hash)
+{
+    struct object *object = call_find(call, key, hash);
+    call->hits += object != NULL;
+    call->misses += object == NULL;
     return object;
 }
 

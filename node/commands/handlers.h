@@ -341,6 +341,7 @@
     X(torc_look)                                                                                   \
     X(torc_slots)                                                                                  \
     X(torc_pass)                                                                                   \
+    X(torc_probe)                                                                                  \
     X(torc_await)                                                                                  \
     X(torc_state)                                                                                  \
     X(torc_together)                                                                               \

@@ -202,7 +202,10 @@ void hgetex_command(struct call *call)
 {
     struct field_options options = {0};
     struct object *object;
-    if (find_hash(call, true, &object) && field_options_parse(call, SYNTAX_HGETEX, &options)) {
+    if (find_hash(call, false, &object) && field_options_parse(call, SYNTAX_HGETEX, &options)) {
+        if (object != NULL && !call->no_touch) { /* a use, although Redis counts no hit */
+            keyspace_touch(call->keys, object, call->now_ms);
+        }
         change_fields(call, object, action_of(call, &options), &options, true);
     }
 }
@@ -211,7 +214,7 @@ void hgetdel_command(struct call *call)
 {
     struct field_options options = {0};
     struct object *object;
-    if (find_hash(call, true, &object) && field_arguments_parse(call, &options.fields)) {
+    if (find_hash(call, false, &object) && field_arguments_parse(call, &options.fields)) {
         change_fields(call, object, ACTION_DELETE, &options, true);
     }
 }

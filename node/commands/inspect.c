@@ -8,7 +8,7 @@
 /* The object of argument 2; without one it replies null. */
 static struct object *find_inspected(struct call *call)
 {
-    struct object *object = find_unnoticed(call, call->argv[2], call->hash);
+    struct object *object = find_without_event(call, call->argv[2], call->hash);
     if (object == NULL) {
         reply_null(call->reply);
     }

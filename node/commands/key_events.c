@@ -2,6 +2,7 @@
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/commands/key_watch.h"
 #include "node/commands/messages.h"
 #include "node/store/databases.h"
 
@@ -64,6 +65,7 @@ static const struct {
     {"psetex", "set"},
     {"rename", "rename_to"},
     {"renamenx", "rename_to"},
+    {"restore-asking", "restore"},
     {"rpushx", "rpush"},
     {"setex", "set"},
     {"setnx", "set"},
@@ -100,7 +102,21 @@ static enum event_class class_of(const struct command *command)
 void key_event_of(const struct call *call, enum event_class class, const char *event,
                   struct bytes key)
 {
+    if (call->events->watch != NULL && class != EVENT_EXPIRED) {
+        key_watch_catch_up(call, key);
+    }
     key_event_add(call->events, keyspace_number(call->keys), class, event, key);
+}
+
+bool key_event_is_always_new(const struct call *call)
+{
+    const struct command *origin = call->events->origin;
+    return class_of(origin != NULL ? origin : call->command) == EVENT_GENERIC;
+}
+
+static void add_new(const struct call *call, unsigned database, struct bytes key)
+{
+    key_event_add(call->events, database, EVENT_NEW, "new", key);
 }
 
 /* A container that has lost its last element is deleted. */
@@ -159,15 +175,18 @@ static bool add_moved(const struct call *call, size_t argc, const struct bytes *
 {
     const unsigned database = keyspace_number(call->keys);
     if (is(argv[0], "rename")) {
+        add_new(call, database, argv[2]);
         key_event_of(call, EVENT_GENERIC, "rename_from", argv[1]);
         key_event_of(call, EVENT_GENERIC, "rename_to", argv[2]);
     } else if (is(argv[0], "copy")) {
-        key_event_add(call->events, effect_target_database(database, argc, argv), EVENT_GENERIC,
-                      "copy_to", argv[2]);
+        const unsigned target = effect_target_database(database, argc, argv);
+        add_new(call, target, argv[2]);
+        key_event_add(call->events, target, EVENT_GENERIC, "copy_to", argv[2]);
     } else if (is(argv[0], "move")) {
+        const unsigned target = effect_target_database(database, argc, argv);
+        add_new(call, target, argv[1]);
         key_event_of(call, EVENT_GENERIC, "move_from", argv[1]);
-        key_event_add(call->events, effect_target_database(database, argc, argv), EVENT_GENERIC,
-                      "move_to", argv[1]);
+        key_event_add(call->events, target, EVENT_GENERIC, "move_to", argv[1]);
     } else if (is(argv[0], "smove")) {
         key_event_of(call, EVENT_SET, "srem", argv[1]);
         add_if_gone(call, argv[1]);
@@ -219,6 +238,9 @@ static void add_written_back(const struct call *call, const struct bytes *argv)
 
 void key_event_effect(const struct call *call, size_t argc, const struct bytes *argv)
 {
+    if (is(argv[0], "restore") && key_event_is_always_new(call)) {
+        add_new(call, keyspace_number(call->keys), argv[1]);
+    }
     if (call->events->origin != NULL) {
         add_written_back(call, argv);
         return;

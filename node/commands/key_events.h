@@ -10,11 +10,13 @@
 #include "base/bytes.h"
 #include "node/config/event_classes.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct call;
 struct command;
+struct key_watch;
 
 struct key_events {
     uint32_t classes;     /* that are wanted: enum event_class */
@@ -22,6 +24,7 @@ struct key_events {
     /* The command whose result is written with RESTORE or DEL, and which names the event. NULL:
      * the command that is executed does. */
     const struct command *origin;
+    struct key_watch *watch; /* of the command that is executed; may be NULL: see key_watch.h */
 };
 
 /* Something has happened to a key of that database. */
@@ -30,6 +33,11 @@ void key_event_add(const struct key_events *events, unsigned database, enum even
 /* The same for a command, which has events. */
 void key_event_of(const struct call *call, enum event_class class, const char *event,
                   struct bytes key);
+/* The command wanted to read a key that is not there. */
+void key_event_miss(const struct call *call, struct bytes key);
+/* True if a key that the command writes is new even if there was one: RENAME, COPY and RESTORE
+ * delete that first. */
+bool key_event_is_always_new(const struct call *call);
 /* The command has had this effect. */
 void key_event_effect(const struct call *call, size_t argc, const struct bytes *argv);
 

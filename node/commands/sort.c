@@ -60,7 +60,7 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     struct object *object =
         keyspace_find_with_expiry(call->keys, key, key_hash(key), &expire_at_ms);
     if (object == NULL || call_has_expired(call, expire_at_ms)) {
-        call->misses++;
+        call_miss(call, key);
         return none;
     }
     call->hits++;

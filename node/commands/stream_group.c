@@ -13,6 +13,12 @@
 
 /* ---- finding ---- */
 
+/* As in Redis, all commands of groups but XGROUP count as reads of their key. */
+static bool is_read(const struct call *call)
+{
+    return call->command->first_key != 2 || (call->command->flags & COMMAND_WRITE) == 0;
+}
+
 bool group_locate(struct call *call, size_t key_index, struct bytes group, struct group_place *out)
 {
     bool wrong;
@@ -22,6 +28,11 @@ bool group_locate(struct call *call, size_t key_index, struct bytes group, struc
     if (object != NULL) {
         out->stream = object_stream(object);
         out->group = groups_find(out->stream->groups, out->name);
+    }
+    if (object != NULL || wrong) {
+        call->hits += is_read(call);
+    } else if (is_read(call)) {
+        call_miss(call, out->key);
     }
     return !wrong;
 }

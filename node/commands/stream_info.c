@@ -61,7 +61,7 @@ void xinfo_stream_command(struct call *call)
     int64_t limit = 0;
     const bool full = call->argc > 3;
     bool wrong;
-    struct object *object = call_find_typed(call, call->argv[2], call->hash, OBJECT_STREAM, &wrong);
+    struct object *object = find_typed_read(call, call->argv[2], call->hash, OBJECT_STREAM, &wrong);
     if (wrong) {
         return;
     }

@@ -102,6 +102,11 @@ static void read_sources(struct call *call, const struct reading *reading)
             steps += stream_entry_steps(source->stream, source->count);
         }
     }
+    for (size_t i = 0; i < options->count; i++) {
+        if (reading->sources[i].stream == NULL) { /* Redis looks twice */
+            call_miss(call, call->argv[options->first + i]);
+        }
+    }
     if (call_defer(call, steps)) {
         return;
     }

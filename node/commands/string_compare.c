@@ -85,7 +85,8 @@ void delex_command(struct call *call)
         reply_wrong_arity(call->reply, call->command);
         return;
     }
-    const struct object *object = call_find(call, call->argv[1], call->hash);
+    const struct object *object = call->argc == 2 ? call_find(call, call->argv[1], call->hash)
+                                                  : find_unnoticed(call, call->argv[1], call->hash);
     if (object == NULL || call->argc == 2) {
         delete_if(call, object != NULL);
         return;

@@ -70,9 +70,10 @@ static void set_conditional(struct call *call, const struct string_options *opti
     struct bytes key = call->argv[1];
     size_t mark = reply_mark(call);
     bool wrong = false;
-    const struct object *old = (flags & (STRING_RETURN_OLD | STRING_COMPARISON)) != 0
-                                   ? find_string_read(call, key, call->hash, &wrong)
-                                   : call_find(call, key, call->hash);
+    const struct object *old =
+        (flags & STRING_RETURN_OLD) != 0   ? find_string_read(call, key, call->hash, &wrong)
+        : (flags & STRING_COMPARISON) != 0 ? call_find_string(call, key, call->hash, &wrong)
+                                           : call_find(call, key, call->hash);
     bool allowed = string_presence_allowed(flags, old != NULL);
     if (wrong || ((flags & STRING_COMPARISON) != 0 &&
                   !string_compare(call, old, flags, call->argv[options->equal_index], &allowed))) {

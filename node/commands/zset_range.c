@@ -180,7 +180,7 @@ void zrangestore_command(struct call *call)
     }
     struct bytes source = call->argv[2];
     const struct object *zset =
-        call_find_typed(call, source, key_hash(source), OBJECT_ZSET, &wrong);
+        find_typed_read(call, source, key_hash(source), OBJECT_ZSET, &wrong);
     if (wrong) {
         return;
     }

@@ -455,7 +455,7 @@ static const struct config_option options[] = {
      AT(event_classes),
      .max = 64,
      .check = event_classes_check,
-     .expected = "letters of g$lshzxetA for the events, and K or E for the channels",
+     .expected = "letters of g$lshzxetnmA for the events, and K or E for the channels",
      .changeable = true,
      .shared = true,
      .initial = "",

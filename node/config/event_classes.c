@@ -17,8 +17,10 @@ static const struct {
                {'e', EVENT_EVICTED},
                {'t', EVENT_STREAM},
                {'d', 0},
+               {'n', EVENT_NEW},
                {'K', EVENT_ON_KEYSPACE},
-               {'E', EVENT_ON_KEYEVENT}};
+               {'E', EVENT_ON_KEYEVENT},
+               {'m', EVENT_MISS}};
 #define LETTER_COUNT (sizeof(letters) / sizeof(letters[0]))
 
 /* Index of a letter; LETTER_COUNT if it is unknown. */

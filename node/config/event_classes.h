@@ -23,6 +23,8 @@ enum event_class {
     EVENT_STREAM = 1 << 8,      /* t */
     EVENT_EXPIRED = 1 << 9,     /* x */
     EVENT_EVICTED = 1 << 10,    /* e */
+    EVENT_NEW = 1 << 11,        /* n: a key was created */
+    EVENT_MISS = 1 << 12,       /* m: a read has found no key */
 };
 /* A */
 #define EVENT_ALL                                                                                  \

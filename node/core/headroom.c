@@ -3,6 +3,7 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/common.h"
+#include "node/commands/key_watch.h"
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
@@ -348,6 +349,15 @@ static uint64_t argument_copies(const struct call *call)
     return stored + (call->effects != NULL ? sent : 0);
 }
 
+static void call_handler(struct call *call)
+{
+    if (key_watch_is_wanted(call->events)) {
+        key_watch_call(call);
+    } else {
+        call->command->handler(call);
+    }
+}
+
 static void call_on_helper(struct call *call)
 {
     struct large_value *outer = call->large;
@@ -358,7 +368,7 @@ static void call_on_helper(struct call *call)
     call->large->make_room = make_room;
     const bool has_room = make_room(call, argument_copies(call));
     if (has_room) {
-        call->command->handler(call);
+        call_handler(call);
     }
     if (!has_room || (call_is_deferred(call) && call->worker->headroom.refused)) {
         out->end = out->start + before;
@@ -384,14 +394,14 @@ void headroom_call(struct call *call)
 {
     struct worker *thread = call->worker;
     if (thread == NULL) {
-        call->command->handler(call);
+        call_handler(call);
         return;
     }
     const struct command *outer = activity_enter(&thread->activity, call->command, NULL);
     if (TORC_UNLIKELY(thread->is_helper)) {
         call_on_helper(call);
     } else {
-        call->command->handler(call);
+        call_handler(call);
     }
     activity_leave(&thread->activity, outer);
 }

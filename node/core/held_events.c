@@ -30,6 +30,11 @@ const struct key_events *held_events_open(const struct worker *worker, struct sl
     return &held->sink;
 }
 
+bool held_events_exist(const struct slot *slot)
+{
+    return slot->held_events != NULL && buf_size(&slot->held_events->messages) > 0;
+}
+
 void held_events_release(struct worker *worker, struct slot *slot)
 {
     if (TORC_UNLIKELY(slot->held_events != NULL)) {

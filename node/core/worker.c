@@ -1,5 +1,6 @@
 #include "node/core/worker.h"
 
+#include "node/commands/key_watch.h"
 #include "node/commands/messages.h"
 #include "node/os/clock.h"
 
@@ -55,6 +56,7 @@ void worker_begin(struct worker *worker)
         .classes = atomic_load_explicit(&worker->node->config.event_classes, memory_order_relaxed),
         .messages = &worker->new_events.messages};
     worker->events = worker->all_events.classes != 0 ? &worker->all_events : NULL;
+    worker->wraps_calls = worker->is_helper || key_watch_is_wanted(worker->events);
 }
 
 struct messages_mark worker_mark_messages(const struct worker *worker)

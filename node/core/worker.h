@@ -117,8 +117,9 @@ struct worker {
     /* constant */
     struct node *node;
     unsigned index;
-    bool is_helper; /* see helpers.h */
-    uint64_t bit;   /* this worker's bit in replica_stream.waiting */
+    bool is_helper;   /* see helpers.h */
+    bool wraps_calls; /* all go through headroom_call, and are timed; set by worker_begin */
+    uint64_t bit;     /* this worker's bit in replica_stream.waiting */
     pthread_t thread;
     struct ev_loop *loop;
 

@@ -98,11 +98,23 @@ static void call_and_time(struct worker *worker, struct call *call)
     }
 }
 
+/* The event of a miss must not pass that of the write which has deleted the key. A call that has
+ * changed something guards its events when it publishes its effects. */
+static void guard_misses(struct worker *worker, const struct call *call)
+{
+    const bool is_done = !call_is_deferred(call) && (call->must_wait == NULL || !*call->must_wait);
+    if (worker->events != NULL && call->events == worker->events && call->misses > 0 &&
+        call->changes == 0 && !call->from_replica && is_done) {
+        slot_guard_events(worker, &worker->node->slots[call->copy->index]);
+    }
+}
+
 static inline void call_handler(struct worker *worker, struct call *call)
 {
     if (TORC_UNLIKELY(command_stats_due(&worker->command_stats, call->command) ||
-                      worker->is_helper)) {
+                      worker->wraps_calls)) {
         call_and_time(worker, call);
+        guard_misses(worker, call);
     } else {
         call->command->handler(call);
     }

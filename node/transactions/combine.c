@@ -4,6 +4,7 @@
 #include "node/commands/call.h"
 #include "node/commands/command.h"
 #include "node/commands/key_access.h"
+#include "node/commands/messages.h"
 #include "node/core/worker.h"
 #include "node/requests/copy_options.h"
 #include "node/requests/inner_command.h"
@@ -14,6 +15,7 @@
 #include "node/transactions/combine_msetex.h"
 #include "node/transactions/combine_sort.h"
 #include "node/transactions/combine_streams.h"
+#include "node/transactions/probe.h"
 #include "node/transactions/scratch.h"
 #include "node/transactions/write_back.h"
 #include "ring/slot.h"
@@ -114,12 +116,22 @@ static const struct command *find(const struct combine *combine, const char *nam
     return command_find(combine->worker->node->commands, bytes_of(name));
 }
 
-/* Adds a command of the table to the round. Large arguments must last as long as `combine`. */
+/* Adds a command of the table to the round. Large arguments must last as long as `combine`. A read
+ * is a probe. */
 static int add(const struct combine *combine, struct plan *plan, const struct bytes *argv,
                size_t argc)
 {
     const struct command *command = command_find(combine->worker->node->commands, argv[0]);
-    return plan_add_borrowing(plan, command, argv, argc);
+    return (command->flags & COMMAND_READONLY) != 0
+               ? probe_add(plan, combine->worker->node, argv, argc)
+               : plan_add_borrowing(plan, command, argv, argc);
+}
+
+/* Adds a read that reports a miss, as the client's command would. */
+static int add_read(const struct combine *combine, struct plan *plan, const char *name,
+                    struct bytes key)
+{
+    return plan_add(plan, find(combine, name), (const struct bytes[]){bytes_of(name), key}, 2);
 }
 
 static int add_two(const struct combine *combine, struct plan *plan, const char *name,
@@ -194,7 +206,7 @@ static void run_here(const struct combine *combine, const struct command *comman
                      const struct bytes *argv, size_t argc, struct buf *reply)
 {
     (void)scratch_run(combine->worker, combine->scratch, combine->clock, command, argv, argc,
-                      combine->protocol, reply, false);
+                      combine->protocol, reply, NULL, false);
 }
 
 /* Puts what the command replies if its keys are missing into combine->answer: an error if its
@@ -296,7 +308,7 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
         if (!copy_options_read(&call, plan_database(plan), &combine->copy)) {
             return PLAN_DONE;
         }
-        const int result = add_two(combine, plan, "dump", from);
+        const int result = add_read(combine, plan, "dump", from);
         return steps_or_failure(
             result != TORC_OK ? result : add_two(combine, plan, "pexpiretime", from), reply);
     }
@@ -519,8 +531,9 @@ static bool restore_here(struct combine *combine, struct bytes key, struct bytes
     return !failed;
 }
 
-/* Executes the command on the values that have come. True if it has written something. */
-static bool execute_here(struct combine *combine, struct plan *plan)
+/* Executes the command on the values that have come. True if it has written something. `misses`:
+ * see scratch_run. */
+static bool execute_here(struct combine *combine, struct plan *plan, struct buf *misses)
 {
     bool came = true;
     for (size_t i = 0; i < combine->key_count && came; i++) {
@@ -542,9 +555,32 @@ static bool execute_here(struct combine *combine, struct plan *plan)
     }
     const enum scratch_result result = scratch_run(
         combine->worker, combine->scratch, combine->clock, combine->command, combine->argv,
-        combine->argc, combine->protocol, &combine->answer, !combine->worker->is_helper);
+        combine->argc, combine->protocol, &combine->answer, misses, !combine->worker->is_helper);
     combine->takes_long = result == SCRATCH_TAKES_LONG;
     return result == SCRATCH_WROTE;
+}
+
+/* Has the slots report the keys that the command has missed here. */
+static int repeat_misses(const struct combine *combine, struct plan *plan, const struct buf *misses)
+{
+    struct message miss;
+    struct reader reader;
+    int result = misses->failed ? TORC_ENOMEM : TORC_OK;
+    reader_init(&reader, buf_bytes(misses));
+    while (result == TORC_OK && message_next(&reader, &miss)) {
+        result = add_read(combine, plan, "exists", miss.payload);
+    }
+    return result;
+}
+
+/* The first error among the replies of a step; size 0 = none. */
+static struct bytes first_error(struct bytes replies)
+{
+    size_t size;
+    while ((size = element_size(replies)) > 0 && !is_error(replies)) {
+        replies = (struct bytes){replies.data + size, replies.size - size};
+    }
+    return (struct bytes){replies.data, size};
 }
 
 /* Adds what writes the command's targets back. A target that has got the value that it had is
@@ -574,9 +610,14 @@ static enum plan_state next_of_bring(struct combine *combine, struct plan *plan,
     if (combine->round == 2) {
         combine->scratch = scratch_keys(combine->worker, plan_database(plan));
         int result = combine->scratch == NULL ? TORC_ENOMEM : TORC_OK;
-        const bool wrote = result == TORC_OK && execute_here(combine, plan);
+        struct buf misses = {0};
+        const bool wrote =
+            result == TORC_OK &&
+            execute_here(combine, plan, misses_have_events(combine->worker->node) ? &misses : NULL);
         plan_clear_steps(plan);
-        if (wrote) {
+        result = result != TORC_OK ? result : repeat_misses(combine, plan, &misses);
+        buf_deinit(&misses);
+        if (wrote && result == TORC_OK) {
             result = write_back(combine, plan);
         }
         if (combine->scratch != NULL) {
@@ -591,9 +632,10 @@ static enum plan_state next_of_bring(struct combine *combine, struct plan *plan,
         return plan_steps(plan) != NULL ? PLAN_STEPS : finish(reply, buf_bytes(&combine->answer));
     }
     for (const struct step *step = plan_steps(plan); step != NULL; step = step->next) {
-        if (step->left.size > 0 && is_error(step->left)) {
+        const struct bytes error = first_error(step->left);
+        if (error.size > 0) {
             buf_reset(reply, 0);
-            buf_append(reply, step->left.data, element_size(step->left));
+            buf_append(reply, error.data, error.size);
             return PLAN_FAILED; /* some of it may have been written */
         }
     }

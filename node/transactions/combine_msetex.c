@@ -5,6 +5,7 @@
 #include "node/commands/string_options.h"
 #include "node/core/worker.h"
 #include "node/resp/number.h"
+#include "node/transactions/probe.h"
 #include "ring/slot.h"
 
 /* Adds the command in `argv` once for each key, which it puts in with its value. */
@@ -16,7 +17,9 @@ static int add_for_each(const struct call *call, size_t end, struct plan *plan, 
     for (size_t i = MSETEX_FIRST_KEY; i < end && result == TORC_OK; i += 2) {
         argv[1] = call->argv[i];
         argv[2] = call->argv[i + 1];
-        result = plan_add_borrowing(plan, command, argv, argc);
+        result = (command->flags & COMMAND_READONLY) != 0
+                     ? probe_add(plan, call->worker->node, argv, argc)
+                     : plan_add_borrowing(plan, command, argv, argc);
     }
     return result;
 }

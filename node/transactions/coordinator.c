@@ -20,6 +20,7 @@
 #include "node/requests/request.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/plan.h"
+#include "node/transactions/probe.h"
 #include "node/transactions/rpc.h"
 #include "node/transactions/scratch.h"
 #include "node/transactions/settling.h"
@@ -108,14 +109,16 @@ static void make_plan(struct coordinator *self)
     const struct buf *text = &request->text;
     /* The name and the key of the home slot come first, unless a script is to begin again. */
     const size_t first = (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
-    const struct plan_origin origin = {.worker = self->worker,
-                                       .home = request->slot,
-                                       .reads = request_reads(request),
-                                       .database = request->database,
-                                       .protocol = request->protocol,
-                                       .direct = self->direct,
-                                       .is_large = self->is_long,
-                                       .clock = &self->clock};
+    const struct plan_origin origin = {
+        .worker = self->worker,
+        .home = request->slot,
+        .reads = request_reads(request),
+        .database = request->database,
+        .protocol = request->protocol,
+        .direct = self->direct,
+        .is_large = self->is_long,
+        .caution = misses_have_events(self->worker->node) ? CAUTION_AWAITS_ALL : CAUTION_NONE,
+        .clock = &self->clock};
     if (request_parse_whole(buf_head(text), buf_size(text), &self->arguments)) {
         self->plan = transaction_plan_create(&origin, self->arguments.items + first,
                                              self->arguments.count - first);
@@ -166,6 +169,7 @@ bool transaction_coordinate(struct request *request)
         (struct transaction_age){.count = atomic_fetch_add(&worker->node->transaction_count, 1) + 1,
                                  .run = self->head.name.run};
     self->needs_holds = (request->command->flags & COMMAND_WRITE) != 0 ||
+                        misses_have_events(worker->node) ||
                         node_feature_level(worker->node) < LEVEL_LOCK_QUEUES;
     self->is_long = request_is_large(buf_size(&request->text));
     LIST_PREPEND(all->first, self, next, previous);

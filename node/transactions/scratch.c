@@ -34,11 +34,14 @@ void scratch_destroy(struct worker *worker)
 enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,
                                 struct transaction_clock *clock, const struct command *command,
                                 const struct bytes *argv, size_t argc, int protocol,
-                                struct buf *reply, bool may_defer)
+                                struct buf *reply, struct buf *misses, bool may_defer)
 {
     static const struct copy copy = {.level = UINT16_MAX};
     struct reply_writer writer = {.out = reply, .protocol = protocol};
+    const struct key_events events = {.classes = EVENT_MISS | EVENT_ON_KEYEVENT,
+                                      .messages = misses};
     struct call call = {.keys = keys,
+                        .events = misses != NULL ? &events : NULL,
                         .session = &worker->peer_session,
                         .worker = worker,
                         .prng = &worker->prng,

@@ -23,11 +23,12 @@ enum scratch_result {
 
 /* Created at its first use. NULL without memory. */
 struct keyspace *scratch_keys(struct worker *worker, unsigned database);
-/* Appends the reply. A command that would wait for values replies that there are none. */
+/* Appends the reply. A command that would wait for values replies that there are none. `misses` may
+ * be NULL; it gets a message (commands/messages.h) for each miss, with the key as its payload. */
 enum scratch_result scratch_run(struct worker *worker, struct keyspace *keys,
                                 struct transaction_clock *clock, const struct command *command,
                                 const struct bytes *argv, size_t argc, int protocol,
-                                struct buf *reply, bool may_defer);
+                                struct buf *reply, struct buf *misses, bool may_defer);
 /* Empties it, and frees the big values that commands have replaced or deleted there. */
 void scratch_clear(struct worker *worker, struct keyspace *keys);
 void scratch_destroy(struct worker *worker);

@@ -322,7 +322,7 @@ static void reply_votes(struct call *call, bool early)
             transactions_hear(worker_node(call->worker), head.age.count);
             follow_clock(call->worker, slot, &head);
             vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold,
-                                early);
+                                early || held_events_exist(slot));
             if (vote != VOTE_NO) {
                 note_turnover(slot);
             }
@@ -409,7 +409,9 @@ bool slot_settle(struct worker *worker, struct slot *slot, const struct transact
     worker->adapter->settles = true;
     const bool settled = copy_settle(&slot->copy, &worker->adapter->copies, name, counts);
     worker->adapter->settles = false;
-    if (slot_serves(slot)) {
+    if (slot_serves(slot) && settled && counts) {
+        held_events_release(worker, slot); /* of one that has only missed keys here */
+    } else if (slot_serves(slot)) {
         held_events_drop(slot); /* of a transaction that was aborted after its vote */
     }
     slot_guard_events(worker, slot);

@@ -338,7 +338,7 @@ static bool refuse(struct request *request)
     }
     struct transaction_clock clock = {.now_us = worker->now_wall_us};
     (void)scratch_run(worker, keys, &clock, request->command, argv, argc, request->protocol, &reply,
-                      false);
+                      NULL, false);
     const bool refused = is_refusal(buf_bytes(&reply));
     if (refused) {
         buf_deinit(&request->answer.bytes);

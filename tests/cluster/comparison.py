@@ -7,7 +7,7 @@ script, or begins to wait. Others look on, and what they see of the step is comp
 
     watchers     WATCH keys before the step, and EXEC after it
     trackers     have read every key with CLIENT TRACKING, and get invalidations
-    subscribers  get keyspace events
+    subscribers  get keyspace events; in some rounds also those of new keys and of misses
     waiters      are blocked in commands such as BLPOP
 
 Nothing depends on time. A step ends with a write to a fence key in each slot. Whoever has heard of the
@@ -27,7 +27,7 @@ import select
 from differential import Wire, is_error, seeded, shown
 from torc_cluster import encode, parse_info, slot_of, wait_until
 
-NODE_ARGUMENTS = ("--threads", 1, "--notify-keyspace-events", "KEA")
+NODE_ARGUMENTS = ("--threads", 1)
 ROUNDS = int(os.environ.get("TORC_ROUNDS", 3))
 ROUNDS_EXTRA = 30  # at most, until a family has been through all that it must
 STEPS = 150
@@ -45,6 +45,17 @@ KNOWN = (
      lambda step, *_: any(words[0] == b"MSET" and len(words) % 2 == 0 for words in step)),
     ("subscriber watcher tracker", "Redis does not report that a BITFIELD which fails has grown the string",
      lambda step, keys, expected, got: has_command(step, b"BITFIELD", keys, b"FAIL")),
+    ("subscriber", "a command may find that an argument is wrong before it looks at its keys, or after",
+     lambda step, keys, expected, got: without_misses(expected) == without_misses(got) and any(
+         isinstance(words, Refused) and keys[0] in words for words in step)),
+    ("subscriber", "a read of streams in several slots that fails has looked at all of them",
+     lambda step, keys, expected, got: without_misses(expected) == without_misses(got) and any(
+         words[0].startswith(b"XREAD") and keys[0] in words and len(tags_of(keys_of(words))) > 1
+         for words in step)),
+    ("subscriber", "of elements with equal weights, LIMIT may leave others for SORT to GET",
+     lambda step, keys, expected, got: without_misses(expected) == without_misses(got) and any(
+         words[0].startswith(b"SORT") and {b"BY", b"LIMIT", b"GET"} <= set(map(bytes.upper, words))
+         for words in step)),
     ("tracker", "what a transaction over slots has read is invalidated at once, instead of being tracked",
      lambda step, keys, expected, got: got == "invalidated at once"),
     ("tracker", "Redis does not report changes of consumer groups, although XPENDING may be cached",
@@ -116,6 +127,19 @@ def has_command(step, names, keys, *options):
                for words in step)
 
 
+class Refused(list):
+    """The words of a command whose arguments were wrong."""
+
+
+def without_misses(events):
+    return [event for event in events or () if not event.startswith(b"keymiss")]
+
+
+def waits_for_streams(words):
+    """Torc looks at the streams again and again, so their misses cannot be compared."""
+    return words[0].startswith(b"XREAD") and b"BLOCK" in map(bytes.upper, words)
+
+
 def is_known(observer, *seen):
     return any(observer in observers.split() and when(*seen) for observers, _, when in KNOWN)
 
@@ -166,7 +190,8 @@ class Watcher:
 
     def after(self):
         """For each server, the watched keys if EXEC fails."""
-        body = self.round.rng.choice([[b"PING"], [b"EXISTS", self.round.rng.choice(self.round.keys)]])
+        key = self.round.rng.choice(self.round.keys)  # the event of a miss would come behind the fences
+        body = self.round.rng.choice([[b"PING"], [b"OBJECT", b"REFCOUNT", key]])
         self.client.send([b"MULTI"], body, [b"EXEC"])
         executed = [replies[-1] for replies in self.client.replies(3)]
         assert not any(map(is_error, executed)), executed
@@ -234,7 +259,7 @@ class Subscriber:
         while fences:
             channel, event = map(text, wire.reply()[3:])
             database, key = channel.split(b"__:", 1)
-            if key in fences:
+            if key in fences and event == b"set":
                 fences.remove(key)
             else:
                 events[key,].append(event + database.removeprefix(b"__keyspace"))
@@ -273,11 +298,13 @@ class Round:
         self.keys = self.placed(commands.KEYS)
         self.fences = [tag + b"fence" for tag in tags]
         self.database = self.rng.choice([0, 0, 1])
+        self.classes = self.rng.choice([b"KA", b"KA", b"KAn", b"KAnm"])
+        self.hears_misses = b"m" in self.classes
 
     def __enter__(self):
         self.admin = self.connect(protocol=2)
-        self.admin.send([b"FLUSHALL"])
-        assert self.admin.replies(1) == [[b"+OK"]] * 2
+        self.admin.send([b"FLUSHALL"], [b"CONFIG", b"SET", b"notify-keyspace-events", self.classes])
+        assert self.admin.replies(2) == [[b"+OK"] * 2] * 2
         self.clients = [self.connect(node, protocol) for node, protocol in
                         zip(self.comparison.cluster.nodes, self.rng.sample([2, 2, 3, 3], 3))]
         strict = self.clients[self.comparison.rounds % len(self.clients)]
@@ -411,12 +438,15 @@ class Round:
                 assert wire.command(b"CLIENT", b"UNBLOCK", client_id, *how) == b":1"
             waiter.since = self.step_count
 
+    def is_in_redis(self, key):
+        return self.admin.redis.command(b"OBJECT", b"REFCOUNT", key)[:1] == b":"  # EXISTS would have an event
+
     def unblock_before_stores(self, commands):
         """Redis overlooks a waiter when a STORE command replaces a value of another type. Torc serves it."""
         named = keys_of(*(words for words in commands if words[0].endswith(b"STORE") or b"STORE" in words))
         for waiter in self.waiting():
             keys = set(named) & set(keys_of(waiter.words))
-            if keys and (len(commands) > 1 or self.admin.redis.command(b"EXISTS", *keys) != b":0"):
+            if keys and (len(commands) > 1 or any(map(self.is_in_redis, keys))):
                 self.unblock(waiter)
 
     # ---- steps
@@ -426,6 +456,8 @@ class Round:
         replies of Redis and of Torc to the last one, unless none was executed."""
         if way == PIPELINE and len(commands) > 1 and any(map(Waiter.spans_slots, self.waiting())):
             way = MULTI  # or a later command might take the value before that waiter has fetched it
+        if way == PIPELINE and self.hears_misses and any(map(waits_for_streams, commands)):
+            way = MULTI
         self.unblock_before_stores(commands)
         client = self.rng.choice(self.clients)
         declared = keys_of(*commands)[:self.rng.choice([0, 1, 100, 100])]
@@ -446,6 +478,8 @@ class Round:
                 self.commands.checked(words, pair[1])
                 if not is_error(pair[1]):
                     self.commands.names.add(words[0])
+            commands[:] = [Refused(words) if is_error(reply) and re.match(rb"-ERR (?!no such key)", reply)
+                           else words for words, reply in zip(commands, got)]
         repair = self.commands.repair(commands[-1], expected[-1], got[-1])
         if repair:
             self.run([repair], PIPELINE)
@@ -463,7 +497,9 @@ class Round:
                 self.unblock(waiter)
         family = self.commands
         if self.rng.random() < family.WAIT_CHANCE:
-            self.wait(self.placed(family.next_wait()))
+            words = self.placed(family.next_wait())
+            if not (self.hears_misses and waits_for_streams(words)):
+                self.wait(words)
             return
         way = self.rng.choice([PIPELINE, MULTI, SCRIPT])
         commands = []
@@ -508,7 +544,7 @@ class Comparison:
         self.tags = [tag for node in cluster.nodes
                      for tag in [tag for tag in tags if primaries[slot_of(tag)] is node][:3]]
         with Wire(redis_port) as redis:  # hz: short timeouts end soon
-            assert redis.command("CONFIG", "SET", "notify-keyspace-events", "KA", "hz", 500) == b"+OK"
+            assert redis.command("CONFIG", "SET", "hz", 500) == b"+OK"
 
     def round(self, family, slot_count):
         """For a test that has steps of its own; to be entered."""

@@ -137,6 +137,20 @@ xgroup destroy {t}st g
 eval "redis.call('set',KEYS[1],1) redis.call('del',KEYS[1])" 1 {t}v
 multi | set {t}s 1 | lpush {t}l 1 | exec
 del {t}s {t}l
+get {t}s
+mget {t}s {t}g {t}l {t}s
+set {t}s 1 get
+mset {t}a 1 {t}s 2 {t}b 3 {t}a 4
+rename {t}a {t}b
+move {t}b 1
+copy {t}b {t}a
+copy {t}s {t}b db 1 replace
+object encoding {t}absent
+memory usage {t}absent
+xread streams {t}absent {t}st {t}l 0 0 0
+xack {t}absent g 1
+sadd {t}x 1 | sort {t}x by {t}w* get {t}v* store {t}sorted
+multi | get {t}v | set {t}v 1 | getdel {t}v | type {t}v | exec
 """.strip().splitlines()
 
 
@@ -149,7 +163,7 @@ class Listener:
         self.raw.send(b"PSUBSCRIBE __key*__:* %s\r\n" % MARK.encode())
         self.raw.reply(), self.raw.reply()
         self.client = redis.Redis(port=primary_port, socket_timeout=20, single_connection_client=True)
-        for name in ("GEORADIUS", "GEORADIUSBYMEMBER"):  # their parsers need the options of their methods
+        for name in ("GEORADIUS", "GEORADIUSBYMEMBER", "OBJECT"):  # their parsers need their methods' options
             self.client.set_response_callback(name, lambda reply: reply)
 
     def heard(self):
@@ -199,10 +213,12 @@ def run(client, step):
             client.execute_command(*words.split())
 
 
-def test_events_are_those_of_redis(events, redis_server):
+@pytest.mark.parametrize("classes", ["KEA", "KEAnm", "En"])
+def test_events_are_those_of_redis(events, redis_server, classes):
+    switch(events[0], classes)
     theirs = Listener(redis_server, redis_server)
     ours = Listener(events[0].port, events.primary("{t}").port)
-    theirs.client.config_set("notify-keyspace-events", "KEA")
+    theirs.client.config_set("notify-keyspace-events", classes)
     different = {}
     for step in STEPS:
         replies = []
@@ -245,6 +261,30 @@ def test_events_of_transactions_over_slots(events):
     pipeline.execute()
     events[1].client().rename("a", "z")
     listener.hear([("0:incrby", key) for key in "abcd"] + [("0:rename_from", "a"), ("0:rename_to", "z")])
+    listener.close()
+
+
+def test_misses_and_new_keys_over_slots(events):
+    """Also in slots that are only read, and none of the reads of which a command is made."""
+    switch(events[0], "Enm")
+    listener = Listener(events[0].port, events[1].port)
+    client = events[2].client()
+    client.pipeline().get("a").get("b").exists("c", "d").execute()
+    client.pipeline().sadd("a", 1).sunionstore("b", "a", "c").rename("a", "b").rpoplpush("c", "d").execute()
+    client.eval("redis.call('get', 'e') redis.call('copy', 'f', 'g') "
+                "redis.call('lmpop', 2, 'g', 'h', 'left')", 0)
+    client.set("z", 1)
+    listener.hear([("0:keymiss", key) for key in "abcdcef"] + [("0:new", key) for key in "abbz"])
+    listener.close()
+
+
+def test_a_command_that_a_helper_repeats_misses_once(events):
+    switch(events[0], "Enm")
+    listener = Listener(events[0].port, events.primary("{t}").port)
+    listener.client.set("{t}large", bytes(4_000_000))
+    listener.client.mget("{t}absent", "{t}large")
+    listener.client.set("{t}last", 1)
+    listener.hear([("0:new", "{t}large"), ("0:keymiss", "{t}absent"), ("0:new", "{t}last")])
     listener.close()
 
 
@@ -330,6 +370,17 @@ def test_events_of_newer_commands(cluster, events):
         listener.client.execute_command(*request.split())
         if names:
             listener.hear([(f"0:{name}", "k") for name in names.split()])
+    listener.close()
+
+
+def test_misses_of_newer_commands(events):
+    switch(events[0], "Em")
+    listener = Listener(events[0].port, events.primary("{t}").port)
+    for step in ("hgetex {t}a fields 1 f", "hgetdel {t}b fields 1 f", "set {t}c 1 ifeq 2",
+                 "xdelex {t}d ids 1 1", "delex {t}e", "delex {t}f ifeq 1", "xackdel {t}g g ids 1 1",
+                 "httl {t}h fields 1 f"):
+        run(listener.client, step)
+    listener.hear([("0:keymiss", "{t}" + name) for name in "fgh"])
     listener.close()
 
 

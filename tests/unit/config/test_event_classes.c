@@ -19,7 +19,8 @@ START_TEST(classes_are_shown_as_by_redis)
     expect_shown("Eg$lshzxetK", "AKE");
     expect_shown("xE", "xE");
     expect_shown("Kl$", "$lK");
-    ck_assert(!event_classes_check(BYTES_LITERAL("Km")));
+    expect_shown("mKnA", "AnKm");
+    ck_assert(!event_classes_check(BYTES_LITERAL("KQ")));
     ck_assert(!event_classes_check(BYTES_LITERAL("K E")));
 }
 END_TEST
