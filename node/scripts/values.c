@@ -130,20 +130,25 @@ void push_error(lua_State *lua, const char *text)
 
 /* ---- Lua to replies ---- */
 
-/* A reply of one line, in which line ends become spaces. */
-static void write_line(struct reply_writer *reply, char type, const char *text, size_t size)
+/* The rest of a reply's line, in which line ends become spaces. */
+static void end_line(struct reply_writer *reply, const char *text, size_t size)
 {
-    if (buf_reserve(reply->out, size + 3) != 0) {
+    if (buf_reserve(reply->out, size + 2) != 0) {
         return;
     }
     char *out = buf_tail(reply->out);
-    *out++ = type;
     for (size_t i = 0; i < size; i++) {
         *out++ = (char)(text[i] == '\r' || text[i] == '\n' ? ' ' : text[i]);
     }
     *out++ = '\r';
     *out = '\n';
-    buf_commit(reply->out, size + 3);
+    buf_commit(reply->out, size + 2);
+}
+
+static void write_line(struct reply_writer *reply, char type, const char *text, size_t size)
+{
+    buf_append(reply->out, &type, 1);
+    end_line(reply, text, size);
 }
 
 /* Puts a field of the table on top of the stack there, if it has this type. */
@@ -242,7 +247,8 @@ static void write_table(lua_State *lua, struct reply_writer *reply)
         if (reply->protocol == 3) {
             write_line(reply, '(', text, size);
         } else {
-            reply_bulk(reply, (struct bytes){text, size});
+            buf_append_format(reply->out, "$%zu\r\n", size);
+            end_line(reply, text, size);
         }
     } else if (push_field(lua, "verbatim_string", LUA_TTABLE)) {
         write_verbatim(lua, reply);

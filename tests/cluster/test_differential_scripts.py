@@ -29,6 +29,7 @@ return {ok = 'a\\nb'}
 return {ok = 'a\\0b'}
 return {err = 'A a\\0b'}
 return {big_number = '1\\0002'}
+return {big_number = '1\\r\\n2'}
 return redis.status_reply('a\\0b')
 return redis.error_reply('A a\\0b')
 return redis.error_reply('A').ignore_error_stats_update
