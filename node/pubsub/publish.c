@@ -201,7 +201,9 @@ static void publish(struct call *call, enum listen_kind kind)
     }
     const struct connection *connection =
         (const void *)((const char *)call->session - offsetof(struct connection, session));
-    const bool at_once = publish_is_possible(worker) && replies_may_publish(connection);
+    /* A client that gets its own message gets the reply first. */
+    const bool at_once = publish_is_possible(worker) && replies_may_publish(connection) &&
+                         !session_is_subscribed(call->session);
     if (at_once && outbox_reaches(worker, &message) == 0) {
         reply_integer(call->reply, (int64_t)deliver_here(worker, &message));
         return;

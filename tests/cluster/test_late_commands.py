@@ -107,6 +107,15 @@ def test_messages_come_behind_the_whole_reply(cluster):
     client.socket.close()
 
 
+def test_a_message_to_oneself_comes_behind_the_reply(cluster):
+    client = Wire(cluster[0].port)
+    for words in (("HELLO", 3), ("SUBSCRIBE", "oneself"), ("PUBLISH", "oneself", "x")):
+        client.send(encode(*words))
+        reply = client.reply()
+    assert reply == b":1" and b"message" in repr(client.reply()).encode()
+    client.socket.close()
+
+
 def test_publish_counts_the_subscribers_of_all_nodes(cluster, raw):
     subscribers = [cluster[index].raw() for index in (0, 1, 1, 1, 2, 2)]
     for subscriber in subscribers:
