@@ -138,6 +138,20 @@ static void reply_sample_members(struct reply_writer *reply,
     }
 }
 
+#define SAMPLE_BIG_NUMBER "1234567999999999999999999999999999999"
+
+static void reply_sample_attribute(struct reply_writer *reply)
+{
+    if (reply->protocol == 3) {
+        buf_append_text(reply->out, "|1\r\n");
+        reply_bulk_text(reply, "key-popularity");
+        reply_array(reply, 2);
+        reply_bulk_text(reply, "key:123");
+        reply_integer(reply, 90);
+    }
+    reply_bulk_text(reply, "Some real reply following the attribute");
+}
+
 /* A sample of each type of reply, with the values that tests of client libraries expect. */
 void debug_protocol_command(struct call *call)
 {
@@ -148,6 +162,12 @@ void debug_protocol_command(struct call *call)
         reply_integer(reply, 12345);
     } else if (call_argument_is(call, 2, "double")) {
         reply_double(reply, 3.141);
+    } else if (call_argument_is(call, 2, "bignum") && reply->protocol == 3) {
+        buf_append_text(reply->out, "(" SAMPLE_BIG_NUMBER "\r\n");
+    } else if (call_argument_is(call, 2, "bignum")) {
+        reply_bulk_text(reply, SAMPLE_BIG_NUMBER);
+    } else if (call_argument_is(call, 2, "attrib")) {
+        reply_sample_attribute(reply);
     } else if (call_argument_is(call, 2, "null")) {
         reply_null(reply);
     } else if (call_argument_is(call, 2, "array")) {
@@ -161,7 +181,9 @@ void debug_protocol_command(struct call *call)
     } else if (call_argument_is(call, 2, "true") || call_argument_is(call, 2, "false")) {
         reply_boolean(reply, call_argument_is(call, 2, "true"));
     } else {
-        reply_error(reply, "ERR the type must be string, integer, double, null, array, set, map, "
-                           "verbatim, true or false");
+        reply_error(
+            reply,
+            "ERR the type must be string, integer, double, bignum, null, array, set, map, attrib, "
+            "verbatim, true or false");
     }
 }

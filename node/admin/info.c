@@ -188,6 +188,7 @@ static void write_memory(struct buf *out, struct node *node, const struct call *
                       "used_memory_peak_perc:%.2f%%\r\n"
                       "used_memory_dataset:%llu\r\n"
                       "used_memory_overhead:%llu\r\n"
+                      "mem_not_counted_for_evict:0\r\n" /* --memory is about the whole process */
                       "mem_clients_normal:%llu\r\n"
                       "mem_total_replication_buffers:%llu\r\n"
                       "active_defrag_running:%d\r\n"

@@ -297,6 +297,8 @@ def test_questions_get_true_answers(cluster):
     assert node.ask("REPLICAOF", "NO", "ONE") == node.ask("SCRIPT", "DEBUG", "NO") == b"OK"
     assert node.ask("LOLWUT").decode().endswith(f"Redis ver. {info['redis_version']}\n")
     assert node.ask("DEBUG", "PROTOCOL", "map") == [0, 0, 1, 1, 2, 0]
+    assert node.ask("DEBUG", "PROTOCOL", "bignum") == b"1234567999999999999999999999999999999"
+    assert node.ask("DEBUG", "PROTOCOL", "attrib") == b"Some real reply following the attribute"
     assert str(node.ask("DEBUG", "ERROR", "MINE a\r\n+b")) == "MINE a  +b"
     assert node.ask("DEBUG", "LOG", "one\nline") == b"OK" and "DEBUG LOG: one\\nline" in node.log()
     node.ask("SET", "source", "hello")
