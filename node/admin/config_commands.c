@@ -7,6 +7,7 @@
 #include "node/config/config_options.h"
 #include "node/config/config_shared.h"
 #include "node/core/node.h"
+#include "node/memory/memory.h"
 #include "node/os/file_limit.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/shared_change.h"
@@ -192,6 +193,7 @@ static void set_here(struct node *node, const struct setting_edit *pairs, size_t
     }
     buf_deinit(&ignored);
     node_restart_timing(node);
+    memory_follow_policy(node);
     atomic_store_explicit(&node->log.level,
                           atomic_load_explicit(&node->config.log_level, memory_order_relaxed),
                           memory_order_relaxed);

@@ -10,6 +10,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
+#include "node/memory/memory.h"
 #include "node/os/clock.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/shared_change.h"
@@ -171,6 +172,7 @@ static void apply_options(struct settings_driver *driver, const struct settings 
         }
     }
     node_restart_timing(node);
+    memory_follow_policy(node);
 }
 
 static void apply(struct settings_driver *driver)

@@ -614,11 +614,16 @@ static void take_new_limit(struct node *node, uint64_t limit)
     }
 }
 
+void memory_follow_policy(struct node *node)
+{
+    const int policy = atomic_load_explicit(&node->config.eviction, memory_order_relaxed);
+    store_set_eviction(node->store, (enum eviction_policy)policy, limit_of(node) != 0);
+}
+
 void memory_follow_config(struct node *node)
 {
     const uint64_t limit = limit_of(node);
-    const int policy = atomic_load_explicit(&node->config.eviction, memory_order_relaxed);
-    store_set_eviction(node->store, (enum eviction_policy)policy, limit != 0);
+    memory_follow_policy(node);
     store_set_allocation_max(node->store, allocation_max(node, led_permille(node)));
     store_set_allocation_max(node->incoming_store, allocation_max(node, led_permille(node)));
     if (limit < node->memory_watch.limit || node->memory_watch.limit == 0) {

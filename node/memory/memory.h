@@ -62,6 +62,9 @@ void memory_tick(struct worker *worker, uint64_t now_ms);
 bool memory_needs_haste(const struct worker *worker);
 /* Moves some keys of this worker's share of the slots into fuller pages, while compaction is on. */
 void memory_compact(struct worker *worker);
+/* Has the store note uses of keys as --eviction needs. Any thread, so that CONFIG SET can do it
+ * before it replies. */
+void memory_follow_policy(struct node *node);
 /* Applies changes of --memory and --eviction. Worker 0, or before it starts. */
 void memory_follow_config(struct node *node);
 
