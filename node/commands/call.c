@@ -206,7 +206,7 @@ void call_reply_not_integer(struct call *call)
 
 void call_reply_no_memory(struct call *call)
 {
-    reply_error(call->reply, "OOM command not allowed when used memory > 'maxmemory'.");
+    reply_error(call->reply, NO_MEMORY_ERROR);
 }
 
 void call_reply_text(struct call *call, struct buf *text)

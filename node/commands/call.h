@@ -300,6 +300,8 @@ void call_reply_not_integer(struct call *call);  /* ERR value is not an integer 
 void call_reply_no_memory(struct call *call);    /* OOM ... */
 /* Replies with a text for people, and frees it. */
 void call_reply_text(struct call *call, struct buf *text);
+#define NO_MEMORY_ERROR "OOM command not allowed when used memory > 'maxmemory'."
+#define EXEC_ABORTED "EXECABORT Transaction discarded because of: " /* before another error */
 #define CALL_NOT_JOINED "CLUSTERDOWN the node has not joined a cluster yet"
 
 /* True if argument `index` is this word, in any case. `word` is in lower case. */

@@ -1,5 +1,6 @@
 #include "node/core/worker.h"
 
+#include "node/commands/call.h"
 #include "node/commands/key_watch.h"
 #include "node/commands/messages.h"
 #include "node/os/clock.h"
@@ -124,6 +125,11 @@ unsigned worker_index(const struct worker *worker)
 
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count)
 {
+    /* The alert on refused writes must also see those of transactions. */
+    const struct bytes full = BYTES_LITERAL("-" EXEC_ABORTED "OOM ");
+    if (error.size >= full.size && memcmp(error.data, full.data, full.size) == 0) {
+        error = BYTES_LITERAL("-OOM ");
+    }
     stat_add(&worker->stats.error_replies, count);
     command_stats_error(&worker->command_stats, error, count);
 }

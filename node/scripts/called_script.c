@@ -67,7 +67,7 @@ static const char *find_fault(const struct called_script *called, const struct c
     }
     if ((command->flags & COMMAND_DENYOOM) != 0 && called->call->no_memory &&
         !called->has_written && (called->script->flags & SCRIPT_ALLOW_OOM) == 0) {
-        return "OOM command not allowed when used memory > 'maxmemory'.";
+        return NO_MEMORY_ERROR;
     }
     return NULL;
 }

@@ -513,6 +513,7 @@ static void follow_plan(struct coordinator *self, enum plan_state state, uint64_
     case PLAN_AGAIN_LONG: self->is_long = self->lost = true; break;
     case PLAN_AGAIN: self->lost = true; break;
     case PLAN_FAILED:
+        plan_explain_failure(self->plan);
         take_plan_reply(self);
         fail(self);
         break;

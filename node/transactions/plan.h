@@ -103,6 +103,8 @@ bool plan_is_last_round(const struct plan *plan);
 uint16_t plan_database(const struct plan *plan);
 /* The reply to the client; may be taken. */
 struct buf *plan_reply(struct plan *plan);
+/* After PLAN_FAILED: if a slot has refused an EXEC, puts the reply into the words of Redis. */
+void plan_explain_failure(struct plan *plan);
 /* What is to be published once the transaction is decided: see commands/messages.h. */
 struct buf *plan_messages(struct plan *plan);
 /* The transaction is decided: counts its commands. See core/call_tally.h. */

@@ -28,7 +28,8 @@ def test_nothing_is_written_while_replicas_are_missing(cluster, raw):
                   ("EVAL", WRITE, 2, here, there), ("EVAL", "#!lua\n" + READ, 1, here)):
         assert exchange(raw, [words])[0].startswith(REFUSED), words
     for keys in ((here,), (there,), (here, there)):
-        assert REFUSED in exchange(raw, [("MULTI",), *[("INCR", key) for key in keys], ("EXEC",)])[-1]
+        reply = exchange(raw, [("MULTI",), *[("INCR", key) for key in keys], ("EXEC",)])[-1]
+        assert reply == "EXECABORT Transaction discarded because of: " + REFUSED
         reads = [("GET", key) for key in keys]
         assert exchange(raw, [("MULTI",), *reads, ("EXEC",)])[-1] == [b"1"] * len(keys)
         for script in (READ, "#!lua flags=no-writes\n" + READ):

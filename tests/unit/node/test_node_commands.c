@@ -389,7 +389,7 @@ START_TEST(test_info_commands)
     EXPECT("CONFIG SET latency-tracking yes", "+OK\r\n");
 
     worker_count_errors(&fixture->workers[0], BYTES_LITERAL("-ERR x"), 1);
-    worker_count_errors(&fixture->workers[1], BYTES_LITERAL("-OOM x"), 1);
+    worker_count_errors(&fixture->workers[1], BYTES_LITERAL("-" EXEC_ABORTED "OOM x"), 1);
     worker_count_errors(&fixture->workers[1], BYTES_LITERAL("-ERR x"), 2);
     expect_part(fixture, "INFO errorstats",
                 "errorstat_ERR:count=3\r\nerrorstat_OOM:count=1\r\n\r\n");
