@@ -143,21 +143,25 @@ int frame_number_decode(struct bytes *payload, uint64_t *out)
     return TORC_OK;
 }
 
-void database_encode(struct buf *out, uint16_t database)
+#define NO_TOUCH_BIT 0x8000u
+
+void key_terms_encode(struct buf *out, struct key_terms terms)
 {
-    write_u16(out, database);
+    write_u16(out, (uint16_t)(terms.database | (terms.no_touch ? NO_TOUCH_BIT : 0)));
 }
 
-int database_decode(struct bytes *payload, uint16_t *out)
+int key_terms_decode(struct bytes *payload, struct key_terms *out)
 {
     struct reader reader;
     reader_init(&reader, *payload);
-    *out = read_u16(&reader);
-    if (reader.failed || *out == 0 || *out >= DATABASES_MAX) {
+    const uint16_t field = read_u16(&reader);
+    out->database = (uint16_t)(field & ~NO_TOUCH_BIT);
+    out->no_touch = (field & NO_TOUCH_BIT) != 0;
+    if (reader.failed || field == 0 || out->database >= DATABASES_MAX) {
         return TORC_ECORRUPT;
     }
-    payload->data += sizeof(*out);
-    payload->size -= sizeof(*out);
+    payload->data += sizeof(field);
+    payload->size -= sizeof(field);
     return TORC_OK;
 }
 

@@ -46,7 +46,7 @@ enum frame_flag {
     FRAME_FLAG_WAIT = 4,     /* blocking command: the payload begins with its wait_terms */
     FRAME_FLAG_TRACKED = 16, /* read: note the keys, see remote_reads.h */
     FRAME_FLAG_WRITER = 32,  /* write: the payload has the client's id; level 1 */
-    FRAME_FLAG_DATABASE = 64, /* request: the payload has the number of its database; level 1 */
+    FRAME_FLAG_DATABASE = 64, /* request: the payload has its key_terms; level 1 */
     FRAME_FLAG_EPOCH = 128,  /* part of a command on all keys: the payload has the epoch; level 2 */
     FRAME_FLAG_DIRECT = 128, /* batch or script, which has a slot: from the direct port; level 2 */
     FRAME_FLAG_FIRST = 8,    /* request: the sender has no other in flight for this slot */
@@ -117,10 +117,15 @@ void frame_number_encode(struct buf *out, uint64_t number);
 /* Takes it from the front of a payload. 0 or TORC_ECORRUPT. */
 int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 
-/* The number of a request's database, which is not 0. */
-void database_encode(struct buf *out, uint16_t database);
-/* Takes it from the front of a payload. 0 or TORC_ECORRUPT. */
-int database_decode(struct bytes *payload, uint16_t *out) TORC_MUST_USE;
+/* The field of FRAME_FLAG_DATABASE: how the client uses keys, if not as a new one does. */
+struct key_terms {
+    uint16_t database;
+    bool no_touch; /* from LEVEL_NO_TOUCH on */
+};
+#define LEVEL_NO_TOUCH 2 /* feature level */
+void key_terms_encode(struct buf *out, struct key_terms terms);
+/* Takes them from the front of a payload. 0 or TORC_ECORRUPT. */
+int key_terms_decode(struct bytes *payload, struct key_terms *out) TORC_MUST_USE;
 
 struct hello {
     uint16_t version;

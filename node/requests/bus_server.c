@@ -313,6 +313,7 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
     request->protocol = execution->protocol;
     request->tracked = execution->tracked;
     request->writer = execution->writer;
+    request->no_touch = execution->no_touch;
     request->is_direct = frame->slot != FRAME_NO_SLOT && (frame->flags & FRAME_FLAG_DIRECT) != 0;
     if (execution->write_name != NULL) {
         request->write_name = *execution->write_name;
@@ -484,7 +485,7 @@ struct request_head {
     struct wait_terms terms;
     uint64_t writer;
     uint64_t epoch;
-    uint16_t database;
+    struct key_terms keys;
 };
 
 /* Takes it out of the payload. False: it is cut short or invalid. */
@@ -498,7 +499,7 @@ static bool take_head(struct frame *frame, struct request_head *out)
            ((flags & FRAME_FLAG_WRITER) == 0 ||
             frame_number_decode(payload, &out->writer) == TORC_OK) &&
            ((flags & FRAME_FLAG_DATABASE) == 0 ||
-            database_decode(payload, &out->database) == TORC_OK) &&
+            key_terms_decode(payload, &out->keys) == TORC_OK) &&
            ((flags & FRAME_FLAG_EPOCH) == 0 || frame->slot != FRAME_NO_SLOT ||
             frame_number_decode(payload, &out->epoch) == TORC_OK);
 }
@@ -536,7 +537,8 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
         .argv = argv,
         .argc = argc,
         .slot = frame->slot,
-        .database = fields.database,
+        .database = fields.keys.database,
+        .no_touch = fields.keys.no_touch,
         .session = &bus->session,
         .protocol = bus->session.protocol,
         .write_name = (bare.flags & FRAME_FLAG_NAMED) != 0 ? &fields.write_name : NULL,

@@ -93,6 +93,8 @@ static struct request *make_empty_request(struct connection *connection,
         request->rank = execution->rank;
         request->deferred = execution->deferred;
         request->writer = session_writer(&connection->session);
+        request->no_touch =
+            atomic_load_explicit(&connection->session.no_touch, memory_order_relaxed);
         if (execution->write_name != NULL) {
             request_set_name(request, execution->write_name, execution->write_name_age_ms);
         }

@@ -163,16 +163,22 @@ bool execute_answer_again(struct node *node, const struct slot *slot,
     return execution->write_name != NULL && answer_known(node, slot, execution, &writer);
 }
 
+/* A transaction is refused in the words of Redis. */
+static void refuse_call(struct call *call, const char *error)
+{
+    const bool is_exec = (call->command->flags &
+                          (COMMAND_BATCH | COMMAND_SCRIPT | COMMAND_TOGETHER)) == COMMAND_BATCH;
+    reply_error(call->reply, "%s%s", is_exec ? EXEC_ABORTED : "", error);
+}
+
 /* True if it has replied. A script decides itself, and each slot of a transaction over several. */
 static bool refuse_without_replicas(struct call *call)
 {
-    const unsigned flags = call->command->flags;
     call->lacks_replicas = true;
-    if ((flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
+    if ((call->command->flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
         return false;
     }
-    reply_error(call->reply, "%s" NO_REPLICAS_ERROR,
-                (flags & COMMAND_BATCH) != 0 ? "EXECABORT Transaction discarded because of: " : "");
+    refuse_call(call, NO_REPLICAS_ERROR);
     return true;
 }
 
@@ -182,7 +188,7 @@ static inline bool refuse_write(const struct slot *slot, struct call *call, bool
     if (TORC_UNLIKELY(no_memory) && (call->command->flags & COMMAND_SCRIPT) != 0) {
         call->no_memory = true;
     } else if (TORC_UNLIKELY(no_memory)) {
-        call_reply_no_memory(call);
+        refuse_call(call, NO_MEMORY_ERROR);
         return true;
     }
     if ((call->command->flags & COMMAND_WRITE) == 0) {
@@ -353,7 +359,8 @@ call_in_slot(struct worker *worker, struct slot *slot, const struct execution *e
         .effects = slot_effects_buffer(worker, slot),
         .events = worker->events,
         .log.buffer = log_buffer(worker, slot, execution),
-        .no_touch = atomic_load_explicit(&execution->session->no_touch, memory_order_relaxed),
+        .no_touch = execution->no_touch ||
+                    atomic_load_explicit(&execution->session->no_touch, memory_order_relaxed),
         .copy = &slot->copy};
 }
 

@@ -41,6 +41,7 @@ struct execution {
     uint16_t database;
     uint8_t rank;    /* of a client's request: see order.h */
     bool deferred;   /* likewise */
+    bool no_touch;   /* the client has sent CLIENT NO-TOUCH; its session may be elsewhere */
     uint8_t attempt; /* enum call_attempt */
 };
 

@@ -92,8 +92,10 @@ static uint8_t write_head(struct request *request, struct buf *before)
         frame_number_encode(before, request->writer);
         flags |= FRAME_FLAG_WRITER;
     }
-    if (TORC_UNLIKELY(request->database != 0)) {
-        database_encode(before, request->database);
+    const bool no_touch =
+        TORC_UNLIKELY(request->no_touch) && node_feature_level(worker->node) >= LEVEL_NO_TOUCH;
+    if (TORC_UNLIKELY(request->database != 0) || no_touch) {
+        key_terms_encode(before, (struct key_terms){request->database, no_touch});
         flags |= FRAME_FLAG_DATABASE;
     }
     if (request->slot == FRAME_NO_SLOT && command_is_node_wide(request->command) &&

@@ -191,6 +191,7 @@ static struct request *add_child(struct gather *gather, size_t index, uint16_t s
     child->protocol = request->protocol;
     child->tracked = request->tracked && slot != FRAME_NO_SLOT;
     child->writer = request->writer;
+    child->no_touch = request->no_touch;
     child->client = request->client;
     child->deadline_ms = request->deadline_ms;
     return child;

@@ -212,5 +212,6 @@ struct execution request_execution(struct request *request, struct session *sess
                               .write_name =
                                   request->write_name.id != 0 ? &request->write_name : NULL,
                               .answer = &request->answer,
-                              .writer = request->writer};
+                              .writer = request->writer,
+                              .no_touch = request->no_touch};
 }

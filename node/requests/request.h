@@ -124,6 +124,7 @@ struct request {
     bool silent;            /* the client wants no reply (CLIENT REPLY) */
     bool times_out_as_zero; /* WAIT: at the deadline its reply is 0, and no error */
     bool tracked;           /* the client caches what it reads: see tracking.h */
+    bool no_touch;          /* CLIENT NO-TOUCH */
     bool is_incomplete;     /* EXEC: its reply must not leave yet: see late_commands.h */
     struct blocked *blocked; /* for a blocking command; owned; NULL otherwise */
 

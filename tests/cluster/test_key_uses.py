@@ -1,0 +1,44 @@
+"""What counts as the use of a key, for eviction and for OBJECT FREQ."""
+
+import pytest
+
+from test_transactions import exchange
+from torc_cluster import key_for
+
+
+@pytest.fixture
+def raw(cluster):
+    before = cluster[0].ask("CONFIG", "GET", "eviction")[1]
+    with cluster[0].raw() as connection:
+        yield connection
+    cluster[0].ask("CONFIG", "SET", "eviction", before)
+
+
+def keys_of_all_nodes(cluster):
+    primaries = cluster.primaries()
+    return [key_for(lambda slot: primaries[slot] is node, "used") for node in cluster.nodes]
+
+
+def test_a_policy_holds_when_config_set_is_answered(cluster, raw):
+    keys = keys_of_all_nodes(cluster)
+    for policy in ("allkeys-lfu", "noeviction") * 3:
+        requests = [("CONFIG", "SET", "maxmemory-policy", policy)]
+        for key in keys:
+            requests += [("SET", key, 1), ("OBJECT", "FREQ", key)]
+        counted = [isinstance(reply, int) for reply in exchange(raw, requests)[2::2]]
+        assert counted == [policy == "allkeys-lfu"] * len(keys)
+
+
+def test_no_touch_holds_at_every_node(cluster, raw):
+    """The first use of a new key always raises its frequency."""
+    keys = keys_of_all_nodes(cluster)
+    raw.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu")
+    for key in keys:
+        exchange(raw, [("DEL", key), ("SET", key, 1)])
+    frequencies = [("OBJECT", "FREQ", key) for key in keys]
+    new = exchange(raw, frequencies)
+    exchange(raw, [("CLIENT", "NO-TOUCH", "ON"), *[("GET", key) for key in keys], ("MGET", *keys),
+                   ("MULTI",), ("GET", keys[1]), ("EXEC",), ("CLIENT", "NO-TOUCH", "OFF")])
+    assert all(now <= before for now, before in zip(exchange(raw, frequencies), new))
+    exchange(raw, [("MGET", *keys)] * 500)  # so many that no decay takes it back
+    assert all(now > before for now, before in zip(exchange(raw, frequencies), new))
