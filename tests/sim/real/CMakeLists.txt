@@ -13,7 +13,7 @@ target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SO
 set_target_properties(torc_sim_node PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 # All that the node links but libev, which event_loop.c replaces.
 pkg_check_modules(NODE_LIBRARIES REQUIRED IMPORTED_TARGET liburing libmicrohttpd)
-target_link_libraries(torc_sim_node PUBLIC torc_base PkgConfig::NODE_LIBRARIES Lua
+target_link_libraries(torc_sim_node PUBLIC torc_base torc_pem PkgConfig::NODE_LIBRARIES Lua
                       PkgConfig::HIREDIS PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::XXHASH m)
 
 file(GLOB sources CONFIGURE_DEPENDS *.c)
