@@ -71,6 +71,7 @@ void info_read(struct node_info *out, struct bytes text)
         {"used_memory:", &out->memory_bytes},
         {"memory_lacking_bytes:", &out->lacking_bytes},
         {"instantaneous_ops_per_sec:", &out->ops_per_second},
+        {"evicted_queues:", &out->evicted_queues},
         {"migration_bytes_sent:", &out->sent_bytes},
         {"migration_keys_sent:", &out->sent_keys},
         {"migration_slots_waiting:", &out->slots_waiting},

@@ -31,10 +31,11 @@ struct node_info {
     uint64_t lacking_bytes; /* of memory, for a ring change that it holds back as a voter */
     char lacking_node[INFO_NAME_SIZE]; /* the node that lacks them */
     uint64_t ops_per_second;
-    uint64_t sent_bytes;    /* by migrations, since the node began */
-    uint64_t sent_keys;     /* likewise */
-    uint64_t slots_waiting; /* it still has to give away */
-    uint64_t pause_us_p99;  /* of writes to a slot that changes hands */
+    uint64_t evicted_queues; /* lists and streams without an expiry */
+    uint64_t sent_bytes;     /* by migrations, since the node began */
+    uint64_t sent_keys;      /* likewise */
+    uint64_t slots_waiting;  /* it still has to give away */
+    uint64_t pause_us_p99;   /* of writes to a slot that changes hands */
     uint64_t pause_us_max;
     uint64_t rate_limit; /* bytes a second of its migrations; 0 = none */
 };

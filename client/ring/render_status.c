@@ -248,7 +248,7 @@ void render_status(struct buf *out, const struct summary *summary, struct look l
     }
     free(order);
     render_totals(out, summary, &columns, look);
-    if (summary->warning_count > 0) {
+    if (buf_size(&summary->warnings) > 0) {
         buf_append_text(out, "\n");
         render_warnings(out, summary, look);
     }

@@ -59,8 +59,8 @@ struct summary {
     uint64_t ops_per_second; /* INFO_UNKNOWN if nobody says */
     uint64_t clock_us;       /* what the clock in the middle shows; 0 if nobody says */
     struct imbalance imbalance;
-    struct buf warnings; /* lines, each with its '\n' */
-    size_t warning_count;
+    struct buf warnings;  /* lines, each with its '\n' */
+    size_t warning_count; /* of those that make status fail */
 };
 
 /* Counts. The view is sealed and must outlive *out. 0 or TORC_ENOMEM. */

@@ -140,6 +140,21 @@ static void warn_of_twins(struct summary *summary)
     }
 }
 
+/* It is not counted as a problem: the cluster does as it was told. */
+static void warn_of_evicted_queues(struct summary *summary)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < summary->view->node_count; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        count += info->answers && info->evicted_queues != INFO_UNKNOWN ? info->evicted_queues : 0;
+    }
+    if (count > 0) {
+        buf_append_format(&summary->warnings,
+                          "lists or streams without an expiry were evicted: %llu\n",
+                          (unsigned long long)count);
+    }
+}
+
 static const char *plural(uint32_t count)
 {
     return count == 1 ? "slot has" : "slots have";
@@ -168,6 +183,7 @@ int warnings_collect(struct summary *summary)
     warn_of_nodes(summary, has_another_time, "have a clock that is wrong");
     warn_of_versions(summary);
     warn_of_twins(summary);
+    warn_of_evicted_queues(summary);
     /* A change under way is there to mend it, or makes it so for a while. */
     if (!summary->view->changing) {
         warn_of_nodes(summary, leads_much, "lead more slots than due");

@@ -92,6 +92,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes for lack of memory."
 
+      - alert: TorcQueuesEvicted
+        expr: increase(torc_evicted_queues_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has evicted lists or streams that have no expiry."
+
       - alert: TorcClientsNearLimit
         expr: redis_connected_clients / redis_max_clients > 0.9 and on (job, instance) torc_node_info
         for: 5m

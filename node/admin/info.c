@@ -258,6 +258,7 @@ static void write_stats(struct buf *out, struct node *node, const struct call *c
         "expired_keys:%llu\r\n"
         "expired_subkeys:%llu\r\n"
         "evicted_keys:%llu\r\n"
+        "evicted_queues:%llu\r\n"
         "active_defrag_key_hits:%llu\r\n"
         "keyspace_hits:%llu\r\n"
         "keyspace_misses:%llu\r\n"
@@ -279,8 +280,8 @@ static void write_stats(struct buf *out, struct node *node, const struct call *c
         atomic_load(&node->operations_per_second), STAT(node, bytes_in), STAT(node, bytes_out),
         kilobytes(&node->bytes_in_per_second), kilobytes(&node->bytes_out_per_second),
         STAT(node, connections_rejected), STAT(node, expired), STAT(node, expired_fields),
-        STAT(node, evicted), STAT(node, compacted), STAT(node, hits), STAT(node, misses),
-        channels_total(node->pubsub->channels, LISTEN_CHANNEL),
+        STAT(node, evicted), STAT(node, evicted_queues), STAT(node, compacted), STAT(node, hits),
+        STAT(node, misses), channels_total(node->pubsub->channels, LISTEN_CHANNEL),
         channels_total(node->pubsub->channels, LISTEN_PATTERN),
         channels_total(node->pubsub->channels, LISTEN_SHARD),
         (unsigned long long)stat_read(&node->tracking->keys),

@@ -64,6 +64,8 @@ const struct plain_metric plain_metrics[] = {
     {"keyspace_misses", "redis_keyspace_misses_total", COUNTER, "Reads that found no key."},
     {"expired_keys", "redis_expired_keys_total", COUNTER, "Keys that expired."},
     {"evicted_keys", "redis_evicted_keys_total", COUNTER, "Keys evicted for memory."},
+    {"evicted_queues", "torc_evicted_queues_total", COUNTER,
+     "Lists and streams without an expiry that were evicted."},
     {"commands_proxied", "torc_commands_proxied_total", COUNTER,
      "Commands forwarded to another node."},
     {"commands_from_peers", "torc_commands_from_peers_total", COUNTER,

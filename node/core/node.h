@@ -169,8 +169,9 @@ struct node {
     /* CLIENT PAUSE; wall clock. A pause of all commands is one of writes too. */
     _Atomic uint64_t pause_until_ms; /* of writes; 0 = not paused */
     _Atomic uint64_t pause_all_until_ms;
-    _Atomic uint64_t http_warning_due_ms; /* no warning is logged before; monotonic clock */
-    _Atomic uint32_t missed_user_changes; /* times it learned of new users or limits late */
+    _Atomic uint64_t queue_warning_due_ms; /* see memory/evict.c; wall clock */
+    _Atomic uint64_t http_warning_due_ms;  /* no warning is logged before; monotonic clock */
+    _Atomic uint32_t missed_user_changes;  /* times it learned of new users or limits late */
     _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/fingerprint.h */
     _Atomic bool stopping;
     _Atomic bool keeps_expired; /* DEBUG SET-ACTIVE-EXPIRE 0: only commands delete expired keys */

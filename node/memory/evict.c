@@ -4,6 +4,8 @@
 #include "node/memory/maintenance.h"
 #include "node/store/databases.h"
 
+#define QUEUE_WARNING_PAUSE_MS 600000
+
 static unsigned next_filled(const struct node *node, unsigned from)
 {
     unsigned a = store_next_filled(node->store, from);
@@ -47,6 +49,27 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     return EVICT_MORE;
 }
 
+/* A list or stream that never expires is seldom a cache. Mostly it holds jobs that were accepted.
+ */
+static void note_if_queue(struct worker *worker, struct keyspace *keys, const struct object *victim)
+{
+    const enum object_type type = object_type(victim);
+    if ((type != OBJECT_LIST && type != OBJECT_STREAM) ||
+        keyspace_expire_at_ms(keys, victim) != 0) {
+        return;
+    }
+    stat_add(&worker->stats.evicted_queues, 1);
+    _Atomic uint64_t *due_ms = &worker->node->queue_warning_due_ms;
+    uint64_t seen_ms = atomic_load_explicit(due_ms, memory_order_relaxed);
+    if (worker->now_wall_ms >= seen_ms &&
+        atomic_compare_exchange_strong(due_ms, &seen_ms,
+                                       worker->now_wall_ms + QUEUE_WARNING_PAUSE_MS)) {
+        log_warning(&worker->node->log,
+                    "evicting lists or streams that have no expiry. If they are queues, jobs are "
+                    "lost: set --eviction none or a volatile policy");
+    }
+}
+
 /* Deletes the best candidate, if it still is one. */
 static enum evict_progress take(struct worker *worker, struct evictor *evictor,
                                 const struct evict_scope *scope, uint64_t *bytes)
@@ -66,6 +89,7 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     }
     if (victim != NULL) {
         *bytes += object_memory(victim);
+        note_if_queue(worker, keys, victim);
         maintenance_delete(worker, slot, keys, victim, EVENT_EVICTED);
         stat_add(&worker->stats.evicted, 1);
     }

@@ -7,6 +7,7 @@ import threading
 
 import pytest
 
+import ring_tool
 from torc_cluster import encode, key_for, parse_info, slot_of, wait_until
 
 MEGABYTE = 1 << 20
@@ -345,3 +346,31 @@ def test_a_node_without_a_limit_evicts_nothing_for_a_replica(new_cluster):
     for _ in range(3):  # the replica asks for room from the first round on
         fill(cluster[0], 80_000, lambda slot: table[slot] is cluster[0])
     assert cluster[0].client().info("stats")["evicted_keys"] == 0
+
+
+def test_evicted_queues_are_reported(new_cluster):
+    cluster = new_cluster(1, ["--memory", "32mb", "--eviction", "lru", "--copies", 1])
+    client = cluster[0].client()
+
+    def push_much(name, seconds):
+        for number in range(0, 400, 2):
+            with client.pipeline() as pipeline:
+                pipeline.rpush(f"{name}{number}", *[SMALL] * 100)
+                pipeline.xadd(f"{name}{number + 1}", {"job": SMALL * 100})
+                for key in (number, number + 1) if seconds else ():
+                    pipeline.expire(f"{name}{key}", seconds)
+                pipeline.execute()
+        return client.info("stats")
+
+    stats = push_much("cached", 3600)
+    assert stats["evicted_keys"] > 0 == stats["evicted_queues"]
+    assert "evict" not in ring_tool.run(cluster, "status")[1] and "evicting lists" not in cluster[0].log()
+    client.flushall()
+    client.config_resetstat()
+    push_much("queue", None)
+    client.config_set("eviction", "none")
+    count = client.info("stats")["evicted_queues"]
+    assert count == 400 - client.dbsize() > 0
+    assert cluster[0].log().count("evicting lists or streams that have no expiry") == 1
+    code, out, _ = ring_tool.run(cluster, "status")
+    assert code == ring_tool.WELL and f"lists or streams without an expiry were evicted: {count}\n" in out

@@ -93,6 +93,9 @@ CASES = {
         4, {**NODE, "err": "OOM"}, "a refuses writes for lack of memory.",
         {'redis_errors_total{err="OOM"}': rising(1)},
         [{'redis_errors_total{err="OOM"}': steady(9), 'redis_errors_total{err="ERR"}': rising(9)}, REDIS]),
+    "TorcQueuesEvicted": Case(
+        3, NODE, "a has evicted lists or streams that have no expiry.",
+        {"torc_evicted_queues_total": "0 0 0 " + steady(1)}, [{"torc_evicted_queues_total": steady(5)}]),
     "TorcClientsNearLimit": Case(
         5, NODE, "a uses 95% of its client connections.",
         {"redis_connected_clients": steady(95), "redis_max_clients": steady(100)},
