@@ -599,17 +599,16 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
     enum filtered filtered = FILTER_PASS;
     struct rewrite *rewrite = NULL;
     bool is_error = false;
+    if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REQUEST,
+                        prepared->request.consumed)) {
+        large_logs_add_request(connection, prepared);
+    }
     if (TORC_UNLIKELY(!plain)) { /* a filter may seal the chunk */
         struct reply_writer answer = early_reply_writer(connection);
         filtered =
             filters_before(connection->worker->node, connection, prepared, &answer, &rewrite);
         is_error = answer.errors > 0;
         execution.tracked = filtered == FILTER_NOTE_READS;
-    }
-    if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REQUEST,
-                        prepared->request.consumed) &&
-        !is_error) {
-        large_logs_add_request(connection, prepared);
     }
     const size_t before = buf_size(&chunk->bytes);
     const struct request *last = connection->last;

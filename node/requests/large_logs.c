@@ -27,7 +27,9 @@ static void add(struct connection *connection, enum command_log_type type, const
 static void add_sent(struct connection *connection, enum command_log_type type,
                      const struct prepared *sent, size_t size)
 {
-    if (prepared_is_lawful(sent) && (sent->command->flags & COMMAND_INTERNAL) == 0) {
+    /* Who has not logged in must not push entries out. */
+    if (!connection->session.anonymous && prepared_is_lawful(sent) &&
+        (sent->command->flags & COMMAND_INTERNAL) == 0) {
         struct buf words = {0};
         write_words(sent->command, sent->argv, sent->request.count, &words);
         add(connection, type, &words, size);

@@ -22,7 +22,7 @@ static inline bool large_logs_want(const struct worker *worker, enum command_log
     return TORC_UNLIKELY(size >= config_log_threshold(&worker->node->config, type));
 }
 
-/* Before the request is carried out. */
+/* Before the filters see it: that of MULTI takes its arguments over. */
 void large_logs_add_request(struct connection *connection, const struct prepared *sent);
 /* After it was. Its reply, if it has one yet, begins at that offset of the worker's chunk. */
 void large_logs_add_reply(struct connection *connection, const struct prepared *sent, size_t at);

@@ -152,6 +152,14 @@ def test_large_requests_and_replies_are_logged_by_default(observed):
                 (len(value) + 12, [b"GETSET", key, cut(value[:-1000])], b"large")]
 
 
+def test_a_queued_script_with_many_arguments_is_logged_as_it_was_sent(observed):
+    with observed[0].raw(limit=30) as raw:
+        words = [b"EVALSHA", raw.command("SCRIPT", "LOAD", "return 1"), b"1", *[b"key"] * 150000]
+        raw.command("MULTI")
+        assert raw.command(*words) == b"QUEUED"
+    assert take_log(observed[0], "large-request")[-1][1][:31] == words[:31]
+
+
 def test_a_large_reply_is_logged_whole_under_what_the_client_has_sent(observed):
     keys = key_of_each_node(observed)
     script = b"return {redis.call('get', KEYS[1]), redis.call('get', KEYS[2])}"
