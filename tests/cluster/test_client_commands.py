@@ -2,9 +2,10 @@
 
 import threading
 
+import pytest
 import redis
 
-from torc_cluster import encode, wait_until
+from torc_cluster import Cluster, encode, wait_until
 
 
 def named(node, name):
@@ -57,18 +58,24 @@ def test_filters_reach_every_node(cluster):
         assert count("LIB-NAME", "filtered") == 1
 
 
+@pytest.fixture(scope="module")
+def unshared():
+    """On the shared nodes, clients of earlier tests may still watch or listen."""
+    with Cluster(2) as nodes:
+        yield nodes
+
+
 def expect_clients_info(node, **figures):
-    """Clients of earlier tests may still be leaving."""
     wait_until(lambda: figures.items() <= node.client().info("clients").items(), 10, str(figures))
 
 
-def test_watched_keys_and_queued_commands_are_counted(cluster):
-    node = cluster[0]
+def test_watched_keys_and_queued_commands_are_counted(unshared):
+    node = unshared[0]
     with node.raw() as one, node.raw() as other:
         number = one.command("CLIENT", "ID")
 
         def shown():
-            [client] = cluster[1].client().client_list(client_id=[str(number)])
+            [client] = unshared[1].client().client_list(client_id=[str(number)])
             return int(client["multi"]), int(client["watch"])
 
         assert other.command("WATCH", "a") == b"OK"
@@ -88,8 +95,8 @@ def test_watched_keys_and_queued_commands_are_counted(cluster):
     expect_clients_info(node, watching_clients=0, total_watched_keys=0)
 
 
-def test_awaited_keys_are_counted(cluster):
-    node = cluster[0]
+def test_awaited_keys_are_counted(unshared):
+    node = unshared[0]
     assert node.ask("XGROUP", "CREATE", "awaited:s", "g", "$", "MKSTREAM") == b"OK"
     with node.raw() as pops, node.raw() as moves, node.raw() as reads, node.raw() as listens:
         pops.send(encode("BLPOP", "awaited:a", "awaited:b", 0))

@@ -8,10 +8,10 @@ import pytest
 from test_figures import command_figures, errors, reset
 from test_observe import monitor, next_line
 from test_round_trips import keys_at_each_node
-from torc_cluster import Raw, pairs, parse_info
+from torc_cluster import Raw, encode, pairs, parse_info
 
-# What the tests use to ask, and what connections of earlier tests may still send.
-IGNORED = ("config", "info", "cluster", "client|setinfo", "hello")
+# What the tests use to ask, and what nodes send each other at any time.
+IGNORED = ("config", "info", "cluster", "client|setinfo", "hello", "ping", "torc.")
 KINDS = ("calls", "rejected_calls", "failed_calls")
 SPIN = "local stop = os.clock() + 0.005 while os.clock() < stop do end "  # too long for a worker
 
@@ -38,7 +38,7 @@ def requests(a, b, c):
 
     return [
         transaction(("INCR", a), ("INCR", b), ("MGET", a, b, c), ("INCRBY", a, "x"), ("CLIENT", "ID"),
-                    ("RPOPLPUSH", b, c), ("RPOPLPUSH", c, b), ("DBSIZE",), ("SELECT", 0), ("PING",)),
+                    ("RPOPLPUSH", b, c), ("RPOPLPUSH", c, b), ("DBSIZE",), ("SELECT", 0), ("TIME",)),
         transaction(("ECHO", "no keys"), ("SELECT", 99)),
         transaction(("INCR", a), *script(SPIN + "return redis.call('INCR', KEYS[2])"), ("GET", a)),
         [("WATCH", a), ("INCR", a), *transaction(("INCR", a), ("LLEN", b))],
@@ -85,6 +85,15 @@ def test_inner_commands_count_as_in_redis(cluster, redis_server, layout):
             found.append(counted(nodes))
         assert found[0] == found[1], group
     cluster[0].ask("DEL", *keys)
+
+
+def test_what_stands_in_for_a_command_of_the_client_does_not_count(cluster):
+    reset(cluster)
+    with cluster[0].raw() as raw:
+        raw.send(encode("MULTI") + encode("CLIENT", "ID") * 1000 + encode("EXEC"))
+        assert len([raw.reply() for _ in range(1002)][-1]) == 1000
+    assert {name for name, figures in command_figures(cluster[0]).items() if figures["calls"] >= 1000} == {
+        "client|id"}
 
 
 def test_inner_commands_have_their_time_and_leave_the_slow_log_alone(cluster):

@@ -19,7 +19,8 @@ while now() < stop do end
 @pytest.fixture
 def observed(cluster):
     """The shared nodes with empty logs; their options are restored afterwards."""
-    assert cluster[0].ask("SLOWLOG", "RESET") == b"OK"
+    for log in ("slow", "large-request", "large-reply"):
+        assert cluster[0].ask("COMMANDLOG", "RESET", log) == b"OK"
     cluster[0].ask("LATENCY", "RESET")
     yield cluster
     configure(cluster, "slowlog-log-slower-than", 10000, "slowlog-max-len", 128,
@@ -137,8 +138,6 @@ def cut(word):
 
 def test_large_requests_and_replies_are_logged_by_default(observed):
     value = b"v" * (1 << 20)
-    for log in ("large-request", "large-reply"):
-        take_log(observed[0], log)
     with observed[0].raw() as raw:
         raw.command("CLIENT", "SETNAME", "large")
         for key in key_of_each_node(observed)[:2]:
@@ -169,7 +168,6 @@ def test_a_large_reply_is_logged_whole_under_what_the_client_has_sent(observed):
         sha = raw.command("SCRIPT", "LOAD", script)
         raw.command("RPUSH", "list", "v" * 6000)
         configure(observed, "commandlog-reply-larger-than", 6011)
-        take_log(observed[0], "large-reply")
         raw.send(b"".join(encode("GET", key) for key in keys * 3))  # large only together
         assert all(raw.reply() for _ in keys * 3)
         expected = [(4 + 3 * 3009, [b"MGET", *keys]), (4 + 2 * 3009, [b"MGET", keys[0], keys[0]]),
