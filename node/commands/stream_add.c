@@ -142,7 +142,7 @@ static bool defer_trim(struct call *call, const struct object *object, struct tr
         return false;
     }
     trim.count_max -= trim.count_max > 0; /* the new entry is not there yet */
-    return trim_defer(call, object, &trim, trim_count(stream, &trim));
+    return trim_defer(call, object, &trim, trim_count(call, stream, &trim));
 }
 
 void xadd_command(struct call *call)
@@ -171,7 +171,7 @@ void xadd_command(struct call *call)
         return;
     }
     struct stream *stream = object_stream(object);
-    const uint64_t count = trim_count(stream, &addition.trim);
+    const uint64_t count = trim_count(call, stream, &addition.trim);
     const bool by_rule = reference_rule_minds_groups(addition.trim.rule);
     if (TORC_UNLIKELY(count > 0) && !by_rule) {
         keyspace_stream_trim(call->keys, key, call->hash, count);

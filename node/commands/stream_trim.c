@@ -4,10 +4,11 @@
 #include "node/commands/handlers.h"
 
 /* Redis removes whole nodes of its tree, which are limited in entries and in bytes. */
-#define NODE_ENTRIES_MAX 100
 #define NODE_BYTES_MAX 4096
 #define NODE_ENTRY_OVERHEAD 8 /* bytes, about */
-#define ROUGH_LIMIT (100 * NODE_ENTRIES_MAX)
+#define ROUGH_LIMIT_NODES 100
+#define ROUGH_LIMIT_MAX 1000000 /* entries */
+#define ROUGH_LIMIT_USUAL 10000 /* if nodes may have any number */
 
 static bool threshold_parse(struct call *call, size_t index, struct trim *trim)
 {
@@ -78,13 +79,28 @@ bool trim_options_ok(struct call *call, const struct trim *trim)
 }
 
 /* How many of the stream's entries such a node would have. The stream is not empty. */
-static uint64_t rough_step(const struct stream *stream)
+static uint64_t rough_step(const struct stream *stream, uint64_t most)
 {
     const uint64_t fitting = NODE_BYTES_MAX / (stream->size / stream->count + NODE_ENTRY_OVERHEAD);
-    return fitting == 0 ? 1 : fitting < NODE_ENTRIES_MAX ? fitting : NODE_ENTRIES_MAX;
+    return fitting == 0 ? 1 : most == 0 || fitting < most ? fitting : most;
 }
 
-uint64_t trim_count(const struct stream *stream, const struct trim *trim)
+/* Rounds down to whole nodes. The first one lacks what was removed from it before. */
+static uint64_t whole_steps(const struct stream *stream, uint64_t step, uint64_t count)
+{
+    const uint64_t beyond = ((stream->entries_added - stream->count) % step + count) % step;
+    return count < beyond ? 0 : count - beyond;
+}
+
+/* Without LIMIT. */
+static uint64_t rough_limit(uint64_t step_max)
+{
+    return step_max == 0                                    ? ROUGH_LIMIT_USUAL
+           : step_max < ROUGH_LIMIT_MAX / ROUGH_LIMIT_NODES ? step_max * ROUGH_LIMIT_NODES
+                                                            : ROUGH_LIMIT_MAX;
+}
+
+uint64_t trim_count(const struct call *call, const struct stream *stream, const struct trim *trim)
 {
     uint64_t count = 0;
     if (trim->by == TRIM_BY_COUNT && stream->count > trim->count_max) {
@@ -95,13 +111,14 @@ uint64_t trim_count(const struct stream *stream, const struct trim *trim)
     if (!trim->roughly || count == 0) {
         return count;
     }
-    const uint64_t step = rough_step(stream);
-    const uint64_t limit = trim->limit < 0 ? ROUGH_LIMIT : (uint64_t)trim->limit;
-    if (limit > 0 && limit < stream->count && count > limit - limit % step) {
-        return limit - limit % step;
+    const uint64_t step_max = keyspace_trim_step_max(call->keys);
+    const uint64_t step = rough_step(stream, step_max);
+    const uint64_t limit = trim->limit < 0 ? rough_limit(step_max) : (uint64_t)trim->limit;
+    if (limit > 0 && limit < stream->count && count > whole_steps(stream, step, limit)) {
+        return whole_steps(stream, step, limit);
     }
     const bool exact = count == stream->count || reference_rule_minds_groups(trim->rule);
-    return exact ? count : count - count % step;
+    return exact ? count : whole_steps(stream, step, count);
 }
 
 /* The largest id that RULE_ACKED may remove. A trim by id has an entry to remove. */
@@ -269,7 +286,7 @@ void xtrim_command(struct call *call)
     if (wrong) {
         return;
     }
-    uint64_t count = object == NULL ? 0 : trim_count(object_stream(object), &trim);
+    uint64_t count = object == NULL ? 0 : trim_count(call, object_stream(object), &trim);
     if (count == 0) {
         reply_integer(call->reply, 0);
         return;

@@ -11,7 +11,7 @@ enum trim_by { TRIM_NOTHING, TRIM_BY_COUNT, TRIM_BY_ID };
 
 struct trim {
     enum trim_by by;
-    bool roughly;       /* "~": entries are removed in steps of 100, or of 4 KiB */
+    bool roughly;       /* "~": in steps of stream-node-max-entries, or of 4 KiB */
     uint64_t count_max; /* TRIM_BY_COUNT */
     struct stream_id id_min;
     int64_t limit; /* with `roughly`: at most so many are removed; 0 = no limit, -1 = not given */
@@ -26,7 +26,7 @@ bool trim_option_parse(struct call *call, size_t *index, struct trim *trim,
 bool trim_options_ok(struct call *call, const struct trim *trim) TORC_MUST_USE;
 
 /* How many entries are to be removed: the first ones, unless the rule keeps some. */
-uint64_t trim_count(const struct stream *stream, const struct trim *trim);
+uint64_t trim_count(const struct call *call, const struct stream *stream, const struct trim *trim);
 /* For call_defer: entries are freed in blocks. */
 #define TRIM_STEPS(count) ((count) / 16)
 /* As call_defer, before so many entries of the stream are removed. */

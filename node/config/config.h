@@ -124,6 +124,7 @@ struct config {
     _Atomic uint32_t clients_max;             /* default 10000 */
     _Atomic uint32_t idle_timeout_s;          /* Redis's timeout; default 0 = never */
     _Atomic uint64_t tracking_keys_max;       /* see tracking.h; 0 = no limit */
+    _Atomic uint64_t trim_step_max;           /* stream-node-max-entries; 0 = no limit */
     _Atomic uint32_t tcp_keepalive_s;         /* of clients; default 300; 0 = none */
     _Atomic int info_scope;                   /* enum info_scope */
     _Atomic int pipeline_order;               /* enum pipeline_order; default ORDER_RANKED */

@@ -76,3 +76,10 @@ uint64_t node_run(const struct node *node)
     memcpy(&id, node->id.bytes, sizeof(id));
     return id ^ node->incarnation;
 }
+
+void node_follow_trim_step(struct node *node)
+{
+    const uint64_t count = atomic_load_explicit(&node->config.trim_step_max, memory_order_relaxed);
+    store_set_trim_step_max(node->store, count);
+    store_set_trim_step_max(node->incoming_store, count);
+}

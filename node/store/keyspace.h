@@ -49,6 +49,7 @@ struct store {
     _Atomic uint16_t expiring_in[SLOT_COUNT]; /* any thread; the sum of both, by slot */
     _Atomic unsigned database_count; /* any thread; those from this number on were never used */
     _Atomic size_t allocation_max;   /* any thread; see store_set_allocation_max */
+    _Atomic uint64_t trim_step_max;  /* any thread; see store_set_trim_step_max */
     /* any thread; NULL until the database is used, then constant */
     _Atomic(struct database *) databases[DATABASES_MAX];
     struct eviction *eviction; /* constant; `own_eviction`, or that of another store */

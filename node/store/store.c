@@ -51,6 +51,7 @@ struct store *store_create(void)
     atomic_init(&store->left, 0);
     atomic_init(&store->freed, 0);
     atomic_init(&store->allocation_max, SIZE_MAX);
+    atomic_init(&store->trim_step_max, 100);
     atomic_init(&store->remains, NULL);
     for (size_t i = 0; i < DATABASES_MAX; i++) {
         atomic_init(&store->databases[i], NULL);
@@ -72,6 +73,16 @@ static void destroy_keys(struct database *database)
 void store_set_allocation_max(struct store *store, size_t size)
 {
     atomic_store_explicit(&store->allocation_max, size, memory_order_relaxed);
+}
+
+void store_set_trim_step_max(struct store *store, uint64_t count)
+{
+    atomic_store_explicit(&store->trim_step_max, count, memory_order_relaxed);
+}
+
+uint64_t keyspace_trim_step_max(const struct keyspace *keys)
+{
+    return atomic_load_explicit(&keyspace_store(keys)->trim_step_max, memory_order_relaxed);
 }
 
 size_t keyspace_allocation_max(const struct keyspace *keys)

@@ -69,6 +69,9 @@ void store_set_eviction(struct store *store, enum eviction_policy policy, bool l
  * for the handlers. Any thread. */
 void store_set_allocation_max(struct store *store, size_t size);
 size_t keyspace_allocation_max(const struct keyspace *keys);
+/* Likewise, the most entries in a step of a stream's rough trim; 0 = no limit; 100 at first. */
+void store_set_trim_step_max(struct store *store, uint64_t count);
+uint64_t keyspace_trim_step_max(const struct keyspace *keys);
 /* Tells the store how many keys of both stores may be evicted. Call it when evictor_due says so. */
 void store_fit_eviction(struct store *store, size_t key_count);
 /* Bytes used to remember evicted keys; store_memory does not include them. Any thread. */

@@ -7,7 +7,8 @@ import redis
 
 from recovery import fast_arguments
 from test_blocking import Waiters, all_waiting, led_by
-from torc_cluster import Cluster, encode, wait_until
+from test_check import Checked
+from torc_cluster import Cluster, encode, key_for, wait_until
 
 ENTRIES = 600  # of each stream
 
@@ -161,3 +162,21 @@ def test_a_read_with_a_wrong_option_has_its_error_in_multi_and_in_a_script(clust
         for keys in ([], ["s"], ["s", "t"]):
             reply = raw.command("EVAL", "return redis.pcall(unpack(ARGV))", len(keys), *keys, *words.split())
             assert str(reply) == "ERR syntax error"
+
+
+def test_rough_trims_follow_stream_node_max_entries(cluster):
+    """The option is set at one node, and holds at all."""
+    primaries = cluster.primaries()
+    key = key_for(lambda slot: primaries[slot] is cluster[1])
+    with cluster[2].client().pipeline(transaction=False) as pipeline:
+        for number in range(1, 301):
+            pipeline.xadd(key, {"f": "v"}, number)
+        pipeline.execute()
+    try:
+        for entries, options, removed in ((0, (100,), 0), (10, (55, "LIMIT", 35), 30), (10, (255,), 10),
+                                          (1, (1,), 100), (100, (1,), 60)):
+            assert cluster[0].ask("CONFIG", "SET", "stream-node-max-entries", entries) == b"OK"
+            assert cluster[0].ask("XTRIM", key, "MAXLEN", "~", *options) == removed
+    finally:
+        cluster[0].ask("CONFIG", "SET", "stream-node-max-entries", 100)
+    assert Checked(cluster).differing == 0
