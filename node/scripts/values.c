@@ -50,7 +50,8 @@ static const char *push_array(lua_State *lua, const char *at)
         lua_pushboolean(lua, 0);
         return at;
     }
-    lua_createtable(lua, (int)count, 0);
+    /* In RESP3 it may have nils. Then its length depends on how it has grown, as in Redis. */
+    lua_createtable(lua, engine_of(lua)->protocol == 3 ? 0 : (int)count, 0);
     for (int i = 1; i <= count; i++) {
         at = push_reply(lua, at);
         lua_rawseti(lua, -2, i);

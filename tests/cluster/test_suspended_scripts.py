@@ -223,3 +223,9 @@ def test_a_node_stops_beside_a_suspended_script(new_cluster):
         raw.send(encode("EVAL", "redis.call('SET', KEYS[2], 1) " + BEGIN + AWAIT, 2, *keys, "stops"))
         wait_until(lambda: beginnings(nodes, "stops"))
     assert nodes[0].terminate(limit=60) == 0
+
+
+def test_a_reply_with_nils_has_the_length_that_it_has_in_redis(cluster):
+    script = "redis.setresp(3) redis.call('SET', KEYS[2], 1) return #redis.call('MGET', KEYS[1], KEYS[2])"
+    for keys in (["{nil}a", "{nil}b"], keys_at_each_node(cluster, "nil")[:2]):
+        assert cluster[0].ask("EVAL", script, 2, *keys) == 0
