@@ -25,7 +25,6 @@
 #include "node/os/file_limit.h"
 #include "node/os/net.h"
 #include "node/os/signals.h"
-#include "node/pubsub/events.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
 #include "node/requests/admission.h"
@@ -124,6 +123,7 @@ static void destroy_parts(struct node *node)
     sentinel_destroy(node);
     tracking_destroy(node->tracking);
     pubsub_destroy(node);
+    answer_deinit(&node->event_queue.events);
     script_cache_destroy(node->scripts);
     for (unsigned i = 0; i < HELPERS; i++) {
         script_run_deinit(&node->script_runs[i]);
@@ -415,7 +415,6 @@ static int run_once(struct node *node, int argc, char **argv, bool *again)
     node->coordinate = transaction_coordinate;
     node->script_is_confined = script_is_confined;
     node->script_read_only_form = script_read_only_form;
-    node->hand_over_events = events_hand_over;
     config_defaults(&node->config);
     enum config_outcome outcome = config_parse(&node->config, argc, argv);
     if (outcome != CONFIG_RUN) {

@@ -15,9 +15,8 @@ struct helpers {
     unsigned started;
     pthread_mutex_t lock;
     pthread_cond_t posted;
-    struct task *first, **last;     /* lock; waiting to be run */
-    uint16_t busy[HELPERS];         /* lock; the slot of the task that each runs */
-    struct worker *served[HELPERS]; /* each helper its own; who has posted the task that it runs */
+    struct task *first, **last; /* lock; waiting to be run */
+    uint16_t busy[HELPERS];     /* lock; the slot of the task that each runs */
     bool waiting[2];  /* lock; one of them runs a task that waits; by task->in_transaction */
     unsigned endless; /* lock; how many run one that may never end */
     unsigned idle;    /* lock; how many wait for a task */
@@ -36,18 +35,6 @@ static unsigned index_of(const struct worker *helper)
         index++;
     }
     return index;
-}
-
-static void hand_over_events(struct worker *thread, struct worker *worker)
-{
-    if (TORC_UNLIKELY(buf_size(&thread->new_events.messages) > 0)) {
-        thread->node->hand_over_events(thread, worker);
-    }
-}
-
-void helpers_hand_over_events(struct worker *helper)
-{
-    hand_over_events(helper, helper->node->helpers->served[index_of(helper)]);
 }
 
 void helpers_sleep(struct worker *helper, long duration_ns)
@@ -147,7 +134,6 @@ static void *help(void *context)
         *waiting = *waiting || waits;
         helpers->endless += endless;
         pthread_mutex_unlock(&helpers->lock);
-        helpers->served[index] = task->worker;
         atomic_store(&self->activity.progress, progress + 1);
         (void)worker_take_view(self); /* a helper has no requests in flight */
         worker_begin(self);
@@ -155,7 +141,7 @@ static void *help(void *context)
         headroom_end(self->node, &self->headroom);
         worker_trim_arguments(self);
         struct worker *worker = task->worker;
-        hand_over_events(self, worker);
+        event_queue_add(self);
         mailbox_post(&worker->tasks_done, &task->mail);
         worker_wake(worker);
         progress = atomic_exchange(&self->activity.progress, 0);
@@ -207,7 +193,6 @@ bool helpers_are_free(struct helpers *helpers)
 void helpers_post(struct worker *worker, struct task *task)
 {
     struct helpers *helpers = worker->node->helpers;
-    hand_over_events(worker, worker); /* the helper's come behind them, through the same mailbox */
     task->worker = worker;
     task->posted_ms = clock_monotonic_ms();
     task->next = NULL;

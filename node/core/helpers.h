@@ -60,9 +60,6 @@ void helpers_post(struct worker *worker, struct task *task);
 /* The worker calls `done` in the next round of its loop, after it has served others. Another thread
  * has to wake it. */
 void helpers_yield(struct worker *worker, struct task *task);
-/* A helper gives its keyspace events to the worker whose task it runs. It does so under the slot's
- * lock, so that no event of a later change overtakes them. */
-void helpers_hand_over_events(struct worker *helper);
 /* A helper waits a moment for something else. The watchdog takes that for progress. */
 void helpers_sleep(struct worker *helper, long duration_ns);
 /* Of the worker: ends the tasks that have run. */

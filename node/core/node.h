@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "node/commands/command.h"
 #include "node/config/config.h"
+#include "node/core/event_queue.h"
 #include "node/core/handover_stats.h"
 #include "node/core/helpers.h"
 #include "node/core/ledger.h"
@@ -107,8 +108,6 @@ struct node {
     const struct command *(*script_read_only_form)(struct worker *worker,
                                                    const struct command *command,
                                                    struct bytes script);
-    /* A helper gives its keyspace events to the worker whose task it has run. */
-    void (*hand_over_events)(struct worker *helper, struct worker *worker);
     /* A call has reached config_slow_us. Its slot may be locked. NULL = nobody asks. */
     void (*note_slow_call)(const struct call *call, uint64_t time_us);
     /* Adds an entry to a log of COMMANDLOG. `words`: see shown_command_write_array. May be NULL. */
@@ -119,6 +118,7 @@ struct node {
     uint64_t started_ms; /* wall clock */
 
     /* these have their own locks */
+    struct event_queue event_queue;
     struct helpers *helpers;
     struct credentials *credentials;
     struct handshaker *client_handshaker, *bus_handshaker; /* NULL = not needed */

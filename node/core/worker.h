@@ -156,7 +156,7 @@ struct worker {
                                        above are in use */
     const struct key_events *events; /* NULL: nobody wants any; set by worker_begin */
     struct key_events all_events;
-    struct answer new_events; /* its messages: the events of this round; see pubsub/events.h */
+    struct answer new_events; /* its messages: events that are not in the event queue yet */
     struct buf messages;      /* of the command that is being executed: see messages.h */
     struct buf effects;       /* of the command that is being executed */
     struct buf key_log;       /* the same */

@@ -3,44 +3,47 @@
 #include "base/list.h"
 #include "node/commands/messages.h"
 #include "node/os/clock.h"
-#include "node/pubsub/delivery.h"
 #include "node/pubsub/publish.h"
 #include "node/pubsub/pubsub.h"
 
 #include <stdlib.h>
+#include <time.h>
 
 #define KEPT_MS 5000 /* while the node cannot publish */
+#define QUEUED_BYTES_MAX (1024u * 1024)
+#define CATCH_UP_MS 20 /* in one round; worker 0 may be stuck */
 
-/* The events of one round of a worker's loop, or of one task of a helper. */
+/* What was queued in one round of the loop. */
 struct event_batch {
-    struct pubsub_mail base; /* must be first */
     struct event_batch *next, *previous;
     struct answer answer; /* has the events as its messages */
     uint64_t deadline_ms; /* monotonic */
 };
 
-static void append(struct worker *worker, struct pubsub_mail *mail)
+static bool has_queued(const struct worker *worker)
 {
-    struct event_batch *batch = (struct event_batch *)mail;
-    LIST_APPEND(pubsub_worker_of(worker)->events, batch, next, previous);
+    return worker->index == 0 && event_queue_size(&worker->node->event_queue) > 0;
 }
 
-static struct event_batch *take_new(struct worker *thread)
+static void take_queued(struct worker *worker, uint64_t now_ms)
 {
     struct event_batch *batch = calloc(1, sizeof(*batch));
     if (batch == NULL) {
-        log_error(&thread->node->log, "out of memory for keyspace events: stopping");
+        log_error(&worker->node->log, "out of memory for keyspace events: stopping");
         abort();
     }
-    batch->base.open = append;
-    batch->deadline_ms = clock_monotonic_ms() + KEPT_MS;
-    answer_move(&batch->answer, &thread->new_events);
-    return batch;
+    batch->deadline_ms = now_ms + KEPT_MS;
+    event_queue_take(&worker->node->event_queue, &batch->answer);
+    LIST_APPEND(pubsub_worker_of(worker)->events, batch, next, previous);
 }
 
-void events_hand_over(struct worker *helper, struct worker *worker)
+/* Many workers can make events faster than one publishes them. */
+static void let_publisher_catch_up(const struct worker *worker)
 {
-    mailbox_post(&pubsub_worker_of(worker)->mail, &take_new(helper)->base.mail);
+    const struct event_queue *queue = &worker->node->event_queue;
+    for (int i = 0; i < CATCH_UP_MS && event_queue_size(queue) > QUEUED_BYTES_MAX; i++) {
+        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    }
 }
 
 static void drop_first(struct pubsub_worker *own)
@@ -73,17 +76,26 @@ static bool finish(struct worker *worker, struct event_batch *batch, uint64_t no
 void events_publish(struct worker *worker, uint64_t now_ms)
 {
     struct pubsub_worker *own = pubsub_worker_of(worker);
-    if (buf_size(&worker->new_events.messages) > 0) {
-        append(worker, &take_new(worker)->base);
+    event_queue_add(worker);
+    if (has_queued(worker)) {
+        take_queued(worker, now_ms);
+    } else if (worker->index != 0) {
+        let_publisher_catch_up(worker);
     }
     while (own->events != NULL && finish(worker, own->events, now_ms)) {
         drop_first(own);
     }
 }
 
+bool events_are_new(const struct worker *worker)
+{
+    return buf_size(&worker->new_events.messages) > 0 || has_queued(worker);
+}
+
 bool events_wait(const struct worker *worker)
 {
-    return buf_size(&worker->new_events.messages) > 0 || pubsub_worker_of(worker)->events != NULL;
+    return events_are_new(worker) || pubsub_worker_of(worker)->events != NULL ||
+           event_queue_size(&worker->node->event_queue) > QUEUED_BYTES_MAX;
 }
 
 void events_drop(struct worker *worker)

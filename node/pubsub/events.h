@@ -1,6 +1,6 @@
 /*
- * Publishes the keyspace events (commands/key_events.h) of a worker and its helpers. No client
- * waits for them, so the node that has made the change publishes them, in the order of the changes.
+ * Publishes the keyspace events (commands/key_events.h) of core/event_queue.h. No client waits for
+ * them, so the node that has made the change publishes them, in the order of the changes.
  *
  * They wait as a reply does: until the replicas have the changes, and while the node has its lease.
  * If that fails they are dropped, because the changes may vanish. One thread: the worker.
@@ -13,11 +13,11 @@
 
 struct worker;
 
-/* Takes worker->new_events, and publishes all that need not wait any more. */
+/* Before the worker sleeps, if events_wait. Worker 0 publishes all that need not wait any more. */
 void events_publish(struct worker *worker, uint64_t now_ms);
 bool events_wait(const struct worker *worker);
-/* The thread that has the events: a helper, or the worker itself. See node->hand_over_events. */
-void events_hand_over(struct worker *helper, struct worker *worker);
+/* True if the worker must not sleep before that. */
+bool events_are_new(const struct worker *worker);
 /* When the worker ends. */
 void events_drop(struct worker *worker);
 

@@ -107,7 +107,7 @@ static bool has_unpublished(const struct worker *worker)
 bool pubsub_has_work(const struct worker *worker)
 {
     const struct pubsub_worker *own = pubsub_worker_of(worker);
-    return !mailbox_is_empty(&own->mail) || buf_size(&worker->new_events.messages) > 0 ||
+    return !mailbox_is_empty(&own->mail) || events_are_new(worker) ||
            (worker->waits.publishers != NULL && publish_is_possible(worker)) ||
            (worker->index == 0 &&
             atomic_load_explicit(&worker->node->pubsub->is_due, memory_order_relaxed));

@@ -64,9 +64,7 @@ void slot_guard_events(struct worker *worker, const struct slot *slot)
     if (!events->guarded) { /* only the oldest term can be lost */
         answer_guard(events, worker->term);
     }
-    if (worker->is_helper) {
-        helpers_hand_over_events(worker);
-    }
+    event_queue_add(worker);
 }
 
 void slot_replicate(struct call *call, struct slot *slot, size_t argc, const struct bytes *argv)

@@ -1,10 +1,14 @@
 """Keyspace events (notify-keyspace-events): the same as redis-server's, and those of all nodes at each."""
 
+import contextlib
+import itertools
+
 import pytest
 import redis
-from torc_cluster import Raw, key_for, wait_until
+from torc_cluster import Raw, encode, key_for, wait_until
 
-MARK = "mark"
+MARK = "{t}mark"
+MARK_NUMBERS = itertools.count()
 # Several commands in one line are one step.
 STEPS = """
 set {t}s 1
@@ -155,24 +159,24 @@ multi | get {t}v | set {t}v 1 | getdel {t}v | type {t}v | exec
 
 
 class Listener:
-    """What one subscriber of all events hears, step by step. The steps are carried out by one connection to
-    the keys' node, so that its mark comes behind their events."""
+    """What one subscriber of all events hears, step by step. Events of the keys with the tag {t}
+    come before those of its mark."""
 
     def __init__(self, port, primary_port):
         self.raw = Raw(port, limit=20)
-        self.raw.send(b"PSUBSCRIBE __key*__:* %s\r\n" % MARK.encode())
-        self.raw.reply(), self.raw.reply()
+        self.raw.command("PSUBSCRIBE", "__key*__:*")
         self.client = redis.Redis(port=primary_port, socket_timeout=20, single_connection_client=True)
         for name in ("GEORADIUS", "GEORADIUSBYMEMBER", "OBJECT"):  # their parsers need their methods' options
             self.client.set_response_callback(name, lambda reply: reply)
 
     def heard(self):
         """Everything since the last time, as (channel, payload)."""
-        self.client.publish(MARK, "")
+        mark = f"{MARK}{next(MARK_NUMBERS)};"
+        self.client.get(mark), self.client.set(mark, 1), self.client.delete(mark)  # for any class
         messages = []
-        while (message := self.raw.reply())[2] != MARK.encode():
-            messages.append((message[2].decode(), message[3].decode()))
-        return messages
+        while mark not in str(message := tuple(word.decode() for word in self.raw.reply()[2:])):
+            messages.append(message)
+        return [message for message in messages if MARK not in str(message)]
 
     def hear(self, expected):
         """Waits for exactly these events, in any order."""
@@ -338,7 +342,9 @@ def test_classes_are_chosen(cluster):
     assert listener.heard() == [("__keyspace@0__:{t}s", "set"), ("__keyspace@0__:{t}l", "rpush")]
     switch(cluster[0], "")
     run(listener.client, "set {t}s 1")
+    switch(cluster[0], "K$")
     assert listener.heard() == []
+    switch(cluster[0], "")
     listener.close()
     with pytest.raises(redis.ResponseError, match="letters of"):
         cluster[0].client().config_set("notify-keyspace-events", "Q")
@@ -396,3 +402,21 @@ def test_the_events_of_long_commands_keep_their_place(events):
     wait_until(lambda: heard.extend(listener.heard()) or len(heard) >= 400)
     listener.close()
     assert [event for channel, event in heard if "keyspace" in channel] == ["pfadd", "del", "set", "del"] * 50
+
+
+def test_the_events_of_several_workers_are_in_the_order_of_the_changes(new_cluster):
+    """Each request for the list either fills or empties it, so the events say in which order they were."""
+    cluster = new_cluster(2, ["--threads", 3, "--notify-keyspace-events", "Kgl"])
+    primary = cluster.primary("k")
+    other = next(node for node in cluster.nodes if node is not primary)
+    script = "if redis.call('DEL', KEYS[1]) == 0 then redis.call('RPUSH', KEYS[1], 1) end"
+    with contextlib.ExitStack() as stack:
+        subscribers = [stack.enter_context(node.raw()) for node in (primary, other)]
+        writers = [stack.enter_context(primary.raw()) for _ in range(12)]
+        for raw in subscribers:
+            raw.command("SUBSCRIBE", "__keyspace@0__:k")
+        for _ in range(100):
+            for raw in writers:
+                raw.send(encode("EVAL", script, 1, "k"))
+        for raw in subscribers:
+            assert [raw.reply()[2] for _ in range(1200)] == [b"rpush", b"del"] * 600

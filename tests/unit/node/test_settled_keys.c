@@ -92,15 +92,16 @@ START_TEST(test_events_leave_once_if_it_counts)
         key_event_add(held_events_open(worker, slot), 0, EVENT_GENERIC, "raised", bytes_of("a"));
     }
 
+    struct answer *queued = &worker->node->event_queue.events;
     ck_assert(slot_settle(worker, slot, &another, true));
-    ck_assert_uint_eq(buf_size(&worker->new_events.messages), 0);
+    ck_assert_uint_eq(buf_size(&worker->new_events.messages) + buf_size(&queued->messages), 0);
     for (int repeated = 0; repeated < 2; repeated++) {
         ck_assert(slot_settle(worker, slot, &prepared.name, outcomes[_i].counts));
     }
     ck_assert_ptr_null(slot->held_events);
     struct message message;
     struct reader reader;
-    reader_init(&reader, buf_bytes(&worker->new_events.messages));
+    reader_init(&reader, buf_bytes(&queued->messages));
     while (message_next(&reader, &message)) {
         buf_append_format(&heard, "%.*s ", (int)message.payload.size, message.payload.data);
     }
@@ -108,6 +109,7 @@ START_TEST(test_events_leave_once_if_it_counts)
     ck_assert_str_eq(buf_head(&heard), outcomes[_i].events);
     buf_deinit(&heard);
     answer_deinit(&worker->new_events);
+    answer_deinit(queued);
     fake_node_destroy(fake);
 }
 END_TEST

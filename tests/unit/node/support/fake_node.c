@@ -6,7 +6,6 @@
 #include "node/core/script_cache.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"
-#include "node/pubsub/events.h"
 #include "node/pubsub/pubsub.h"
 #include "node/requests/request.h"
 #include "node/scripts/confined_call.h"
@@ -74,7 +73,6 @@ struct fake_node *fake_node_create(void)
     node->coordinate = transaction_coordinate;
     node->script_is_confined = script_is_confined;
     node->script_read_only_form = script_read_only_form;
-    node->hand_over_events = events_hand_over;
     node->id = fake_id(FAKE_SELF);
     node->incarnation = 1;
     node->peers = peers_create();

@@ -1,0 +1,32 @@
+/*
+ * The keyspace events of all threads, in the order of the changes. A thread adds its events while
+ * it has the slot's lock. Worker 0 publishes them all (pubsub/events.h): messages of different
+ * workers could pass each other on their way to a subscriber.
+ */
+#ifndef TORC_NODE_CORE_EVENT_QUEUE_H
+#define TORC_NODE_CORE_EVENT_QUEUE_H
+
+#include "node/core/answer.h"
+#include "node/os/spinlock.h"
+
+#include <stdatomic.h>
+#include <stddef.h>
+
+/* Zeroed = empty. */
+struct event_queue {
+    struct spinlock lock;
+    struct answer events; /* lock; they are its messages */
+    _Atomic size_t size;  /* of those, in bytes; written under the lock */
+};
+
+/* Any thread. Moves thread->new_events to the queue of its node, if there are any. */
+void event_queue_add(struct worker *thread);
+/* Moves all that is queued into an empty answer. */
+void event_queue_take(struct event_queue *queue, struct answer *out);
+
+static inline size_t event_queue_size(const struct event_queue *queue)
+{
+    return atomic_load_explicit(&queue->size, memory_order_relaxed);
+}
+
+#endif
