@@ -520,8 +520,10 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
 }
 
 /* `plain`: the session has no modes. */
-static inline void carry_out_lawful(struct connection *connection, const struct prepared *prepared,
-                                    struct execution *execution, bool plain)
+static inline __attribute__((always_inline)) void carry_out_lawful(struct connection *connection,
+                                                                   const struct prepared *prepared,
+                                                                   struct execution *execution,
+                                                                   bool plain)
 {
     struct session *session = &connection->session;
     struct write_name write_name;
