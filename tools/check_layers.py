@@ -22,8 +22,10 @@ ORDER = [
     "base ring node/os",
     "base node/resp",
     "base node/store",
-    "base ring replication " + NODE,
-    "base ring torc client/secure+client/rules client/engine client/api client/ring+client/examples",
+    "base rdb",
+    "base ring replication rdb " + NODE,
+    "base ring torc client/secure+client/rules client/engine client/api client/examples",
+    "base ring rdb torc client/secure+client/rules client/engine client/api client/import client/ring",
 ]
 
 WITHOUT_CYCLES = ["node/requests"]

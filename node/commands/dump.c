@@ -9,6 +9,7 @@
 #include "node/rdb/rdb.h"
 #include "node/resp/number.h"
 #include "node/store/dump_value.h"
+#include "rdb/rdb_foreign.h"
 #include "replication/copy.h"
 
 #include <assert.h>

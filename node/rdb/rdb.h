@@ -14,17 +14,14 @@
 
 /* Every Redis from 4.0 on takes this version. */
 #define RDB_VERSION_WRITTEN 8
-#define RDB_FOREIGN_SIZE 160
 
 /*
  * Appends the value in its portable form to *out. TORC_ENOTFOUND: not such a dump, by its checksum;
- * TORC_EUNSUPPORTED: it holds something that Torc does not have; TORC_ECORRUPT;
+ * TORC_EUNSUPPORTED: it holds something that Torc does not have (rdb/rdb_foreign.h); TORC_ECORRUPT;
  * TORC_ENOMEM. *out may then have some bytes more. keyspace_restore decides whether
  * the value is lawful.
  */
 int rdb_to_object(struct bytes dump, struct buf *out) TORC_MUST_USE;
-/* Says in a sentence what that is, after TORC_EUNSUPPORTED for this dump. */
-void rdb_name_foreign(struct bytes dump, char out[RDB_FOREIGN_SIZE]);
 /* The other way round: `object` is what object_dump has written; a string is consumed
  * (base/consume.h). Out of memory shows in out->failed. */
 void rdb_from_object(struct bytes object, struct buf *out);

@@ -2,8 +2,8 @@
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/rdb/rdb_string.h"
 #include "node/resp/number.h"
+#include "rdb/rdb_string.h"
 
 #include <endian.h>
 

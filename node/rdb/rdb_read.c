@@ -3,16 +3,16 @@
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/rdb/rdb_crc.h"
 #include "node/rdb/rdb_packed.h"
 #include "node/rdb/rdb_stream.h"
-#include "node/rdb/rdb_string.h"
 #include "node/rdb/rdb_timed_hash.h"
-#include "node/rdb/rdb_type.h"
 #include "node/resp/number.h"
 #include "node/store/dump_value.h"
 #include "node/store/object.h"
 #include "node/store/zset_bound.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_string.h"
+#include "rdb/rdb_type.h"
 
 #include <endian.h>
 #include <math.h>

@@ -12,7 +12,7 @@
 
 #include "base/attributes.h"
 #include "base/codec.h"
-#include "node/rdb/rdb_type.h"
+#include "rdb/rdb_type.h"
 
 #include <stdbool.h>
 

@@ -1,8 +1,8 @@
 #include "base/error.h"
 #include "node/rdb/rdb_stream.h"
-#include "node/rdb/rdb_string.h"
 #include "node/store/stream_form.h"
 #include "node/store/stream_groups.h"
+#include "rdb/rdb_string.h"
 
 #include <endian.h>
 

@@ -2,10 +2,10 @@
 
 #include "base/error.h"
 #include "node/rdb/rdb_packed.h"
-#include "node/rdb/rdb_string.h"
 #include "node/resp/number.h"
 #include "node/store/dump_value.h"
 #include "node/store/hash.h"
+#include "rdb/rdb_string.h"
 
 #define PER_FIELD 3 /* values of a listpack */
 

@@ -12,7 +12,7 @@
 #define TORC_NODE_RDB_RDB_TIMED_HASH_H
 
 #include "base/codec.h"
-#include "node/rdb/rdb_type.h"
+#include "rdb/rdb_type.h"
 
 #define RDB_VERSION_OF_TIMED_HASHES 12
 

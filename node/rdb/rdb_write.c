@@ -3,12 +3,12 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/rdb/rdb.h"
-#include "node/rdb/rdb_crc.h"
 #include "node/rdb/rdb_stream.h"
-#include "node/rdb/rdb_string.h"
 #include "node/rdb/rdb_timed_hash.h"
-#include "node/rdb/rdb_type.h"
 #include "node/store/dump_value.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_string.h"
+#include "rdb/rdb_type.h"
 
 #include <assert.h>
 

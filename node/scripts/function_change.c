@@ -6,12 +6,12 @@
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/rdb/rdb_crc.h"
-#include "node/rdb/rdb_functions.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/shared_change.h"
 #include "node/scripts/script_worker.h"
 #include "node/store/store.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_functions.h"
 #include "ring/slot.h"
 
 #include <ctype.h>

@@ -6,8 +6,6 @@
 #include "node/commands/help.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
-#include "node/rdb/rdb_crc.h"
-#include "node/rdb/rdb_functions.h"
 #include "node/requests/asker.h"
 #include "node/requests/execute.h"
 #include "node/requests/replies.h"
@@ -17,6 +15,8 @@
 #include "node/scripts/function_change.h"
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/script_worker.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_functions.h"
 
 #include <stdlib.h>
 

@@ -41,7 +41,7 @@ def test_a_cycle_of_modules(tmp_path):
 def test_every_folder_of_code_has_a_place():
     """A new room that nobody has given a place would not be checked."""
     placed = check_layers.allowed_folders(check_layers.ORDER)
-    for top in ("base", "ring", "replication", "node", "client"):
+    for top in ("base", "ring", "rdb", "replication", "node", "client"):
         for path in (ROOT / top).rglob("*.c"):
             assert path.parent.relative_to(ROOT).as_posix() in placed, path
 

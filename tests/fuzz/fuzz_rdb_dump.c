@@ -6,10 +6,12 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/rdb/rdb.h"
-#include "node/rdb/rdb_crc.h"
-#include "node/rdb/rdb_functions.h"
-#include "node/rdb/rdb_type.h"
 #include "node/store/store.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_foreign.h"
+#include "rdb/rdb_functions.h"
+#include "rdb/rdb_type.h"
+#include "rdb/rdb_value.h"
 
 #include <assert.h>
 
@@ -72,6 +74,16 @@ static void read_libraries(struct bytes dump)
     buf_deinit(&scratch);
 }
 
+/* What RESTORE takes as one value, an import must cut out of a file as one. */
+static void check_end(struct bytes body, uint16_t version)
+{
+    struct rdb_walk walk = {0};
+    reader_init(&walk.in, body);
+    (void)rdb_walk_value(&walk, rdb_type_of(read_u8(&walk.in), version));
+    assert(reader_finish(&walk.in) == TORC_OK);
+    assert(!walk.foreign);
+}
+
 static void read_as(struct bytes body, uint16_t version)
 {
     struct buf dump = {0};
@@ -82,6 +94,7 @@ static void read_as(struct bytes body, uint16_t version)
     read_libraries(buf_bytes(&dump));
     const int result = rdb_to_object(buf_bytes(&dump), &object);
     if (result == TORC_OK) {
+        check_end(body, version);
         /* Streams are written as by Redis 7.0: without when each consumer last got an entry. */
         const uint8_t type = (uint8_t)body.data[0];
         check_same(buf_bytes(&object), type == RDB_STREAM_7_2 || type >= RDB_STREAM_8_6);

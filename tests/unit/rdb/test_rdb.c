@@ -2,13 +2,14 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/rdb/rdb.h"
-#include "node/rdb/rdb_crc.h"
 #include "node/store/dump_value.h"
 #include "node/store/hash.h"
 #include "node/store/object.h"
 #include "node/store/stream_blocks.h"
 #include "node/store/stream_form.h"
 #include "node/store/stream_groups.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_foreign.h"
 
 #include <check.h>
 #include <stdio.h>

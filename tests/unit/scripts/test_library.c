@@ -2,9 +2,9 @@
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "node/rdb/rdb_crc.h"
-#include "node/rdb/rdb_functions.h"
 #include "node/scripts/library_set.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_functions.h"
 
 #include <check.h>
 #include <stdio.h>

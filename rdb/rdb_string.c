@@ -1,14 +1,12 @@
-#include "node/rdb/rdb_string.h"
-
-#include "node/resp/number.h"
-#include "node/store/object.h"
+#include "rdb/rdb_string.h"
 
 #include <endian.h>
 #include <stdbool.h>
 
 enum special { SPECIAL_INT8, SPECIAL_INT16, SPECIAL_INT32, SPECIAL_COMPRESSED };
 
-#define EXPANSION_MAX 132 /* a reference of 2 bytes stands for at most 264 */
+#define STRING_SIZE_MAX UINT32_MAX /* the store has 32 bits for a size */
+#define EXPANSION_MAX 132          /* a reference of 2 bytes stands for at most 264 */
 
 /* *special: what follows is no length, but what the result says. */
 static uint64_t read_length(struct reader *reader, bool *special)
@@ -97,7 +95,7 @@ static struct bytes read_compressed(struct reader *reader, struct buf *scratch)
     uint64_t size = rdb_read_length(reader);
     struct reader packed;
     reader_init(&packed, rdb_read_bytes(reader, packed_size));
-    if (reader->failed || size > OBJECT_SIZE_MAX || size / EXPANSION_MAX > packed_size ||
+    if (reader->failed || size > STRING_SIZE_MAX || size / EXPANSION_MAX > packed_size ||
         buf_reserve(scratch, (size_t)size + 1) != 0 || !expand(&packed, (size_t)size, scratch)) {
         reader->failed = true;
         return (struct bytes){NULL, 0};
@@ -106,13 +104,27 @@ static struct bytes read_compressed(struct reader *reader, struct buf *scratch)
     return buf_bytes(scratch);
 }
 
+/* Of at most 32 bits; faster than snprintf. */
+static void append_number(struct buf *out, int64_t number)
+{
+    char text[sizeof("-2147483648")];
+    size_t at = sizeof(text);
+    for (int64_t rest = number < 0 ? -number : number; rest > 0 || at == sizeof(text); rest /= 10) {
+        text[--at] = (char)('0' + rest % 10);
+    }
+    if (number < 0) {
+        text[--at] = '-';
+    }
+    buf_append(out, text + at, sizeof(text) - at);
+}
+
 struct bytes rdb_read_string(struct reader *reader, struct buf *scratch)
 {
     bool special = false;
     uint64_t length = read_length(reader, &special);
     int64_t number = 0;
     if (!special) {
-        reader->failed = reader->failed || length > OBJECT_SIZE_MAX;
+        reader->failed = reader->failed || length > STRING_SIZE_MAX;
         return rdb_read_bytes(reader, length);
     }
     buf_reset(scratch, SIZE_MAX);
@@ -123,10 +135,27 @@ struct bytes rdb_read_string(struct reader *reader, struct buf *scratch)
     case SPECIAL_COMPRESSED: return read_compressed(reader, scratch);
     default: reader->failed = true; break;
     }
-    char text[NUMBER_INT64_SIZE];
-    buf_append(scratch, text, format_int64(text, number));
+    append_number(scratch, number);
     reader->failed = reader->failed || scratch->failed;
     return buf_bytes(scratch);
+}
+
+struct rdb_string_head rdb_read_string_head(struct reader *reader)
+{
+    bool special = false;
+    const uint64_t length = read_length(reader, &special);
+    struct rdb_string_head head = {length, length};
+    if (special && length == SPECIAL_COMPRESSED) {
+        head.stored = rdb_read_length(reader);
+        head.expanded = rdb_read_length(reader);
+    } else if (special) {
+        reader->failed = reader->failed || length > SPECIAL_INT32;
+        head.stored = (uint64_t)1 << length;
+        head.expanded = 2 * head.stored;
+    }
+    reader->failed =
+        reader->failed || head.stored > STRING_SIZE_MAX || head.expanded > STRING_SIZE_MAX;
+    return reader->failed ? (struct rdb_string_head){0} : head;
 }
 
 void rdb_write_length(struct buf *out, uint64_t length)

@@ -1,8 +1,8 @@
 /*
  * The numbers that dumps begin with. From 22 on, Redis and Valkey give them different meanings.
  */
-#ifndef TORC_NODE_RDB_RDB_TYPE_H
-#define TORC_NODE_RDB_RDB_TYPE_H
+#ifndef TORC_RDB_RDB_TYPE_H
+#define TORC_RDB_RDB_TYPE_H
 
 #include <stdint.h>
 
@@ -42,6 +42,21 @@ enum rdb_type {
     RDB_HASH_TEMPLATE_LAST = 32,
     RDB_KEY_METADATA = 243, /* what modules have attached to the key; the value follows */
     RDB_VALKEY_HASH_TIMED = RDB_VALKEY + 22,
+};
+
+/* What stands in a file in place of a type. */
+enum rdb_opcode {
+    RDB_OPCODE_SLOT_SIZES = 244,
+    RDB_OPCODE_LIBRARY = 245,
+    RDB_OPCODE_MODULE_DATA = 247,
+    RDB_OPCODE_IDLE = 248,
+    RDB_OPCODE_FREQUENCY = 249,
+    RDB_OPCODE_PROPERTY = 250,
+    RDB_OPCODE_SIZES = 251,
+    RDB_OPCODE_EXPIRY_MS = 252,
+    RDB_OPCODE_EXPIRY_S = 253,
+    RDB_OPCODE_DATABASE = 254,
+    RDB_OPCODE_END = 255,
 };
 
 /* The enum rdb_type of a dump's first byte, or a number that is not among them. */

@@ -1,8 +1,8 @@
-/* Names what a dump holds that Torc does not have. */
-#include "node/rdb/rdb.h"
-#include "node/rdb/rdb_crc.h"
-#include "node/rdb/rdb_string.h"
-#include "node/rdb/rdb_type.h"
+#include "rdb/rdb_foreign.h"
+
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_string.h"
+#include "rdb/rdb_type.h"
 
 #include <stdio.h>
 
@@ -40,14 +40,13 @@ static const char *lack_of(unsigned type)
     }
 }
 
-void rdb_name_foreign(struct bytes dump, char out[RDB_FOREIGN_SIZE])
+void rdb_name_foreign_value(uint8_t byte, uint16_t version, struct bytes value,
+                            char out[RDB_FOREIGN_SIZE])
 {
-    struct reader in;
-    const uint16_t version = rdb_version(dump);
-    reader_init(&in, (struct bytes){dump.data, dump.size - RDB_END_SIZE});
-    const uint8_t byte = read_u8(&in);
     const unsigned type = rdb_type_of(byte, version);
     if (type == RDB_MODULE || type == RDB_MODULE_UNTAGGED) {
+        struct reader in;
+        reader_init(&in, value);
         name_module(&in, out);
     } else if (lack_of(type) != NULL) {
         snprintf(out, RDB_FOREIGN_SIZE, "%s", lack_of(type));
@@ -55,4 +54,12 @@ void rdb_name_foreign(struct bytes dump, char out[RDB_FOREIGN_SIZE])
         snprintf(out, RDB_FOREIGN_SIZE, "Torc does not know type %u of %s's RDB version %u", byte,
                  version >= RDB_VERSION_OF_VALKEY ? "Valkey" : "Redis", version);
     }
+}
+
+void rdb_name_foreign(struct bytes dump, char out[RDB_FOREIGN_SIZE])
+{
+    struct reader in;
+    reader_init(&in, (struct bytes){dump.data, dump.size - RDB_END_SIZE});
+    const uint8_t byte = read_u8(&in);
+    rdb_name_foreign_value(byte, rdb_version(dump), rdb_read_bytes(&in, reader_left(&in)), out);
 }

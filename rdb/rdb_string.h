@@ -9,18 +9,28 @@
  *                   11000000, 01, 10 + 1, 2, 4    not a length: an integer, little-endian
  *                   11000011                      compressed: two lengths, then the data
  */
-#ifndef TORC_NODE_RDB_RDB_STRING_H
-#define TORC_NODE_RDB_RDB_STRING_H
+#ifndef TORC_RDB_RDB_STRING_H
+#define TORC_RDB_RDB_STRING_H
 
 #include "base/codec.h"
 
 #include <stdint.h>
+
+#define RDB_LENGTH_SIZE_MAX 9
 
 /* The reader fails if there is none. */
 uint64_t rdb_read_length(struct reader *reader);
 /* Borrowed from the input, or from `scratch`, whose content is replaced. The reader fails if there
  * is no string, if it is longer than a value may be, or without memory (scratch->failed). */
 struct bytes rdb_read_string(struct reader *reader, struct buf *scratch);
+
+struct rdb_string_head {
+    uint64_t stored;   /* bytes that follow the head */
+    uint64_t expanded; /* bytes of the string; for an integer that is a guess */
+};
+/* Reads only the beginning of a string, to pass over it. The reader fails if there is none. */
+struct rdb_string_head rdb_read_string_head(struct reader *reader);
+
 /* One byte with a sign. */
 int rdb_read_int8(struct reader *reader);
 /* So many bytes, borrowed from the input. */

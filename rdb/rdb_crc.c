@@ -1,7 +1,6 @@
-#include "node/rdb/rdb_crc.h"
+#include "rdb/rdb_crc.h"
 
 #include "base/error.h"
-#include "node/rdb/rdb.h"
 
 /* Entry n is the checksum of the byte n: the reflected polynomial 0x95ac9329ac4bc9b5. */
 /* clang-format off */
@@ -75,7 +74,11 @@ static const uint64_t table[256] = {
 
 uint64_t rdb_crc(struct bytes bytes)
 {
-    uint64_t crc = 0;
+    return rdb_crc_continue(0, bytes);
+}
+
+uint64_t rdb_crc_continue(uint64_t crc, struct bytes bytes)
+{
     for (size_t i = 0; i < bytes.size; i++) {
         crc = table[(crc ^ (uint8_t)bytes.data[i]) & 0xff] ^ crc >> 8;
     }

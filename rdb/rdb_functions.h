@@ -2,8 +2,8 @@
  * What FUNCTION DUMP of Redis returns: for each library the byte f5 and its text as a string, then
  * the end of every dump (rdb_crc.h). Pure. Source: the output of redis-server 7.0.
  */
-#ifndef TORC_NODE_RDB_RDB_FUNCTIONS_H
-#define TORC_NODE_RDB_RDB_FUNCTIONS_H
+#ifndef TORC_RDB_RDB_FUNCTIONS_H
+#define TORC_RDB_RDB_FUNCTIONS_H
 
 #include "base/attributes.h"
 #include "base/codec.h"

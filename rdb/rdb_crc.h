@@ -2,8 +2,8 @@
  * The end of Redis's dumps: two bytes of version and a checksum. That is CRC-64 with the polynomial
  * of Jones, reflected, starting at 0. Of "123456789" it is e9c6d914c4b8d9ca. Pure.
  */
-#ifndef TORC_NODE_RDB_RDB_CRC_H
-#define TORC_NODE_RDB_RDB_CRC_H
+#ifndef TORC_RDB_RDB_CRC_H
+#define TORC_RDB_RDB_CRC_H
 
 #include "base/attributes.h"
 #include "base/buf.h"
@@ -15,6 +15,8 @@
 #define RDB_END_SIZE 10
 
 uint64_t rdb_crc(struct bytes bytes);
+/* The checksum of bytes that follow those whose checksum is `crc`. */
+uint64_t rdb_crc_continue(uint64_t crc, struct bytes bytes);
 
 /* Checks the end, and begins to read what is before it. TORC_ENOTFOUND: not such a dump, by its
  * checksum. As from Redis 8.6 on, a checksum of 0 stands for none. */

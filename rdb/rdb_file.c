@@ -1,0 +1,183 @@
+#include "rdb/rdb_file.h"
+
+#include "base/error.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_string.h"
+#include "rdb/rdb_type.h"
+
+#define VERSION_WITH_CHECKSUM 5
+
+void rdb_file_deinit(struct rdb_file *file)
+{
+    buf_deinit(&file->scratch[0]);
+    buf_deinit(&file->scratch[1]);
+}
+
+/* 0: there is none. */
+static size_t magic_size(struct bytes input)
+{
+    static const char *const magics[] = {"REDIS", "VALKEY"};
+    for (size_t i = 0; i < sizeof(magics) / sizeof(magics[0]); i++) {
+        const size_t size = strlen(magics[i]);
+        if (input.size >= size && memcmp(input.data, magics[i], size) == 0) {
+            return size;
+        }
+    }
+    return 0;
+}
+
+bool rdb_file_begins(struct bytes input)
+{
+    return magic_size(input) > 0;
+}
+
+static int read_header(struct rdb_file *file, struct rdb_walk *walk)
+{
+    const struct bytes header = rdb_walk_bytes(walk, RDB_HEADER_SIZE);
+    const size_t magic = magic_size(header);
+    unsigned version = 0;
+    if (walk->in.failed) {
+        return TORC_OK;
+    }
+    for (size_t i = magic; i < header.size; i++) {
+        if (header.data[i] < '0' || header.data[i] > '9') {
+            return TORC_EVERSION;
+        }
+        version = version * 10 + (unsigned)(header.data[i] - '0');
+    }
+    /* A dump has no magic, so the version alone must tell the families apart. */
+    if (magic == 0 || version == 0 ||
+        (header.data[0] == 'V') != (version >= RDB_VERSION_OF_VALKEY)) {
+        return TORC_EVERSION;
+    }
+    file->version = (uint16_t)version;
+    return TORC_OK;
+}
+
+/* Little-endian, of at most 8 bytes. */
+static uint64_t read_number(struct rdb_walk *walk, size_t size)
+{
+    const struct bytes bytes = rdb_walk_bytes(walk, size);
+    uint64_t number = 0;
+    for (size_t i = bytes.size; i-- > 0;) {
+        number = number << 8 | (uint8_t)bytes.data[i];
+    }
+    return number;
+}
+
+static struct bytes read_text(struct rdb_walk *walk, struct buf *scratch)
+{
+    struct reader stored;
+    reader_init(&stored, rdb_walk_string(walk));
+    if (walk->in.failed) {
+        return (struct bytes){NULL, 0};
+    }
+    const struct bytes text = rdb_read_string(&stored, scratch);
+    walk->in.failed = stored.failed;
+    return text;
+}
+
+/* Reads what may stand before a key, and returns the byte after that. */
+static uint8_t read_attributes(struct rdb_walk *walk, struct rdb_record *out)
+{
+    for (;;) {
+        const uint8_t byte = (uint8_t)read_number(walk, 1);
+        uint64_t number;
+        switch (byte) {
+        case RDB_OPCODE_EXPIRY_S:
+        case RDB_OPCODE_EXPIRY_MS:
+            number = byte == RDB_OPCODE_EXPIRY_S ? 1000 * read_number(walk, sizeof(uint32_t))
+                                                 : read_number(walk, sizeof(uint64_t));
+            out->expire_at_ms = number == 0 || number > INT64_MAX ? 1 : number;
+            break;
+        case RDB_OPCODE_IDLE:
+            number = rdb_walk_length(walk);
+            out->idle_s = number > INT64_MAX ? -1 : (int64_t)number;
+            break;
+        case RDB_OPCODE_FREQUENCY: out->frequency = (int64_t)read_number(walk, 1); break;
+        default: return byte;
+        }
+    }
+}
+
+static int read_key(struct rdb_file *file, struct rdb_walk *walk, struct rdb_record *out)
+{
+    const unsigned type = rdb_type_of(out->type, file->version);
+    out->value_kind = rdb_kind_of(type);
+    if (out->value_kind == RDB_KIND_UNKNOWN) {
+        return TORC_EUNSUPPORTED;
+    }
+    out->kind = RDB_RECORD_KEY;
+    out->name = read_text(walk, &file->scratch[0]);
+    out->value = rdb_walk_value(walk, type);
+    out->foreign = walk->foreign;
+    out->expanded = walk->expanded;
+    out->members = walk->members;
+    return TORC_OK;
+}
+
+static int read_end(const struct rdb_file *file, struct rdb_walk *walk, struct bytes input)
+{
+    if (file->version < VERSION_WITH_CHECKSUM) {
+        return TORC_OK;
+    }
+    input.size -= reader_left(&walk->in);
+    const uint64_t checksum = read_number(walk, sizeof(uint64_t)); /* 0: "rdbchecksum no" */
+    return checksum == 0 || file->unchecked || checksum == rdb_crc_continue(file->crc, input)
+               ? TORC_OK
+               : TORC_EINVAL;
+}
+
+static int read_record(struct rdb_file *file, struct rdb_walk *walk, struct bytes input,
+                       struct rdb_record *out)
+{
+    out->type = read_attributes(walk, out);
+    switch (out->type) {
+    case RDB_OPCODE_END: out->kind = RDB_RECORD_END; return read_end(file, walk, input);
+    case RDB_OPCODE_DATABASE: file->database = rdb_walk_length(walk); return TORC_OK;
+    case RDB_OPCODE_SLOT_SIZES:
+    case RDB_OPCODE_SIZES:
+        for (int left = out->type == RDB_OPCODE_SIZES ? 2 : 3; left > 0; left--) {
+            (void)rdb_walk_length(walk);
+        }
+        return TORC_OK;
+    case RDB_OPCODE_PROPERTY:
+        out->kind = RDB_RECORD_PROPERTY;
+        out->name = read_text(walk, &file->scratch[0]);
+        out->value = read_text(walk, &file->scratch[1]);
+        return TORC_OK;
+    case RDB_OPCODE_LIBRARY:
+        out->kind = RDB_RECORD_LIBRARY;
+        out->value = read_text(walk, &file->scratch[1]);
+        return TORC_OK;
+    case RDB_OPCODE_MODULE_DATA:
+        out->kind = RDB_RECORD_MODULE_DATA;
+        out->value = rdb_walk_value(walk, RDB_MODULE);
+        return TORC_OK;
+    default: return read_key(file, walk, out);
+    }
+}
+
+int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *out)
+{
+    struct rdb_walk walk = {0};
+    *out = (struct rdb_record){.idle_s = -1, .frequency = -1, .size = 1};
+    if (input.size == 0) {
+        return TORC_EAGAIN;
+    }
+    reader_init(&walk.in, input);
+    const int result =
+        file->version == 0 ? read_header(file, &walk) : read_record(file, &walk, input, out);
+    if (file->scratch[0].failed || file->scratch[1].failed) {
+        return TORC_ENOMEM;
+    }
+    if (walk.in.failed) {
+        out->size = input.size + walk.missing;
+        return walk.missing > 0 ? TORC_EAGAIN : TORC_ECORRUPT;
+    }
+    out->size = input.size - reader_left(&walk.in);
+    if (result == TORC_OK && !file->unchecked) {
+        file->crc = rdb_crc_continue(file->crc, (struct bytes){input.data, (size_t)out->size});
+    }
+    return result;
+}

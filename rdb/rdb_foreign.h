@@ -1,0 +1,17 @@
+/* Says in a sentence why Torc cannot take a value of Redis or Valkey. Pure. */
+#ifndef TORC_RDB_RDB_FOREIGN_H
+#define TORC_RDB_RDB_FOREIGN_H
+
+#include "base/bytes.h"
+
+#include <stdint.h>
+
+#define RDB_FOREIGN_SIZE 160
+
+/* For a dump that rdb_open accepts. */
+void rdb_name_foreign(struct bytes dump, char out[RDB_FOREIGN_SIZE]);
+/* For a value of a file; `byte` is its type there. */
+void rdb_name_foreign_value(uint8_t byte, uint16_t version, struct bytes value,
+                            char out[RDB_FOREIGN_SIZE]);
+
+#endif

@@ -1,0 +1,222 @@
+#include "rdb/rdb_value.h"
+
+#include "rdb/rdb_string.h"
+#include "rdb/rdb_type.h"
+
+#include <assert.h>
+
+/* A letter for each field: s a string, l a length, 8 eight bytes, t a score as text. */
+struct layout {
+    enum rdb_type type;
+    enum rdb_kind kind;
+    const char *head;
+    const char *member; /* NULL, or a count follows the head, and then so many of these */
+};
+
+static const struct layout layouts[] = {
+    {RDB_STRING, RDB_KIND_STRING, "s", NULL},
+    {RDB_HASH_LISTPACK, RDB_KIND_HASH, "s", NULL},
+    {RDB_HASH, RDB_KIND_HASH, "", "ss"},
+    {RDB_HASH_ZIPMAP, RDB_KIND_HASH, "s", NULL},
+    {RDB_HASH_ZIPLIST, RDB_KIND_HASH, "s", NULL},
+    {RDB_HASH_TIMED_EARLY, RDB_KIND_HASH, "", "lss"},
+    {RDB_HASH_TIMED_LISTPACK_EARLY, RDB_KIND_HASH, "s", NULL},
+    {RDB_HASH_TIMED, RDB_KIND_HASH, "8", "lss"},
+    {RDB_HASH_TIMED_LISTPACK, RDB_KIND_HASH, "8s", NULL},
+    {RDB_VALKEY_HASH_TIMED, RDB_KIND_HASH, "", "ss8"},
+    {RDB_LIST, RDB_KIND_LIST, "", "s"},
+    {RDB_LIST_ZIPLIST, RDB_KIND_LIST, "s", NULL},
+    {RDB_LIST_ZIPLISTS, RDB_KIND_LIST, "", "s"},
+    {RDB_LIST_LISTPACKS, RDB_KIND_LIST, "", "ls"},
+    {RDB_SET, RDB_KIND_SET, "", "s"},
+    {RDB_SET_INTSET, RDB_KIND_SET, "s", NULL},
+    {RDB_SET_LISTPACK, RDB_KIND_SET, "s", NULL},
+    {RDB_ZSET_TEXT, RDB_KIND_ZSET, "", "st"},
+    {RDB_ZSET, RDB_KIND_ZSET, "", "s8"},
+    {RDB_ZSET_ZIPLIST, RDB_KIND_ZSET, "s", NULL},
+    {RDB_ZSET_LISTPACK, RDB_KIND_ZSET, "s", NULL},
+    /* These go on: see rdb_walk_value. */
+    {RDB_STREAM, RDB_KIND_STREAM, "", "ss"},
+    {RDB_STREAM_7_0, RDB_KIND_STREAM, "", "ss"},
+    {RDB_STREAM_7_2, RDB_KIND_STREAM, "", "ss"},
+    {RDB_STREAM_8_6, RDB_KIND_STREAM, "", "ss"},
+    {RDB_STREAM_8_8, RDB_KIND_STREAM, "", "ss"},
+    {RDB_MODULE, RDB_KIND_MODULE, "l", NULL},
+    {RDB_ARRAY, RDB_KIND_ARRAY, "", NULL},
+};
+
+static const struct layout *find_layout(unsigned type)
+{
+    for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++) {
+        if (layouts[i].type == type) {
+            return &layouts[i];
+        }
+    }
+    return NULL;
+}
+
+enum rdb_kind rdb_kind_of(unsigned type)
+{
+    const struct layout *layout = find_layout(type);
+    return layout == NULL ? RDB_KIND_UNKNOWN : layout->kind;
+}
+
+const char *rdb_kind_name(enum rdb_kind kind)
+{
+    static const char *const names[RDB_KIND_COUNT] = {
+        "string", "list", "set", "zset", "hash", "stream", "library", "array", "module", "unknown"};
+    return names[kind];
+}
+
+/* The reader does not say why it has failed. Close to the end of the input that is taken for a
+ * lack of bytes; damage shows again when there are more. */
+static void note_failure(struct rdb_walk *walk, bool failed_before)
+{
+    if (walk->in.failed && !failed_before && walk->in.end - walk->in.at < RDB_LENGTH_SIZE_MAX) {
+        walk->missing = 1;
+    }
+}
+
+uint64_t rdb_walk_length(struct rdb_walk *walk)
+{
+    const bool failed_before = walk->in.failed;
+    const uint64_t length = rdb_read_length(&walk->in);
+    note_failure(walk, failed_before);
+    return length;
+}
+
+struct bytes rdb_walk_bytes(struct rdb_walk *walk, uint64_t size)
+{
+    if (!walk->in.failed && size > reader_left(&walk->in)) {
+        walk->missing = size - reader_left(&walk->in);
+    }
+    return rdb_read_bytes(&walk->in, size);
+}
+
+static struct bytes since(const struct rdb_walk *walk, const uint8_t *begin)
+{
+    return (struct bytes){(const char *)begin, (size_t)(walk->in.at - begin)};
+}
+
+struct bytes rdb_walk_string(struct rdb_walk *walk)
+{
+    const uint8_t *begin = walk->in.at;
+    const bool failed_before = walk->in.failed;
+    const struct rdb_string_head head = rdb_read_string_head(&walk->in);
+    note_failure(walk, failed_before);
+    walk->expanded += head.expanded;
+    (void)rdb_walk_bytes(walk, head.stored);
+    return since(walk, begin);
+}
+
+static void walk_text_score(struct rdb_walk *walk)
+{
+    enum { FIRST_WITHOUT_TEXT = 253 }; /* no number, or infinite */
+    const struct bytes size = rdb_walk_bytes(walk, 1);
+    if (size.size == 1 && (uint8_t)size.data[0] < FIRST_WITHOUT_TEXT) {
+        (void)rdb_walk_bytes(walk, (uint8_t)size.data[0]);
+    }
+}
+
+static void walk_fields(struct rdb_walk *walk, const char *fields)
+{
+    for (; *fields != '\0'; fields++) {
+        switch (*fields) {
+        case 's': (void)rdb_walk_string(walk); break;
+        case 'l': (void)rdb_walk_length(walk); break;
+        case '8': (void)rdb_walk_bytes(walk, sizeof(uint64_t)); break;
+        default: walk_text_score(walk); break;
+        }
+    }
+}
+
+/* A count, and so many times these fields. Returns the count. */
+static uint64_t walk_repeated(struct rdb_walk *walk, const char *fields)
+{
+    const uint64_t count = rdb_walk_length(walk);
+    for (uint64_t i = 0; i < count && !walk->in.failed; i++) {
+        walk_fields(walk, fields);
+    }
+    return count;
+}
+
+static void walk_group(struct rdb_walk *walk, unsigned type)
+{
+    walk_fields(walk, type == RDB_STREAM ? "sll" : "slll");
+    walk->members += walk_repeated(walk, "888l"); /* pending entries: id, time, deliveries */
+    for (uint64_t left = rdb_walk_length(walk); left > 0 && !walk->in.failed; left--) {
+        walk_fields(walk, type >= RDB_STREAM_7_2 ? "s88" : "s8"); /* a consumer */
+        (void)walk_repeated(walk, "88");
+    }
+    if (type >= RDB_STREAM_8_8) {
+        (void)walk_repeated(walk, "88"); /* released entries */
+    }
+}
+
+/* What follows the entries. */
+static void walk_stream(struct rdb_walk *walk, unsigned type)
+{
+    walk_fields(walk, type == RDB_STREAM ? "lll" : "llllllll"); /* counts and ids */
+    for (uint64_t left = rdb_walk_length(walk); left > 0 && !walk->in.failed; left--) {
+        walk_group(walk, type);
+    }
+    if (type < RDB_STREAM_8_6) {
+        return;
+    }
+    walk_fields(walk, "ll");
+    for (uint64_t left = rdb_walk_length(walk); left > 0 && !walk->in.failed; left--) {
+        (void)rdb_walk_string(walk); /* an idempotent producer, and the ids that it has sent */
+        walk->foreign = walk_repeated(walk, "sll") > 0 || walk->foreign;
+    }
+    walk_fields(walk, "ll");
+}
+
+/* Each field of a module has a tag before it. */
+static void walk_module(struct rdb_walk *walk)
+{
+    enum { END, SIGNED, UNSIGNED, FLOAT, DOUBLE, STRING };
+    for (uint64_t tag; (tag = rdb_walk_length(walk)) != END;) {
+        switch (tag) {
+        case SIGNED:
+        case UNSIGNED: (void)rdb_walk_length(walk); break;
+        case FLOAT: (void)rdb_walk_bytes(walk, sizeof(float)); break;
+        case DOUBLE: (void)rdb_walk_bytes(walk, sizeof(double)); break;
+        case STRING: (void)rdb_walk_string(walk); break;
+        default: walk->in.failed = true; break;
+        }
+    }
+}
+
+/* A count, maybe where ARINSERT goes on, and for each element its index, a tag and the value.
+ * Source: dumps of Redis 8.8. */
+static void walk_array(struct rdb_walk *walk)
+{
+    enum { STRING, INTEGER, DOUBLE, SHORT_STRING };
+    uint64_t left = rdb_walk_length(walk);
+    walk_fields(walk, rdb_walk_length(walk) != 0 ? "l" : "");
+    for (; left > 0 && !walk->in.failed; left--) {
+        (void)rdb_walk_length(walk);
+        const uint64_t tag = rdb_walk_length(walk);
+        walk->in.failed = walk->in.failed || tag > SHORT_STRING;
+        walk_fields(walk, tag == INTEGER || tag == DOUBLE ? "8" : "s");
+    }
+}
+
+struct bytes rdb_walk_value(struct rdb_walk *walk, unsigned type)
+{
+    const uint8_t *begin = walk->in.at;
+    const struct layout *layout = find_layout(type);
+    assert(layout != NULL);
+    walk_fields(walk, layout->head);
+    if (layout->member != NULL) {
+        walk->members += walk_repeated(walk, layout->member);
+    }
+    switch (layout->kind) {
+    case RDB_KIND_STREAM: walk_stream(walk, type); break;
+    case RDB_KIND_MODULE: walk_module(walk); break;
+    case RDB_KIND_ARRAY: walk_array(walk); break;
+    default: break;
+    }
+    walk->foreign = walk->foreign || layout->kind == RDB_KIND_MODULE || type == RDB_ARRAY;
+    return since(walk, begin);
+}
