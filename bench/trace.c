@@ -1,25 +1,21 @@
 #include "bench/trace.h"
 
 #include "base/error.h"
+#include "base/expander.h"
 #include "base/text.h"
 #include "base/whole_file.h"
 #include "bench/trace_csv.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <spawn.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define READ_SIZE (256u * 1024)
-
-extern char **environ;
 
 static int read_plain(struct buf *text, const char *path, char error[TRACE_ERROR_SIZE])
 {
@@ -29,51 +25,6 @@ static int read_plain(struct buf *text, const char *path, char error[TRACE_ERROR
                        result == TORC_ENOMEM ? torc_strerror(result) : strerror(errno));
     }
     return result == TORC_ENOTFOUND ? TORC_EIO : result;
-}
-
-/* Formats are known by their first bytes, because names lie. */
-static const struct format {
-    const char *magic;
-    size_t magic_size;
-    const char *program; /* `program -dc` expands its input */
-    const char *package; /* of Debian */
-} formats[] = {
-    {"\x1f\x8b", 2, "gzip", "gzip"},
-    {"\x28\xb5\x2f\xfd", 4, "zstd", "zstd"},
-    {"\xfd"
-     "7zXZ",
-     5, "xz", "xz-utils"},
-};
-
-static const struct format *format_of(const struct buf *text)
-{
-    for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
-        if (buf_size(text) >= formats[i].magic_size &&
-            memcmp(buf_head(text), formats[i].magic, formats[i].magic_size) == 0) {
-            return &formats[i];
-        }
-    }
-    return NULL;
-}
-
-/* Starts `program -dc` with this input and output. 0, or an errno value. */
-static int start_program(pid_t *pid, const char *program, int input, int output)
-{
-    posix_spawn_file_actions_t actions;
-    int result = posix_spawn_file_actions_init(&actions);
-    if (result != 0) {
-        return result;
-    }
-    result = posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    if (result == 0) {
-        result = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    }
-    if (result == 0) {
-        char *arguments[] = {(char *)(uintptr_t)program, "-dc", NULL};
-        result = posix_spawnp(pid, program, &actions, NULL, arguments, environ);
-    }
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return result;
 }
 
 /* A file in memory with these bytes, to be read from its start. Negative: errno says why. */
@@ -93,32 +44,24 @@ static int open_copy(const struct buf *text)
 }
 
 /* Runs the format's program on `input`, and appends what it writes. */
-static int run_program(struct buf *out, const struct format *format, int input, const char *path,
-                       char error[TRACE_ERROR_SIZE])
+static int run_program(struct buf *out, const struct compression *format, int input,
+                       const char *path, char error[TRACE_ERROR_SIZE])
 {
-    int pipe_fds[2];
-    if (input < 0 || pipe2(pipe_fds, O_CLOEXEC) != 0) {
+    struct expander expander;
+    if (input < 0) {
         (void)snprintf(error, TRACE_ERROR_SIZE, "cannot expand trace '%s': %s", path,
                        strerror(errno));
         return TORC_EIO;
     }
-    pid_t pid = 0;
-    int spawned = start_program(&pid, format->program, input, pipe_fds[1]);
-    (void)close(pipe_fds[1]);
-    if (spawned != 0) {
-        (void)close(pipe_fds[0]);
+    if (expander_start(&expander, format, input) != TORC_OK) {
         (void)snprintf(error, TRACE_ERROR_SIZE,
                        "trace '%s' needs the program %s (package %s) to be read, and it cannot be "
                        "started: %s",
-                       path, format->program, format->package, strerror(spawned));
+                       path, format->program, format->package, strerror(errno));
         return TORC_EIO;
     }
-    int result = whole_file_read_fd(pipe_fds[0], SIZE_MAX, out);
-    (void)close(pipe_fds[0]);
-    int status = 0;
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-    }
-    if (result == TORC_OK && status != 0) {
+    int result = whole_file_read_fd(expander.output, SIZE_MAX, out);
+    if (!expander_stop(&expander) && result == TORC_OK) {
         result = TORC_EIO;
     }
     if (result != TORC_OK) {
@@ -131,7 +74,7 @@ static int run_program(struct buf *out, const struct format *format, int input, 
 /* Replaces compressed text by what it stands for. */
 static int expand(struct buf *text, const char *path, char error[TRACE_ERROR_SIZE])
 {
-    const struct format *format = format_of(text);
+    const struct compression *format = compression_of(buf_bytes(text));
     if (format == NULL) {
         return TORC_OK;
     }
@@ -204,7 +147,7 @@ static int find_keys(struct trace *trace, const char *path, const char *column,
         reason = torc_strerror(result);
     } else if (result != TORC_OK || !is_text(&trace->text)) {
         result = TORC_EINVAL;
-        reason = "it is no text, and not compressed by gzip, zstd or xz";
+        reason = "it is no text, and not compressed by gzip, zstd, xz, bzip2 or lz4";
     } else if (column != NULL) {
         result = trace_csv_keys(&trace->text, column, &reason);
     } else if (trace_csv_is_likely(&trace->text, path)) {

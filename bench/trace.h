@@ -21,7 +21,7 @@ struct trace {
     size_t count;    /* requests */
 };
 
-/* Reads a file, through gzip, zstd or xz if its first bytes say so. `column` NULL: a key a line;
+/* Reads a file, which may be compressed (see base/expander.h). `column` NULL: a key a line;
  * else CSV, see trace_csv.h. 0, or TORC_EIO, TORC_ENOMEM, TORC_ETOOBIG (a line), TORC_EINVAL (no
  * key in it, no text, no such column), with a sentence in `error`. */
 int trace_load(struct trace *trace, const char *path, const char *column,

@@ -133,7 +133,7 @@ START_TEST(what_is_no_text_is_refused)
                    "\xfd"
                    "7zXZ is not all of it",
                    NULL, "xz could not read");
-    expect_refused("", "BZh91AY&SY\x01\x02\n", NULL, "no text");
+    expect_refused("", "PK\x03\x04 a zip file\n", NULL, "no text");
 }
 END_TEST
 
