@@ -73,6 +73,7 @@ add_library(torc::torc ALIAS torc)
 add_library(torc::static ALIAS torc_archive)
 
 if(TORC_PROGRAMS)
+  add_subdirectory(import)
   add_subdirectory(ring)
   add_subdirectory(examples)
   # What the unit tests link: both, with all that is inside.

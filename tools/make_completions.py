@@ -81,7 +81,8 @@ def zsh_text(text: str) -> str:
 
 
 def for_zsh(program: str, options: list[Option], verbs: list[str]) -> str:
-    specs = [f"*:verb:({' '.join(verbs)})"] if verbs else []
+    words = f"if (( $words[(I)import] )); then _files; else compadd {' '.join(verbs)}; fi"
+    specs = [f"*:verb:{{{words}}}"] if verbs else []
     for option in options:
         joined = "=" if option.argument and option.name.startswith("--") else ""
         spec = f"{option.name}{joined}[{zsh_text(option.summary)}]"
@@ -94,6 +95,8 @@ def for_zsh(program: str, options: list[Option], verbs: list[str]) -> str:
 
 def for_fish(program: str, options: list[Option], verbs: list[str]) -> str:
     lines = [["-f", "-a", " ".join(verbs)]]
+    if "import" in verbs:
+        lines.append(["-n", "__fish_seen_subcommand_from import", "-F"])
     for option in options:
         words = ["-l" if option.name.startswith("--") else "-s", option.name.lstrip("-")]
         if option.is_path:

@@ -14,7 +14,7 @@ enum exit_code refuse_if_mute(const struct session *session)
     }
     if (isatty(STDIN_FILENO) != 1) {
         return session_refuse(EXIT_USAGE, "standard input is no terminal, so that nobody can be "
-                                          "asked: give --yes to change the ring");
+                                          "asked: give --yes to go ahead");
     }
     return EXIT_WELL;
 }

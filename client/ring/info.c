@@ -69,6 +69,8 @@ void info_read(struct node_info *out, struct bytes text)
         {"lease_ms_left:", &out->lease_ms_left},
         {"server_time_usec:", &out->clock_us},
         {"used_memory:", &out->memory_bytes},
+        {"maxmemory:", &out->memory_limit},
+        {"evicted_keys:", &out->evicted_keys},
         {"memory_lacking_bytes:", &out->lacking_bytes},
         {"instantaneous_ops_per_sec:", &out->ops_per_second},
         {"evicted_queues:", &out->evicted_queues},

@@ -28,6 +28,8 @@ struct node_info {
     uint64_t clock_us;                /* Unix time */
     uint64_t keys;                    /* in the slots that it leads; never unknown */
     uint64_t memory_bytes;            /* never unknown */
+    uint64_t memory_limit;            /* 0 = none */
+    uint64_t evicted_keys;
     uint64_t lacking_bytes; /* of memory, for a ring change that it holds back as a voter */
     char lacking_node[INFO_NAME_SIZE]; /* the node that lacks them */
     uint64_t ops_per_second;

@@ -9,10 +9,12 @@
 #include <string.h>
 
 #define ACCEPTED_OPTIONS                                                                           \
-    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --user, --password[-file], "                 \
+    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --replace, --dry-run, --follow, --switch, "  \
+    "--source-*, --user, --password[-file], "                                                      \
     "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
-    "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check"
+    "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check, import, "   \
+    "compare"
 #define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance"
 #define ACCEPTED_BALANCES "bytes, ops, slots"
 
@@ -72,9 +74,13 @@ const char *ring_options_help(void)
            "  watch                follow the change under way until it ends\n"
            "  check                verify views, leaders and that all copies are equal,\n"
            "                       while the cluster is used\n"
+           "  import SOURCE        copy the keys and functions of Redis or Valkey\n"
+           "  compare URL          verify that such a server has the same keys and values\n"
            "\n"
            "NODE is an id, its first 4 or more characters, or host:port of any of its\n"
            "ports. A change is made by the cluster: it goes on when torc-ring is killed.\n"
+           "SOURCE is an RDB or append-only file, maybe compressed; an append-only folder;\n"
+           "or the URL of a server or cluster: redis[s]://[USER:PASSWORD@]HOST[:PORT].\n"
            "\n"
            "  -s, --server HOST:PORT[,..]  ports of any nodes; the first that answers\n"
            "                       is asked (required)\n"
@@ -84,10 +90,22 @@ const char *ring_options_help(void)
            "      --watch          after a change has begun, go on as watch\n"
            "  -h, --help           print this and exit\n"
            "      --version        print the version and exit\n"
+           "\n"
+           "Import and compare\n"
+           "      --dry-run            only read the source, and show the plan\n"
+           "      --replace            overwrite keys that exist; before commands are\n"
+           "                           replayed or followed, delete ALL keys of the cluster\n"
+           "      --follow             go on applying the source's writes until Ctrl-C\n"
+           "      --switch             follow, then pause the source's writes and compare\n"
+           "      --source-password-file FILE  the source's password is its first line\n"
+           "      --source-ca FILE     trust these CAs for the source\n"
+           "      --source-cert FILE   client certificate for the source\n"
+           "      --source-key FILE    its key, if that is not in the same file\n"
            "\n" LOGIN_OPTIONS_HELP "\n"
            "Exit codes: 0 all is well; 1 a problem was found; 2 wrong usage; 3 cannot\n"
            "connect; 4 refused, or not what was asked for; 5 not confirmed; 6 not begun\n"
-           "in time. Colour only on a terminal, and not if NO_COLOR is set.\n"
+           "in time; 7 waits for a node; 8 the source cannot be used; 9 not finished.\n"
+           "Colour only on a terminal, and not if NO_COLOR is set.\n"
            "\n"
            "Examples:\n"
            "  torc-ring -s 127.0.0.1:7001 status\n"
@@ -224,6 +242,22 @@ static int parse_bare(struct ring_options *out, enum ring_verb verb, const struc
     return TORC_OK;
 }
 
+static int parse_source(struct ring_options *out, enum ring_verb verb, const struct words *words,
+                        char error[RING_ERROR_SIZE])
+{
+    const char *usage = verb == RING_IMPORT ? "import FILE|FOLDER|redis[s]://HOST:PORT"
+                                            : "compare redis[s]://HOST:PORT";
+    out->verb = verb;
+    out->import.source = words->count == 2 ? words->words[1] : NULL;
+    out->import.is_url = words->count == 2 && strstr(out->import.source, "://") != NULL;
+    if (words->count != 2 || (verb == RING_COMPARE && !out->import.is_url)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: one source is needed; accepted: %s",
+                       words->words[0], usage);
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
 static int parse_verb(struct ring_options *out, struct words words, char error[RING_ERROR_SIZE])
 {
     if (words.count == 0) {
@@ -243,6 +277,12 @@ static int parse_verb(struct ring_options *out, struct words words, char error[R
     }
     if (strcmp(verb, "check") == 0) {
         return parse_bare(out, RING_CHECK, &words, error);
+    }
+    if (strcmp(verb, "import") == 0) {
+        return parse_source(out, RING_IMPORT, &words, error);
+    }
+    if (strcmp(verb, "compare") == 0) {
+        return parse_source(out, RING_COMPARE, &words, error);
     }
     if (strcmp(verb, "plan") == 0) {
         return parse_plan(out, rest, error);
@@ -267,6 +307,24 @@ static int parse_verb(struct ring_options *out, struct words words, char error[R
     return TORC_EINVAL;
 }
 
+/* NULL, or what is wrong. */
+static const char *check_import(const struct ring_options *options)
+{
+    const struct import_request *import = &options->import;
+    const struct torc_security *security = &import->security;
+    if ((import->replace || import->dry_run) && options->verb != RING_IMPORT) {
+        return "--replace, --dry-run: only with import";
+    }
+    if (import->follow && (options->verb != RING_IMPORT || !import->is_url || import->dry_run)) {
+        return "--follow, --switch: only with import redis://..., and not with --dry-run";
+    }
+    if (!import->is_url && (security->password_file != NULL || security->ca_file != NULL ||
+                            security->cert_file != NULL || security->key_file != NULL)) {
+        return "--source-*: only with import redis://... and compare";
+    }
+    return options->json && import->source != NULL ? "--json: not with import and compare" : NULL;
+}
+
 /* Options that would do nothing here are mistakes. */
 static int check(const struct ring_options *options, const struct words *words,
                  char error[RING_ERROR_SIZE])
@@ -278,9 +336,14 @@ static int check(const struct ring_options *options, const struct words *words,
                        "-s is missing; accepted: -s HOST:PORT[,HOST:PORT...]");
         return TORC_EINVAL;
     }
-    if ((options->yes || options->watch) && !changing) {
-        (void)snprintf(error, RING_ERROR_SIZE, "%s: only with " ACCEPTED_CHANGES ", cancel",
-                       options->yes ? "--yes" : "--watch");
+    const bool idle_yes = options->yes && options->verb != RING_IMPORT;
+    if ((idle_yes || options->watch) && !changing) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s: only with " ACCEPTED_CHANGES ", cancel%s",
+                       idle_yes ? "--yes" : "--watch", idle_yes ? ", import" : "");
+        return TORC_EINVAL;
+    }
+    if (check_import(options) != NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s", check_import(options));
         return TORC_EINVAL;
     }
     if (words->by != NULL && !(planning && options->change.kind == CHANGE_REBALANCE)) {
@@ -288,6 +351,22 @@ static int check(const struct ring_options *options, const struct words *words,
         return TORC_EINVAL;
     }
     return TORC_OK;
+}
+
+/* False if the code is not one of these options. */
+static bool set_import_option(struct import_request *out, int code, const char *value)
+{
+    switch (code) {
+    case 'R': out->replace = true; return true;
+    case 'D': out->dry_run = true; return true;
+    case 'F': out->follow = true; return true;
+    case 'S': out->follow = out->switches = true; return true;
+    case 'P': out->security.password_file = value; return true;
+    case 'A': out->security.ca_file = value; return true;
+    case 'C': out->security.cert_file = value; return true;
+    case 'K': out->security.key_file = value; return true;
+    default: return false;
+    }
 }
 
 int ring_options_parse(struct ring_options *out, int argc, char **argv, char error[RING_ERROR_SIZE])
@@ -300,6 +379,14 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         {"watch", no_argument, NULL, 'w'},
         {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'v'},
+        {"replace", no_argument, NULL, 'R'},
+        {"dry-run", no_argument, NULL, 'D'},
+        {"follow", no_argument, NULL, 'F'},
+        {"switch", no_argument, NULL, 'S'},
+        {"source-password-file", required_argument, NULL, 'P'},
+        {"source-ca", required_argument, NULL, 'A'},
+        {"source-cert", required_argument, NULL, 'C'},
+        {"source-key", required_argument, NULL, 'K'},
         LOGIN_OPTION_ROWS,
         {NULL, 0, NULL, 0},
     };
@@ -312,7 +399,8 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         const char *word = argv[optind - 1];
         accepted = code != '?' ? word : accepted;
         char name[OPTION_NAME_SIZE];
-        if (login_options_set(&out->login, code, optarg)) {
+        if (login_options_set(&out->login, code, optarg) ||
+            set_import_option(&out->import, code, optarg)) {
             continue;
         }
         switch (code) {

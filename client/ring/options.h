@@ -20,7 +20,9 @@ enum ring_verb {
     RING_CHANGE,
     RING_CANCEL,
     RING_WATCH,
-    RING_CHECK
+    RING_CHECK,
+    RING_IMPORT,
+    RING_COMPARE
 };
 
 enum change_kind { CHANGE_ADD, CHANGE_DRAIN, CHANGE_WEIGHT, CHANGE_REMOVE, CHANGE_REBALANCE };
@@ -38,6 +40,17 @@ struct change_request {
     enum balance by; /* of CHANGE_REBALANCE */
 };
 
+/* What is imported or compared. The texts are borrowed from argv. */
+struct import_request {
+    const char *source; /* a path, or a URL */
+    bool is_url;
+    struct torc_security security; /* for that URL */
+    bool replace;
+    bool dry_run;
+    bool follow; /* also with `switches` */
+    bool switches;
+};
+
 struct ring_options {
     enum ring_verb verb;
     const char *seeds; /* as given: "host:port,..."; checked by torc_connect. Borrowed from argv */
@@ -50,6 +63,7 @@ struct ring_options {
     char **keys; /* of RING_SLOTS; borrowed from argv */
     int key_count;
     struct change_request change; /* of RING_PLAN and RING_CHANGE */
+    struct import_request import; /* of RING_IMPORT and RING_COMPARE */
 };
 
 /* Options may stand before and behind the verb; "--" ends them. Sorts argv. With help or version

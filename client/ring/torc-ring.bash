@@ -15,7 +15,7 @@ _torc_ring_nodes() {
 
 _torc_ring() {
     local changes='add drain weight remove rebalance'
-    local verbs="status slots plan $changes cancel watch check"
+    local verbs="status slots plan $changes cancel watch check import compare"
     local word servers='' verb='' change='' node='' skip='' login=() i
     COMPREPLY=()
 
@@ -28,7 +28,7 @@ _torc_ring() {
         word=${words[i]}
         if [ -n "$skip" ]; then
             [ "$skip" != servers ] || servers=$word
-            [[ $skip != file && $skip != text ]] || login+=("${words[i - 1]}" "$word")
+            [[ $skip != file && $skip != text || ${words[i - 1]} == --source-* ]] || login+=("${words[i - 1]}" "$word")
             skip=''
             continue
         fi
@@ -36,7 +36,8 @@ _torc_ring() {
         -s | --server) skip=servers ;;
         --server=*) servers=${word#*=} ;;
         --by) skip=by ;;
-        --password-file | --tls-ca | --tls-cert | --tls-key) skip='file' ;;
+        --password-file | --tls-ca | --tls-cert | --tls-key | --source-password-file | \
+            --source-ca | --source-cert | --source-key) skip='file' ;;
         --user | --password | --tls-name) skip=text ;;
         --tls | --tls-*=* | --user=* | --password*=*) login+=("$word") ;;
         -*) ;;
@@ -56,7 +57,7 @@ _torc_ring() {
     local choices=''
     if [ "$skip" = by ]; then
         choices='bytes ops slots'
-    elif [ "$skip" = file ]; then
+    elif [[ $skip == file || ($verb == import && -z $skip$node && $current != -*) ]]; then
         compopt -o filenames 2>/dev/null
         mapfile -t COMPREPLY < <(compgen -f -- "$current")
         return
@@ -66,6 +67,10 @@ _torc_ring() {
         choices='--server --json --help --version'
         choices+=' --user --password --password-file --tls --tls-ca --tls-cert --tls-key --tls-name'
         [ "$change" != rebalance ] || choices+=' --by'
+        [ "$verb" != import ] || choices+=' --dry-run --replace --follow --switch --yes'
+        if [[ $verb == import || $verb == compare ]]; then
+            choices+=' --source-password-file --source-ca --source-cert --source-key'
+        fi
         if [ "$verb" = cancel ] || { [ -n "$change" ] && [ "$verb" != plan ]; }; then
             choices+=' --yes --watch'
         fi

@@ -39,6 +39,7 @@ BARRED = {
     "./dev package": True,
     "./dev test": True,
     "./dev lint": True,
+    "torc-ring -s 10.0.0.1:7001 import redis://old": True,
     "ninja -C build sim_cluster": True,
     "ninja -C build sim_real": True,
 }
@@ -152,6 +153,7 @@ class Reader:
             port = int(match[0]) - number + 1
             return str(self.base + number + port - 7001 if own else self.port(number, port))
 
+        code = code.replace("//10.0.0.8:6379", f"//127.0.0.1:{self.redis_port}")
         code = re.sub(r"10\.0\.0\.(\d)( -p | |:)(\d+)", machine, code)
         code = code.replace("10.0.0.8", f"127.0.0.1 -p {self.redis_port}")
         code = re.sub(r"--bind 0\.0\.0\.0 --announce 10\.0\.0\.(\d)",
@@ -193,6 +195,12 @@ class Reader:
         """Brings about what the example speaks of."""
         if "10.0.0.8" in code:
             redis.Redis(port=self.redis_port).mset({"user:1": "a", "user:2": "b"})
+        if "//10.0.0.8" in code:
+            redis.Redis(port=self.redis_port).config_set("repl-diskless-sync-delay", 0)
+            redis.Redis(port=self.port(1, 7001)).flushall()
+        if "dump.rdb" in code:
+            kept = ROOT / "tests" / "fuzz" / "corpus" / "file" / "redis-8.8.rdb"
+            (self.folder / "dump.rdb").write_bytes(kept.read_bytes())
         if "<id>" in code:
             self.port(1, 7001)
             gone = self.cluster[2]

@@ -6,6 +6,7 @@ from torc_cluster import BUILD, PATIENCE
 
 RING = BUILD / "client" / "torc-ring"
 WELL, PROBLEM, USAGE, UNREACHABLE, REFUSED, UNCONFIRMED = range(6)
+BAD_SOURCE, UNFINISHED = 8, 9
 
 
 def begin_at(server, *arguments, **options):

@@ -199,7 +199,10 @@ OPTIONS = ("--server --json --help --version "
 
 
 @pytest.mark.parametrize("line, offered", [
-    ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check"),
+    ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check import compare"),
+    ("torc-ring import /dev/nul", "/dev/null"),
+    ("torc-ring import x --sw", "--switch"),
+    ("torc-ring compare --source-ca /dev/nul", "/dev/null"),
     ("torc-ring -s 127.0.0.1:1 st", "status"),
     ("torc-ring --server 127.0.0.1:1 plan re", "remove rebalance"),
     ("torc-ring -s 127.0.0.1:1 rebalance ", "--by"),

@@ -106,13 +106,14 @@ def listening_socket():
 
 
 @contextlib.contextmanager
-def running_server(program):
+def running_server(program, *options):
     """Runs a redis-server or valkey-server, and gives its port."""
     with listening_socket() as free:
         port = free.getsockname()[1]
     with tempfile.TemporaryDirectory() as folder:
         process = subprocess.Popen(
-            [program, "--bind", "127.0.0.1", "--port", str(port), "--save", "", "--dir", folder],
+            [program, "--bind", "127.0.0.1", "--port", str(port), "--save", "", "--dir", folder,
+             *map(str, options)],
             stdout=subprocess.DEVNULL)
         try:
             wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None,

@@ -130,6 +130,11 @@ START_TEST(changes)
     ck_assert(options.json);
     REFUSE("check: unexpected argument 'all'", "-s", "a:1", "check", "all");
     REFUSE("--yes: only with", "-s", "a:1", "check", "--yes");
+    REFUSE("import: one source is needed", "-s", "a:1", "import");
+    REFUSE("accepted: compare redis[s]://", "-s", "a:1", "compare", "dump.rdb");
+    REFUSE("--follow, --switch: only with", "-s", "a:1", "import", "dump.rdb", "--switch");
+    REFUSE("--replace, --dry-run: only with import", "-s", "a:1", "check", "--replace");
+    REFUSE("--source-*: only with", "-s", "a:1", "import", "dump.rdb", "--source-ca", "x");
 }
 END_TEST
 

@@ -1,0 +1,240 @@
+#include "client/import/compare.h"
+
+#include "client/import/held_expiry.h"
+#include "client/import/key_scan.h"
+#include "client/import/value_digest.h"
+#include "client/rules/reply.h"
+
+#include <stdlib.h>
+
+#define READINGS 3         /* of a key that differs */
+#define CLOCK_SKEW_MS 1000 /* a key that expires so soon may be gone on the other side */
+
+/* A key at one server. */
+struct side {
+    bool exists;
+    const struct value_reading *reading; /* NULL: none, or of a type that Torc does not have */
+    uint64_t expire_at_ms;
+    uint64_t digest;
+};
+
+enum { AT_SOURCE, AT_TARGET };
+
+struct suspect {
+    struct bytes key;
+    struct side sides[2];
+};
+
+struct comparing {
+    struct source *source;
+    struct link *links[2]; /* to one shard, and to the cluster; on the same database */
+    struct comparison *out;
+};
+
+static int read_head(const struct source *source, struct link *link, struct side *out)
+{
+    redisReply *type = NULL;
+    redisReply *expiry = NULL;
+    int result = link_next(link, &type);
+    result = result == TORC_OK ? link_next(link, &expiry) : result;
+    if (result == TORC_OK && type->type != REDIS_REPLY_STATUS) {
+        result = link_fail_reply(link, "TYPE", type);
+    } else if (result == TORC_OK && expiry->type != REDIS_REPLY_INTEGER) {
+        result = link_fail_reply(link, "to tell an expiry", expiry);
+    } else if (result == TORC_OK) {
+        *out = (struct side){.exists = !bytes_equal(reply_bytes(type), BYTES_LITERAL("none")),
+                             .reading = value_reading_of(reply_bytes(type)),
+                             .expire_at_ms = source_read_expiry(source, expiry)};
+    }
+    torc_reply_free(type);
+    torc_reply_free(expiry);
+    return result;
+}
+
+static int read_value(struct link *link, struct side *side)
+{
+    redisReply *reply = NULL;
+    int result = link_next(link, &reply);
+    /* After these two errors the key has changed since TYPE, and the next reading shows how. */
+    if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR &&
+        !link_is_error(reply, "WRONGTYPE") && !link_is_error(reply, "ERR no such key")) {
+        result = link_fail_reply(link, "to read a value", reply);
+    } else if (result == TORC_OK) {
+        side->digest = side->reading->digest(reply);
+    }
+    torc_reply_free(reply);
+    return result;
+}
+
+static int read_side(struct comparing *comparing, size_t at, struct suspect *keys, size_t count)
+{
+    struct link *link = comparing->links[at];
+    int result = TORC_OK;
+    for (size_t i = 0; i < count; i++) {
+        link_put_words(link, "TYPE ?", keys[i].key);
+        link_put_words(link, source_expiry_words(comparing->source), keys[i].key);
+    }
+    for (size_t i = 0; i < count && result == TORC_OK; i++) {
+        result = read_head(comparing->source, link, &keys[i].sides[at]);
+    }
+    for (size_t i = 0; i < count && result == TORC_OK; i++) {
+        if (keys[i].sides[at].reading != NULL) {
+            link_put_words(link, keys[i].sides[at].reading->words, keys[i].key);
+        }
+    }
+    for (size_t i = 0; i < count && result == TORC_OK; i++) {
+        result = keys[i].sides[at].reading != NULL ? read_value(link, &keys[i].sides[at]) : TORC_OK;
+    }
+    return result;
+}
+
+/* NULL: none. */
+static const char *difference(const struct source *source, const struct suspect *key)
+{
+    const struct side *from = &key->sides[AT_SOURCE];
+    const struct side *to = &key->sides[AT_TARGET];
+    if (from->exists != to->exists) {
+        const uint64_t at_ms = from->exists ? from->expire_at_ms : to->expire_at_ms;
+        if (at_ms != 0 && at_ms < job_unix_ms() + CLOCK_SKEW_MS) {
+            return NULL;
+        }
+        return from->exists ? "the cluster does not have the key" : "only the cluster has the key";
+    }
+    if (from->reading != to->reading) {
+        return "the types differ";
+    }
+    if (from->digest != to->digest) {
+        return "the values differ";
+    }
+    if (held_expiry_true(to->expire_at_ms) != to->expire_at_ms &&
+        held_expiry_true(from->expire_at_ms) == from->expire_at_ms) {
+        return "the expiry is held back by an import that still runs, or was killed";
+    }
+    const bool same = source->has_expiry_times
+                          ? from->expire_at_ms == to->expire_at_ms
+                          : (from->expire_at_ms == 0) == (to->expire_at_ms == 0);
+    return same ? NULL : "the expiries differ";
+}
+
+/* Reorders the keys. */
+static int judge(struct comparing *comparing, uint64_t database, struct suspect *keys, size_t count)
+{
+    int result = TORC_OK;
+    for (int reading = 0; reading < READINGS && result == TORC_OK; reading++) {
+        size_t kept = 0;
+        result = read_side(comparing, AT_SOURCE, keys, count);
+        result = result == TORC_OK ? read_side(comparing, AT_TARGET, keys, count) : result;
+        for (size_t i = 0; i < count; i++) {
+            if (difference(comparing->source, &keys[i]) != NULL) {
+                keys[kept++] = keys[i];
+            }
+        }
+        count = kept;
+    }
+    for (size_t i = 0; i < count && result == TORC_OK; i++) {
+        const char *what = difference(comparing->source, &keys[i]);
+        if (what != NULL) {
+            tally_add_reason(&comparing->out->differences, what,
+                             (struct tally_place){database, keys[i].key});
+        }
+    }
+    return result;
+}
+
+/* *has: the server has that database. */
+static int select_database(struct link *link, uint64_t database, bool *has)
+{
+    char text[DECIMAL_SIZE];
+    redisReply *reply = NULL;
+    link_put_words(link, "SELECT ?", link_decimal(database, text));
+    const int result = link_next(link, &reply);
+    *has = result == TORC_OK && reply->type != REDIS_REPLY_ERROR;
+    torc_reply_free(reply);
+    return result;
+}
+
+static int visit_source(void *context, uint64_t database, const redisReply *keys)
+{
+    struct comparing *comparing = context;
+    struct suspect *suspects = calloc(keys->elements + 1, sizeof(*suspects));
+    bool has = false;
+    if (suspects == NULL) {
+        return job_fail_memory(comparing->source->job);
+    }
+    int result = select_database(comparing->links[AT_TARGET], database, &has);
+    comparing->out->source_keys += keys->elements;
+    for (size_t i = 0; i < keys->elements && result == TORC_OK; i++) {
+        suspects[i].key = reply_bytes(keys->element[i]);
+        if (!has) {
+            tally_add_reason(&comparing->out->differences, "the cluster does not have the database",
+                             (struct tally_place){database, suspects[i].key});
+        }
+    }
+    result = has ? judge(comparing, database, suspects, keys->elements) : result;
+    free(suspects);
+    return result;
+}
+
+/* Judges those of the cluster's keys that this shard should have, and has not. */
+static int find_surplus(struct comparing *comparing, size_t shard, uint64_t database,
+                        const redisReply *keys, struct suspect *suspects)
+{
+    struct link *link = comparing->links[AT_SOURCE] = &comparing->source->shards[shard].link;
+    size_t asked = 0, missing = 0;
+    bool has = false;
+    int result = select_database(link, database, &has);
+    for (size_t i = 0; i < keys->elements && result == TORC_OK; i++) {
+        const struct bytes key = reply_bytes(keys->element[i]);
+        if (!source_shard_has(comparing->source, shard, key)) {
+            continue;
+        }
+        if (has) {
+            suspects[asked++].key = key;
+            link_put_words(link, "EXISTS ?", key);
+        } else {
+            tally_add_reason(&comparing->out->differences, "only the cluster has the database",
+                             (struct tally_place){database, key});
+        }
+    }
+    for (size_t i = 0; i < asked && result == TORC_OK; i++) {
+        redisReply *reply = NULL;
+        result = link_next(link, &reply);
+        if (result == TORC_OK && (reply->type != REDIS_REPLY_INTEGER || reply->integer == 0)) {
+            suspects[missing++].key = suspects[i].key;
+        }
+        torc_reply_free(reply);
+    }
+    return result == TORC_OK ? judge(comparing, database, suspects, missing) : result;
+}
+
+static int visit_target(void *context, uint64_t database, const redisReply *keys)
+{
+    struct comparing *comparing = context;
+    struct suspect *suspects = calloc(keys->elements + 1, sizeof(*suspects));
+    int result = TORC_OK;
+    if (suspects == NULL) {
+        return job_fail_memory(comparing->source->job);
+    }
+    comparing->out->target_keys += keys->elements;
+    for (size_t shard = 0; shard < comparing->source->count && result == TORC_OK; shard++) {
+        result = find_surplus(comparing, shard, database, keys, suspects);
+    }
+    free(suspects);
+    return result;
+}
+
+int compare(struct source *source, struct target *target, struct comparison *out)
+{
+    struct link link;
+    struct comparing comparing = {.source = source, .links[AT_TARGET] = &link, .out = out};
+    int result = target_open_link(target, &link);
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        comparing.links[AT_SOURCE] = &source->shards[i].link;
+        result = key_scan(comparing.links[AT_SOURCE], "comparing", visit_source, &comparing);
+    }
+    if (result == TORC_OK) {
+        result = key_scan(&link, "looking for other keys", visit_target, &comparing);
+    }
+    link_close(&link);
+    return result == TORC_OK ? source_check_unchanged(source) : result;
+}

@@ -1,0 +1,271 @@
+#include "client/import/follow.h"
+
+#include "client/engine/clock.h"
+#include "client/import/sync.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define IDLE_MS 2 /* between two looks at the streams while nothing arrives */
+#define CHECK_SLOTS_MS 1000
+#define FREED_SIZE ((uint64_t)16 * 1024 * 1024) /* of a stream's file at one time */
+
+struct feed {
+    struct sync *sync;
+    struct sync_state state; /* as last seen */
+    struct replay replay;
+    uint64_t freed;    /* bytes at the beginning of the stream's file */
+    struct link pause; /* apart from the shard's, which is in use when the pause is renewed */
+};
+
+static int idle(struct job *job)
+{
+    (void)poll(NULL, 0, IDLE_MS);
+    return job_check(job);
+}
+
+static int add_files(struct follower *follower, struct inputs *snapshots, bool streams)
+{
+    const struct source *source = follower->source;
+    int result = TORC_OK;
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        char name[ENDPOINT_TEXT_SIZE + 32];
+        (void)snprintf(name, sizeof(name), "the snapshot of %s", source->shards[i].link.name);
+        result = inputs_add_temporary(snapshots, source->job, name);
+        if (result == TORC_OK && streams) {
+            (void)snprintf(name, sizeof(name), "the stream of %s", source->shards[i].link.name);
+            result = inputs_add_temporary(&follower->streams, source->job, name);
+        }
+    }
+    return result;
+}
+
+static int await_snapshots(struct follower *follower, struct inputs *snapshots)
+{
+    struct job *job = follower->source->job;
+    int result = TORC_OK;
+    job_begin(job, "fetching", 0);
+    for (size_t whole = 0; whole < snapshots->count && result == TORC_OK;) {
+        result = idle(job);
+        job->done = 0;
+        whole = 0;
+        for (size_t i = 0; i < snapshots->count && result == TORC_OK; i++) {
+            struct feed *feed = &follower->feeds[i];
+            result = sync_look(feed->sync, job, &feed->state);
+            snapshots->items[i].size = feed->state.snapshot_size;
+            job->done += feed->state.snapshot_size;
+            whole += feed->state.snapshot_whole;
+        }
+    }
+    return result;
+}
+
+int follower_start(struct follower *follower, struct source *source, struct inputs *snapshots,
+                   bool streams)
+{
+    follower->source = source;
+    follower->feeds = calloc(source->count, sizeof(*follower->feeds));
+    follower->round_ms = clock_now_ms();
+    int result = follower->feeds == NULL ? job_fail_memory(source->job)
+                                         : add_files(follower, snapshots, streams);
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        const struct sync_options options = {.endpoint = source->shards[i].endpoint,
+                                             .credentials = &source->credentials,
+                                             .snapshot_fd = snapshots->items[i].fd,
+                                             .stream_fd =
+                                                 streams ? follower->streams.items[i].fd : -1};
+        result = sync_create(&follower->feeds[i].sync, source->job, &options);
+    }
+    result = result == TORC_OK ? await_snapshots(follower, snapshots) : result;
+    return result == TORC_OK ? source_check_unchanged(source) : result;
+}
+
+void follower_deinit(struct follower *follower)
+{
+    for (size_t i = 0; follower->feeds != NULL && i < follower->source->count; i++) {
+        sync_destroy(follower->feeds[i].sync);
+        replay_deinit(&follower->feeds[i].replay);
+        link_close(&follower->feeds[i].pause);
+    }
+    free(follower->feeds);
+    inputs_deinit(&follower->streams);
+    *follower = (struct follower){0};
+}
+
+void follower_attach(struct follower *follower, size_t shard, struct pass *pass, uint64_t database)
+{
+    follower->feeds[shard].replay = (struct replay){.pass = pass,
+                                                    .input = &follower->streams.items[shard],
+                                                    .share = source_share(follower->source, shard),
+                                                    .database = database};
+}
+
+/* It goes on to the end of a transaction: the next shard's commands take the same pipeline. */
+static int apply_feed(struct feed *feed, struct job *job)
+{
+    struct input *input = feed->replay.input;
+    int result = TORC_OK;
+    for (bool more = true; more && result == TORC_OK;) {
+        result = sync_look(feed->sync, job, &feed->state);
+        input->size = feed->state.stream_size;
+        result = result == TORC_OK ? replay_available(&feed->replay) : result;
+        more = feed->replay.in_transaction;
+        result = result == TORC_OK && more ? idle(job) : result;
+    }
+    if (input->offset - feed->freed >= FREED_SIZE) {
+        /* Where that is not possible, the file only grows. */
+        (void)fallocate(input->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0,
+                        (off_t)input->offset);
+        feed->freed = input->offset;
+    }
+    return result;
+}
+
+int follower_round(struct follower *follower)
+{
+    struct source *source = follower->source;
+    const struct pass *pass = follower->feeds[0].replay.pass;
+    const uint64_t begun_ms = clock_now_ms();
+    const uint64_t commands = pass->tally->commands;
+    bool resuming = false;
+    int result = TORC_OK;
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        result = apply_feed(&follower->feeds[i], source->job);
+        resuming = resuming || follower->feeds[i].state.resuming;
+    }
+    result = result == TORC_OK ? target_drain(pass->target) : result;
+    /* The oldest of these writes has just missed the round before. */
+    follower->lag_ms = clock_now_ms() - follower->round_ms;
+    follower->round_ms = begun_ms;
+    follower->resuming = resuming;
+    if (result == TORC_OK && !resuming && begun_ms - follower->checked_ms >= CHECK_SLOTS_MS) {
+        follower->checked_ms = begun_ms;
+        result = source_check_unchanged(source);
+    }
+    if (result != TORC_OK) {
+        return result;
+    }
+    return pass->tally->commands == commands ? idle(source->job) : job_check(source->job);
+}
+
+/* ---- the switch ---- */
+
+/* The caller frees *info. */
+static int ask_primary(struct link *link, redisReply **info)
+{
+    const int result = link_call(link, info, "INFO replication");
+    if (result == TORC_OK && !bytes_equal_nocase(link_info_field(*info, "role"), "master")) {
+        return job_fail(link->job, TORC_ESTALE,
+                        "%s is a replica, and a switch must pause the primary", link->name);
+    }
+    return result;
+}
+
+int follower_check_switch(struct source *source)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        redisReply *info = NULL;
+        result = ask_primary(&source->shards[i].link, &info);
+        torc_reply_free(info);
+        if (result == TORC_OK) {
+            result = link_call(&source->shards[i].link, NULL, "CLIENT PAUSE 0 WRITE");
+        }
+    }
+    return result;
+}
+
+static int pause_for(struct follower *follower, unsigned seconds)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < follower->source->count && result == TORC_OK; i++) {
+        result = link_call(&follower->feeds[i].pause, NULL, "CLIENT PAUSE %u000 WRITE", seconds);
+    }
+    return result;
+}
+
+/* Applies all that the shard has written by now. */
+static int catch_up(struct follower *follower, size_t shard)
+{
+    struct link *link = &follower->source->shards[shard].link;
+    const struct feed *feed = &follower->feeds[shard];
+    redisReply *info = NULL;
+    uint64_t offset = 0;
+    int result = ask_primary(link, &info);
+    if (result == TORC_OK &&
+        (!aof_parse_number(link_info_field(info, "master_repl_offset"), &offset) ||
+         !bytes_equal(link_info_field(info, "master_replid"), bytes_of(feed->state.id)))) {
+        result = job_fail(link->job, TORC_ESTALE, "%s has restarted or failed over", link->name);
+    }
+    torc_reply_free(info);
+    while (result == TORC_OK && feed->state.stream_offset + feed->replay.input->offset < offset) {
+        result = follower_round(follower);
+    }
+    return result;
+}
+
+static int catch_up_with_all(struct follower *follower)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < follower->source->count && result == TORC_OK; i++) {
+        result = catch_up(follower, i);
+    }
+    return result == TORC_OK ? source_check_unchanged(follower->source) : result;
+}
+
+static int reopen(struct source *source, size_t shard, struct link *link)
+{
+    link_close(link);
+    return link_open(link, source->job, source->shards[shard].endpoint, &source->credentials);
+}
+
+int follower_pause(struct follower *follower)
+{
+    struct source *source = follower->source;
+    int result = TORC_OK;
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        result = reopen(source, i, &source->shards[i].link); /* it may have been idle for days */
+        result = result == TORC_OK ? reopen(source, i, &follower->feeds[i].pause) : result;
+    }
+    if (result != TORC_OK) {
+        return result;
+    }
+    result = pause_for(follower, FOLLOW_PAUSE_LEASE_S);
+    follower->paused = true; /* not earlier: a tick would use the same links */
+    return result == TORC_OK ? catch_up_with_all(follower) : result;
+}
+
+int follower_renew_pause(struct follower *follower)
+{
+    return follower->paused ? pause_for(follower, FOLLOW_PAUSE_LEASE_S) : TORC_OK;
+}
+
+int follower_keep_pause(struct follower *follower)
+{
+    const struct tally *tally = follower->feeds[0].replay.pass->tally;
+    const uint64_t commands = tally->commands;
+    follower->paused = false; /* no more renewals */
+    int result = pause_for(follower, FOLLOW_PAUSE_FINAL_H * 3600);
+    result = result == TORC_OK ? catch_up_with_all(follower) : result;
+    if (result == TORC_OK && tally->commands != commands) {
+        result = job_fail(follower->source->job, TORC_ESTALE,
+                          "the source has taken writes although it was paused");
+    }
+    follower->paused = result != TORC_OK;
+    return result;
+}
+
+int follower_unpause(struct follower *follower)
+{
+    int first = TORC_OK;
+    const size_t count = follower->paused ? follower->source->count : 0;
+    follower->paused = false;
+    for (size_t i = 0; i < count; i++) {
+        struct link *link = &follower->feeds[i].pause;
+        int result = reopen(follower->source, i, link); /* a reply may be outstanding */
+        result = result == TORC_OK ? link_call(link, NULL, "CLIENT UNPAUSE") : result;
+        first = first == TORC_OK ? result : first;
+    }
+    return first;
+}

@@ -1,0 +1,245 @@
+#include "client/import/input.h"
+
+#include "base/limits.h"
+#include "base/text.h"
+#include "rdb/aof.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define READ_SIZE ((size_t)256 * 1024)
+#define STEP_SIZE_MAX ((size_t)32 * 1024 * 1024) /* read beyond what a record is known to need */
+#define WINDOW_SIZE_MAX ((uint64_t)REQUEST_BULK_SIZE_MAX + READ_SIZE)
+#define MANIFEST_SIZE_MAX ((size_t)1024 * 1024)
+
+static int fail_reading(struct job *job, const char *name)
+{
+    return job_fail(job, TORC_EIO, "cannot read %s: %s", name, strerror(errno));
+}
+
+/* Takes the descriptor, also on failure. */
+static int add(struct inputs *inputs, struct job *job, const char *name, int fd)
+{
+    struct input *items = realloc(inputs->items, (inputs->count + 1) * sizeof(*items));
+    char *copy = strdup(name);
+    inputs->items = items != NULL ? items : inputs->items;
+    if (items == NULL || copy == NULL) {
+        free(copy);
+        (void)close(fd);
+        return job_fail_memory(job);
+    }
+    items[inputs->count++] = (struct input){.job = job, .name = copy, .fd = fd};
+    return TORC_OK;
+}
+
+static int add_file(struct inputs *inputs, struct job *job, const char *path)
+{
+    /* A named pipe is refused below, and must not block before that. */
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const int result = fd < 0 ? fail_reading(job, path) : add(inputs, job, path, fd);
+    struct stat status;
+    char magic[COMPRESSION_MAGIC_SIZE_MAX];
+    if (result != TORC_OK) {
+        return result;
+    }
+    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode)) {
+        return job_fail(job, TORC_EINVAL, "%s is no regular file, and so cannot be read twice",
+                        path);
+    }
+    const ssize_t size = pread(fd, magic, sizeof(magic), 0);
+    if (size < 0) {
+        return fail_reading(job, path);
+    }
+    inputs->items[inputs->count - 1].size = (uint64_t)status.st_size;
+    inputs->items[inputs->count - 1].compression =
+        compression_of((struct bytes){magic, (size_t)size});
+    return TORC_OK;
+}
+
+static int add_listed(struct inputs *inputs, struct job *job, const char *manifest)
+{
+    struct buf text = {0};
+    struct buf names = {0};
+    size_t line = 0;
+    const char *wrong = text_read_file(manifest, MANIFEST_SIZE_MAX, &text);
+    int result = aof_read_manifest(buf_bytes(&text), &names, &line);
+    if (wrong != NULL) {
+        result = job_fail(job, TORC_EIO, "cannot read %s: %s", manifest, wrong);
+    } else if (result != TORC_OK) {
+        result = job_fail(job, result, "%s, line %zu: %s", manifest, line, torc_strerror(result));
+    } else if (buf_size(&names) == 0) {
+        result = job_fail(job, TORC_ECORRUPT, "%s lists no file", manifest);
+    }
+    const char *slash = strrchr(manifest, '/');
+    const int folder_size = slash == NULL ? 0 : (int)(slash + 1 - manifest);
+    while (result == TORC_OK && buf_size(&names) > 0) {
+        char path[2 * PATH_MAX];
+        (void)snprintf(path, sizeof(path), "%.*s%s", folder_size, manifest, buf_head(&names));
+        result = add_file(inputs, job, path);
+        if (result == TORC_OK) {
+            inputs->items[inputs->count - 1].listed = true;
+        }
+        buf_consume(&names, strlen(buf_head(&names)) + 1);
+    }
+    buf_deinit(&names);
+    buf_deinit(&text);
+    return result;
+}
+
+static bool is_manifest(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    return dot != NULL && strcmp(dot, ".manifest") == 0;
+}
+
+int inputs_add_path(struct inputs *inputs, struct job *job, const char *path)
+{
+    char manifest[2 * PATH_MAX];
+    size_t count = 0;
+    DIR *folder = opendir(path);
+    if (folder == NULL) {
+        return is_manifest(path) ? add_listed(inputs, job, path) : add_file(inputs, job, path);
+    }
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        if (is_manifest(entry->d_name)) {
+            (void)snprintf(manifest, sizeof(manifest), "%s/%s", path, entry->d_name);
+            count++;
+        }
+    }
+    (void)closedir(folder);
+    if (count != 1) {
+        return job_fail(job, TORC_EINVAL, "%s has %s", path,
+                        count == 0 ? "no *.manifest; name an RDB file, or the appendonlydir"
+                                   : "several manifests; name one of them");
+    }
+    return add_listed(inputs, job, manifest);
+}
+
+int inputs_add_temporary(struct inputs *inputs, struct job *job, const char *name)
+{
+    const char *folder = secure_getenv("TMPDIR");
+    char path[PATH_MAX];
+    folder = folder != NULL && folder[0] != '\0' ? folder : "/var/tmp"; /* /tmp may be memory */
+    (void)snprintf(path, sizeof(path), "%s/torc-import-XXXXXX", folder);
+    const int fd = mkostemp(path, O_CLOEXEC);
+    if (fd < 0) {
+        return job_fail(job, TORC_EIO, "cannot make a file in %s: %s; set TMPDIR", folder,
+                        strerror(errno));
+    }
+    (void)unlink(path);
+    return add(inputs, job, name, fd);
+}
+
+int input_append(int fd, struct job *job, struct bytes bytes)
+{
+    while (bytes.size > 0) {
+        const ssize_t size = write(fd, bytes.data, bytes.size);
+        if (size < 0) {
+            return job_fail(job, TORC_EIO, "cannot write a temporary file: %s; set TMPDIR",
+                            strerror(errno));
+        }
+        bytes = (struct bytes){bytes.data + size, bytes.size - (size_t)size};
+    }
+    return TORC_OK;
+}
+
+/* False if the program has failed. */
+static bool stop_expanding(struct input *input)
+{
+    const bool well = input->expander.pid == 0 || expander_stop(&input->expander);
+    input->expander.pid = 0;
+    return well;
+}
+
+void inputs_deinit(struct inputs *inputs)
+{
+    for (size_t i = 0; i < inputs->count; i++) {
+        (void)stop_expanding(&inputs->items[i]);
+        (void)close(inputs->items[i].fd);
+        buf_deinit(&inputs->items[i].window);
+        free(inputs->items[i].name);
+    }
+    free(inputs->items);
+    *inputs = (struct inputs){0};
+}
+
+int input_rewind(struct input *input)
+{
+    const struct compression *compression = input->compression;
+    (void)stop_expanding(input);
+    buf_reset(&input->window, 0);
+    input->offset = 0;
+    if (compression != NULL &&
+        (lseek(input->fd, 0, SEEK_SET) != 0 ||
+         expander_start(&input->expander, compression, input->fd) != TORC_OK)) {
+        input->expander.pid = 0;
+        return job_fail(input->job, TORC_EIO,
+                        "%s needs the program %s (package %s), which cannot be started: %s",
+                        input->name, compression->program, compression->package, strerror(errno));
+    }
+    return TORC_OK;
+}
+
+/* Adds at most `size` bytes to the window. TORC_ENOTFOUND at the end. */
+static int read_some(struct input *input, size_t size)
+{
+    const uint64_t at = input->offset + buf_size(&input->window);
+    ssize_t got = 0;
+    if (buf_reserve(&input->window, size) != TORC_OK) {
+        return job_fail_memory(input->job);
+    }
+    if (input->compression == NULL) {
+        size = size < input->size - at ? size : (size_t)(input->size - at);
+        got = size == 0 ? 0 : pread(input->fd, buf_tail(&input->window), size, (off_t)at);
+    } else if (input->expander.pid != 0) {
+        got = read(input->expander.output, buf_tail(&input->window), size);
+    }
+    if (got < 0) {
+        return fail_reading(input->job, input->name);
+    }
+    if (got == 0 && input->compression != NULL && !stop_expanding(input)) {
+        return job_fail(input->job, TORC_ECORRUPT, "%s is cut or damaged: %s cannot expand it",
+                        input->name, input->compression->program);
+    }
+    buf_commit(&input->window, (size_t)got);
+    return got == 0 ? TORC_ENOTFOUND : job_check(input->job);
+}
+
+int input_want(struct input *input, uint64_t size)
+{
+    const size_t had = buf_size(&input->window);
+    if (size <= had) {
+        return TORC_OK;
+    }
+    if (input->compression == NULL && size > input->size - input->offset) {
+        return TORC_ENOTFOUND;
+    }
+    if (size > WINDOW_SIZE_MAX) {
+        return TORC_ETOOBIG;
+    }
+    /* A record is parsed again from its beginning each time, so the window doubles. */
+    const size_t doubled = had + (had < STEP_SIZE_MAX ? had : STEP_SIZE_MAX);
+    const size_t goal = doubled > size ? doubled : (size_t)size;
+    int result = TORC_OK;
+    while (result == TORC_OK && buf_size(&input->window) < goal) {
+        result = read_some(input, READ_SIZE);
+    }
+    return result == TORC_ENOTFOUND && buf_size(&input->window) >= size ? TORC_OK : result;
+}
+
+void input_consume(struct input *input, uint64_t size)
+{
+    buf_consume(&input->window, (size_t)size);
+    input->offset += size;
+}
+
+uint64_t input_position(const struct input *input)
+{
+    /* The program shares the descriptor's position. */
+    return input->compression == NULL ? input->offset : (uint64_t)lseek(input->fd, 0, SEEK_CUR);
+}

@@ -1,0 +1,81 @@
+#include "client/import/key_scan.h"
+
+#include "base/text.h"
+#include "client/rules/reply.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* Takes the next line such as "db3:keys=5,expires=0" from a reply's text, which ends in a zero. */
+static bool next_database(struct bytes *info, uint64_t *database, uint64_t *keys)
+{
+    static const char between[] = ":keys=";
+    while (info->size > 0) {
+        const struct bytes line = text_take_line(info);
+        char *end = NULL;
+        if (line.size > 2 && memcmp(line.data, "db", 2) == 0) {
+            *database = strtoull(line.data + 2, &end, 10);
+        }
+        if (end != NULL && strncmp(end, between, strlen(between)) == 0) {
+            *keys = strtoull(end + strlen(between), NULL, 10);
+            return true;
+        }
+    }
+    return false;
+}
+
+static uint64_t count_keys(struct bytes info)
+{
+    uint64_t total = 0;
+    for (uint64_t database, keys; next_database(&info, &database, &keys);) {
+        total += keys;
+    }
+    return total;
+}
+
+int key_count(struct link *link, uint64_t *out)
+{
+    redisReply *info = NULL;
+    const int result = link_call(link, &info, "INFO keyspace");
+    *out = result == TORC_OK ? count_keys(reply_bytes(info)) : 0;
+    torc_reply_free(info);
+    return result;
+}
+
+static int scan_database(struct link *link, uint64_t database, key_visitor *visit, void *context)
+{
+    uint64_t cursor = 0;
+    int result = link_call(link, NULL, "SELECT %" PRIu64, database);
+    for (bool more = true; more && result == TORC_OK; more = cursor != 0) {
+        redisReply *reply = NULL;
+        result = link_call(link, &reply, "SCAN %" PRIu64 " COUNT 250", cursor);
+        if (result == TORC_OK && (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 ||
+                                  reply->element[0]->type != REDIS_REPLY_STRING ||
+                                  reply->element[1]->type != REDIS_REPLY_ARRAY)) {
+            result = link_fail_reply(link, "SCAN", reply);
+        } else if (result == TORC_OK) {
+            cursor = strtoull(reply->element[0]->str, NULL, 10);
+            link->job->done += reply->element[1]->elements;
+            result = visit(context, database, reply->element[1]);
+        }
+        torc_reply_free(reply);
+        result = result == TORC_OK ? job_check(link->job) : result;
+    }
+    return result;
+}
+
+int key_scan(struct link *link, const char *activity, key_visitor *visit, void *context)
+{
+    redisReply *info = NULL;
+    int result = link_call(link, &info, "INFO keyspace");
+    if (result != TORC_OK) {
+        return result;
+    }
+    struct bytes rest = reply_bytes(info);
+    job_begin(link->job, activity, count_keys(rest));
+    for (uint64_t database, keys; result == TORC_OK && next_database(&rest, &database, &keys);) {
+        result = scan_database(link, database, visit, context);
+    }
+    torc_reply_free(info);
+    return result;
+}

@@ -1,0 +1,66 @@
+/*
+ * One connection to a node or to a source, with TLS and a login. An import cannot use libtorc's:
+ * it needs SELECT, MULTI and PSYNC, which change the state of a connection. One thread at a time.
+ */
+#ifndef TORC_CLIENT_IMPORT_LINK_H
+#define TORC_CLIENT_IMPORT_LINK_H
+
+#include "base/buf.h"
+#include "client/import/job.h"
+#include "client/rules/endpoint.h"
+#include "client/secure/credentials.h"
+
+#include <poll.h>
+
+#define LINK_SILENCE_MS 60000 /* as Redis's repl-timeout */
+#define LINK_POLL_MS 100      /* between two calls of job_check */
+#define DECIMAL_SIZE 24
+
+/* Zeroed = closed. */
+struct link {
+    struct job *job;
+    char name[ENDPOINT_TEXT_SIZE];
+    int fd;
+    struct client_tls *tls;
+    redisReader *reader;
+    struct buf out;
+    struct bytes borrowed; /* is sent after `out` */
+    uint64_t heard_ms;     /* when a byte last went either way */
+};
+
+/* Connects and logs in. Call link_close in any case. */
+int link_open(struct link *link, struct job *job, const struct endpoint *endpoint,
+              const struct credentials *credentials) TORC_MUST_USE;
+void link_close(struct link *link);
+
+/* Queues a request. A lack of memory shows when it is sent. */
+void link_put(struct link *link, const struct bytes *argv, size_t argc);
+/* The same from words with blanks between them, of which "?" stands for `argument`. */
+void link_put_words(struct link *link, const char *words, struct bytes argument);
+/* Sends what is queued, and waits for the next reply, which may be an error. The caller frees it
+ * with torc_reply_free. */
+int link_next(struct link *link, redisReply **reply) TORC_MUST_USE;
+/* A request in words, and its reply; an error reply is a failure. `reply` may be NULL. */
+int link_call(struct link *link, redisReply **reply, const char *format, ...) TORC_PRINTF(3, 4);
+/* TORC_EREPLY, with a sentence about an error reply to this request. */
+int link_fail_reply(struct link *link, const char *request, const redisReply *reply);
+
+/* ---- the steps, for those who wait for several links, or read bytes that are no replies ---- */
+
+struct pollfd link_events(const struct link *link);
+/* Waits for these for at most LINK_POLL_MS, and checks the job and link_check_silence. */
+int link_wait(struct link *link) TORC_MUST_USE;
+int link_check_silence(struct link *link) TORC_MUST_USE;
+/* None of these three waits. They append nothing, or give NULL, if nothing is there. */
+int link_send(struct link *link) TORC_MUST_USE;
+int link_receive(struct link *link, struct buf *out) TORC_MUST_USE;
+int link_take(struct link *link, redisReply **reply) TORC_MUST_USE;
+
+/* A number as an argument; borrowed from `out`. */
+struct bytes link_decimal(uint64_t number, char out[DECIMAL_SIZE]);
+/* The value of a line "name:value" in a reply to INFO; empty if there is none. */
+struct bytes link_info_field(const redisReply *info, const char *name);
+/* True for an error reply that begins like this. */
+bool link_is_error(const redisReply *reply, const char *beginning);
+
+#endif

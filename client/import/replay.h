@@ -1,0 +1,43 @@
+/*
+ * Replays the commands of an append-only file, or those that a source sends to its replica. They go
+ * to the cluster as they are, transactions too, but with held expiries (held_expiry.h). One thread.
+ */
+#ifndef TORC_CLIENT_IMPORT_REPLAY_H
+#define TORC_CLIENT_IMPORT_REPLAY_H
+
+#include "client/import/input.h"
+#include "client/import/target.h"
+#include "rdb/aof.h"
+
+/* What an import does with its inputs. */
+struct pass {
+    struct target *target;
+    struct tally *tally;
+    bool planning;     /* only check and count */
+    bool holds_expiry; /* commands will be replayed */
+    bool has_held;     /* result: there are expiries to release */
+};
+
+/* The share of the source that an input has. */
+enum share {
+    SHARE_ALL,
+    SHARE_FIRST_SHARD, /* of a cluster; it speaks for all about functions */
+    SHARE_OTHER_SHARD,
+};
+
+/* Set the first four, and zero the rest. */
+struct replay {
+    struct pass *pass;
+    struct input *input;
+    enum share share;
+    uint64_t database;
+    bool in_transaction;
+    bool renews_fields; /* so does a command of the transaction */
+    struct aof_command command;
+};
+
+void replay_deinit(struct replay *replay);
+/* Goes on until the input has no whole command left. */
+int replay_available(struct replay *replay) TORC_MUST_USE;
+
+#endif

@@ -1,0 +1,162 @@
+#include "client/import/source.h"
+
+#include "client/rules/reply.h"
+#include "ring/slot.h"
+
+#include <stdlib.h>
+
+static int read_slots(struct link *link, const struct endpoint *endpoint, struct topology **out)
+{
+    redisReply *reply = NULL;
+    int result = link_call(link, &reply, "CLUSTER SLOTS");
+    if (result == TORC_OK && topology_of_slots(out, reply, endpoint->host) != TORC_OK) {
+        result = job_fail(link->job, TORC_EPROTOCOL, "%s knows no owners of slots", link->name);
+    }
+    torc_reply_free(reply);
+    return result;
+}
+
+static int discover(struct source *source, const struct endpoint *seed)
+{
+    struct link link;
+    redisReply *info = NULL;
+    redisReply *expiry = NULL;
+    int result = link_open(&link, source->job, seed, &source->credentials);
+    result = result == TORC_OK ? link_call(&link, &info, "INFO cluster") : result;
+    if (result == TORC_OK) {
+        link_put_words(&link, "PEXPIRETIME ?", BYTES_LITERAL("key"));
+        result = link_next(&link, &expiry);
+    }
+    if (result == TORC_OK) {
+        source->has_expiry_times = !link_is_error(expiry, "ERR unknown command");
+        if (bytes_equal(link_info_field(info, "cluster_enabled"), BYTES_LITERAL("1"))) {
+            result = read_slots(&link, seed, &source->topology);
+        } else if (topology_of_single(&source->topology, seed) != TORC_OK) {
+            result = job_fail_memory(source->job);
+        }
+    }
+    torc_reply_free(expiry);
+    torc_reply_free(info);
+    link_close(&link);
+    return result;
+}
+
+/* NULL: there is none. */
+static const struct endpoint *primary_of(const struct topology *topology, uint16_t slot)
+{
+    const struct topology_set *owners = topology_owners(topology, slot);
+    return owners == NULL ? NULL : &topology->nodes[owners->nodes[0]].direct;
+}
+
+static int open_shards(struct source *source)
+{
+    int result = TORC_OK;
+    source->shards = calloc(source->topology->node_count, sizeof(*source->shards));
+    if (source->shards == NULL) {
+        return job_fail_memory(source->job);
+    }
+    for (uint16_t slot = 0; slot < SLOT_COUNT && result == TORC_OK; slot++) {
+        const struct endpoint *primary = primary_of(source->topology, slot);
+        size_t i = 0;
+        while (i < source->count && source->shards[i].endpoint != primary) {
+            i++;
+        }
+        if (primary == NULL) {
+            result =
+                job_fail(source->job, TORC_ECONNECT, "slot %u of the source has no owner", slot);
+        } else if (i == source->count) {
+            source->shards[source->count++].endpoint = primary;
+            result = link_open(&source->shards[i].link, source->job, primary, &source->credentials);
+        }
+    }
+    return result;
+}
+
+int source_open(struct source *source, struct job *job, const char *url,
+                const struct torc_security *security)
+{
+    static const char of_url[] = "seeds: ";
+    char error[SECURITY_ERROR_SIZE];
+    struct endpoint seed;
+    source->job = job;
+    int result = credentials_init(&source->credentials, &(struct torc_options){.seeds = url},
+                                  security, error);
+    if (result != TORC_OK) {
+        const bool skip = strncmp(error, of_url, strlen(of_url)) == 0;
+        return job_fail(job, result, "the source: %s", skip ? error + strlen(of_url) : error);
+    }
+    if (strchr(source->credentials.seeds, ',') != NULL ||
+        endpoint_parse(&seed, bytes_of(source->credentials.seeds), NULL) != TORC_OK) {
+        return job_fail(job, TORC_EINVAL,
+                        "the source is one URL: redis[s]://[USER:PASSWORD@]HOST[:PORT]");
+    }
+    result = discover(source, &seed);
+    result = result == TORC_OK ? open_shards(source) : result;
+    return result == TORC_OK ? source_check_unchanged(source) : result;
+}
+
+void source_close(struct source *source)
+{
+    for (size_t i = 0; i < source->count; i++) {
+        link_close(&source->shards[i].link);
+    }
+    free(source->shards);
+    topology_destroy(source->topology);
+    credentials_deinit(&source->credentials);
+}
+
+enum share source_share(const struct source *source, size_t shard)
+{
+    return source->count == 1 ? SHARE_ALL : shard == 0 ? SHARE_FIRST_SHARD : SHARE_OTHER_SHARD;
+}
+
+bool source_shard_has(const struct source *source, size_t shard, struct bytes key)
+{
+    return primary_of(source->topology, slot_of_key(key)) == source->shards[shard].endpoint;
+}
+
+/* Only the two nodes concerned know that a slot is on its way, which they show as "[7->-id]". */
+static int check_shard(struct source *source, struct shard *shard)
+{
+    struct topology *now = NULL;
+    redisReply *nodes = NULL;
+    int result = link_call(&shard->link, &nodes, "CLUSTER NODES");
+    result = result == TORC_OK ? read_slots(&shard->link, shard->endpoint, &now) : result;
+    bool same = result != TORC_OK || nodes->type != REDIS_REPLY_STRING ||
+                (strstr(nodes->str, "->-") == NULL && strstr(nodes->str, "-<-") == NULL);
+    for (uint16_t slot = 0; slot < SLOT_COUNT && result == TORC_OK && same; slot++) {
+        const struct endpoint *primary = primary_of(now, slot);
+        if (primary_of(source->topology, slot) == shard->endpoint) {
+            same = primary != NULL && endpoint_compare(primary, shard->endpoint) == 0;
+        }
+    }
+    topology_destroy(now);
+    torc_reply_free(nodes);
+    return same ? result
+                : job_fail(source->job, TORC_ESTALE,
+                           "the source moves slots or has failed over, at %s; begin again when it "
+                           "is stable",
+                           shard->link.name);
+}
+
+int source_check_unchanged(struct source *source)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < source->count && source->topology->kind != TOPOLOGY_SINGLE; i++) {
+        result = result == TORC_OK ? check_shard(source, &source->shards[i]) : result;
+    }
+    return result;
+}
+
+const char *source_expiry_words(const struct source *source)
+{
+    return source->has_expiry_times ? "PEXPIRETIME ?" : "PTTL ?";
+}
+
+uint64_t source_read_expiry(const struct source *source, const redisReply *reply)
+{
+    if (reply->type != REDIS_REPLY_INTEGER || reply->integer < 0) {
+        return 0;
+    }
+    return (uint64_t)reply->integer + (source->has_expiry_times ? 0 : job_unix_ms());
+}

@@ -1,0 +1,42 @@
+/*
+ * A running Redis or Valkey that is copied or compared: one server, or the primaries of a cluster,
+ * found from one address. One thread.
+ */
+#ifndef TORC_CLIENT_IMPORT_SOURCE_H
+#define TORC_CLIENT_IMPORT_SOURCE_H
+
+#include "client/import/link.h"
+#include "client/import/replay.h"
+#include "client/rules/topology.h"
+
+struct shard {
+    const struct endpoint *endpoint;
+    struct link link;
+};
+
+/* Zeroed = closed. */
+struct source {
+    struct job *job;
+    struct credentials credentials;
+    struct topology *topology; /* as it was at the beginning */
+    struct shard *shards;
+    size_t count;
+    bool has_expiry_times; /* PEXPIRETIME, from Redis 7 on */
+};
+
+/* TORC_EINVAL: the URL or the options are wrong. Call source_close in any case. */
+int source_open(struct source *source, struct job *job, const char *url,
+                const struct torc_security *security) TORC_MUST_USE;
+void source_close(struct source *source);
+
+enum share source_share(const struct source *source, size_t shard);
+bool source_shard_has(const struct source *source, size_t shard, struct bytes key);
+/* Fails if a cluster moves slots, or has other primaries than at the beginning. */
+int source_check_unchanged(struct source *source) TORC_MUST_USE;
+
+/* For link_put_words: asks when a key expires. */
+const char *source_expiry_words(const struct source *source);
+/* From the reply to that: Unix time in milliseconds; 0 = never, or there is no such key. */
+uint64_t source_read_expiry(const struct source *source, const redisReply *reply);
+
+#endif

@@ -1,0 +1,52 @@
+/* What an import has found or copied, by type, and what it has left out, by reason. Pure. */
+#ifndef TORC_CLIENT_IMPORT_TALLY_H
+#define TORC_CLIENT_IMPORT_TALLY_H
+
+#include "client/import/job.h"
+#include "rdb/rdb_file.h"
+
+#define TALLY_REASONS_MAX 16 /* the last one stands for all others */
+#define TALLY_REASON_SIZE 200
+
+struct tally_row {
+    uint64_t taken;
+    uint64_t expired; /* before they could be copied: nothing is lost */
+    uint64_t left_out;
+};
+
+struct tally_reason {
+    char text[TALLY_REASON_SIZE];
+    char first[QUOTE_SIZE + 32]; /* the first key, and its database; "" = it is no key */
+    uint64_t count;
+};
+
+/* Zeroed = nothing yet. */
+struct tally {
+    struct tally_row rows[RDB_KIND_COUNT];
+    uint64_t commands;
+    uint64_t memory_bytes; /* an estimate for one copy of the keys */
+    struct tally_reason reasons[TALLY_REASONS_MAX];
+    size_t reason_count; /* 0: nothing is left out */
+};
+
+/* Where something is in the source. */
+struct tally_place {
+    uint64_t database;
+    struct bytes key; /* data NULL: it is no key */
+};
+
+/* Counts a key as taken, with the memory that it will need. */
+void tally_add_planned(struct tally *tally, const struct rdb_record *key);
+void tally_leave_out(struct tally *tally, enum rdb_kind kind, const char *reason,
+                     struct tally_place place);
+/* The same without a row, for what is no whole value. */
+void tally_add_reason(struct tally *tally, const char *reason, struct tally_place place);
+/* Those that were taken. */
+uint64_t tally_keys(const struct tally *tally);
+
+/* Appends the table, whose first column of numbers has this heading. */
+void tally_write_rows(const struct tally *tally, const char *heading, struct buf *out);
+/* Appends a line for each reason, which begins with this word. */
+void tally_write_reasons(const struct tally *tally, const char *word, struct buf *out);
+
+#endif

@@ -1,0 +1,433 @@
+#include "client/import/target.h"
+
+#include "client/engine/clock.h"
+#include "client/import/key_scan.h"
+#include "client/rules/reply.h"
+#include "client/rules/topology.h"
+#include "rdb/rdb_crc.h"
+#include "ring/slot.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SEND_SIZE ((size_t)32 * 1024)   /* so much is queued before it is sent */
+#define COPIED_SIZE ((size_t)64 * 1024) /* longer arguments are sent from where they are */
+#define PENDING_MAX 4096                /* requests of one lane without a reply */
+#define FIELD_MISSING (-2)              /* in the reply to HPEXPIREAT and HPERSIST */
+
+enum note_kind { NOTE_KEY, NOTE_LIBRARY, NOTE_SELECT, NOTE_COMMAND };
+
+/* What is kept of a request until its reply comes. */
+struct note {
+    enum note_kind kind;
+    enum rdb_kind value_kind;
+    uint64_t database;
+    const char *origin;
+    uint64_t offset;
+    bool renews_fields;
+    uint8_t name_size;
+    char name[QUOTED_BYTES_MAX + 1]; /* the beginning of the key, or of the command */
+};
+
+struct lane {
+    struct link link; /* closed if the node leads no slot */
+    struct buf notes; /* oldest first */
+    uint64_t database;
+};
+
+struct target {
+    struct target_options options;
+    struct topology *topology;
+    struct lane *lanes; /* by node */
+    struct pollfd *events;
+    size_t first; /* the node that gets commands and questions */
+    struct link questions;
+    bool has_database[DATABASES_MAX];
+    bool refused; /* a reply has failed the job */
+};
+
+static size_t pending(const struct lane *lane)
+{
+    return buf_size(&lane->notes) / sizeof(struct note);
+}
+
+static int open_lanes(struct target *target)
+{
+    const struct target_options *options = &target->options;
+    int result = TORC_OK;
+    for (uint16_t slot = SLOT_COUNT; slot-- > 0 && result == TORC_OK;) {
+        const struct topology_set *owners = topology_owners(target->topology, slot);
+        if (owners == NULL) {
+            return job_fail(options->job, TORC_ECONNECT, "slot %u has no owner that is up", slot);
+        }
+        target->first = owners->nodes[0];
+        struct link *link = &target->lanes[target->first].link;
+        if (link->job == NULL) {
+            result = target_open_link(target, link);
+        }
+    }
+    return result;
+}
+
+int target_create(struct target **out, const struct target_options *options)
+{
+    struct target *target = *out = calloc(1, sizeof(*target));
+    if (target == NULL || topology_of_view(&target->topology, options->view,
+                                           options->credentials->tls != NULL) != TORC_OK) {
+        return job_fail_memory(options->job);
+    }
+    target->options = *options;
+    target->lanes = calloc(target->topology->node_count + 1, sizeof(*target->lanes));
+    target->events = calloc(target->topology->node_count + 1, sizeof(*target->events));
+    if (target->lanes == NULL || target->events == NULL) {
+        return job_fail_memory(options->job);
+    }
+    const int result = open_lanes(target);
+    return result == TORC_OK ? target_open_link(target, &target->questions) : result;
+}
+
+void target_destroy(struct target *target)
+{
+    if (target == NULL) {
+        return;
+    }
+    for (size_t i = 0; target->lanes != NULL && i < target->topology->node_count; i++) {
+        link_close(&target->lanes[i].link);
+        buf_deinit(&target->lanes[i].notes);
+    }
+    link_close(&target->questions);
+    topology_destroy(target->topology);
+    free(target->lanes);
+    free(target->events);
+    free(target);
+}
+
+int target_open_link(struct target *target, struct link *out)
+{
+    return link_open(out, target->options.job, &target->topology->nodes[target->first].any,
+                     target->options.credentials);
+}
+
+bool target_has_command(const struct target *target, const struct bytes *argv, size_t argc)
+{
+    return command_table_find(target->options.commands, argv, argc) != NULL;
+}
+
+int target_check_database(struct target *target, uint64_t database)
+{
+    if (database < DATABASES_MAX && target->has_database[database]) {
+        return TORC_OK;
+    }
+    char text[DECIMAL_SIZE];
+    redisReply *reply = NULL;
+    link_put_words(&target->questions, "SELECT ?", link_decimal(database, text));
+    int result = link_next(&target->questions, &reply);
+    if (result == TORC_OK && (reply->type == REDIS_REPLY_ERROR || database >= DATABASES_MAX)) {
+        result = job_fail(target->options.job, TORC_EREPLY,
+                          "the source uses database %" PRIu64 ", and the cluster refuses that: %s; "
+                          "see torc-node --databases",
+                          database, reply->type == REDIS_REPLY_ERROR ? reply->str : "too high");
+    } else if (result == TORC_OK) {
+        target->has_database[database] = true;
+    }
+    torc_reply_free(reply);
+    return result;
+}
+
+int target_count_keys(struct target *target, uint64_t *out)
+{
+    return key_count(&target->questions, out);
+}
+
+int target_empty(struct target *target)
+{
+    const int result = link_call(&target->questions, NULL, "FLUSHALL");
+    return result == TORC_OK ? link_call(&target->questions, NULL, "FUNCTION FLUSH") : result;
+}
+
+/* ---- replies ---- */
+
+static void judge_value(struct target *target, const struct lane *lane, const struct note *note,
+                        const redisReply *reply)
+{
+    const bool key = note->kind == NOTE_KEY;
+    const struct tally_place place = {note->database, {key ? note->name : NULL, note->name_size}};
+    struct tally *tally = target->options.tally;
+    char quoted[QUOTE_SIZE];
+    if (reply->type != REDIS_REPLY_ERROR) {
+        tally->rows[note->value_kind].taken++;
+    } else if (link_is_error(reply, "BUSYKEY")) {
+        tally_leave_out(tally, note->value_kind, "the key exists; --replace overwrites it", place);
+    } else if (link_is_error(reply, key ? "ERR Bad data format" : "ERR ")) {
+        tally_leave_out(tally, note->value_kind, reply->str + strlen("ERR "), place);
+    } else {
+        target->refused = true;
+        (void)job_fail(target->options.job, TORC_EREPLY,
+                       "%s refuses %s in database %" PRIu64 ": %.300s", lane->link.name,
+                       key ? job_quote(place.key, quoted) : "a library", note->database,
+                       reply->str);
+    }
+}
+
+/* A source passes the command on only if it had one of the fields. It may have lacked the others.
+ */
+static bool misses_all_fields(const redisReply *reply)
+{
+    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
+        const redisReply *element = reply->element[i];
+        if (element->type != REDIS_REPLY_INTEGER || element->integer != FIELD_MISSING) {
+            return false;
+        }
+    }
+    return reply->type == REDIS_REPLY_ARRAY && reply->elements > 0;
+}
+
+static void judge_command(struct target *target, const struct note *note, const redisReply *reply)
+{
+    const struct bytes name = {note->name, note->name_size};
+    const bool many = reply->type == REDIS_REPLY_ARRAY && bytes_equal_nocase(name, "exec");
+    char quoted[QUOTE_SIZE];
+    for (size_t i = 0; i < (many ? reply->elements : 1); i++) {
+        const redisReply *part = many ? reply->element[i] : reply;
+        if (part->type == REDIS_REPLY_ERROR) {
+            target->refused = true;
+            (void)job_fail(target->options.job, TORC_EREPLY,
+                           "%s, byte %" PRIu64 ": the cluster refuses %s: %.300s", note->origin,
+                           note->offset, job_quote(name, quoted), part->str);
+            return;
+        }
+        if (note->renews_fields && misses_all_fields(part)) {
+            tally_add_reason(target->options.tally,
+                             "a field of a hash had expired when its renewal was replayed",
+                             (struct tally_place){0});
+        }
+    }
+    target->options.tally->commands += note->kind == NOTE_COMMAND;
+}
+
+/* Sends and receives what can be, without waiting. */
+static int serve(struct target *target, struct lane *lane)
+{
+    int result = link_send(&lane->link);
+    while (result == TORC_OK && pending(lane) > 0) {
+        redisReply *reply = NULL;
+        struct note note;
+        result = link_take(&lane->link, &reply);
+        if (reply == NULL) {
+            break;
+        }
+        memcpy(&note, buf_head(&lane->notes), sizeof(note));
+        buf_consume(&lane->notes, sizeof(note));
+        if (note.kind == NOTE_KEY || note.kind == NOTE_LIBRARY) {
+            judge_value(target, lane, &note, reply);
+        } else {
+            judge_command(target, &note, reply);
+        }
+        torc_reply_free(reply);
+    }
+    return result;
+}
+
+static bool is_busy(const struct lane *lane)
+{
+    return pending(lane) > 0 || lane->link.borrowed.size > 0;
+}
+
+/* Waits for a moment, and serves all lanes: no node is to be idle while one is slow. */
+static int turn(struct target *target)
+{
+    const size_t count = target->topology->node_count;
+    int result = TORC_OK;
+    for (size_t i = 0; i < count; i++) {
+        const struct lane *lane = &target->lanes[i];
+        target->events[i] = is_busy(lane) ? link_events(&lane->link) : (struct pollfd){.fd = -1};
+    }
+    (void)poll(target->events, count, LINK_POLL_MS);
+    for (size_t i = 0; i < count && result == TORC_OK; i++) {
+        if (target->events[i].revents != 0) {
+            result = serve(target, &target->lanes[i]);
+        } else if (target->events[i].fd >= 0) {
+            result = link_check_silence(&target->lanes[i].link);
+        }
+    }
+    return result == TORC_OK ? job_check(target->options.job) : result;
+}
+
+int target_drain(struct target *target)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < target->topology->node_count; i++) {
+        while (result == TORC_OK && pending(&target->lanes[i]) > 0) {
+            result = turn(target);
+        }
+    }
+    return result == TORC_OK && target->refused ? TORC_EREPLY : result;
+}
+
+/* ---- requests ---- */
+
+static void put_head(struct buf *out, char kind, uint64_t number)
+{
+    char text[DECIMAL_SIZE];
+    const struct bytes digits = link_decimal(number, text);
+    write_u8(out, (uint8_t)kind);
+    buf_append(out, digits.data, digits.size);
+    write_fixed(out, "\r\n", 2);
+}
+
+/* If this fails, the request stays torn. It has no note, and the node never executes it. */
+static int put_bytes(struct target *target, struct lane *lane, struct bytes bytes)
+{
+    struct link *link = &lane->link;
+    int result = TORC_OK;
+    if (bytes.size < COPIED_SIZE && buf_size(&link->out) < 4 * COPIED_SIZE) {
+        buf_append(&link->out, bytes.data, bytes.size);
+        return TORC_OK;
+    }
+    link->borrowed = bytes;
+    while (result == TORC_OK && link->borrowed.size > 0) {
+        result = turn(target);
+    }
+    link->borrowed.size = 0;
+    return result;
+}
+
+static int put_arguments(struct target *target, struct lane *lane, const struct bytes *argv,
+                         size_t argc)
+{
+    for (size_t i = 0; i < argc; i++) {
+        put_head(&lane->link.out, '$', argv[i].size);
+        const int result = put_bytes(target, lane, argv[i]);
+        if (result != TORC_OK) {
+            return result;
+        }
+        write_fixed(&lane->link.out, "\r\n", 2);
+    }
+    return TORC_OK;
+}
+
+static void add_note(struct lane *lane, struct note *note, struct bytes name)
+{
+    note->name_size = (uint8_t)(name.size < sizeof(note->name) ? name.size : sizeof(note->name));
+    if (name.size > 0) {
+        memcpy(note->name, name.data, note->name_size);
+    }
+    buf_append(&lane->notes, note, sizeof(*note));
+}
+
+static int begin_request(struct target *target, struct lane *lane, uint64_t database, size_t argc)
+{
+    if (target->refused) {
+        return TORC_EREPLY;
+    }
+    if (pending(lane) == 0) {
+        lane->link.heard_ms = clock_now_ms(); /* nothing was due so far */
+    }
+    if (database != lane->database) {
+        /* Were SELECT to fail in the pipeline, the keys behind it would be in the wrong place. */
+        const int result = target_check_database(target, database);
+        char text[DECIMAL_SIZE];
+        if (result != TORC_OK) {
+            return result;
+        }
+        link_put_words(&lane->link, "SELECT ?", link_decimal(database, text));
+        add_note(lane, &(struct note){.kind = NOTE_SELECT, .origin = "the source"},
+                 BYTES_LITERAL("SELECT"));
+        lane->database = database;
+    }
+    put_head(&lane->link.out, '*', argc);
+    return TORC_OK;
+}
+
+static int end_request(struct target *target, struct lane *lane, struct note *note,
+                       struct bytes name)
+{
+    add_note(lane, note, name);
+    if (lane->notes.failed) {
+        return job_fail_memory(target->options.job);
+    }
+    if (buf_size(&lane->link.out) < SEND_SIZE && !lane->link.out.failed) {
+        return TORC_OK;
+    }
+    int result = serve(target, lane);
+    while (result == TORC_OK &&
+           (pending(lane) > PENDING_MAX || buf_size(&lane->link.out) >= SEND_SIZE)) {
+        result = turn(target);
+    }
+    return result;
+}
+
+/* A value of a file becomes a dump by its type before it, and an end. The file's checksum has been
+ * verified, so the dump gets none: that spares the node and this program a pass over it. */
+static int put_dump(struct target *target, struct lane *lane, const struct rdb_record *key,
+                    uint16_t version)
+{
+    struct buf *out = &lane->link.out;
+    put_head(out, '$', 1 + key->value.size + RDB_END_SIZE);
+    write_u8(out, key->type);
+    const int result = put_bytes(target, lane, key->value);
+    if (result == TORC_OK) {
+        write_u16(out, version);
+        write_u64(out, 0);
+        write_fixed(out, "\r\n", 2);
+    }
+    return result;
+}
+
+int target_restore(struct target *target, uint64_t database, const struct rdb_record *key,
+                   uint16_t version)
+{
+    char time[DECIMAL_SIZE], use[DECIMAL_SIZE];
+    const struct bytes head[] = {BYTES_LITERAL("RESTORE"), key->name,
+                                 link_decimal(key->expire_at_ms, time)};
+    struct bytes options[4];
+    size_t count = 0;
+    if (key->expire_at_ms != 0) {
+        options[count++] = BYTES_LITERAL("ABSTTL");
+    }
+    if (target->options.replace) {
+        options[count++] = BYTES_LITERAL("REPLACE");
+    }
+    if (key->idle_s >= 0 || key->frequency >= 0) {
+        const bool idle = key->idle_s >= 0;
+        options[count++] = bytes_of(idle ? "IDLETIME" : "FREQ");
+        options[count++] = link_decimal((uint64_t)(idle ? key->idle_s : key->frequency), use);
+    }
+    struct lane *lane =
+        &target->lanes[topology_owners(target->topology, slot_of_key(key->name))->nodes[0]];
+    struct note note = {.kind = NOTE_KEY, .value_kind = key->value_kind, .database = database};
+    int result = begin_request(target, lane, database, 4 + count);
+    result = result == TORC_OK ? put_arguments(target, lane, head, 3) : result;
+    result = result == TORC_OK ? put_dump(target, lane, key, version) : result;
+    result = result == TORC_OK ? put_arguments(target, lane, options, count) : result;
+    return result == TORC_OK ? end_request(target, lane, &note, key->name) : result;
+}
+
+static int put_in_order(struct target *target, const struct bytes *argv, size_t argc,
+                        struct note *note)
+{
+    struct lane *lane = &target->lanes[target->first];
+    int result = begin_request(target, lane, note->database, argc);
+    result = result == TORC_OK ? put_arguments(target, lane, argv, argc) : result;
+    return result == TORC_OK ? end_request(target, lane, note, argv[0]) : result;
+}
+
+int target_load_library(struct target *target, struct bytes text)
+{
+    const bool replace = target->options.replace;
+    const struct bytes argv[] = {BYTES_LITERAL("FUNCTION"), BYTES_LITERAL("LOAD"),
+                                 replace ? BYTES_LITERAL("REPLACE") : text, text};
+    return put_in_order(target, argv, replace ? 4 : 3,
+                        &(struct note){.kind = NOTE_LIBRARY, .value_kind = RDB_KIND_LIBRARY});
+}
+
+int target_execute(struct target *target, const struct target_command *command)
+{
+    return put_in_order(target, command->argv, command->argc,
+                        &(struct note){.kind = NOTE_COMMAND,
+                                       .database = command->database,
+                                       .origin = command->origin,
+                                       .offset = command->offset,
+                                       .renews_fields = command->renews_fields});
+}

@@ -1,0 +1,60 @@
+/*
+ * The cluster that is imported into: one pipeline to the client port of each node, for only that
+ * port has databases. A key goes to the node that leads its slot. If the slot moves, that node
+ * forwards it. Commands all take one pipeline, which keeps their order. One thread.
+ *
+ * Replies come later, and are counted in the tally. A key that is refused is left out. Any other
+ * error makes one of the next calls fail.
+ */
+#ifndef TORC_CLIENT_IMPORT_TARGET_H
+#define TORC_CLIENT_IMPORT_TARGET_H
+
+#include "client/import/link.h"
+#include "client/import/tally.h"
+#include "client/rules/command_table.h"
+#include "ring/view.h"
+
+struct target;
+
+/* All is borrowed until target_destroy. */
+struct target_options {
+    struct job *job;
+    struct tally *tally;
+    const struct view *view;
+    const struct credentials *credentials;
+    const struct command_table *commands;
+    bool replace; /* keys and libraries that exist */
+};
+
+/* Connects. Call target_destroy in any case. */
+int target_create(struct target **out, const struct target_options *options) TORC_MUST_USE;
+void target_destroy(struct target *target); /* NULL is allowed */
+
+/* Opens another connection to one of the nodes. Call link_close in any case. */
+int target_open_link(struct target *target, struct link *out) TORC_MUST_USE;
+bool target_has_command(const struct target *target, const struct bytes *argv, size_t argc);
+/* Fails unless the cluster has this database, and the user may use it. */
+int target_check_database(struct target *target, uint64_t database) TORC_MUST_USE;
+int target_count_keys(struct target *target, uint64_t *out) TORC_MUST_USE;
+/* Deletes all keys and libraries. */
+int target_empty(struct target *target) TORC_MUST_USE;
+
+/* The arguments of these three are borrowed until they return. */
+int target_restore(struct target *target, uint64_t database, const struct rdb_record *key,
+                   uint16_t version) TORC_MUST_USE;
+int target_load_library(struct target *target, struct bytes text) TORC_MUST_USE;
+struct target_command {
+    const struct bytes *argv;
+    size_t argc;
+    uint64_t database;
+    const char *origin; /* for messages; borrowed until target_destroy */
+    uint64_t offset;    /* in the origin */
+    bool renews_fields; /* it matters if a field is missing; of EXEC: for one of its commands */
+};
+/* Drain the keys before the first command. */
+int target_execute(struct target *target, const struct target_command *command) TORC_MUST_USE;
+
+/* Waits for all replies. */
+int target_drain(struct target *target) TORC_MUST_USE;
+
+#endif

@@ -1,0 +1,46 @@
+/*
+ * What the verbs import and compare share: the job, the connections to both sides, and the line of
+ * progress. Not pure; one thread.
+ */
+#ifndef TORC_CLIENT_RING_TRANSFER_H
+#define TORC_CLIENT_RING_TRANSFER_H
+
+#include "client/import/follow.h"
+#include "client/ring/session.h"
+
+struct transfer {
+    struct session *session;
+    struct job job;
+    struct credentials credentials; /* for the cluster */
+    struct target *target;
+    struct tally tally;   /* of what the target has answered */
+    struct source source; /* closed if a file is imported */
+    struct follower follower;
+    bool following;    /* the progress is a lag */
+    uint64_t shown_ms; /* when the progress was last shown */
+    uint64_t begun_ms;
+    uint64_t *evicted; /* by node: its counter before the import; NULL = not watched */
+};
+
+/* Holds signals, and connects to the cluster and to a source that is a URL. EXIT_WELL, or after a
+ * message why not. Call transfer_deinit in any case. */
+enum exit_code transfer_init(struct transfer *transfer, struct session *session);
+void transfer_deinit(struct transfer *transfer);
+
+/* From the first call on, the job fails if a node evicts keys. Says how many bytes the nodes have
+ * free together, if `free_bytes` is not NULL: UINT64_MAX if that is unknown or has no limit. */
+int transfer_check_memory(struct transfer *transfer, uint64_t *free_bytes) TORC_MUST_USE;
+
+/* To standard output, in place of the line of progress. */
+void transfer_say(struct transfer *transfer, const char *format, ...) TORC_PRINTF(2, 3);
+/* The same for a text, which is freed. */
+void transfer_print(struct transfer *transfer, struct buf *text);
+/* Forgets the job's failure and the signals so far, so that cleaning up can begin. */
+void transfer_forget_failure(struct transfer *transfer);
+/* Prints the failure, then forgets it. Returns `code`. */
+enum exit_code transfer_fail(struct transfer *transfer, enum exit_code code);
+
+/* Compares, and prints the result. *equal is set if it returns 0. */
+int transfer_compare(struct transfer *transfer, bool *equal) TORC_MUST_USE;
+
+#endif

@@ -1,0 +1,360 @@
+/* Reads or fetches the source and checks it, shows the plan, copies, follows, switches. */
+#include "client/engine/clock.h"
+#include "client/import/held_expiry.h"
+#include "client/import/load.h"
+#include "client/import/scan_copy.h"
+#include "client/ring/transfer.h"
+#include "client/ring/verb.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define CAUGHT_UP_MS 1000 /* a lag below this is short enough to pause the source */
+
+struct import {
+    struct transfer transfer;
+    const struct import_request *request;
+    struct inputs inputs; /* files, or the snapshots of the shards */
+    struct load_facts facts;
+    struct tally plan;
+    struct pass pass; /* the one that copies */
+    bool scans;       /* the source forbids PSYNC */
+    bool replays;     /* commands, so the cluster must have no other keys */
+    bool switched;
+};
+
+static enum share share_of(const struct import *import, size_t input)
+{
+    return import->request->is_url ? source_share(&import->transfer.source, input) : SHARE_ALL;
+}
+
+/* ---- before anything is written ---- */
+
+/* Commands must meet the keys that they met at the source. On others INCR would count twice, and
+ * FLUSHALL would take too much. */
+static enum exit_code refuse_if_in_use(struct import *import, uint64_t *keys)
+{
+    struct transfer *transfer = &import->transfer;
+    if (target_count_keys(transfer->target, keys) != TORC_OK) {
+        return transfer_fail(transfer, EXIT_UNREACHABLE);
+    }
+    if (*keys > 0 && !import->request->replace) {
+        return session_refuse(EXIT_REFUSED,
+                              "commands can only be replayed into an empty cluster, and this one "
+                              "has %" PRIu64 " keys; --replace deletes them all first",
+                              *keys);
+    }
+    return *keys > 0 ? refuse_if_mute(transfer->session) : EXIT_WELL;
+}
+
+static enum exit_code fetch(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    const struct import_request *request = import->request;
+    struct source *source = &transfer->source;
+    uint64_t keys;
+    const enum exit_code code = request->follow ? refuse_if_in_use(import, &keys) : EXIT_WELL;
+    if (code != EXIT_WELL) {
+        return code;
+    }
+    if (request->switches && follower_check_switch(source) != TORC_OK) {
+        return transfer_fail(transfer, EXIT_REFUSED);
+    }
+    for (size_t i = 0; i < source->count; i++) {
+        transfer_say(transfer, "asking %s for a snapshot\n", source->shards[i].link.name);
+    }
+    const int result =
+        follower_start(&transfer->follower, source, &import->inputs, request->follow);
+    if (result == TORC_EUNSUPPORTED && !request->follow) {
+        transfer_say(
+            transfer,
+            "%s\nso its keys are scanned. That is no snapshot: writes during the scan may\n"
+            "be missed, and transactions may be copied in part\n",
+            transfer->job.failure);
+        transfer->job.failure[0] = '\0';
+        follower_deinit(&transfer->follower);
+        inputs_deinit(&import->inputs);
+        import->scans = true;
+    } else if (result != TORC_OK) {
+        const bool refused = result == TORC_EUNSUPPORTED || result == TORC_ESTALE;
+        return transfer_fail(transfer, refused ? EXIT_REFUSED : EXIT_BAD_SOURCE);
+    }
+    return EXIT_WELL;
+}
+
+static int make_plan(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    struct pass pass = {.target = transfer->target,
+                        .tally = &import->plan,
+                        .planning = true,
+                        .holds_expiry = import->request->follow};
+    int result = TORC_OK;
+    for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
+        result = load_input(&pass, &import->inputs.items[i], share_of(import, i), &import->facts);
+    }
+    import->replays = import->request->follow || import->plan.commands > 0;
+    return result == TORC_OK && import->scans ? scan_copy(&pass, &transfer->source) : result;
+}
+
+static int show_plan(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    const struct view *view = session_view(transfer->session);
+    const size_t copies = view->copies < view->node_count ? view->copies : view->node_count;
+    const double needed = (double)import->plan.memory_bytes * (double)copies;
+    struct buf text = {0};
+    char number[CELL_SIZE];
+    uint64_t free_bytes = UINT64_MAX;
+    const int result = transfer_check_memory(transfer, &free_bytes);
+    for (size_t i = 0; i < import->inputs.count; i++) {
+        cells_number(number, (double)import->inputs.items[i].size, 1024);
+        buf_append_format(&text, "%s: %s bytes\n", import->inputs.items[i].name, number);
+    }
+    if (import->facts.writer[0] != '\0') {
+        buf_append_format(&text, "written by %s\n", import->facts.writer);
+    }
+    tally_write_rows(&import->plan, "to copy", &text);
+    tally_write_reasons(&import->plan, "to be left out:", &text);
+    cells_number(number, needed, 1024);
+    buf_append_format(&text, "memory: about %s bytes with %zu %s%s", number, copies,
+                      copies == 1 ? "copy" : "copies",
+                      import->plan.commands > 0 ? ", besides what the commands write" : "");
+    if (free_bytes != UINT64_MAX) {
+        cells_number(number, (double)free_bytes, 1024);
+        buf_append_format(&text, "; the nodes have %s free%s", number,
+                          needed > (double)free_bytes ? ", which is too little" : "");
+    }
+    buf_append_text(&text, "\n");
+    transfer_print(transfer, &text);
+    return result;
+}
+
+static enum exit_code empty_cluster(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    char question[128];
+    uint64_t keys = 0;
+    enum exit_code code = refuse_if_in_use(import, &keys);
+    if (code == EXIT_WELL && keys > 0) {
+        (void)snprintf(question, sizeof(question),
+                       "Delete all %" PRIu64 " keys and all functions of the cluster?", keys);
+        job_hold_signals(false);
+        code = confirm(transfer->session, question);
+        job_hold_signals(true);
+    }
+    if (code == EXIT_WELL && import->request->replace) {
+        transfer_say(transfer, "deleting the cluster's %" PRIu64 " keys and its functions\n", keys);
+        if (target_empty(transfer->target) != TORC_OK) {
+            code = transfer_fail(transfer, EXIT_UNFINISHED);
+        }
+    }
+    return code;
+}
+
+/* ---- writing ---- */
+
+static int copy(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    int result = TORC_OK;
+    import->pass = (struct pass){
+        .target = transfer->target, .tally = &transfer->tally, .holds_expiry = import->replays};
+    for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
+        struct load_facts facts = {0};
+        result = load_input(&import->pass, &import->inputs.items[i], share_of(import, i), &facts);
+        if (import->request->follow) {
+            follower_attach(&transfer->follower, i, &import->pass, facts.stream_database);
+            (void)!ftruncate(import->inputs.items[i].fd, 0); /* the disk is for the stream now */
+        }
+    }
+    return import->scans ? scan_copy(&import->pass, &transfer->source) : result;
+}
+
+static int release_expiries(struct import *import)
+{
+    struct link link;
+    if (!import->pass.has_held) {
+        return TORC_OK;
+    }
+    int result = target_open_link(import->transfer.target, &link);
+    result = result == TORC_OK ? held_expiry_release(&link) : result;
+    link_close(&link);
+    import->pass.has_held = result != TORC_OK;
+    return result;
+}
+
+/* Does not wait, so that the stream is applied while the operator thinks. */
+static bool wants_switch(struct import *import)
+{
+    const struct ring_options *options = import->transfer.session->options;
+    char line[64];
+    if (!options->import.switches || options->yes) {
+        return options->import.switches;
+    }
+    return poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 0) > 0 &&
+           read(STDIN_FILENO, line, sizeof(line)) == sizeof("switch") &&
+           memcmp(line, "switch\n", sizeof("switch")) == 0;
+}
+
+/* Returns 0 when it is time to switch. */
+static int follow(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    const struct follower *follower = &transfer->follower;
+    const bool asks = import->request->switches && !transfer->session->options->yes;
+    bool announced = false;
+    int result = TORC_OK;
+    transfer->following = true;
+    for (bool ends = false; !ends && result == TORC_OK;) {
+        result = follower_round(&transfer->follower);
+        const bool caught_up = follower->lag_ms < CAUGHT_UP_MS && !follower->resuming;
+        if (result == TORC_OK && caught_up && !announced) {
+            transfer_say(transfer, "caught up with the source%s\n",
+                         asks ? "; type 'switch' and Enter to pause its writes"
+                         : import->request->switches ? ""
+                                                     : "; Ctrl-C ends the import");
+            announced = true;
+        }
+        ends = caught_up && wants_switch(import);
+    }
+    transfer->following = false;
+    return result;
+}
+
+static int switch_over(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    bool equal = false;
+    transfer_say(transfer, "pausing the source's writes\n");
+    int result = follower_pause(&transfer->follower);
+    result = result == TORC_OK ? release_expiries(import) : result;
+    result = result == TORC_OK ? transfer_compare(transfer, &equal) : result;
+    if (result == TORC_OK && !equal) {
+        return job_fail(&transfer->job, TORC_ESTALE, "no switch, because the keys differ");
+    }
+    result = result == TORC_OK ? transfer_check_memory(transfer, NULL) : result;
+    result = result == TORC_OK ? follower_keep_pause(&transfer->follower) : result;
+    import->switched = result == TORC_OK;
+    return result;
+}
+
+/* After a failure or Ctrl-C. The source comes first. Another Ctrl-C ends each step. True if the
+ * cluster has taken all that was sent, and has the true expiries. */
+static bool clean_up(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    const bool paused = transfer->follower.paused;
+    free(transfer->evicted);
+    transfer->evicted = NULL;
+    transfer_forget_failure(transfer);
+    if (follower_unpause(&transfer->follower) != TORC_OK) {
+        (void)transfer_fail(transfer, EXIT_UNFINISHED);
+        (void)session_refuse(EXIT_UNFINISHED, "the source may be paused: send it CLIENT UNPAUSE");
+    } else if (paused) {
+        transfer_say(transfer, "the source takes writes again\n");
+    }
+    const bool drained = target_drain(transfer->target) == TORC_OK;
+    transfer_forget_failure(transfer); /* most likely the same again */
+    if (release_expiries(import) != TORC_OK) {
+        (void)transfer_fail(transfer, EXIT_UNFINISHED);
+        (void)session_refuse(EXIT_UNFINISHED, "some keys will not expire until imported again");
+        return false;
+    }
+    return drained;
+}
+
+static void show_summary(struct import *import, bool finished)
+{
+    struct transfer *transfer = &import->transfer;
+    struct buf text = {0};
+    char duration[CELL_SIZE];
+    cells_duration(duration, (double)(clock_now_ms() - transfer->begun_ms) / 1000);
+    tally_write_rows(&transfer->tally, "copied", &text);
+    tally_write_reasons(&transfer->tally, "left out:", &text);
+    buf_append_format(&text, "copied %" PRIu64 " keys in %s%s\n", tally_keys(&transfer->tally),
+                      duration, finished ? "" : "; NOT FINISHED: run it again with --replace");
+    if (import->switched) {
+        buf_append_format(&text,
+                          "Turn the applications over to the cluster now, then stop the source.\n"
+                          "Its writes stay paused for %d hours; CLIENT UNPAUSE ends that.\n",
+                          FOLLOW_PAUSE_FINAL_H);
+    }
+    transfer_print(transfer, &text);
+}
+
+static enum exit_code write_all(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    const struct import_request *request = import->request;
+    int result = copy(import);
+    bool finished = false;
+    if (result == TORC_OK && request->follow) {
+        result = follow(import);
+        /* That is how --follow ends. */
+        finished = result == JOB_INTERRUPTED && !request->switches;
+    }
+    if (result == TORC_OK) {
+        result = request->switches ? switch_over(import) : release_expiries(import);
+    }
+    if (result == TORC_OK && !import->switched) {
+        result = transfer_check_memory(transfer, NULL);
+    }
+    if (result != TORC_OK) {
+        if (!finished) {
+            (void)transfer_fail(transfer, EXIT_UNFINISHED);
+        }
+        finished = clean_up(import) && finished;
+    }
+    finished = finished || result == TORC_OK;
+    show_summary(import, finished);
+    return !finished                          ? EXIT_UNFINISHED
+           : transfer->tally.reason_count > 0 ? EXIT_PROBLEM
+                                              : EXIT_WELL;
+}
+
+static enum exit_code run(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    const struct import_request *request = import->request;
+    enum exit_code code = EXIT_WELL;
+    if (request->is_url) {
+        code = fetch(import);
+    } else if (inputs_add_path(&import->inputs, &transfer->job, request->source) != TORC_OK) {
+        code = transfer_fail(transfer, EXIT_BAD_SOURCE);
+    }
+    if (code != EXIT_WELL) {
+        return code;
+    }
+    if (make_plan(import) != TORC_OK || show_plan(import) != TORC_OK) {
+        (void)transfer_fail(transfer, EXIT_BAD_SOURCE);
+        return session_refuse(EXIT_BAD_SOURCE, "nothing is changed");
+    }
+    if (request->dry_run) {
+        transfer_say(transfer, "dry run: nothing is changed\n");
+        return import->plan.reason_count > 0 ? EXIT_PROBLEM : EXIT_WELL;
+    }
+    code = import->replays ? empty_cluster(import) : EXIT_WELL;
+    return code == EXIT_WELL ? write_all(import) : code;
+}
+
+enum exit_code verb_import(struct session *session)
+{
+    struct import import = {.request = &session->options->import};
+    enum exit_code code = import.request->switches ? refuse_if_mute(session) : EXIT_WELL;
+    if (code != EXIT_WELL) {
+        return code;
+    }
+    if (import.request->follow) {
+        /* A reader of the output that goes away must not keep the import from cleaning up. */
+        (void)signal(SIGPIPE, SIG_IGN);
+    }
+    code = transfer_init(&import.transfer, session);
+    code = code == EXIT_WELL ? run(&import) : code;
+    transfer_deinit(&import.transfer);
+    inputs_deinit(&import.inputs);
+    return code;
+}

@@ -1,0 +1,370 @@
+"""torc-ring import and compare: files and running servers, into the shared nodes."""
+
+import contextlib
+import gzip
+import itertools
+import lzma
+import pathlib
+import struct
+import threading
+import time
+
+import pytest
+
+import server_dumps
+from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, UNREACHABLE, USAGE, WELL, begin, end, run,
+                       well)
+from server_dumps import LATER_MS, value_of
+from torc_cluster import ROOT, Raw, encode, listening_socket, running_server, wait_until
+
+# Real servers have written these from the values of fill(); they are also the fuzzer's seeds.
+KEPT = ROOT / "tests" / "fuzz" / "corpus" / "file"
+LIBRARY = "#!lua name=moved\nredis.register_function('moved', function() return 7 end)"
+DATABASES = (0, 3)
+MASS = 3000
+
+
+@pytest.fixture
+def target(cluster):
+    cluster[0].ask("FUNCTION", "FLUSH")
+    yield cluster
+    cluster[0].ask("FUNCTION", "FLUSH")
+
+
+@contextlib.contextmanager
+def serving(program, *options):
+    with running_server(program, "--repl-diskless-sync-delay", 0, *options) as port, Raw(port) as raw:
+        raw.port, raw.url = port, f"redis://127.0.0.1:{port}"
+        yield raw
+
+
+@pytest.fixture
+def source(control_program):
+    with serving(control_program) as raw:
+        yield raw
+
+
+def ask(raw, *commands):
+    """Commands as texts, or as tuples; none may fail. Returns the last reply."""
+    raw.send(b"".join(encode(*(words.split() if isinstance(words, str) else words)) for words in commands))
+    replies = [raw.reply() for _ in commands]
+    assert not [reply for reply in replies if isinstance(reply, Exception)]
+    return replies[-1]
+
+
+def fill(raw):
+    ask(raw, ("FUNCTION", "LOAD", LIBRARY), "SELECT 3", "SET text three", "RPUSH list a 1", "SELECT 0",
+        f"SET text zero PXAT {LATER_MS}", ("SET", "long" * 30, "abc" * 50), "SET 12 -70000", "SADD set 1 b",
+        "ZADD zset 0.1 a inf b", "HSET hash f 1 g 2", f"HPEXPIREAT hash {LATER_MS} FIELDS 1 g",
+        "XADD stream 1-1 f v", "XADD stream 2-1 f w", "XGROUP CREATE stream group 0",
+        "XREADGROUP GROUP group ann COUNT 1 STREAMS stream >")
+
+
+def fill_mass(raw):
+    ask(raw, *(f"SET key:{i} {i:0100}" for i in range(MASS)), ("SET", "huge", bytes(range(256)) * 9000),
+        ("SADD", "many", *range(MASS), "x"))
+
+
+def contents(raw):
+    found = {}
+    for database in reversed(DATABASES):
+        ask(raw, f"SELECT {database}")
+        keys = ask(raw, "KEYS *")
+        mass = sorted(key for key in keys if key.startswith(b"key:"))
+        found[database] = mass, mass and ask(raw, ("MGET", *mass))
+        for key in set(keys) - set(mass):
+            value = value_of(raw, key, timed=True)
+            if value[0] == "stream":  # a replayed command has another time
+                value[1][2] = [(*group[:2], [entry[:2] for entry in group[2]]) for group in value[1][2]]
+            found[database, key] = value, raw.command("PEXPIRETIME", key)
+    return found
+
+
+def assert_same(source, cluster):
+    with cluster[1].raw() as raw:
+        assert contents(raw) == contents(source)
+
+
+def saved(source):
+    ask(source, "SAVE")
+    return pathlib.Path(ask(source, "CONFIG GET dir")[1].decode()) / "dump.rdb"
+
+
+def rows(out):
+    """The last table."""
+    lines = out[out.rindex("\ntype "):].splitlines()[2:]
+    words = itertools.takewhile(lambda row: all(word.isdigit() for word in row[1:]), map(str.split, lines))
+    return {row[0]: [int(word) for word in row[1:]] for row in words}
+
+
+def await_line(process, beginning):
+    assert any(line.startswith(beginning) for line in process.stdout), process.stderr.read()
+
+
+@contextlib.contextmanager
+def following(cluster, *arguments):
+    process = begin(cluster, "import", *arguments)
+    try:
+        await_line(process, "caught up")
+        yield process
+    finally:
+        process.kill()
+        process.communicate()
+
+
+# ---- files
+
+def test_a_file_with_databases_expiries_groups_and_functions(source, target, tmp_path):
+    fill(source)
+    fill_mass(source)
+    path = saved(source)
+    plan = well(target, "import", path, "--dry-run")
+    assert rows(plan) == {"string": [MASS + 5, 0, 0], "list": [1, 0, 0], "set": [2, 0, 0], "zset": [1, 0, 0],
+                          "hash": [1, 0, 0], "stream": [1, 0, 0], "library": [1, 0, 0]}
+    assert "memory: about 5.3M bytes with 2 copies" in plan and target[0].ask("DBSIZE") == 0
+    out = well(target, "import", path)
+    assert out.index("to copy") < out.index("copied") and rows(out) == rows(plan)
+    assert_same(source, target)
+    assert target[2].ask("FCALL", "moved", 0) == 7
+
+    target[0].ask("SET", "text", "mine")
+    target[0].ask("DEL", "12")
+    code, out, _ = run(target, "import", path)
+    assert code == PROBLEM and rows(out)["string"] == [1, 0, MASS + 4] and rows(out)["library"] == [0, 0, 1]
+    assert "the key exists; --replace overwrites it" in out and target[0].ask("GET", "text") == b"mine"
+    for compress in (gzip.compress, lambda data: lzma.compress(data, preset=0)):
+        (tmp_path / "packed").write_bytes(compress(path.read_bytes()))
+        assert rows(well(target, "import", tmp_path / "packed", "--replace")) == rows(plan)
+    assert_same(source, target)
+
+
+@pytest.mark.parametrize("name", ["redis-8.8.rdb", "valkey-9.1.rdb"])
+def test_files_of_newer_servers(source, target, name):
+    fill(source)
+    well(target, "import", KEPT / name)
+    assert_same(source, target)
+
+
+def test_every_encoding_of_every_server_is_cut_out_or_named(target, tmp_path):
+    foreign = {"array": "no arrays", "vector set": "type vectorset", "idempotent stream": "XADD IDMP"}
+    for server, group in itertools.groupby(server_dumps.recorded(), lambda line: line[0]):
+        dumps = [line[1:] for line in group if line[1] != "library"]
+        version, = struct.unpack("<H", dumps[0][1][-10:-8])
+        head = b"VALKEY%03d" % version if version >= 80 else b"REDIS%04d" % version
+        keys = b"".join(dump[:1] + b"\2%02d" % at + dump[1:-10] for at, (_, dump, _) in enumerate(dumps))
+        expired = b"\xfc" + struct.pack("<Q", 5) + b"\0\3old\1x"
+        (tmp_path / "file").write_bytes(head + keys + expired + b"\xff" + bytes(8))
+        code, out, _ = run(target, "import", tmp_path / "file", "--replace")
+        left_out = [foreign[name] for name, _, _ in dumps if name in foreign]
+        assert code == (PROBLEM if left_out else WELL) and all(reason in out for reason in left_out), out
+        assert rows(out)["string"][1] == 1 and sum(row[2] for row in rows(out).values()) == len(left_out)
+        with target[0].raw() as raw:
+            for at, (name, _, value) in enumerate(dumps):
+                if name not in foreign:
+                    assert value_of(raw, f"{at:02}", name == "timed hash") == value, (server, name)
+
+
+def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path):
+    good = (KEPT / "redis-8.8.rdb").read_bytes()
+    key = b"REDIS0011\0\1a\1b"
+    commands = encode("SET", "a", "b")
+    for data, message in [
+        (b"", "is empty"),
+        (b"user,name\n", "is neither an RDB file nor an append-only file"),
+        (b"REDIS00x1", "byte 0: this is no header"),
+        (good[:-3], f"byte {len(good) - 9}: the file ends too early"),
+        (good.replace(b"three", b"thre!"), f"byte {len(good) - 9}: the checksum is wrong"),
+        (gzip.compress(good)[:-3], "gzip cannot expand it"),
+        (key + b"\0\3lie\x80\x7f\0\0\0abc", "byte 14, key 'lie': the file ends too early"),
+        (key + b"\0\1k\xc7" + bytes(20), "byte 14, key 'k': the file is damaged"),
+        (key + b"\x63\1k\1v", "byte 14: Torc does not know type 99 of Redis's RDB version 11"),
+        (key + b"\xfe\x20\0\1k\1v\xff" + bytes(8), "the source uses database 32"),
+        (commands + commands[:-1], "byte 27: the file ends within a command"),
+        (commands + encode("MULTI") + commands, "the file ends within a transaction"),
+        (commands + b"SET a b\r\n", "byte 27: this is no command"),
+        (commands + encode("JSON.SET", "a", "$", 1), "byte 27: 'JSON.SET' is a command that Torc does not"),
+    ]:
+        (tmp_path / "bad").write_bytes(data)
+        code, _, err = run(target, "import", tmp_path / "bad")
+        assert code == BAD_SOURCE and message in err and "nothing is changed" in err, (data, err)
+    assert "no *.manifest" in run(target, "import", tmp_path)[2]
+    (tmp_path / "a.manifest").write_text("file gone.rdb seq 1 type b\n")
+    assert "gone.rdb: No such file" in run(target, "import", tmp_path)[2]
+    assert target[0].ask("DBSIZE") == 0
+
+
+def test_an_append_only_folder(control_program, target):
+    with serving(control_program, "--appendonly", "yes", "--appendfsync", "no",
+                 "--aof-timestamp-enabled", "yes") as source:
+        fill(source)
+        ask(source, "BGREWRITEAOF")
+        wait_until(lambda: b"aof_rewrite_in_progress:0" in ask(source, "INFO persistence"))
+        ask(source, "MULTI", "INCR 12", "SELECT 3", "RPOPLPUSH list other", "EXEC", "SWAPDB 0 3",
+            "SELECT 3", "SPOP set", "XREADGROUP GROUP group bob STREAMS stream >", "EXPIRE zset 5000", "PING")
+        folder = pathlib.Path(ask(source, "CONFIG GET dir")[1].decode()) / "appendonlydir"
+        assert rows(well(target, "import", folder))["commands"][0] > 5
+        assert_same(source, target)
+
+        target[0].ask("SET", "mine", 1)
+        assert run(target, "import", folder)[0] == REFUSED
+        assert run(target, "import", folder, "--replace")[0] == USAGE  # nobody to ask
+        assert target[0].ask("GET", "mine") == b"1"
+        well(target, "import", folder, "--replace", "--yes")
+        assert_same(source, target)
+
+
+def test_keys_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path):
+    past, later = int(time.time()) - 1000, int(time.time()) + 100_000
+    snapshot = b"REDIS0011\xfc" + struct.pack("<Q", past * 1000) + b"\0\4base\1x\xff" + bytes(8)
+    commands = [f"PEXPIREAT base {later}000", f"SET kept 1 PXAT {past}000", "PERSIST kept",
+                f"SET over 1 EXAT {past}", "INCR over", "SET old 1", f"EXPIREAT old {past}", "RENAME old new",
+                f"EXPIREAT new {later} GT", "MOVE new 3", "SETEX relative 5000 x"]
+    path = tmp_path / "appendonly.aof"
+    path.write_bytes(snapshot + b"".join(encode(*words.split()) for words in commands))
+    well(target, "import", path)
+    with target[0].raw() as raw:
+        assert [raw.command("EXPIRETIME", key) for key in ("base", "kept", "over")] == [later, -1, -2]
+        assert 4000 < ask(raw, "TTL relative") <= 5000 and ask(raw, "SELECT 3", "EXPIRETIME new") == later
+
+    path.write_bytes(encode("HSET", "h", "f", 1) + encode("HPEXPIREAT", "h", past * 1000, "FIELDS", 1, "f")
+                     + encode("HPERSIST", "h", "FIELDS", 1, "f"))
+    code, out, _ = run(target, "import", path, "--replace", "--yes")
+    assert code == PROBLEM and "left out: 1: a field of a hash had expired" in out
+    path.write_bytes(encode("SET", "a", "x", "EXAT", later) + encode("INCR", "a"))
+    code, _, err = run(target, "import", path)
+    assert code == UNFINISHED and "byte 54: the cluster refuses 'INCR': ERR value is not" in err
+    assert target[0].ask("EXPIRETIME", "a") == later
+
+
+@pytest.mark.parametrize("eviction, message", [("noeviction", "OOM"), ("allkeys-lru", "the cluster is full")])
+def test_a_cluster_that_fills_up(new_cluster, tmp_path, eviction, message):
+    small = new_cluster(1, ["--memory", "16mb", "--eviction", eviction])
+    value = b"\x80" + struct.pack(">I", 20_000) + bytes(20_000)
+    path = tmp_path / "file"
+    keys = b"".join(b"\0\4%04d" % i + value for i in range(1000))
+    path.write_bytes(b"REDIS0011" + keys + b"\xff" + bytes(8))
+    code, out, err = run(small, "import", path)
+    assert code == UNFINISHED and message in err and "which is too little" in out and "NOT FINISHED" in out
+
+
+# ---- running servers
+
+@pytest.mark.parametrize("diskless", ["yes", "no"])
+def test_a_server_is_copied_as_by_a_replica(source, target, diskless, tmp_path):
+    fill(source)
+    fill_mass(source)
+    ask(source, f"CONFIG SET repl-diskless-sync {diskless}", "ACL SETUSER mover on >p@ss ~* +@all",
+        "ACL SETUSER default off")
+    url = source.url.replace("//", "//mover:p%40ss@")
+    code, _, err = run(target, "import", url.replace("p%40ss", "wrong"))
+    assert code == UNREACHABLE and "WRONGPASS" in err and "wrong" not in err
+    assert "scanned" not in well(target, "import", url)
+    assert_same(source, target)
+    (tmp_path / "password").write_text("p@ss\n")
+    assert "are equal" in well(target, "compare", url.replace(":p%40ss", ""),
+                               "--source-password-file", tmp_path / "password")
+
+
+def test_a_server_that_forbids_psync_is_scanned(source, target):
+    fill(source)
+    fill_mass(source)
+    ask(source, "ACL SETUSER default -psync")
+    code, _, err = run(target, "import", source.url, "--follow")
+    assert code == REFUSED and "refuses PSYNC" in err
+    assert "That is no snapshot" in well(target, "import", source.url)
+    assert_same(source, target)
+    assert target[2].ask("FCALL", "moved", 0) == 7
+
+
+def test_compare_finds_each_kind_of_difference(source, target):
+    fill(source)
+    well(target, "import", source.url)
+    with target[0].raw() as raw:
+        ask(raw, "PERSIST text", "DEL 12", "SET extra 1", "SADD set c", "ZINCRBY zset 1 a", "HSET hash f 2",
+            "XACK stream group 1-1", "SELECT 3", "LMOVE list list LEFT RIGHT", "DEL text", "SADD text three")
+    code, out, _ = run(target, "compare", source.url)
+    assert code == PROBLEM and "9 keys of the source and 9 of the cluster" in out
+    for line in ("1, first 'text' in database 0: the expiries differ", "differing: 5, first",
+                 "1, first '12' in database 0: the cluster does not have the key",
+                 "1, first 'extra' in database 0: only the cluster has the key",
+                 "1, first 'text' in database 3: the types differ"):
+        assert line in out
+
+
+def test_follow_resumes_and_ends_with_true_expiries(source, target):
+    fill(source)
+    with following(target, source.url, "--follow") as process:
+        ask(source, "INCR count", "SELECT 3", "SETEX session 5000 x", "INCR count")
+        assert ask(source, "CLIENT KILL TYPE replica") == 1
+        ask(source, "INCR count", "SELECT 0", "FUNCTION DELETE moved", "PUBLISH a b",
+            f"HPEXPIREAT hash {LATER_MS} FIELDS 2 f absent", "SET last 1")
+        wait_until(lambda: target[0].ask("GET", "last"))
+        assert b"sync_full:1\r\n" in ask(source, "INFO stats")
+        process.terminate()  # SIGINT is ignored where the tests run in the background
+        assert end(process)[::2] == (WELL, "")
+    assert_same(source, target)
+    assert target[0].ask("FUNCTION", "LIST") == []
+
+
+def test_follow_stops_where_the_source_cannot_resume(source, target):
+    with following(target, source.url, "--follow") as process:
+        ask(source, "CONFIG SET repl-backlog-size 16384", "MULTI", "CLIENT KILL TYPE replica",
+            *[("SET", "a", "x" * 20_000)] * 50, "EXEC")
+        code, out, err = end(process)
+    assert code == UNFINISHED and "cannot resume" in err and "NOT FINISHED" in out
+
+
+def test_a_switch_under_load_loses_no_write(source, target):
+    fill(source)
+    answered = []
+
+    def write():
+        with Raw(source.port, limit=60) as raw, contextlib.suppress(EOFError, OSError):
+            while True:
+                answered.append(ask(raw, "MULTI", "INCR up", "DECR down", "EXPIRE up 5000", "EXEC")[0])
+                time.sleep(len(answered) / 2000)  # ever slower, so that any machine catches up
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        wait_until(lambda: answered)
+        out = well(target, "import", source.url, "--switch", "--yes")
+        assert "they are equal" in out and "Turn the applications over" in out
+        wait_until(lambda: b"blocked_clients:1" in ask(source, "INFO clients"))
+        assert target[0].ask("MGET", "up", "down") == [b"%d" % answered[-1], b"-%d" % answered[-1]]
+        assert_same(source, target)
+    finally:
+        ask(source, "CLIENT KILL TYPE normal")
+        writer.join()
+
+
+def test_a_switch_that_fails_lets_the_source_write_again(source, target):
+    fill(source)
+    ask(source, "ACL SETUSER default -hgetall")
+    code, out, err = run(target, "import", source.url, "--switch", "--yes")
+    assert code == UNFINISHED and "NOPERM" in err and "Turn" not in out
+    assert ask(source, "SET free 1") == b"OK" and target[0].ask("PEXPIRETIME", "text") == LATER_MS
+
+
+def test_a_cluster_is_found_from_one_address(control_program, target):
+    with listening_socket() as one, listening_socket() as other:
+        buses = [one.getsockname()[1], other.getsockname()[1]]
+    with serving(control_program, "--cluster-enabled", "yes", "--cluster-port", buses[0]) as low, \
+            serving(control_program, "--cluster-enabled", "yes", "--cluster-port", buses[1]) as high:
+        ask(low, "CLUSTER SET-CONFIG-EPOCH 1", "CLUSTER ADDSLOTSRANGE 0 8191", ("FUNCTION", "LOAD", LIBRARY))
+        ask(high, "CLUSTER SET-CONFIG-EPOCH 2", "CLUSTER ADDSLOTSRANGE 8192 16383",
+            ("FUNCTION", "LOAD", LIBRARY), f"CLUSTER MEET 127.0.0.1 {low.port} {buses[0]}")
+        wait_until(lambda: all(b"cluster_state:ok" in ask(raw, "CLUSTER INFO") for raw in (low, high)), 30)
+        ask(low, "SET b 1")
+        ask(high, "SET a 1")
+        with following(target, low.url, "--follow") as process:
+            ask(low, "INCR b")
+            ask(high, "INCR a")
+            wait_until(lambda: target[0].ask("MGET", "a", "b") == [b"2", b"2"])
+            assert "2 keys of the source and 2 of the cluster" in well(target, "compare", high.url)
+            ask(high, "FLUSHALL")
+            code, _, err = end(process)
+        assert code == UNFINISHED and "means one shard" in err and target[0].ask("GET", "b") == b"2"
+        ask(low, ("CLUSTER", "SETSLOT", 7, "MIGRATING", ask(high, "CLUSTER MYID")))
+        code, _, err = run(target, "import", high.url)
+        assert code == REFUSED and "moves slots" in err
