@@ -52,6 +52,12 @@ static size_t pending(const struct lane *lane)
     return buf_size(&lane->notes) / sizeof(struct note);
 }
 
+static int open_link(struct target *target, size_t node, struct link *out)
+{
+    return link_open(out, target->options.job, &target->topology->nodes[node].any,
+                     target->options.credentials);
+}
+
 static int open_lanes(struct target *target)
 {
     const struct target_options *options = &target->options;
@@ -64,7 +70,7 @@ static int open_lanes(struct target *target)
         target->first = owners->nodes[0];
         struct link *link = &target->lanes[target->first].link;
         if (link->job == NULL) {
-            result = target_open_link(target, link);
+            result = open_link(target, target->first, link);
         }
     }
     return result;
@@ -105,8 +111,15 @@ void target_destroy(struct target *target)
 
 int target_open_link(struct target *target, struct link *out)
 {
-    return link_open(out, target->options.job, &target->topology->nodes[target->first].any,
-                     target->options.credentials);
+    int result = open_link(target, target->first, out);
+    for (size_t i = 0; i < target->topology->node_count && result == TORC_ECONNECT; i++) {
+        if (i != target->first) {
+            target->options.job->failure[0] = '\0';
+            link_close(out);
+            result = open_link(target, i, out);
+        }
+    }
+    return result;
 }
 
 bool target_has_command(const struct target *target, const struct bytes *argv, size_t argc)
@@ -170,8 +183,7 @@ static void judge_value(struct target *target, const struct lane *lane, const st
     }
 }
 
-/* A source passes the command on only if it had one of the fields. It may have lacked the others.
- */
+/* A source passes the command on only if it had one of the fields; others it may have lacked. */
 static bool misses_all_fields(const redisReply *reply)
 {
     for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {

@@ -30,7 +30,7 @@ struct target_options {
 int target_create(struct target **out, const struct target_options *options) TORC_MUST_USE;
 void target_destroy(struct target *target); /* NULL is allowed */
 
-/* Opens another connection to one of the nodes. Call link_close in any case. */
+/* Opens another connection to some node that is there. Call link_close in any case. */
 int target_open_link(struct target *target, struct link *out) TORC_MUST_USE;
 bool target_has_command(const struct target *target, const struct bytes *argv, size_t argc);
 /* Fails unless the cluster has this database, and the user may use it. */
