@@ -6,6 +6,7 @@
 #include "tests/unit/commands/support/random_request.h"
 
 #include "base/prng.h"
+#include "tests/unit/seeds.h"
 
 #include <check.h>
 #include <inttypes.h>
@@ -194,7 +195,7 @@ int main(void)
     TCase *tests = tcase_create("all");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 120);
-    tcase_add_loop_test(tests, a_replica_ends_up_the_same, 0, ROUNDS);
+    tcase_add_loop_test(tests, a_replica_ends_up_the_same, 0, SEEDS(ROUNDS));
     tcase_add_loop_test(tests, the_log_names_every_key_that_has_changed, 0, ROUNDS / 4);
     tcase_add_test(tests, effects_are_deterministic);
     suite_add_tcase(suite, tests);

@@ -8,6 +8,7 @@
 #include "node/store/databases.h"
 #include "node/store/key_view.h"
 #include "node/store/keyspace.h"
+#include "tests/unit/seeds.h"
 
 #include <check.h>
 #include <inttypes.h>
@@ -221,7 +222,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 120);
     tcase_add_test(tests, what_is_put_aside_counts);
-    tcase_add_loop_test(tests, undoing_leaves_no_trace, 0, ROUNDS);
+    tcase_add_loop_test(tests, undoing_leaves_no_trace, 0, SEEDS(ROUNDS));
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

@@ -3,6 +3,7 @@
 #include "node/store/piece.h"
 #include "node/store/stream_blocks.h"
 #include "node/store/stream_form.h"
+#include "tests/unit/seeds.h"
 #include "tests/unit/store/support.h"
 
 static struct store *store;
@@ -469,10 +470,10 @@ int main(void)
     TCase *tests = tcase_create("stream");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 300);
-    tcase_add_loop_test(tests, random_changes_agree_with_the_model, 0, 10);
-    tcase_add_loop_test(tests, changes_are_undone, 0, 10);
+    tcase_add_loop_test(tests, random_changes_agree_with_the_model, 0, SEEDS(10));
+    tcase_add_loop_test(tests, changes_are_undone, 0, SEEDS(10));
     tcase_add_loop_test(tests, copies_hold_the_same, 0, 4);
-    tcase_add_loop_test(tests, a_stream_is_copied_in_pieces_while_it_changes, 0, 20);
+    tcase_add_loop_test(tests, a_stream_is_copied_in_pieces_while_it_changes, 0, SEEDS(20));
     tcase_add_test(tests, the_format_is_the_documented_one);
     tcase_add_test(tests, damaged_payloads_are_refused);
     tcase_add_test(tests, an_entry_takes_few_bytes);
