@@ -1,7 +1,6 @@
 #include "tests/unit/store/list_model.h"
 
 #include "base/codec.h"
-#include "tests/unit/seeds.h"
 
 #include <xxhash.h>
 
@@ -422,7 +421,7 @@ int main(void)
     tcase_add_test(tests, the_format_is_the_documented_one);
     tcase_add_test(tests, every_corrupted_byte_is_refused);
     tcase_add_test(tests, malformed_bodies_are_refused);
-    tcase_add_loop_test(tests, random_operations_agree_with_the_model, 0, SEEDS(12));
+    tcase_add_loop_test(tests, random_operations_agree_with_the_model, 0, 12);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
