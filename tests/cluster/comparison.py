@@ -485,10 +485,13 @@ class Round:
             self.run([repair], PIPELINE)
         return expected[-1], got[-1]
 
-    def rewinds_waiter(self, words):
-        """Torc serves who waits for a group as soon as that is set back. Redis does at the next entry."""
-        return words[:2] == [b"XGROUP", b"SETID"] and any(
-            waiter.words[0] == b"XREADGROUP" for waiter in self.waiting())
+    def wakes_reader(self, words):
+        """Torc executes a read that waits for a group after any change, and Redis at the next entry. That
+        shows if the group is set back, or if the read creates its consumer again."""
+        readers = [waiter.words for waiter in self.waiting() if waiter.words[0] == b"XREADGROUP"]
+        if words[:2] == [b"XGROUP", b"DELCONSUMER"]:
+            return any(words[-1] in reader for reader in readers)
+        return words[:2] == [b"XGROUP", b"SETID"] and bool(readers)
 
     def random_step(self, unsent):
         """`unsent`: for each way, the makers of commands that have not been used in it."""
@@ -508,7 +511,7 @@ class Round:
                 words = family.next_wait()  # here it does not wait
             else:
                 words = family.next(unsent[way].pop() if unsent[way] and self.rng.random() < 0.2 else None)
-            if is_known("client", [words], (), None, None) or self.rewinds_waiter(words):
+            if is_known("client", [words], (), None, None) or self.wakes_reader(words):
                 words = [b"PING"]
             before = family.asked_before(words)
             commands += [words] if before is None else [before, words]
