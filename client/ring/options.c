@@ -9,8 +9,8 @@
 #include <string.h>
 
 #define ACCEPTED_OPTIONS                                                                           \
-    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --replace, --dry-run, --follow, --switch, "  \
-    "--source-*, --user, --password[-file], "                                                      \
+    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --replace, --flush, --dry-run, --follow, "   \
+    "--switch, --source-*, --user, --password[-file], "                                            \
     "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check, import, "   \
@@ -93,8 +93,8 @@ const char *ring_options_help(void)
            "\n"
            "Import and compare\n"
            "      --dry-run            only read the source, and show the plan\n"
-           "      --replace            overwrite keys that exist; before commands are\n"
-           "                           replayed or followed, delete ALL keys of the cluster\n"
+           "      --replace            overwrite keys that exist\n"
+           "      --flush              first delete ALL keys and functions of the cluster\n"
            "      --follow             go on applying the source's writes until Ctrl-C\n"
            "      --switch             follow, then pause the source's writes and compare\n"
            "      --source-password-file FILE  the source's password is its first line\n"
@@ -312,8 +312,8 @@ static const char *check_import(const struct ring_options *options)
 {
     const struct import_request *import = &options->import;
     const struct torc_security *security = &import->security;
-    if ((import->replace || import->dry_run) && options->verb != RING_IMPORT) {
-        return "--replace, --dry-run: only with import";
+    if ((import->replace || import->flush || import->dry_run) && options->verb != RING_IMPORT) {
+        return "--replace, --flush, --dry-run: only with import";
     }
     if (import->follow && (options->verb != RING_IMPORT || !import->is_url || import->dry_run)) {
         return "--follow, --switch: only with import redis://..., and not with --dry-run";
@@ -358,6 +358,7 @@ static bool set_import_option(struct import_request *out, int code, const char *
 {
     switch (code) {
     case 'R': out->replace = true; return true;
+    case 'E': out->flush = true; return true;
     case 'D': out->dry_run = true; return true;
     case 'F': out->follow = true; return true;
     case 'S': out->follow = out->switches = true; return true;
@@ -380,6 +381,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'v'},
         {"replace", no_argument, NULL, 'R'},
+        {"flush", no_argument, NULL, 'E'},
         {"dry-run", no_argument, NULL, 'D'},
         {"follow", no_argument, NULL, 'F'},
         {"switch", no_argument, NULL, 'S'},

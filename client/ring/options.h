@@ -46,6 +46,7 @@ struct import_request {
     bool is_url;
     struct torc_security security; /* for that URL */
     bool replace;
+    bool flush;
     bool dry_run;
     bool follow; /* also with `switches` */
     bool switches;

@@ -67,7 +67,7 @@ _torc_ring() {
         choices='--server --json --help --version'
         choices+=' --user --password --password-file --tls --tls-ca --tls-cert --tls-key --tls-name'
         [ "$change" != rebalance ] || choices+=' --by'
-        [ "$verb" != import ] || choices+=' --dry-run --replace --follow --switch --yes'
+        [ "$verb" != import ] || choices+=' --dry-run --replace --flush --follow --switch --yes'
         if [[ $verb == import || $verb == compare ]]; then
             choices+=' --source-password-file --source-ca --source-cert --source-key'
         fi

@@ -41,10 +41,10 @@ static enum exit_code refuse_if_in_use(struct import *import, uint64_t *keys)
     if (target_count_keys(transfer->target, keys) != TORC_OK) {
         return transfer_fail(transfer, EXIT_UNREACHABLE);
     }
-    if (*keys > 0 && !import->request->replace) {
+    if (*keys > 0 && !import->request->flush) {
         return session_refuse(EXIT_REFUSED,
                               "commands can only be replayed into an empty cluster, and this one "
-                              "has %" PRIu64 " keys; --replace deletes them all first",
+                              "has %" PRIu64 " keys; --flush deletes them all first",
                               *keys);
     }
     return *keys > 0 ? refuse_if_mute(transfer->session) : EXIT_WELL;
@@ -146,7 +146,7 @@ static enum exit_code empty_cluster(struct import *import)
         code = confirm(transfer->session, question);
         job_hold_signals(true);
     }
-    if (code == EXIT_WELL && import->request->replace) {
+    if (code == EXIT_WELL && import->request->flush) {
         transfer_say(transfer, "deleting the cluster's %" PRIu64 " keys and its functions\n", keys);
         if (target_empty(transfer->target) != TORC_OK) {
             code = transfer_fail(transfer, EXIT_UNFINISHED);
@@ -276,7 +276,10 @@ static void show_summary(struct import *import, bool finished)
     tally_write_rows(&transfer->tally, "copied", &text);
     tally_write_reasons(&transfer->tally, "left out:", &text);
     buf_append_format(&text, "copied %" PRIu64 " keys in %s%s\n", tally_keys(&transfer->tally),
-                      duration, finished ? "" : "; NOT FINISHED: run it again with --replace");
+                      duration,
+                      finished          ? ""
+                      : import->replays ? "; NOT FINISHED: run it again with --flush"
+                                        : "; NOT FINISHED: run it again with --replace");
     if (import->switched) {
         buf_append_format(&text,
                           "Turn the applications over to the cluster now, then stop the source.\n"
@@ -337,7 +340,7 @@ static enum exit_code run(struct import *import)
         transfer_say(transfer, "dry run: nothing is changed\n");
         return import->plan.reason_count > 0 ? EXIT_PROBLEM : EXIT_WELL;
     }
-    code = import->replays ? empty_cluster(import) : EXIT_WELL;
+    code = import->replays || request->flush ? empty_cluster(import) : EXIT_WELL;
     return code == EXIT_WELL ? write_all(import) : code;
 }
 

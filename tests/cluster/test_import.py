@@ -206,10 +206,10 @@ def test_an_append_only_folder(control_program, target):
         assert_same(source, target)
 
         target[0].ask("SET", "mine", 1)
-        assert run(target, "import", folder)[0] == REFUSED
-        assert run(target, "import", folder, "--replace")[0] == USAGE  # nobody to ask
+        assert run(target, "import", folder, "--replace", "--yes")[0] == REFUSED
+        assert run(target, "import", folder, "--flush")[0] == USAGE  # nobody to ask
         assert target[0].ask("GET", "mine") == b"1"
-        well(target, "import", folder, "--replace", "--yes")
+        well(target, "import", folder, "--flush", "--yes")
         assert_same(source, target)
 
 
@@ -228,7 +228,7 @@ def test_keys_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path):
 
     path.write_bytes(encode("HSET", "h", "f", 1) + encode("HPEXPIREAT", "h", past * 1000, "FIELDS", 1, "f")
                      + encode("HPERSIST", "h", "FIELDS", 1, "f"))
-    code, out, _ = run(target, "import", path, "--replace", "--yes")
+    code, out, _ = run(target, "import", path, "--flush", "--yes")
     assert code == PROBLEM and "left out: 1: a field of a hash had expired" in out
     path.write_bytes(encode("SET", "a", "x", "EXAT", later) + encode("INCR", "a"))
     code, _, err = run(target, "import", path)
