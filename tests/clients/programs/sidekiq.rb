@@ -12,6 +12,10 @@ Sidekiq.configure_server do |config|
   config.redis = connection
   config.options[:poll_interval_average] = 1
   config.logger.level = Logger::ERROR
+  # Sidekiq does not stop its heartbeat when it ends. A beat just then would list the process again.
+  require "sidekiq/launcher"
+  Sidekiq::Launcher.send(:remove_const, :BEAT_PAUSE)
+  Sidekiq::Launcher.const_set(:BEAT_PAUSE, 3600)
 end
 
 class Report
