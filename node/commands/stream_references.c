@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#define BATCH_MAX 1024 /* ids in one effect */
+#define BATCH_MAX 128 /* ids in one effect; a request may have so many also with tiny limits */
 
 bool reference_rule_parse(const struct call *call, size_t index, enum reference_rule *rule)
 {
