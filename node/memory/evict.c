@@ -1,5 +1,6 @@
 #include "node/memory/evict.h"
 
+#include "node/core/rare_warning.h"
 #include "node/core/worker.h"
 #include "node/memory/maintenance.h"
 #include "node/store/databases.h"
@@ -59,11 +60,8 @@ static void note_if_queue(struct worker *worker, struct keyspace *keys, const st
         return;
     }
     stat_add(&worker->stats.evicted_queues, 1);
-    _Atomic uint64_t *due_ms = &worker->node->queue_warning_due_ms;
-    uint64_t seen_ms = atomic_load_explicit(due_ms, memory_order_relaxed);
-    if (worker->now_wall_ms >= seen_ms &&
-        atomic_compare_exchange_strong(due_ms, &seen_ms,
-                                       worker->now_wall_ms + QUEUE_WARNING_PAUSE_MS)) {
+    if (rare_warning_is_due(&worker->node->queue_warning_due_ms, worker->now_wall_ms,
+                            QUEUE_WARNING_PAUSE_MS)) {
         log_warning(&worker->node->log,
                     "evicting lists or streams that have no expiry. If they are queues, jobs are "
                     "lost: set --eviction none or a volatile policy");

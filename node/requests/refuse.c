@@ -1,6 +1,7 @@
 #include "node/requests/refuse.h"
 
 #include "node/core/filter.h"
+#include "node/core/rare_warning.h"
 #include "node/os/clock.h"
 
 #define EARLY_REPLY_KEPT 1024       /* bytes of its buffer */
@@ -38,10 +39,8 @@ void refuse_with(struct connection *connection, const struct command *command, s
 static void warn_of_http(const struct connection *connection)
 {
     struct node *node = connection->worker->node;
-    uint64_t now_ms = clock_monotonic_ms();
-    uint64_t due_ms = atomic_load(&node->http_warning_due_ms);
-    if (now_ms >= due_ms && atomic_compare_exchange_strong(&node->http_warning_due_ms, &due_ms,
-                                                           now_ms + HTTP_WARNING_PAUSE_MS)) {
+    if (rare_warning_is_due(&node->http_warning_due_ms, clock_monotonic_ms(),
+                            HTTP_WARNING_PAUSE_MS)) {
         log_warning(&node->log,
                     "%s sent an HTTP request to a port for Redis clients: closing it. If no person "
                     "or health check did that, a web page may be trying to run commands here",
