@@ -164,7 +164,7 @@ bool execute_answer_again(struct node *node, const struct slot *slot,
 }
 
 /* A transaction is refused in the words of Redis. */
-static void refuse_call(struct call *call, const char *error)
+static __attribute__((noinline)) void refuse_call(struct call *call, const char *error)
 {
     const bool is_exec = (call->command->flags &
                           (COMMAND_BATCH | COMMAND_SCRIPT | COMMAND_TOGETHER)) == COMMAND_BATCH;
@@ -183,7 +183,8 @@ static bool refuse_without_replicas(struct call *call)
 }
 
 /* Replies without the handler, if the write cannot be made now. True if it has. Slot lock held. */
-static inline bool refuse_write(const struct slot *slot, struct call *call, bool no_memory)
+static inline __attribute__((always_inline)) bool refuse_write(const struct slot *slot,
+                                                               struct call *call, bool no_memory)
 {
     if (TORC_UNLIKELY(no_memory) && (call->command->flags & COMMAND_SCRIPT) != 0) {
         call->no_memory = true;
