@@ -165,7 +165,7 @@ void group_forget(struct call *call, const struct group_place *place, const stru
 #define AGAIN 2u
 
 /* The effect is torc.deliver key group consumer state. Source: docs/internals/protocol.md,
- * "torc.deliver". */
+ * "Effects". */
 static void effect_deliver(struct call *call, const struct group_place *place,
                            const struct delivery *delivery)
 {
