@@ -16,8 +16,6 @@
 
 #include <stdbool.h>
 
-#define RDB_VERSION_OF_STREAMS 10 /* Redis 7.0 */
-
 enum rdb_stream_flag {
     RDB_STREAM_DELETED = 1,
     RDB_STREAM_SAME_FIELDS = 2,
@@ -26,7 +24,8 @@ enum rdb_stream_flag {
 /* Appends the payload of the portable form. Damage shows in in->failed, no memory in
  * out->failed. False: the stream remembers ids of idempotent producers, which the payload lacks. */
 bool rdb_read_stream(struct reader *in, enum rdb_type type, struct buf *out) TORC_MUST_USE;
-/* The other way round, as RDB_STREAM_7_0. */
-void rdb_write_stream(struct reader *payload, struct buf *out);
+/* The other way round, with the type before it: the oldest one that loses nothing. Returns the
+ * version that has that type. */
+uint16_t rdb_write_stream(struct reader *payload, struct buf *out);
 
 #endif

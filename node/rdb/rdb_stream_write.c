@@ -6,6 +6,9 @@
 
 #include <endian.h>
 
+#define VERSION_OF_REDIS_7_0 10
+#define VERSION_OF_REDIS_7_2 11
+
 static void write_id_lengths(struct buf *out, struct stream_id id)
 {
     rdb_write_length(out, id.ms);
@@ -142,20 +145,38 @@ static void write_block(struct buf *out, const struct stream *stream, size_t ind
 
 /* ---- consumer groups ---- */
 
-static void write_consumer(struct buf *out, const struct stream_group *group,
+/* Without such times a reader takes it that each consumer got an entry when it was last seen. */
+static bool needs_active_times(const struct stream *stream)
+{
+    for (size_t i = 0; i < groups_count(stream->groups); i++) {
+        const struct stream_group *group = groups_at(stream->groups, i);
+        for (size_t k = 0; k < group->consumer_count; k++) {
+            const struct stream_consumer *consumer = group_consumer_at(group, k);
+            if (consumer->active_ms != consumer->seen_ms) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void write_consumer(struct buf *out, enum rdb_type type, const struct stream_group *group,
                            const struct stream_consumer *consumer)
 {
     struct group_cursor cursor = group_pending_from(group, consumer, STREAM_ID_MIN);
     struct group_pending pending;
     rdb_write_string(out, consumer_name(consumer));
     write_u64(out, consumer->seen_ms);
+    if (type >= RDB_STREAM_7_2) {
+        write_u64(out, consumer->active_ms == 0 ? UINT64_MAX : consumer->active_ms);
+    }
     rdb_write_length(out, consumer->pending.count);
     while (group_next_pending(&cursor, &pending)) {
         write_raw_id(out, pending.id);
     }
 }
 
-static void write_group(struct buf *out, const struct stream_group *group)
+static void write_group(struct buf *out, enum rdb_type type, const struct stream_group *group)
 {
     struct group_cursor cursor = group_pending_from(group, NULL, STREAM_ID_MIN);
     struct group_pending pending;
@@ -170,19 +191,21 @@ static void write_group(struct buf *out, const struct stream_group *group)
     }
     rdb_write_length(out, group->consumer_count);
     for (size_t i = 0; i < group->consumer_count; i++) {
-        write_consumer(out, group, group_consumer_at(group, i));
+        write_consumer(out, type, group, group_consumer_at(group, i));
     }
 }
 
 /* ---- the whole ---- */
 
-void rdb_write_stream(struct reader *payload, struct buf *out)
+uint16_t rdb_write_stream(struct reader *payload, struct buf *out)
 {
     struct stream *stream;
     if (stream_read(payload, &stream) != TORC_OK) {
         out->failed = true; /* object_dump wrote it: there is no memory */
-        return;
+        return VERSION_OF_REDIS_7_0;
     }
+    const enum rdb_type type = needs_active_times(stream) ? RDB_STREAM_7_2 : RDB_STREAM_7_0;
+    write_u8(out, (uint8_t)type);
     rdb_write_length(out, stream->length);
     for (size_t i = 0; i < stream->length; i++) {
         write_block(out, stream, i);
@@ -194,7 +217,8 @@ void rdb_write_stream(struct reader *payload, struct buf *out)
     rdb_write_length(out, stream->entries_added);
     rdb_write_length(out, groups_count(stream->groups));
     for (size_t i = 0; i < groups_count(stream->groups); i++) {
-        write_group(out, groups_at(stream->groups, i));
+        write_group(out, type, groups_at(stream->groups, i));
     }
     stream_destroy(stream);
+    return type == RDB_STREAM_7_2 ? VERSION_OF_REDIS_7_2 : VERSION_OF_REDIS_7_0;
 }

@@ -1,5 +1,5 @@
 /* Writes values as Redis dumps them, in the forms that every version since 4.0 reads; streams
- * as 7.0 has them, and hashes whose fields expire as 7.4 has. */
+ * as 7.0 or 7.2 has them, and hashes whose fields expire as 7.4 has. */
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/rdb/rdb.h"
@@ -66,7 +66,7 @@ static const struct translation translations[][2] = {
                      {RDB_HASH_TIMED, RDB_VERSION_OF_TIMED_HASHES, rdb_write_timed_hash}},
     [OBJECT_SET] = {{RDB_SET, RDB_VERSION_WRITTEN, write_values}},
     [OBJECT_ZSET] = {{RDB_ZSET, RDB_VERSION_WRITTEN, write_scored}},
-    [OBJECT_STREAM] = {{RDB_STREAM_7_0, RDB_VERSION_OF_STREAMS, rdb_write_stream}},
+    [OBJECT_STREAM] = {{0}}, /* its content decides: see rdb_write_stream */
 };
 static_assert(sizeof(translations) / sizeof(translations[0]) == OBJECT_TYPE_LAST + 1,
               "each type of value has a row");
@@ -80,9 +80,14 @@ void rdb_from_object(struct bytes object, struct buf *out)
     assert(result == TORC_OK);
     const struct translation *translation =
         &translations[type & ~DUMP_EXTENDED][(type & DUMP_EXTENDED) != 0];
-    write_u8(out, translation->rdb);
-    translation->write(&in, out);
+    uint16_t version = translation->version;
+    if (type == OBJECT_STREAM) {
+        version = rdb_write_stream(&in, out);
+    } else {
+        write_u8(out, translation->rdb);
+        translation->write(&in, out);
+    }
     result = reader_finish(&in);
     assert(result == TORC_OK || out->failed);
-    rdb_close(out, before, translation->version);
+    rdb_close(out, before, version);
 }

@@ -4,8 +4,8 @@ import random
 
 import redis
 
-from server_dumps import recorded, value_of
-from torc_cluster import encode
+from server_dumps import recorded, stream_of, value_of
+from torc_cluster import Raw, encode
 
 PLAIN = ("list-max-listpack-size", "hash-max-listpack-entries", "zset-max-listpack-entries")
 
@@ -86,6 +86,20 @@ def test_groups_of_a_stream_of_redis_6_know_how_much_they_have_read(cluster, red
         read = [group["entries-read"] for group in client.xinfo_groups(key)]
         client.delete(key)
         assert read == [0, 1, None, 3]
+
+
+def test_a_dump_says_when_each_consumer_got_an_entry(cluster, redis_server):
+    with cluster[0].raw() as torc, Raw(redis_server) as server:
+        torc.command("XADD", "consumed", "1-1", "f", "v")
+        torc.command("XGROUP", "CREATE", "consumed", "g", 0)
+        torc.command("XREADGROUP", "GROUP", "g", "busy", "STREAMS", "consumed", ">")
+        assert torc.command("DUMP", "consumed")[-10] == 10  # Redis 7.0 loses nothing of this one
+        torc.command("XGROUP", "CREATECONSUMER", "consumed", "g", "idle")
+        value, dump = stream_of(torc, "consumed"), torc.command("DUMP", "consumed")
+        for raw in (torc, server):
+            assert raw.command("RESTORE", "consumed", 0, dump, "REPLACE") == b"OK"
+            assert stream_of(raw, "consumed") == value
+            raw.command("DEL", "consumed")
 
 
 FOREIGN = {"array": "no arrays", "vector set": "of type vectorset", "idempotent stream": "XADD IDMP"}

@@ -27,9 +27,8 @@ static struct keyspace *the_keys(void)
     return store_keyspace(store, 0);
 }
 
-/* What the store takes as a value is dumped for Redis, too. `has_more`: than the format that is
- * written can say, so that only the second round must change nothing. */
-static void check_same(struct bytes object, bool has_more)
+/* What the store takes as a value is dumped for Redis, too. */
+static void check_same(struct bytes object)
 {
     struct keyspace *keys = the_keys();
     struct bytes key = BYTES_LITERAL("key");
@@ -41,12 +40,9 @@ static void check_same(struct bytes object, bool has_more)
     rdb_from_object(object, &dump);
     int result = rdb_to_object(buf_bytes(&dump), &again);
     assert(result == TORC_OK && object.size == buf_size(&again));
-    assert(has_more || bytes_equal(object, buf_bytes(&again)));
+    assert(bytes_equal(object, buf_bytes(&again)));
     bool deleted = keyspace_delete(keys, key, key_hash(key));
     assert(deleted);
-    if (has_more) {
-        check_same(buf_bytes(&again), false);
-    }
     buf_deinit(&again);
     buf_deinit(&dump);
 }
@@ -95,9 +91,7 @@ static void read_as(struct bytes body, uint16_t version)
     const int result = rdb_to_object(buf_bytes(&dump), &object);
     if (result == TORC_OK) {
         check_end(body, version);
-        /* Streams are written as by Redis 7.0: without when each consumer last got an entry. */
-        const uint8_t type = (uint8_t)body.data[0];
-        check_same(buf_bytes(&object), type == RDB_STREAM_7_2 || type >= RDB_STREAM_8_6);
+        check_same(buf_bytes(&object));
     } else if (result == TORC_EUNSUPPORTED) {
         char foreign[RDB_FOREIGN_SIZE];
         rdb_name_foreign(buf_bytes(&dump), foreign);
