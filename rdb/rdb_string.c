@@ -104,18 +104,18 @@ static struct bytes read_compressed(struct reader *reader, struct buf *scratch)
     return buf_bytes(scratch);
 }
 
-/* Of at most 32 bits; faster than snprintf. */
-static void append_number(struct buf *out, int64_t number)
+struct bytes rdb_integer_text(int64_t number, char out[RDB_INTEGER_TEXT_SIZE])
 {
-    char text[sizeof("-2147483648")];
-    size_t at = sizeof(text);
-    for (int64_t rest = number < 0 ? -number : number; rest > 0 || at == sizeof(text); rest /= 10) {
-        text[--at] = (char)('0' + rest % 10);
-    }
+    size_t at = RDB_INTEGER_TEXT_SIZE;
+    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+    do {
+        out[--at] = (char)('0' + rest % 10);
+        rest /= 10;
+    } while (rest > 0);
     if (number < 0) {
-        text[--at] = '-';
+        out[--at] = '-';
     }
-    buf_append(out, text + at, sizeof(text) - at);
+    return (struct bytes){out + at, RDB_INTEGER_TEXT_SIZE - at};
 }
 
 struct bytes rdb_read_string(struct reader *reader, struct buf *scratch)
@@ -135,7 +135,9 @@ struct bytes rdb_read_string(struct reader *reader, struct buf *scratch)
     case SPECIAL_COMPRESSED: return read_compressed(reader, scratch);
     default: reader->failed = true; break;
     }
-    append_number(scratch, number);
+    char digits[RDB_INTEGER_TEXT_SIZE];
+    const struct bytes text = rdb_integer_text(number, digits);
+    buf_append(scratch, text.data, text.size);
     reader->failed = reader->failed || scratch->failed;
     return buf_bytes(scratch);
 }

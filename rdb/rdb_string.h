@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #define RDB_LENGTH_SIZE_MAX 9
+#define RDB_INTEGER_TEXT_SIZE 20
 
 /* The reader fails if there is none. */
 uint64_t rdb_read_length(struct reader *reader);
@@ -31,6 +32,8 @@ struct rdb_string_head {
 /* Reads only the beginning of a string, to pass over it. The reader fails if there is none. */
 struct rdb_string_head rdb_read_string_head(struct reader *reader);
 
+/* The string that an integer stands for; borrowed from `out`. */
+struct bytes rdb_integer_text(int64_t number, char out[RDB_INTEGER_TEXT_SIZE]);
 /* One byte with a sign. */
 int rdb_read_int8(struct reader *reader);
 /* So many bytes, borrowed from the input. */

@@ -1,5 +1,6 @@
 #include "client/import/compare.h"
 
+#include "client/engine/clock.h"
 #include "client/import/held_expiry.h"
 #include "client/import/key_scan.h"
 #include "client/import/value_digest.h"
@@ -8,14 +9,13 @@
 #include <stdlib.h>
 
 #define READINGS 3         /* of a key that differs */
-#define CLOCK_SKEW_MS 1000 /* a key that expires so soon may be gone on the other side */
+#define CLOCK_SKEW_MS 1000 /* between the servers and this program */
 
 /* A key at one server. */
 struct side {
     bool exists;
-    const struct value_reading *reading; /* NULL: none, or of a type that Torc does not have */
     uint64_t expire_at_ms;
-    uint64_t digest;
+    struct value_reading value; /* type NULL: none, or one that Torc does not have */
 };
 
 enum { AT_SOURCE, AT_TARGET };
@@ -28,6 +28,8 @@ struct suspect {
 struct comparing {
     struct source *source;
     struct link *links[2]; /* to one shard, and to the cluster; on the same database */
+    bool has_field_expiries[2];
+    uint64_t horizon_ms; /* what expires before this may be gone on one side */
     struct comparison *out;
 };
 
@@ -43,7 +45,7 @@ static int read_head(const struct source *source, struct link *link, struct side
         result = link_fail_reply(link, "to tell an expiry", expiry);
     } else if (result == TORC_OK) {
         *out = (struct side){.exists = !bytes_equal(reply_bytes(type), BYTES_LITERAL("none")),
-                             .reading = value_reading_of(reply_bytes(type)),
+                             .value.type = value_type_of(reply_bytes(type)),
                              .expire_at_ms = source_read_expiry(source, expiry)};
     }
     torc_reply_free(type);
@@ -51,18 +53,31 @@ static int read_head(const struct source *source, struct link *link, struct side
     return result;
 }
 
-static int read_value(struct link *link, struct side *side)
+/* The readings take turns, so their replies come in the order of the keys. */
+static int read_values(struct comparing *comparing, size_t at, struct suspect *keys, size_t count)
 {
-    redisReply *reply = NULL;
-    int result = link_next(link, &reply);
-    /* After these two errors the key has changed since TYPE, and the next reading shows how. */
-    if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR &&
-        !link_is_error(reply, "WRONGTYPE") && !link_is_error(reply, "ERR no such key")) {
-        result = link_fail_reply(link, "to read a value", reply);
-    } else if (result == TORC_OK) {
-        side->digest = side->reading->digest(reply);
+    int result = TORC_OK;
+    for (size_t i = 0; i < count; i++) {
+        struct value_reading *value = &keys[i].sides[at].value;
+        value->link = comparing->links[at];
+        value->key = keys[i].key;
+        value->asks_field_expiries = comparing->has_field_expiries[at];
+        value->horizon_ms = comparing->horizon_ms;
+        if (value->type != NULL) {
+            value_reading_begin(value);
+        }
     }
-    torc_reply_free(reply);
+    for (bool more = true; more && result == TORC_OK;) {
+        more = false;
+        for (size_t i = 0; i < count && result == TORC_OK; i++) {
+            struct value_reading *value = &keys[i].sides[at].value;
+            result = value_reading_goes_on(value) ? value_reading_continue(value) : TORC_OK;
+            more = more || value_reading_goes_on(value);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        value_reading_deinit(&keys[i].sides[at].value);
+    }
     return result;
 }
 
@@ -77,40 +92,36 @@ static int read_side(struct comparing *comparing, size_t at, struct suspect *key
     for (size_t i = 0; i < count && result == TORC_OK; i++) {
         result = read_head(comparing->source, link, &keys[i].sides[at]);
     }
-    for (size_t i = 0; i < count && result == TORC_OK; i++) {
-        if (keys[i].sides[at].reading != NULL) {
-            link_put_words(link, keys[i].sides[at].reading->words, keys[i].key);
-        }
-    }
-    for (size_t i = 0; i < count && result == TORC_OK; i++) {
-        result = keys[i].sides[at].reading != NULL ? read_value(link, &keys[i].sides[at]) : TORC_OK;
-    }
-    return result;
+    return result == TORC_OK ? read_values(comparing, at, keys, count) : result;
 }
 
 /* NULL: none. */
-static const char *difference(const struct source *source, const struct suspect *key)
+static const char *difference(const struct comparing *comparing, const struct suspect *key)
 {
     const struct side *from = &key->sides[AT_SOURCE];
     const struct side *to = &key->sides[AT_TARGET];
     if (from->exists != to->exists) {
-        const uint64_t at_ms = from->exists ? from->expire_at_ms : to->expire_at_ms;
-        if (at_ms != 0 && at_ms < job_unix_ms() + CLOCK_SKEW_MS) {
+        const struct side *only = from->exists ? from : to;
+        if (only->value.fleeting ||
+            (only->expire_at_ms != 0 && only->expire_at_ms < comparing->horizon_ms)) {
             return NULL;
         }
         return from->exists ? "the cluster does not have the key" : "only the cluster has the key";
     }
-    if (from->reading != to->reading) {
+    if (from->value.type != to->value.type) {
         return "the types differ";
     }
-    if (from->digest != to->digest) {
+    if (from->value.digest != to->value.digest) {
         return "the values differ";
     }
     if (held_expiry_true(to->expire_at_ms) != to->expire_at_ms &&
         held_expiry_true(from->expire_at_ms) == from->expire_at_ms) {
         return "the expiry is held back by an import that still runs, or was killed";
     }
-    const bool same = source->has_expiry_times
+    if (from->value.field_expiries != to->value.field_expiries) {
+        return "the expiries of fields differ";
+    }
+    const bool same = comparing->source->has_expiry_times
                           ? from->expire_at_ms == to->expire_at_ms
                           : (from->expire_at_ms == 0) == (to->expire_at_ms == 0);
     return same ? NULL : "the expiries differ";
@@ -120,19 +131,23 @@ static const char *difference(const struct source *source, const struct suspect 
 static int judge(struct comparing *comparing, uint64_t database, struct suspect *keys, size_t count)
 {
     int result = TORC_OK;
+    uint64_t took_ms = 0;
     for (int reading = 0; reading < READINGS && result == TORC_OK; reading++) {
+        const uint64_t begun_ms = clock_now_ms();
         size_t kept = 0;
+        comparing->horizon_ms = job_unix_ms() + CLOCK_SKEW_MS + 2 * took_ms;
         result = read_side(comparing, AT_SOURCE, keys, count);
         result = result == TORC_OK ? read_side(comparing, AT_TARGET, keys, count) : result;
         for (size_t i = 0; i < count; i++) {
-            if (difference(comparing->source, &keys[i]) != NULL) {
+            if (difference(comparing, &keys[i]) != NULL) {
                 keys[kept++] = keys[i];
             }
         }
         count = kept;
+        took_ms = clock_now_ms() - begun_ms;
     }
     for (size_t i = 0; i < count && result == TORC_OK; i++) {
-        const char *what = difference(comparing->source, &keys[i]);
+        const char *what = difference(comparing, &keys[i]);
         if (what != NULL) {
             tally_add_reason(&comparing->out->differences, what,
                              (struct tally_place){database, keys[i].key});
@@ -223,17 +238,36 @@ static int visit_target(void *context, uint64_t database, const redisReply *keys
     return result;
 }
 
+/* Redis has them from 7.4 on, and Valkey from 9.0 on. */
+static int ask_for_field_expiries(struct link *link, bool *has)
+{
+    redisReply *reply = NULL;
+    link_put_words(link, "HPEXPIRETIME", BYTES_LITERAL(""));
+    const int result = link_next(link, &reply);
+    *has = result == TORC_OK && !link_is_error(reply, "ERR unknown command");
+    torc_reply_free(reply);
+    return result;
+}
+
 int compare(struct source *source, struct target *target, struct comparison *out)
 {
     struct link link;
     struct comparing comparing = {.source = source, .links[AT_TARGET] = &link, .out = out};
     int result = target_open_link(target, &link);
+    if (result == TORC_OK) {
+        result = ask_for_field_expiries(&link, &comparing.has_field_expiries[AT_TARGET]);
+    }
     for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
         comparing.links[AT_SOURCE] = &source->shards[i].link;
-        result = key_scan(comparing.links[AT_SOURCE], "comparing", visit_source, &comparing);
+        result = ask_for_field_expiries(comparing.links[AT_SOURCE],
+                                        &comparing.has_field_expiries[AT_SOURCE]);
+        if (result == TORC_OK) {
+            result =
+                key_scan(comparing.links[AT_SOURCE], "comparing", NULL, visit_source, &comparing);
+        }
     }
     if (result == TORC_OK) {
-        result = key_scan(&link, "looking for other keys", visit_target, &comparing);
+        result = key_scan(&link, "looking for other keys", NULL, visit_target, &comparing);
     }
     link_close(&link);
     return result == TORC_OK ? source_check_unchanged(source) : result;

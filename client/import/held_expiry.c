@@ -1,12 +1,24 @@
 #include "client/import/held_expiry.h"
 
-#include "client/import/key_scan.h"
-#include "client/rules/reply.h"
 #include "rdb/aof.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_string.h"
+#include "rdb/rdb_timed_fields.h"
+#include "rdb/rdb_type.h"
+
+#include <assert.h>
 
 #define SHIFT_MS UINT64_C(36000000000000)
-#define HELD_MS_MAX UINT64_C(4000000000000) /* of a time, or of a time to live */
-#define SPAN_MS (2 * HELD_MS_MAX)           /* the latter has the present added to it */
+#define HELD_MS_MAX UINT64_C(10000000000000)            /* of a time, or of a time to live */
+#define SPAN_MS (HELD_MS_MAX + UINT64_C(4000000000000)) /* the latter has the present added to it  \
+                                                         */
+
+static_assert(SHIFT_MS + SPAN_MS <= RDB_FIELD_EXPIRY_MS_MAX, "a field can have a held expiry");
+
+void holder_deinit(struct holder *holder)
+{
+    buf_deinit(&holder->dump);
+}
 
 uint64_t held_expiry_hold(uint64_t at_ms)
 {
@@ -18,50 +30,178 @@ uint64_t held_expiry_true(uint64_t at_ms)
     return at_ms > SHIFT_MS && at_ms < SHIFT_MS + SPAN_MS ? at_ms - SHIFT_MS : at_ms;
 }
 
+/* ---- values ---- */
+
+static void count_field(void *context, const struct rdb_field *field)
+{
+    (void)field;
+    ++*(uint64_t *)context;
+}
+
+static void write_held_field(void *context, const struct rdb_field *field)
+{
+    rdb_write_length(context, held_expiry_hold(field->expire_at_ms));
+    rdb_write_string(context, field->name);
+    rdb_write_string(context, field->value);
+}
+
+/* Makes holder->dump a dump of the value with held times. TORC_ECORRUPT: the value is damaged. */
+static int hold_fields(struct holder *holder, unsigned type, struct bytes value)
+{
+    struct buf *out = &holder->dump;
+    struct reader in;
+    uint64_t count = 0;
+    reader_init(&in, value);
+    int result = rdb_visit_timed_fields(&in, type, count_field, &count);
+    if (result != TORC_OK || reader_left(&in) > 0) {
+        return result == TORC_OK ? TORC_ECORRUPT : result;
+    }
+    buf_reset(out, 0);
+    write_u8(out, RDB_HASH_TIMED);
+    write_u64(out, 1); /* with this as the soonest, each offset is the expiry itself */
+    rdb_write_length(out, count);
+    reader_init(&in, value);
+    result = rdb_visit_timed_fields(&in, type, write_held_field, out);
+    write_u16(out, RDB_VERSION_OF_TIMED_HASHES);
+    write_u64(out, 0); /* no checksum */
+    holder->has_fields = true;
+    return out->failed ? TORC_ENOMEM : result;
+}
+
+int held_expiry_rewrite_key(struct holder *holder, struct rdb_record *key, uint16_t *version)
+{
+    const unsigned type = rdb_type_of(key->type, *version);
+    holder->has_keys = holder->has_keys || key->expire_at_ms != 0;
+    key->expire_at_ms = held_expiry_hold(key->expire_at_ms);
+    if (!rdb_has_timed_fields(type)) {
+        return TORC_OK;
+    }
+    const int result = hold_fields(holder, type, key->value);
+    if (result == TORC_OK) {
+        const struct bytes dump = buf_bytes(&holder->dump);
+        key->type = RDB_HASH_TIMED;
+        key->value = (struct bytes){dump.data + 1, dump.size - 1 - RDB_END_SIZE};
+        *version = RDB_VERSION_OF_TIMED_HASHES;
+    }
+    return result == TORC_ENOMEM ? result : TORC_OK;
+}
+
+static int rewrite_dump(struct holder *holder, struct bytes *dump)
+{
+    struct reader in;
+    if (dump->size <= RDB_END_SIZE) {
+        return TORC_OK;
+    }
+    const unsigned type = rdb_type_of((uint8_t)dump->data[0], rdb_version(*dump));
+    if (!rdb_has_timed_fields(type) || rdb_open(*dump, &in) != TORC_OK) {
+        return TORC_OK;
+    }
+    (void)read_u8(&in);
+    const int result = hold_fields(holder, type, rdb_read_bytes(&in, reader_left(&in)));
+    *dump = result == TORC_OK ? buf_bytes(&holder->dump) : *dump;
+    return result == TORC_ENOMEM ? result : TORC_OK;
+}
+
+/* ---- commands ---- */
+
 /* Where a command has its expiry. */
 struct place {
     size_t index; /* 0 = nowhere */
     uint64_t unit_ms;
-    bool last; /* only conditions follow */
+    bool last;      /* only conditions follow, and they hold for the whole command */
+    bool of_fields; /* else of the key */
 };
 
-static struct place find_option(const struct bytes *argv, size_t argc, size_t from)
+/* 0: the word is no option that has a time behind it. */
+static uint64_t unit_of(struct bytes word)
 {
-    for (size_t i = from; i + 1 < argc; i++) {
-        if (bytes_equal_nocase(argv[i], "pxat") || bytes_equal_nocase(argv[i], "px")) {
-            return (struct place){i + 1, 1, false};
-        }
-        if (bytes_equal_nocase(argv[i], "exat") || bytes_equal_nocase(argv[i], "ex")) {
-            return (struct place){i + 1, 1000, false};
-        }
-        /* IFEQ and its kin have a value, which may look like an option. */
-        i += argv[i].size > 2 && bytes_equal_nocase((struct bytes){argv[i].data, 2}, "if");
+    if (bytes_equal_nocase(word, "pxat") || bytes_equal_nocase(word, "px")) {
+        return 1;
     }
-    return (struct place){0};
+    return bytes_equal_nocase(word, "exat") || bytes_equal_nocase(word, "ex") ? 1000 : 0;
 }
 
-static struct place find_expiry(const struct bytes *argv, size_t argc)
+/* If the option is repeated, the last one counts. */
+static struct place find_option(const struct bytes *argv, size_t argc, size_t from)
+{
+    struct place place = {0};
+    for (size_t i = from; i + 1 < argc; i++) {
+        if (unit_of(argv[i]) != 0) {
+            place = (struct place){.index = i + 1, .unit_ms = unit_of(argv[i])};
+            i++;
+        } else if (argv[i].size > 2 && bytes_equal_nocase((struct bytes){argv[i].data, 2}, "if")) {
+            i++; /* IFEQ and its kin have a value, which may look like an option */
+        }
+    }
+    return place;
+}
+
+/* Leaves the fields of HSETEX, and before them the last of its options on expiry: Valkey accepts
+ * several. The conditions go, because a field that is held may have expired at the source. A
+ * command that no server would accept stays as it is. */
+static struct place simplify_hsetex(struct bytes *argv, size_t *argc)
+{
+    struct bytes option[2];
+    size_t option_count = 0, fields_at = 0, fields_count = 0;
+    for (size_t i = 2; i < *argc; i++) {
+        uint64_t pairs;
+        if (bytes_equal_nocase(argv[i], "fields") && fields_at == 0 && i + 1 < *argc &&
+            aof_parse_number(argv[i + 1], &pairs) && pairs <= (*argc - i - 2) / 2) {
+            fields_at = i;
+            fields_count = 2 + 2 * (size_t)pairs;
+            i += fields_count - 1;
+        } else if (unit_of(argv[i]) != 0 && i + 1 < *argc) {
+            option[0] = argv[i];
+            option[1] = argv[++i];
+            option_count = 2;
+        } else if (bytes_equal_nocase(argv[i], "keepttl")) {
+            option[0] = argv[i];
+            option_count = 1;
+        } else if (!bytes_equal_nocase(argv[i], "nx") && !bytes_equal_nocase(argv[i], "xx") &&
+                   !bytes_equal_nocase(argv[i], "fnx") && !bytes_equal_nocase(argv[i], "fxx")) {
+            return (struct place){0};
+        }
+    }
+    if (fields_at == 0) {
+        return (struct place){0};
+    }
+    memmove(argv + 2 + option_count, argv + fields_at, fields_count * sizeof(*argv));
+    memcpy(argv + 2, option, option_count * sizeof(*argv));
+    *argc = 2 + option_count + fields_count;
+    return option_count < 2
+               ? (struct place){0}
+               : (struct place){.index = 3, .unit_ms = unit_of(option[0]), .of_fields = true};
+}
+
+/* HGETEX is not here: each server passes it on as HPEXPIREAT, HPERSIST or HDEL. */
+static struct place find_expiry(struct bytes *argv, size_t *argc)
 {
     static const struct {
         const char *name;
         struct place place;
     } fixed[] = {
-        {"pexpireat", {2, 1, true}}, {"expireat", {2, 1000, true}}, {"pexpire", {2, 1, true}},
-        {"expire", {2, 1000, true}}, {"psetex", {2, 1, false}},     {"setex", {2, 1000, false}},
-        {"restore", {2, 1, false}},
+        {"pexpireat", {2, 1, true, false}},  {"expireat", {2, 1000, true, false}},
+        {"pexpire", {2, 1, true, false}},    {"expire", {2, 1000, true, false}},
+        {"hpexpireat", {2, 1, false, true}}, {"hexpireat", {2, 1000, false, true}},
+        {"hpexpire", {2, 1, false, true}},   {"hexpire", {2, 1000, false, true}},
+        {"psetex", {2, 1, false, false}},    {"setex", {2, 1000, false, false}},
+        {"restore", {2, 1, false, false}},
     };
     uint64_t count;
-    if (argc < 3) {
+    if (*argc < 3) {
         return (struct place){0};
     }
     if (bytes_equal_nocase(argv[0], "set")) {
-        return find_option(argv, argc, 3);
+        return find_option(argv, *argc, 3);
     }
     if (bytes_equal_nocase(argv[0], "getex") || bytes_equal_nocase(argv[0], "increx")) {
-        return find_option(argv, argc, 2);
+        return find_option(argv, *argc, 2);
     }
     if (bytes_equal_nocase(argv[0], "msetex") && aof_parse_number(argv[1], &count)) {
-        return find_option(argv, argc, 2 + 2 * (size_t)count);
+        return find_option(argv, *argc, 2 + 2 * (size_t)count);
+    }
+    if (bytes_equal_nocase(argv[0], "hsetex")) {
+        return simplify_hsetex(argv, argc);
     }
     for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++) {
         if (bytes_equal_nocase(argv[0], fixed[i].name)) {
@@ -71,50 +211,28 @@ static struct place find_expiry(const struct bytes *argv, size_t argc)
     return (struct place){0};
 }
 
-bool held_expiry_rewrite(struct bytes *argv, size_t *argc, char text[DECIMAL_SIZE])
+static void hold_time(struct holder *holder, struct bytes *argument, struct place place)
 {
-    const struct place place = find_expiry(argv, *argc);
+    const uint64_t field_time_max = RDB_FIELD_EXPIRY_MS_MAX / place.unit_ms;
     uint64_t time;
-    if (place.index == 0 || !aof_parse_number(argv[place.index], &time)) {
-        return false;
+    const bool parsed = aof_parse_number(*argument, &time);
+    if (parsed && time != 0 && time < HELD_MS_MAX / place.unit_ms) {
+        *argument = link_decimal(time + SHIFT_MS / place.unit_ms, holder->time);
+        *(place.of_fields ? &holder->has_fields : &holder->has_keys) = true;
+    } else if (place.of_fields && time > field_time_max) {
+        /* Only Valkey has such a time. One with too many digits to parse is such a time too. */
+        *argument = link_decimal(field_time_max, holder->time);
+    }
+}
+
+int held_expiry_rewrite(struct holder *holder, struct bytes *argv, size_t *argc)
+{
+    const struct place place = find_expiry(argv, argc);
+    if (place.index == 0) {
+        return TORC_OK;
     }
     *argc = place.last ? place.index + 1 : *argc;
-    if (time == 0 || time >= HELD_MS_MAX / place.unit_ms) {
-        return false;
-    }
-    argv[place.index] = link_decimal(time + SHIFT_MS / place.unit_ms, text);
-    return true;
-}
-
-static int release_keys(void *context, uint64_t database, const redisReply *keys)
-{
-    struct link *link = context;
-    size_t due = keys->elements; /* replies */
-    int result = TORC_OK;
-    (void)database;
-    for (size_t i = 0; i < keys->elements; i++) {
-        link_put_words(link, "PEXPIRETIME ?", reply_bytes(keys->element[i]));
-    }
-    for (size_t i = 0; i < due && result == TORC_OK; i++) {
-        redisReply *reply = NULL;
-        result = link_next(link, &reply);
-        if (result == TORC_OK && reply->type != REDIS_REPLY_INTEGER) {
-            result = link_fail_reply(link, "to set an expiry", reply);
-        }
-        const uint64_t at_ms = result == TORC_OK ? (uint64_t)reply->integer : 0;
-        if (i < keys->elements && held_expiry_true(at_ms) != at_ms) {
-            char text[DECIMAL_SIZE];
-            const struct bytes argv[] = {BYTES_LITERAL("PEXPIREAT"), reply_bytes(keys->element[i]),
-                                         link_decimal(held_expiry_true(at_ms), text)};
-            link_put(link, argv, 3);
-            due++;
-        }
-        torc_reply_free(reply);
-    }
-    return result;
-}
-
-int held_expiry_release(struct link *link)
-{
-    return key_scan(link, "setting expiries", release_keys, link);
+    hold_time(holder, &argv[place.index], place);
+    return *argc > 3 && bytes_equal_nocase(argv[0], "restore") ? rewrite_dump(holder, &argv[3])
+                                                               : TORC_OK;
 }

@@ -5,11 +5,11 @@
  *      source       a running server or cluster; sync: its snapshot and stream, as for a replica
  *      follow       applies the streams, and pauses the source for a switch
  *      scan_copy    copies by SCAN and DUMP, where PSYNC is forbidden
- *      compare      the keys of source and target, value by value
+ *      compare      the keys of source and target, value by value; value_digest: reads one
  *      input        the bytes of a file, expanded; of a folder, its files in order
  *      load         reads inputs twice: to count and check, then to copy
  *      replay       commands of an append-only file, or of a source's stream
- *      held_expiry  keeps keys from expiring while commands are replayed
+ *      held_expiry  keeps keys and fields from expiring during a replay; expiry_release: ends that
  *      target       pipelines to the nodes of the cluster
  *      tally        what was copied, and what was left out
  *      link         one connection; key_scan: all keys at its server

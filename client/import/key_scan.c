@@ -42,19 +42,29 @@ int key_count(struct link *link, uint64_t *out)
     return result;
 }
 
-static int scan_database(struct link *link, uint64_t database, key_visitor *visit, void *context)
+bool key_scan_read_page(const redisReply *reply, uint64_t *cursor)
+{
+    if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 ||
+        reply->element[0]->type != REDIS_REPLY_STRING ||
+        reply->element[1]->type != REDIS_REPLY_ARRAY) {
+        return false;
+    }
+    *cursor = strtoull(reply->element[0]->str, NULL, 10);
+    return true;
+}
+
+static int scan_database(struct link *link, uint64_t database, const char *type, key_visitor *visit,
+                         void *context)
 {
     uint64_t cursor = 0;
     int result = link_call(link, NULL, "SELECT %" PRIu64, database);
     for (bool more = true; more && result == TORC_OK; more = cursor != 0) {
         redisReply *reply = NULL;
-        result = link_call(link, &reply, "SCAN %" PRIu64 " COUNT 250", cursor);
-        if (result == TORC_OK && (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 ||
-                                  reply->element[0]->type != REDIS_REPLY_STRING ||
-                                  reply->element[1]->type != REDIS_REPLY_ARRAY)) {
+        result = link_call(link, &reply, "SCAN %" PRIu64 " COUNT 250%s%s", cursor,
+                           type != NULL ? " TYPE " : "", type != NULL ? type : "");
+        if (result == TORC_OK && !key_scan_read_page(reply, &cursor)) {
             result = link_fail_reply(link, "SCAN", reply);
         } else if (result == TORC_OK) {
-            cursor = strtoull(reply->element[0]->str, NULL, 10);
             link->job->done += reply->element[1]->elements;
             result = visit(context, database, reply->element[1]);
         }
@@ -64,7 +74,8 @@ static int scan_database(struct link *link, uint64_t database, key_visitor *visi
     return result;
 }
 
-int key_scan(struct link *link, const char *activity, key_visitor *visit, void *context)
+int key_scan(struct link *link, const char *activity, const char *type, key_visitor *visit,
+             void *context)
 {
     redisReply *info = NULL;
     int result = link_call(link, &info, "INFO keyspace");
@@ -72,9 +83,9 @@ int key_scan(struct link *link, const char *activity, key_visitor *visit, void *
         return result;
     }
     struct bytes rest = reply_bytes(info);
-    job_begin(link->job, activity, count_keys(rest));
+    job_begin(link->job, activity, type == NULL ? count_keys(rest) : 0);
     for (uint64_t database, keys; result == TORC_OK && next_database(&rest, &database, &keys);) {
-        result = scan_database(link, database, visit, context);
+        result = scan_database(link, database, type, visit, context);
     }
     torc_reply_free(info);
     return result;

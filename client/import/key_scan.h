@@ -8,9 +8,11 @@
  * selected. Its error ends the scan. */
 typedef int key_visitor(void *context, uint64_t database, const redisReply *keys);
 
-/* `activity` is for the job's progress. */
-int key_scan(struct link *link, const char *activity, key_visitor *visit,
+/* `activity` is for the job's progress. `type` is as TYPE says it; NULL = all. */
+int key_scan(struct link *link, const char *activity, const char *type, key_visitor *visit,
              void *context) TORC_MUST_USE;
+/* False unless this is a reply to SCAN or its kin: a cursor, and then an array. */
+bool key_scan_read_page(const redisReply *reply, uint64_t *cursor);
 /* How many keys there are, in all databases. */
 int key_count(struct link *link, uint64_t *out) TORC_MUST_USE;
 

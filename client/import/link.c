@@ -12,6 +12,7 @@
 #include <netinet/tcp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #define CONNECT_TIMEOUT_MS 5000
@@ -149,6 +150,28 @@ void link_put_words(struct link *link, const char *words, struct bytes argument)
     link_put(link, argv, argc);
 }
 
+void link_put_fields(struct link *link, const char *command, struct bytes key,
+                     const redisReply *names, size_t step)
+{
+    enum { HEAD_COUNT = 4 };
+    const size_t count = names->elements / step;
+    char text[DECIMAL_SIZE];
+    struct bytes *argv = calloc(HEAD_COUNT + count, sizeof(*argv));
+    if (argv == NULL) {
+        link->out.failed = true;
+        return;
+    }
+    argv[0] = bytes_of(command);
+    argv[1] = key;
+    argv[2] = BYTES_LITERAL("FIELDS");
+    argv[3] = link_decimal(count, text);
+    for (size_t i = 0; i < count; i++) {
+        argv[HEAD_COUNT + i] = reply_bytes(names->element[i * step]);
+    }
+    link_put(link, argv, HEAD_COUNT + count);
+    free(argv);
+}
+
 static int fail_broken(struct link *link, bool closed)
 {
     return job_fail(link->job, TORC_ECLOSED, "the connection to %s is lost: %s", link->name,
@@ -202,22 +225,26 @@ int link_receive(struct link *link, struct buf *out)
     return result;
 }
 
+/* Gives NULL unless a whole reply has been received. */
+static int parse(struct link *link, redisReply **reply)
+{
+    void *parsed = NULL;
+    const int status = redisReaderGetReply(link->reader, &parsed);
+    *reply = parsed;
+    return status == REDIS_OK ? TORC_OK
+                              : job_fail(link->job, TORC_EPROTOCOL, "cannot read a reply of %s: %s",
+                                         link->name, link->reader->errstr);
+}
+
 int link_take(struct link *link, redisReply **reply)
 {
     for (;;) {
         char received[RECEIVE_SIZE];
-        void *parsed = NULL;
-        size_t size;
-        const int status = redisReaderGetReply(link->reader, &parsed);
-        *reply = parsed;
-        if (status != REDIS_OK) {
-            return job_fail(link->job, TORC_EPROTOCOL, "cannot read a reply of %s: %s", link->name,
-                            link->reader->errstr);
+        size_t size = 0;
+        int result = parse(link, reply);
+        if (result == TORC_OK && *reply == NULL) {
+            result = receive(link, received, &size);
         }
-        if (parsed != NULL) {
-            return TORC_OK;
-        }
-        const int result = receive(link, received, &size);
         if (size == 0) {
             return result;
         }
@@ -249,8 +276,9 @@ int link_wait(struct link *link)
 
 int link_next(struct link *link, redisReply **reply)
 {
-    int result = TORC_OK;
-    for (*reply = NULL; result == TORC_OK && *reply == NULL;) {
+    /* While replies are there, the requests that they lead to gather, and leave together. */
+    int result = parse(link, reply);
+    while (result == TORC_OK && *reply == NULL) {
         result = link_send(link);
         result = result == TORC_OK ? link_take(link, reply) : result;
         result = result == TORC_OK && *reply == NULL ? link_wait(link) : result;

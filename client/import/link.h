@@ -37,8 +37,11 @@ void link_close(struct link *link);
 void link_put(struct link *link, const struct bytes *argv, size_t argc);
 /* The same from words with blanks between them, of which "?" stands for `argument`. */
 void link_put_words(struct link *link, const char *words, struct bytes argument);
-/* Sends what is queued, and waits for the next reply, which may be an error. The caller frees it
- * with torc_reply_free. */
+/* Queues "command key FIELDS count name ...", with every `step`th element of `names`, an array. */
+void link_put_fields(struct link *link, const char *command, struct bytes key,
+                     const redisReply *names, size_t step);
+/* The next reply, which may be an error; the caller frees it with torc_reply_free. Sends what is
+ * queued before it waits. */
 int link_next(struct link *link, redisReply **reply) TORC_MUST_USE;
 /* A request in words, and its reply; an error reply is a failure. `reply` may be NULL. */
 int link_call(struct link *link, redisReply **reply, const char *format, ...) TORC_PRINTF(3, 4);

@@ -1,6 +1,5 @@
 #include "client/import/load.h"
 
-#include "client/import/held_expiry.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_foreign.h"
 #include "rdb/rdb_type.h"
@@ -24,9 +23,9 @@ int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint1
         tally_add_planned(pass->tally, key);
         return target_check_database(pass->target, database);
     } else {
-        if (pass->holds_expiry && key->expire_at_ms != 0) {
-            key->expire_at_ms = held_expiry_hold(key->expire_at_ms);
-            pass->has_held = true;
+        if (pass->holds_expiry &&
+            held_expiry_rewrite_key(&pass->holder, key, &version) != TORC_OK) {
+            return job_fail_memory(pass->job);
         }
         return target_restore(pass->target, database, key, version);
     }

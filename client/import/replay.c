@@ -1,7 +1,5 @@
 #include "client/import/replay.h"
 
-#include "client/import/held_expiry.h"
-
 #include <inttypes.h>
 
 void replay_deinit(struct replay *replay)
@@ -29,29 +27,18 @@ static bool is_idle(const struct replay *replay)
            is(replay, "spublish") || (replay->share == SHARE_OTHER_SHARD && is(replay, "function"));
 }
 
-/* True if fields are to live on that may have expired at the target. */
-static bool renews_fields(const struct replay *replay)
-{
-    uint64_t at_ms;
-    return is(replay, "hpersist") ||
-           (is(replay, "hpexpireat") && replay->command.argc > 2 &&
-            aof_parse_number(replay->command.argv[2], &at_ms) && at_ms > job_unix_ms());
-}
-
 static int execute(struct replay *replay)
 {
     struct pass *pass = replay->pass;
     struct aof_command *command = &replay->command;
-    char time[DECIMAL_SIZE];
-    replay->renews_fields = replay->renews_fields || renews_fields(replay);
-    pass->has_held = held_expiry_rewrite(command->argv, &command->argc, time) || pass->has_held;
+    if (held_expiry_rewrite(&pass->holder, command->argv, &command->argc) != TORC_OK) {
+        return job_fail_memory(replay->input->job);
+    }
     const struct target_command sent = {.argv = command->argv,
                                         .argc = command->argc,
                                         .database = replay->database,
                                         .origin = replay->input->name,
-                                        .offset = replay->input->offset,
-                                        .renews_fields = replay->renews_fields};
-    replay->renews_fields = replay->renews_fields && replay->in_transaction;
+                                        .offset = replay->input->offset};
     return target_execute(pass->target, &sent);
 }
 

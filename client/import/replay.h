@@ -5,17 +5,19 @@
 #ifndef TORC_CLIENT_IMPORT_REPLAY_H
 #define TORC_CLIENT_IMPORT_REPLAY_H
 
+#include "client/import/held_expiry.h"
 #include "client/import/input.h"
 #include "client/import/target.h"
 #include "rdb/aof.h"
 
 /* What an import does with its inputs. */
 struct pass {
+    struct job *job;
     struct target *target;
     struct tally *tally;
     bool planning;     /* only check and count */
     bool holds_expiry; /* commands will be replayed */
-    bool has_held;     /* result: there are expiries to release */
+    struct holder holder;
 };
 
 /* The share of the source that an input has. */
@@ -32,7 +34,6 @@ struct replay {
     enum share share;
     uint64_t database;
     bool in_transaction;
-    bool renews_fields; /* so does a command of the transaction */
     struct aof_command command;
 };
 

@@ -14,7 +14,6 @@
 #define SEND_SIZE ((size_t)32 * 1024)   /* so much is queued before it is sent */
 #define COPIED_SIZE ((size_t)64 * 1024) /* longer arguments are sent from where they are */
 #define PENDING_MAX 4096                /* requests of one lane without a reply */
-#define FIELD_MISSING (-2)              /* in the reply to HPEXPIREAT and HPERSIST */
 
 enum note_kind { NOTE_KEY, NOTE_LIBRARY, NOTE_SELECT, NOTE_COMMAND };
 
@@ -25,7 +24,6 @@ struct note {
     uint64_t database;
     const char *origin;
     uint64_t offset;
-    bool renews_fields;
     uint8_t name_size;
     char name[QUOTED_BYTES_MAX + 1]; /* the beginning of the key, or of the command */
 };
@@ -183,18 +181,6 @@ static void judge_value(struct target *target, const struct lane *lane, const st
     }
 }
 
-/* A source passes the command on only if it had one of the fields; others it may have lacked. */
-static bool misses_all_fields(const redisReply *reply)
-{
-    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
-        const redisReply *element = reply->element[i];
-        if (element->type != REDIS_REPLY_INTEGER || element->integer != FIELD_MISSING) {
-            return false;
-        }
-    }
-    return reply->type == REDIS_REPLY_ARRAY && reply->elements > 0;
-}
-
 static void judge_command(struct target *target, const struct note *note, const redisReply *reply)
 {
     const struct bytes name = {note->name, note->name_size};
@@ -208,11 +194,6 @@ static void judge_command(struct target *target, const struct note *note, const 
                            "%s, byte %" PRIu64 ": the cluster refuses %s: %.300s", note->origin,
                            note->offset, job_quote(name, quoted), part->str);
             return;
-        }
-        if (note->renews_fields && misses_all_fields(part)) {
-            tally_add_reason(target->options.tally,
-                             "a field of a hash had expired when its renewal was replayed",
-                             (struct tally_place){0});
         }
     }
     target->options.tally->commands += note->kind == NOTE_COMMAND;
@@ -440,6 +421,5 @@ int target_execute(struct target *target, const struct target_command *command)
                         &(struct note){.kind = NOTE_COMMAND,
                                        .database = command->database,
                                        .origin = command->origin,
-                                       .offset = command->offset,
-                                       .renews_fields = command->renews_fields});
+                                       .offset = command->offset});
 }

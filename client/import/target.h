@@ -49,7 +49,6 @@ struct target_command {
     uint64_t database;
     const char *origin; /* for messages; borrowed until target_destroy */
     uint64_t offset;    /* in the origin */
-    bool renews_fields; /* it matters if a field is missing; of EXEC: for one of its commands */
 };
 /* Drain the keys before the first command. */
 int target_execute(struct target *target, const struct target_command *command) TORC_MUST_USE;

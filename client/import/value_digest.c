@@ -1,19 +1,41 @@
 #include "client/import/value_digest.h"
 
+#include "client/import/key_scan.h"
 #include "client/rules/reply.h"
+#include "rdb/rdb_timed_fields.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <xxhash.h>
+
+/* The first piece is small, because those of many keys are asked for at once. */
+#define FIRST_ELEMENTS 128
+#define LATER_ELEMENTS 2048
+#define BYTES_PER_ELEMENT 512 /* for the pieces of a string */
+#define ID_TEXT_SIZE (2 * DECIMAL_SIZE)
+
+typedef void reading_step(struct value_reading *reading, const redisReply *reply);
+
+struct value_type {
+    const char *name;
+    void (*ask)(struct value_reading *reading);
+};
 
 static uint64_t add_bytes(uint64_t digest, struct bytes bytes)
 {
     return XXH3_64bits_withSeed(bytes.data, bytes.size, digest);
 }
 
+static uint64_t add_number(uint64_t digest, uint64_t number)
+{
+    return add_bytes(digest, (struct bytes){(const char *)&number, sizeof(number)});
+}
+
 /* Of a reply that may be anything. */
 static size_t count_of(const redisReply *reply)
 {
-    return reply != NULL && reply->type == REDIS_REPLY_ARRAY ? reply->elements : 0;
+    return reply->type == REDIS_REPLY_ARRAY ? reply->elements : 0;
 }
 
 static uint64_t add_texts(uint64_t digest, const redisReply *array, size_t from, size_t count)
@@ -24,110 +46,348 @@ static uint64_t add_texts(uint64_t digest, const redisReply *array, size_t from,
     return digest;
 }
 
+static uint64_t next_piece(struct value_reading *reading, uint64_t unit)
+{
+    reading->wanted = unit * (reading->wanted == 0 ? FIRST_ELEMENTS : LATER_ELEMENTS);
+    return reading->wanted;
+}
+
+/* ---- by index ---- */
+
+/* `option` may be NULL. */
+static void ask_range(struct value_reading *reading, const char *command, uint64_t unit,
+                      const char *option)
+{
+    char first[DECIMAL_SIZE], last[DECIMAL_SIZE];
+    const struct bytes argv[] = {
+        bytes_of(command), reading->key, link_decimal(reading->position, first),
+        link_decimal(reading->position + next_piece(reading, unit) - 1, last),
+        bytes_of(option != NULL ? option : "")};
+    link_put(reading->link, argv, option != NULL ? 5 : 4);
+}
+
+static void advance(struct value_reading *reading, uint64_t got)
+{
+    reading->position += got;
+    if (got == reading->wanted) {
+        reading->type->ask(reading);
+    }
+}
+
 /* A HyperLogLog's head has a cached count, which reading it changes. */
-static uint64_t digest_string(const redisReply *reply)
+static void take_string(struct value_reading *reading, const redisReply *reply)
 {
     enum { CACHE_AT = 8, HEAD_SIZE = 16 };
     const struct bytes text = reply_bytes(reply);
-    if (text.size < HEAD_SIZE || memcmp(text.data, "HYLL", 4) != 0) {
-        return add_bytes(0, text);
+    if (reading->position == 0 && text.size >= HEAD_SIZE && memcmp(text.data, "HYLL", 4) == 0) {
+        reading->digest = add_bytes(add_bytes(0, (struct bytes){text.data, CACHE_AT}),
+                                    (struct bytes){text.data + HEAD_SIZE, text.size - HEAD_SIZE});
+    } else {
+        reading->digest = add_bytes(reading->digest, text);
     }
-    return add_bytes(add_bytes(0, (struct bytes){text.data, CACHE_AT}),
-                     (struct bytes){text.data + HEAD_SIZE, text.size - HEAD_SIZE});
+    advance(reading, text.size);
 }
 
-static uint64_t digest_list(const redisReply *reply)
+static void ask_string(struct value_reading *reading)
 {
-    return add_texts(0, reply, 0, count_of(reply));
+    ask_range(reading, "GETRANGE", BYTES_PER_ELEMENT, NULL);
+    reading->step = take_string;
 }
 
-/* Of groups of so many texts, in any order. */
-static uint64_t sum_of(const redisReply *reply, size_t group)
+static void take_list(struct value_reading *reading, const redisReply *reply)
 {
-    uint64_t sum = 0;
-    for (size_t i = 0; i < count_of(reply); i += group) {
-        sum += add_texts(0, reply, i, group);
-    }
-    return sum;
+    reading->digest = add_texts(reading->digest, reply, 0, count_of(reply));
+    advance(reading, count_of(reply));
 }
 
-static uint64_t digest_set(const redisReply *reply)
+static void ask_list(struct value_reading *reading)
 {
-    return sum_of(reply, 1);
-}
-
-static uint64_t digest_hash(const redisReply *reply)
-{
-    return sum_of(reply, 2);
+    ask_range(reading, "LRANGE", 1, NULL);
+    reading->step = take_list;
 }
 
 /* Servers differ in how they write a score. */
-static uint64_t digest_zset(const redisReply *reply)
+static void take_zset(struct value_reading *reading, const redisReply *reply)
 {
-    uint64_t digest = 0;
     for (size_t i = 0; i + 1 < count_of(reply); i += 2) {
         const redisReply *text = reply->element[i + 1];
         double score = text->type == REDIS_REPLY_STRING ? strtod(text->str, NULL) : 0;
         score = score == 0 ? 0 : score; /* not -0 */
-        digest = add_texts(digest, reply, i, 1);
-        digest = add_bytes(digest, (struct bytes){(const char *)&score, sizeof(score)});
+        reading->digest = add_bytes(add_texts(reading->digest, reply, i, 1),
+                                    (struct bytes){(const char *)&score, sizeof(score)});
     }
-    return digest;
+    advance(reading, count_of(reply) / 2);
 }
 
-/* Of names and values in turn. NULL: there is none. */
-static const redisReply *field(const redisReply *map, const char *name)
+static void ask_zset(struct value_reading *reading)
+{
+    ask_range(reading, "ZRANGE", 1, "WITHSCORES");
+    reading->step = take_zset;
+}
+
+/* ---- by cursor. Members come in any order, so their digests are summed. One comes twice only if
+ * its table shrinks meanwhile; the caller then sees a difference, and reads again. ---- */
+
+static void ask_page(struct value_reading *reading, const char *command)
+{
+    char cursor[DECIMAL_SIZE], count[DECIMAL_SIZE];
+    const struct bytes argv[] = {bytes_of(command), reading->key,
+                                 link_decimal(reading->position, cursor), BYTES_LITERAL("COUNT"),
+                                 link_decimal(next_piece(reading, 1), count)};
+    link_put(reading->link, argv, 5);
+}
+
+static void turn_page(struct value_reading *reading)
+{
+    if (reading->position != 0) {
+        reading->type->ask(reading);
+    }
+}
+
+static void take_set(struct value_reading *reading, const redisReply *reply)
+{
+    if (key_scan_read_page(reply, &reading->position)) {
+        for (size_t i = 0; i < reply->element[1]->elements; i++) {
+            reading->digest += add_texts(0, reply->element[1], i, 1);
+        }
+        turn_page(reading);
+    }
+}
+
+static void ask_set(struct value_reading *reading)
+{
+    ask_page(reading, "SSCAN");
+    reading->step = take_set;
+}
+
+/* `at_ms` is as HPEXPIRETIME says it. */
+static void add_field(struct value_reading *reading, uint64_t digest, long long at_ms)
+{
+    if (at_ms != -1 && (at_ms < 0 || (uint64_t)at_ms < reading->horizon_ms)) {
+        return;
+    }
+    reading->digest += digest;
+    reading->fleeting = false;
+    if (at_ms != -1) {
+        const bool too_late = (uint64_t)at_ms > RDB_FIELD_EXPIRY_MS_MAX;
+        reading->field_expiries +=
+            add_number(digest, too_late ? RDB_FIELD_EXPIRY_MS_MAX : (uint64_t)at_ms);
+    }
+}
+
+static void take_field_expiries(struct value_reading *reading, const redisReply *reply)
+{
+    for (size_t i = 0; buf_size(&reading->kept) > 0; i++) {
+        uint64_t digest;
+        memcpy(&digest, buf_head(&reading->kept), sizeof(digest));
+        buf_consume(&reading->kept, sizeof(digest));
+        if (i < count_of(reply)) {
+            add_field(reading, digest, reply->element[i]->integer);
+        }
+    }
+    turn_page(reading);
+}
+
+static void take_hash(struct value_reading *reading, const redisReply *reply)
+{
+    if (!key_scan_read_page(reply, &reading->position)) {
+        return;
+    }
+    const redisReply *pairs = reply->element[1];
+    for (size_t i = 0; i + 1 < pairs->elements; i += 2) {
+        const uint64_t digest = add_texts(0, pairs, i, 2);
+        if (reading->asks_field_expiries) {
+            buf_append(&reading->kept, &digest, sizeof(digest));
+        } else {
+            add_field(reading, digest, -1);
+        }
+    }
+    if (buf_size(&reading->kept) > 0) {
+        link_put_fields(reading->link, "HPEXPIRETIME", reading->key, pairs, 2);
+        reading->step = take_field_expiries;
+    } else {
+        turn_page(reading);
+    }
+}
+
+static void ask_hash(struct value_reading *reading)
+{
+    reading->fleeting = reading->fleeting || reading->wanted == 0;
+    ask_page(reading, "HSCAN");
+    reading->step = take_hash;
+}
+
+/* ---- streams: the last id, the entries, the groups, and what is pending in each. Without times
+ * and numbers of deliveries: a source does not tell its replicas all of those. ---- */
+
+/* Of names and values in turn. Empty: there is none. */
+static struct bytes property(const redisReply *map, const char *name)
 {
     for (size_t i = 0; i + 1 < count_of(map); i += 2) {
         if (bytes_equal(reply_bytes(map->element[i]), bytes_of(name))) {
-            return map->element[i + 1];
+            return reply_bytes(map->element[i + 1]);
         }
     }
-    return NULL;
+    return BYTES_LITERAL("");
 }
 
-static uint64_t add_field(uint64_t digest, const redisReply *map, const char *name)
+/* Where the piece behind this one begins; Redis 6.0 has no "(id". Empty: this was the last one. */
+static struct bytes next_id(const struct value_reading *reading, const redisReply *rows,
+                            char text[ID_TEXT_SIZE])
 {
-    const redisReply *value = field(map, name);
-    return value == NULL ? digest : add_bytes(digest, reply_bytes(value));
-}
-
-/* Without times and numbers of deliveries: a source does not tell its replicas all of those. */
-static uint64_t digest_stream(const redisReply *reply)
-{
-    const redisReply *entries = field(reply, "entries");
-    const redisReply *groups = field(reply, "groups");
-    uint64_t digest = add_field(0, reply, "last-generated-id");
-    for (size_t i = 0; i < count_of(entries); i++) {
-        const redisReply *entry = entries->element[i];
-        digest = add_texts(digest, entry, 0, 1);
-        digest += count_of(entry) == 2 ? digest_list(entry->element[1]) : 0;
+    const redisReply *last =
+        count_of(rows) == reading->wanted ? rows->element[rows->elements - 1] : NULL;
+    char *end = NULL;
+    if (last == NULL || count_of(last) == 0 || last->element[0]->type != REDIS_REPLY_STRING) {
+        return BYTES_LITERAL("");
     }
-    for (size_t i = 0; i < count_of(groups); i++) {
-        const redisReply *pending = field(groups->element[i], "pending");
-        digest = add_field(digest, groups->element[i], "name");
-        digest = add_field(digest, groups->element[i], "last-delivered-id");
-        for (size_t k = 0; k < count_of(pending); k++) {
-            digest = add_texts(digest, pending->element[k], 0, 2); /* id and consumer */
+    uint64_t ms = strtoull(last->element[0]->str, &end, 10);
+    const uint64_t sequence = strtoull(end + (*end == '-'), NULL, 10) + 1;
+    if (sequence == 0 && ++ms == 0) {
+        return BYTES_LITERAL("");
+    }
+    (void)snprintf(text, ID_TEXT_SIZE, "%" PRIu64 "-%" PRIu64, ms, sequence);
+    return bytes_of(text);
+}
+
+static reading_step take_pending, take_entries;
+
+/* The oldest of the kept names, each of which has its size before it. */
+static struct bytes first_group(const struct value_reading *reading)
+{
+    struct bytes name = {.data = buf_head(&reading->kept) + sizeof(name.size)};
+    memcpy(&name.size, buf_head(&reading->kept), sizeof(name.size));
+    return name;
+}
+
+static void ask_pending(struct value_reading *reading, struct bytes from)
+{
+    char count[DECIMAL_SIZE];
+    if (buf_size(&reading->kept) > 0 && !reading->kept.failed) {
+        const struct bytes argv[] = {
+            BYTES_LITERAL("XPENDING"), reading->key,
+            first_group(reading),      from,
+            BYTES_LITERAL("+"),        link_decimal(next_piece(reading, 1), count)};
+        link_put(reading->link, argv, 6);
+        reading->step = take_pending;
+    }
+}
+
+static void take_pending(struct value_reading *reading, const redisReply *reply)
+{
+    char text[ID_TEXT_SIZE];
+    for (size_t i = 0; i < count_of(reply); i++) {
+        reading->digest = add_texts(reading->digest, reply->element[i], 0, 2); /* id and consumer */
+    }
+    const struct bytes from = next_id(reading, reply, text);
+    if (from.size == 0) {
+        const struct bytes name = first_group(reading);
+        reading->digest = add_bytes(reading->digest, name);
+        buf_consume(&reading->kept, sizeof(name.size) + name.size);
+    }
+    ask_pending(reading, from.size > 0 ? from : BYTES_LITERAL("-"));
+}
+
+static void take_groups(struct value_reading *reading, const redisReply *reply)
+{
+    for (size_t i = 0; i < count_of(reply); i++) {
+        const struct bytes name = property(reply->element[i], "name");
+        reading->digest =
+            add_bytes(reading->digest, property(reply->element[i], "last-delivered-id"));
+        buf_append(&reading->kept, &name.size, sizeof(name.size));
+        buf_append(&reading->kept, name.data, name.size);
+    }
+    ask_pending(reading, BYTES_LITERAL("-"));
+}
+
+static void ask_entries(struct value_reading *reading, struct bytes from)
+{
+    char count[DECIMAL_SIZE];
+    const struct bytes argv[] = {BYTES_LITERAL("XRANGE"),
+                                 reading->key,
+                                 from,
+                                 BYTES_LITERAL("+"),
+                                 BYTES_LITERAL("COUNT"),
+                                 link_decimal(next_piece(reading, 1), count)};
+    link_put(reading->link, argv, 6);
+    reading->step = take_entries;
+}
+
+static void take_entries(struct value_reading *reading, const redisReply *reply)
+{
+    char text[ID_TEXT_SIZE];
+    for (size_t i = 0; i < count_of(reply); i++) {
+        const redisReply *entry = reply->element[i];
+        reading->digest = add_texts(reading->digest, entry, 0, 1);
+        if (count_of(entry) == 2) {
+            reading->digest =
+                add_texts(reading->digest, entry->element[1], 0, count_of(entry->element[1]));
         }
     }
-    return digest;
+    const struct bytes from = next_id(reading, reply, text);
+    if (from.size > 0) {
+        ask_entries(reading, from);
+    } else {
+        link_put_words(reading->link, "XINFO GROUPS ?", reading->key);
+        reading->step = take_groups;
+    }
 }
 
-const struct value_reading *value_reading_of(struct bytes type)
+static void take_stream(struct value_reading *reading, const redisReply *reply)
 {
-    static const struct value_reading readings[] = {
-        {"string", "GET ?", digest_string},
-        {"list", "LRANGE ? 0 -1", digest_list},
-        {"set", "SMEMBERS ?", digest_set},
-        {"hash", "HGETALL ?", digest_hash},
-        {"zset", "ZRANGE ? 0 -1 WITHSCORES", digest_zset},
-        {"stream", "XINFO STREAM ? FULL COUNT 0", digest_stream},
+    reading->digest = add_bytes(0, property(reply, "last-generated-id"));
+    ask_entries(reading, BYTES_LITERAL("-"));
+}
+
+static void ask_stream(struct value_reading *reading)
+{
+    link_put_words(reading->link, "XINFO STREAM ?", reading->key);
+    reading->step = take_stream;
+}
+
+/* ---- the whole ---- */
+
+const struct value_type *value_type_of(struct bytes name)
+{
+    static const struct value_type types[] = {
+        {"string", ask_string}, {"list", ask_list}, {"set", ask_set},
+        {"hash", ask_hash},     {"zset", ask_zset}, {"stream", ask_stream},
     };
-    for (size_t i = 0; i < sizeof(readings) / sizeof(readings[0]); i++) {
-        if (bytes_equal(type, bytes_of(readings[i].type))) {
-            return &readings[i];
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+        if (bytes_equal(name, bytes_of(types[i].name))) {
+            return &types[i];
         }
     }
     return NULL;
+}
+
+void value_reading_begin(struct value_reading *reading)
+{
+    reading->type->ask(reading);
+}
+
+static bool shows_change(const redisReply *error)
+{
+    return link_is_error(error, "WRONGTYPE") || link_is_error(error, "ERR no such key") ||
+           link_is_error(error, "NOGROUP");
+}
+
+int value_reading_continue(struct value_reading *reading)
+{
+    reading_step *step = reading->step;
+    redisReply *reply = NULL;
+    int result = link_next(reading->link, &reply);
+    reading->step = NULL;
+    if (result == TORC_OK && reply->type != REDIS_REPLY_ERROR) {
+        step(reading, reply);
+    } else if (result == TORC_OK && !shows_change(reply)) {
+        result = link_fail_reply(reading->link, "to read a value", reply);
+    }
+    torc_reply_free(reply);
+    return reading->kept.failed ? job_fail_memory(reading->link->job) : result;
+}
+
+void value_reading_deinit(struct value_reading *reading)
+{
+    buf_deinit(&reading->kept);
 }

@@ -1,6 +1,6 @@
 /* Reads or fetches the source and checks it, shows the plan, copies, follows, switches. */
 #include "client/engine/clock.h"
-#include "client/import/held_expiry.h"
+#include "client/import/expiry_release.h"
 #include "client/import/load.h"
 #include "client/import/scan_copy.h"
 #include "client/ring/transfer.h"
@@ -88,7 +88,8 @@ static enum exit_code fetch(struct import *import)
 static int make_plan(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
-    struct pass pass = {.target = transfer->target,
+    struct pass pass = {.job = &transfer->job,
+                        .target = transfer->target,
                         .tally = &import->plan,
                         .planning = true,
                         .holds_expiry = import->request->follow};
@@ -161,8 +162,10 @@ static int copy(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
     int result = TORC_OK;
-    import->pass = (struct pass){
-        .target = transfer->target, .tally = &transfer->tally, .holds_expiry = import->replays};
+    import->pass = (struct pass){.job = &transfer->job,
+                                 .target = transfer->target,
+                                 .tally = &transfer->tally,
+                                 .holds_expiry = import->replays};
     for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
         struct load_facts facts = {0};
         result = load_input(&import->pass, &import->inputs.items[i], share_of(import, i), &facts);
@@ -177,13 +180,12 @@ static int copy(struct import *import)
 static int release_expiries(struct import *import)
 {
     struct link link;
-    if (!import->pass.has_held) {
+    if (!import->pass.holder.has_keys && !import->pass.holder.has_fields) {
         return TORC_OK;
     }
     int result = target_open_link(import->transfer.target, &link);
-    result = result == TORC_OK ? held_expiry_release(&link) : result;
+    result = result == TORC_OK ? expiry_release(&import->pass.holder, &link) : result;
     link_close(&link);
-    import->pass.has_held = result != TORC_OK;
     return result;
 }
 
@@ -359,5 +361,6 @@ enum exit_code verb_import(struct session *session)
     code = code == EXIT_WELL ? run(&import) : code;
     transfer_deinit(&import.transfer);
     inputs_deinit(&import.inputs);
+    holder_deinit(&import.pass.holder);
     return code;
 }

@@ -3,7 +3,6 @@
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/rdb/rdb_packed.h"
 #include "node/rdb/rdb_stream.h"
 #include "node/rdb/rdb_timed_hash.h"
 #include "node/resp/number.h"
@@ -11,6 +10,7 @@
 #include "node/store/object.h"
 #include "node/store/zset_bound.h"
 #include "rdb/rdb_crc.h"
+#include "rdb/rdb_packed.h"
 #include "rdb/rdb_string.h"
 #include "rdb/rdb_type.h"
 

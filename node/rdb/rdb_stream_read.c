@@ -1,11 +1,11 @@
 #include "base/error.h"
-#include "node/rdb/rdb_packed.h"
 #include "node/rdb/rdb_stream.h"
 #include "node/resp/number.h"
 #include "node/store/dump_value.h"
 #include "node/store/stream_form.h"
 #include "node/store/stream_groups.h"
 #include "node/store/stream_lag.h"
+#include "rdb/rdb_packed.h"
 #include "rdb/rdb_string.h"
 
 #include <endian.h>

@@ -226,14 +226,30 @@ def test_keys_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path):
         assert [raw.command("EXPIRETIME", key) for key in ("base", "kept", "over")] == [later, -1, -2]
         assert 4000 < ask(raw, "TTL relative") <= 5000 and ask(raw, "SELECT 3", "EXPIRETIME new") == later
 
-    path.write_bytes(encode("HSET", "h", "f", 1) + encode("HPEXPIREAT", "h", past * 1000, "FIELDS", 1, "f")
-                     + encode("HPERSIST", "h", "FIELDS", 1, "f"))
-    code, out, _ = run(target, "import", path, "--flush", "--yes")
-    assert code == PROBLEM and "left out: 1: a field of a hash had expired" in out
     path.write_bytes(encode("SET", "a", "x", "EXAT", later) + encode("INCR", "a"))
-    code, _, err = run(target, "import", path)
+    code, _, err = run(target, "import", path, "--flush", "--yes")
     assert code == UNFINISHED and "byte 54: the cluster refuses 'INCR': ERR value is not" in err
     assert target[0].ask("EXPIRETIME", "a") == later
+
+
+def test_fields_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path):
+    past, many = 1000 * (int(time.time()) - 1000), range(700)
+    timed = b"\x18" + struct.pack("<Q", past) + b"\2" + b"\1\4kept\1v" + b"\1\4over\1v"
+    snapshot = b"REDIS0012" + timed[:1] + b"\4base" + timed[1:] + b"\xff" + bytes(8)
+    commands = [("RESTORE", "restored", 0, timed + b"\x0c" + bytes(9)),
+                ("HSETEX", "set", "EX", 1, "PXAT", past, "FIELDS", 2, "kept", "v", "over", "v"),
+                ("HSET", "expired", "kept", "v", "over", "v"),
+                ("HPEXPIREAT", "expired", past, "FIELDS", 2, "kept", "over"),
+                ("HSETEX", "gone", "PXAT", past, "FIELDS", 1, "over", "v"),
+                *(("HSETEX", "many", "PXAT", LATER_MS + i, "FIELDS", 1, i, "v" * 70) for i in many)]
+    keys = ("base", "restored", "set", "expired")
+    commands += [("HPEXPIREAT", key, LATER_MS, "GT", "FIELDS", 1, "kept") for key in keys]
+    (tmp_path / "file").write_bytes(snapshot + b"".join(encode(*words) for words in commands))
+    well(target, "import", tmp_path / "file")
+    for key in keys:
+        assert target[0].ask("HPEXPIRETIME", key, "FIELDS", 2, "kept", "over") == [LATER_MS, -2], key
+    assert target[0].ask("HPEXPIRETIME", "many", "FIELDS", len(many), *many) == [LATER_MS + i for i in many]
+    assert target[0].ask("EXISTS", "gone") == 0
 
 
 @pytest.mark.parametrize("eviction, message", [("noeviction", "OOM"), ("allkeys-lru", "the cluster is full")])
@@ -291,6 +307,23 @@ def test_compare_finds_each_kind_of_difference(source, target):
         assert line in out
 
 
+def test_compare_reads_large_values_to_their_ends(source, target):
+    many = range(1, 2400)
+    pairs = [word for i in many for word in (i, f"member{i}")]
+    ask(source, ("SET", "text", "x" * 1_200_000), ("RPUSH", "list", *many), ("SADD", "set", *pairs),
+        ("ZADD", "zset", *pairs), ("HSET", "hash", *pairs), ("HSET", "timed", *pairs),
+        *(f"XADD {key} {i}-1 f v" for key in ("entries", "pending") for i in many),
+        "XGROUP CREATE pending a 0", "XGROUP CREATE pending b 0", "XREADGROUP GROUP b ann STREAMS pending >")
+    well(target, "import", source.url)
+    assert "they are equal" in well(target, "compare", source.url)
+    ask(source, "SETRANGE text 1199999 y", "LSET list -1 x", "SREM set 7", "ZINCRBY zset 1 member2399",
+        "HSET hash 7 x", "XDEL entries 2398-1", "XACK pending b 2399-1",
+        f"HPEXPIREAT timed {LATER_MS} FIELDS 1 7")
+    code, out, _ = run(target, "compare", source.url)
+    assert code == PROBLEM and "differing: 7, first" in out
+    assert "1, first 'timed' in database 0: the expiries of fields differ" in out
+
+
 def test_follow_resumes_and_ends_with_true_expiries(source, target):
     fill(source)
     with following(target, source.url, "--follow") as process:
@@ -340,7 +373,7 @@ def test_a_switch_under_load_loses_no_write(source, target):
 
 def test_a_switch_that_fails_lets_the_source_write_again(source, target):
     fill(source)
-    ask(source, "ACL SETUSER default -hgetall")
+    ask(source, "ACL SETUSER default -hscan")
     code, out, err = run(target, "import", source.url, "--switch", "--yes")
     assert code == UNFINISHED and "NOPERM" in err and "Turn" not in out
     assert ask(source, "SET free 1") == b"OK" and target[0].ask("PEXPIRETIME", "text") == LATER_MS

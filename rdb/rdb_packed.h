@@ -1,8 +1,8 @@
 /*
  * The packed runs in which Redis dumps small containers. Pure.
  */
-#ifndef TORC_NODE_RDB_RDB_PACKED_H
-#define TORC_NODE_RDB_RDB_PACKED_H
+#ifndef TORC_RDB_RDB_PACKED_H
+#define TORC_RDB_RDB_PACKED_H
 
 #include "base/bytes.h"
 

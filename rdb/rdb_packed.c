@@ -1,8 +1,7 @@
-#include "node/rdb/rdb_packed.h"
+#include "rdb/rdb_packed.h"
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/resp/number.h"
 #include "rdb/rdb_string.h"
 
 #include <endian.h>
@@ -17,10 +16,9 @@ struct run {
 
 static void give_integer(struct run *run, int64_t value)
 {
-    char text[NUMBER_INT64_SIZE];
-    size_t size = format_int64(text, value);
+    char text[RDB_INTEGER_TEXT_SIZE];
     if (!run->reader.failed) {
-        run->visit(run->context, (struct bytes){text, size});
+        run->visit(run->context, rdb_integer_text(value, text));
     }
 }
 
