@@ -1,5 +1,6 @@
 #include "client/import/held_expiry.h"
 
+#include "client/import/plain_command.h"
 #include "rdb/aof.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_string.h"
@@ -9,9 +10,10 @@
 #include <assert.h>
 
 #define SHIFT_MS UINT64_C(36000000000000)
-#define HELD_MS_MAX UINT64_C(10000000000000)            /* of a time, or of a time to live */
-#define SPAN_MS (HELD_MS_MAX + UINT64_C(4000000000000)) /* the latter has the present added to it  \
-                                                         */
+#define HELD_MS_MAX UINT64_C(10000000000000) /* of a time, or of a time to live */
+#define SPAN_MS                                                                                    \
+    (HELD_MS_MAX + UINT64_C(4000000000000)) /* the latter has the present added to it              \
+                                             */
 
 static_assert(SHIFT_MS + SPAN_MS <= RDB_FIELD_EXPIRY_MS_MAX, "a field can have a held expiry");
 
@@ -112,22 +114,13 @@ struct place {
     bool of_fields; /* else of the key */
 };
 
-/* 0: the word is no option that has a time behind it. */
-static uint64_t unit_of(struct bytes word)
-{
-    if (bytes_equal_nocase(word, "pxat") || bytes_equal_nocase(word, "px")) {
-        return 1;
-    }
-    return bytes_equal_nocase(word, "exat") || bytes_equal_nocase(word, "ex") ? 1000 : 0;
-}
-
 /* If the option is repeated, the last one counts. */
 static struct place find_option(const struct bytes *argv, size_t argc, size_t from)
 {
     struct place place = {0};
     for (size_t i = from; i + 1 < argc; i++) {
-        if (unit_of(argv[i]) != 0) {
-            place = (struct place){.index = i + 1, .unit_ms = unit_of(argv[i])};
+        if (plain_command_time_unit(argv[i]) != 0) {
+            place = (struct place){.index = i + 1, .unit_ms = plain_command_time_unit(argv[i])};
             i++;
         } else if (argv[i].size > 2 && bytes_equal_nocase((struct bytes){argv[i].data, 2}, "if")) {
             i++; /* IFEQ and its kin have a value, which may look like an option */
@@ -136,45 +129,8 @@ static struct place find_option(const struct bytes *argv, size_t argc, size_t fr
     return place;
 }
 
-/* Leaves the fields of HSETEX, and before them the last of its options on expiry: Valkey accepts
- * several. The conditions go, because a field that is held may have expired at the source. A
- * command that no server would accept stays as it is. */
-static struct place simplify_hsetex(struct bytes *argv, size_t *argc)
-{
-    struct bytes option[2];
-    size_t option_count = 0, fields_at = 0, fields_count = 0;
-    for (size_t i = 2; i < *argc; i++) {
-        uint64_t pairs;
-        if (bytes_equal_nocase(argv[i], "fields") && fields_at == 0 && i + 1 < *argc &&
-            aof_parse_number(argv[i + 1], &pairs) && pairs <= (*argc - i - 2) / 2) {
-            fields_at = i;
-            fields_count = 2 + 2 * (size_t)pairs;
-            i += fields_count - 1;
-        } else if (unit_of(argv[i]) != 0 && i + 1 < *argc) {
-            option[0] = argv[i];
-            option[1] = argv[++i];
-            option_count = 2;
-        } else if (bytes_equal_nocase(argv[i], "keepttl")) {
-            option[0] = argv[i];
-            option_count = 1;
-        } else if (!bytes_equal_nocase(argv[i], "nx") && !bytes_equal_nocase(argv[i], "xx") &&
-                   !bytes_equal_nocase(argv[i], "fnx") && !bytes_equal_nocase(argv[i], "fxx")) {
-            return (struct place){0};
-        }
-    }
-    if (fields_at == 0) {
-        return (struct place){0};
-    }
-    memmove(argv + 2 + option_count, argv + fields_at, fields_count * sizeof(*argv));
-    memcpy(argv + 2, option, option_count * sizeof(*argv));
-    *argc = 2 + option_count + fields_count;
-    return option_count < 2
-               ? (struct place){0}
-               : (struct place){.index = 3, .unit_ms = unit_of(option[0]), .of_fields = true};
-}
-
 /* HGETEX is not here: each server passes it on as HPEXPIREAT, HPERSIST or HDEL. */
-static struct place find_expiry(struct bytes *argv, size_t *argc)
+static struct place find_expiry(const struct bytes *argv, size_t argc)
 {
     static const struct {
         const char *name;
@@ -188,20 +144,21 @@ static struct place find_expiry(struct bytes *argv, size_t *argc)
         {"restore", {2, 1, false, false}},
     };
     uint64_t count;
-    if (*argc < 3) {
+    if (argc < 3) {
         return (struct place){0};
     }
     if (bytes_equal_nocase(argv[0], "set")) {
-        return find_option(argv, *argc, 3);
+        return find_option(argv, argc, 3);
     }
     if (bytes_equal_nocase(argv[0], "getex") || bytes_equal_nocase(argv[0], "increx")) {
-        return find_option(argv, *argc, 2);
+        return find_option(argv, argc, 2);
     }
     if (bytes_equal_nocase(argv[0], "msetex") && aof_parse_number(argv[1], &count)) {
-        return find_option(argv, *argc, 2 + 2 * (size_t)count);
+        return find_option(argv, argc, 2 + 2 * (size_t)count);
     }
-    if (bytes_equal_nocase(argv[0], "hsetex")) {
-        return simplify_hsetex(argv, argc);
+    if (bytes_equal_nocase(argv[0], "hsetex") && argc > 3 &&
+        plain_command_time_unit(argv[2]) != 0) {
+        return (struct place){3, plain_command_time_unit(argv[2]), false, true};
     }
     for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++) {
         if (bytes_equal_nocase(argv[0], fixed[i].name)) {
@@ -227,7 +184,7 @@ static void hold_time(struct holder *holder, struct bytes *argument, struct plac
 
 int held_expiry_rewrite(struct holder *holder, struct bytes *argv, size_t *argc)
 {
-    const struct place place = find_expiry(argv, argc);
+    const struct place place = find_expiry(argv, *argc);
     if (place.index == 0) {
         return TORC_OK;
     }

@@ -32,7 +32,8 @@ uint64_t held_expiry_true(uint64_t at_ms);
  * value stays as it is, for the node to refuse. 0 or TORC_ENOMEM. */
 int held_expiry_rewrite_key(struct holder *holder, struct rdb_record *key,
                             uint16_t *version) TORC_MUST_USE;
-/* The same for those that a command sets. May drop conditions, which the source has checked. */
+/* The same for those that a command sets, once it is plain (plain_command.h). May drop conditions,
+ * which the source has checked. */
 int held_expiry_rewrite(struct holder *holder, struct bytes *argv, size_t *argc) TORC_MUST_USE;
 
 #endif

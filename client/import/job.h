@@ -2,17 +2,19 @@
  * What all parts of an import share: its progress, why it has failed, and whether the operator has
  * interrupted it. A function of this folder that fails has said why in the job. One thread.
  *
- *      source       a running server or cluster; sync: its snapshot and stream, as for a replica
- *      follow       applies the streams, and pauses the source for a switch
- *      scan_copy    copies by SCAN and DUMP, where PSYNC is forbidden
- *      compare      the keys of source and target, value by value; value_digest: reads one
- *      input        the bytes of a file, expanded; of a folder, its files in order
- *      load         reads inputs twice: to count and check, then to copy
- *      replay       commands of an append-only file, or of a source's stream
- *      held_expiry  keeps keys and fields from expiring during a replay; expiry_release: ends that
- *      target       pipelines to the nodes of the cluster
- *      tally        what was copied, and what was left out
- *      link         one connection; key_scan: all keys at its server
+ *      source          a running server or cluster
+ *      sync            its snapshot and stream, as for a replica
+ *      follow          applies the streams, and pauses the source for a switch
+ *      scan_copy       copies by SCAN and DUMP, where PSYNC is forbidden
+ *      compare         the keys of source and target; value_digest: reads one value
+ *      input           the bytes of a file, expanded; of a folder, its files in order
+ *      load            reads inputs twice: to count and check, then to copy
+ *      replay          commands of an append-only file, or of a source's stream
+ *      plain_command   rewrites those that only a replica would accept
+ *      held_expiry     keeps keys and fields from expiring meanwhile; expiry_release: ends that
+ *      target          pipelines to the nodes of the cluster
+ *      tally           what was copied, and what was left out
+ *      link            one connection; key_scan: all keys at its server
  */
 #ifndef TORC_CLIENT_IMPORT_JOB_H
 #define TORC_CLIENT_IMPORT_JOB_H

@@ -1,5 +1,7 @@
 #include "client/import/replay.h"
 
+#include "client/import/plain_command.h"
+
 #include <inttypes.h>
 
 void replay_deinit(struct replay *replay)
@@ -31,6 +33,7 @@ static int execute(struct replay *replay)
 {
     struct pass *pass = replay->pass;
     struct aof_command *command = &replay->command;
+    command->argc = plain_command(command->argv, command->argc);
     if (held_expiry_rewrite(&pass->holder, command->argv, &command->argc) != TORC_OK) {
         return job_fail_memory(replay->input->job);
     }

@@ -330,7 +330,8 @@ def test_follow_resumes_and_ends_with_true_expiries(source, target):
         ask(source, "INCR count", "SELECT 3", "SETEX session 5000 x", "INCR count")
         assert ask(source, "CLIENT KILL TYPE replica") == 1
         ask(source, "INCR count", "SELECT 0", "FUNCTION DELETE moved", "PUBLISH a b",
-            f"HPEXPIREAT hash {LATER_MS} FIELDS 2 f absent", "SET last 1")
+            f"HPEXPIREAT hash {LATER_MS} FIELDS 2 f absent", "XADD stream MAXLEN ~ 1 LIMIT 9 3-1 f x",
+            "SET last 1")
         wait_until(lambda: target[0].ask("GET", "last"))
         assert b"sync_full:1\r\n" in ask(source, "INFO stats")
         process.terminate()  # SIGINT is ignored where the tests run in the background

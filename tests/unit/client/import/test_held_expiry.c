@@ -1,5 +1,7 @@
-/* Each way in which a source may send an expiry. */
+/* Each way in which a source may send an expiry, and what else only a replica would accept. */
 #include "client/import/held_expiry.h"
+
+#include "client/import/plain_command.h"
 
 #include <check.h>
 
@@ -26,7 +28,12 @@ static const char *const cases[][2] = {
     {"HSETEX k EX 1 XX PXAT 5 FIELDS 1 f v", "HSETEX k PXAT 36000000000005 FIELDS 1 f v"},
     {"HSETEX k FIELDS 1 f v ex 5", "HSETEX k ex 36000000005 FIELDS 1 f v"},
     {"HSETEX k KEEPTTL KEEPTTL FIELDS 1 f v", "HSETEX k KEEPTTL FIELDS 1 f v"},
-    {"HSETEX k EX 1 FIELDS 2 f v", "HSETEX k EX 1 FIELDS 2 f v"},
+    {"HSETEX k FNX FIELDS 2 f v", "HSETEX k FNX FIELDS 2 f v"},
+    {"XADD k NOMKSTREAM MAXLEN = 7 LIMIT 5 1-1 f v", "XADD k NOMKSTREAM MAXLEN = 7 1-1 f v"},
+    {"XADD k MAXLEN = 7 1-1 limit 5", "XADD k MAXLEN = 7 1-1 limit 5"},
+    {"XTRIM k LIMIT 5 MINID = 7 ACKED", "XTRIM k MINID = 7 ACKED"},
+    {"XTRIM k MAXLEN = 7 LIMIT 5", "XTRIM k MAXLEN = 7"},
+    {"XTRIM k MAXLEN ~ 7 LIMIT 5", "XTRIM k MAXLEN ~ 7 LIMIT 5"},
 };
 
 START_TEST(commands_are_rewritten)
@@ -39,6 +46,7 @@ START_TEST(commands_are_rewritten)
         argv[argc] = (struct bytes){at, strcspn(at, " ")};
         at += argv[argc++].size;
     }
+    argc = plain_command(argv, argc);
     ck_assert_int_eq(held_expiry_rewrite(&holder, argv, &argc), TORC_OK);
     for (size_t i = 0; i < argc; i++) {
         buf_append(&joined, argv[i].data, argv[i].size);

@@ -1,0 +1,81 @@
+#include "client/import/plain_command.h"
+
+#include "rdb/aof.h"
+
+unsigned plain_command_time_unit(struct bytes option)
+{
+    if (bytes_equal_nocase(option, "pxat") || bytes_equal_nocase(option, "px")) {
+        return 1;
+    }
+    return bytes_equal_nocase(option, "exat") || bytes_equal_nocase(option, "ex") ? 1000 : 0;
+}
+
+static bool is_either(struct bytes word, const char *one, const char *other)
+{
+    return bytes_equal_nocase(word, one) || bytes_equal_nocase(word, other);
+}
+
+/* Leaves the fields, and before them the last option on expiry: Valkey accepts several. The
+ * conditions go, because a field whose expiry is held here may have expired at the source. */
+static size_t simplify_hsetex(struct bytes *argv, size_t argc)
+{
+    struct bytes option[2];
+    size_t option_count = 0, fields_at = 0, fields_count = 0;
+    for (size_t i = 2; i < argc; i++) {
+        uint64_t pairs;
+        if (bytes_equal_nocase(argv[i], "fields") && fields_at == 0 && i + 1 < argc &&
+            aof_parse_number(argv[i + 1], &pairs) && pairs <= (argc - i - 2) / 2) {
+            fields_at = i;
+            fields_count = 2 + 2 * (size_t)pairs;
+            i += fields_count - 1;
+        } else if (plain_command_time_unit(argv[i]) != 0 && i + 1 < argc) {
+            option[0] = argv[i];
+            option[1] = argv[++i];
+            option_count = 2;
+        } else if (bytes_equal_nocase(argv[i], "keepttl")) {
+            option[0] = argv[i];
+            option_count = 1;
+        } else if (!is_either(argv[i], "nx", "xx") && !is_either(argv[i], "fnx", "fxx")) {
+            return argc;
+        }
+    }
+    if (fields_at == 0) {
+        return argc;
+    }
+    memmove(argv + 2 + option_count, argv + fields_at, fields_count * sizeof(*argv));
+    memcpy(argv + 2, option, option_count * sizeof(*argv));
+    return 2 + option_count + fields_count;
+}
+
+/* The source turns "MAXLEN ~ 1000 LIMIT 50" into "MAXLEN = 1020 LIMIT 50", with the length that it
+ * has left. Its replicas ignore that limit. */
+static size_t drop_trim_limit(struct bytes *argv, size_t argc)
+{
+    size_t limit_at = 0;
+    for (size_t i = 2; i + 1 < argc; i++) {
+        if (is_either(argv[i], "maxlen", "minid")) {
+            if (bytes_equal_nocase(argv[i + 1], "~")) {
+                return argc;
+            }
+            i += bytes_equal_nocase(argv[i + 1], "=") ? 2 : 1;
+        } else if (bytes_equal_nocase(argv[i], "limit")) {
+            limit_at = i++;
+        } else if (!is_either(argv[i], "nomkstream", "keepref") &&
+                   !is_either(argv[i], "delref", "acked")) {
+            break; /* the id, and then fields of any name */
+        }
+    }
+    if (limit_at == 0) {
+        return argc;
+    }
+    memmove(argv + limit_at, argv + limit_at + 2, (argc - limit_at - 2) * sizeof(*argv));
+    return argc - 2;
+}
+
+size_t plain_command(struct bytes *argv, size_t argc)
+{
+    if (bytes_equal_nocase(argv[0], "hsetex")) {
+        return simplify_hsetex(argv, argc);
+    }
+    return is_either(argv[0], "xadd", "xtrim") ? drop_trim_limit(argv, argc) : argc;
+}

@@ -1,0 +1,17 @@
+/*
+ * A source sends its replicas some commands in forms that it would refuse from a client, or that
+ * only its own family accepts. This gives them a form with the same effect that a node takes. Pure.
+ */
+#ifndef TORC_CLIENT_IMPORT_PLAIN_COMMAND_H
+#define TORC_CLIENT_IMPORT_PLAIN_COMMAND_H
+
+#include "base/bytes.h"
+
+/* Drops and reorders arguments, and returns how many are left. HSETEX then has its option, if any,
+ * behind the key. A command that no server would accept stays as it is. argc > 0. */
+size_t plain_command(struct bytes *argv, size_t argc);
+
+/* The milliseconds in a unit of the time behind an option such as EX; 0: it is no such option. */
+unsigned plain_command_time_unit(struct bytes option);
+
+#endif
