@@ -128,6 +128,11 @@ def test_bits_are_compared(tmp_path):
     assert (targets["BITCOUNT"], targets["GEOSEARCH, box"]) == (0.5, 0.7)
 
 
+def test_an_import_is_measured(tmp_path):
+    rows = {row["row"]: row for row in quick_rows("imports.py", tmp_path)}
+    assert rows["time"]["value"] > 0 and rows["lag"]["value"] > 0 and rows["drops"]["verdict"] == "pass"
+
+
 def test_streams_are_compared(tmp_path):
     rows = quick_rows("streams.py", tmp_path)
     assert [row["row"] for row in rows] == ["xadd", "xreadgroup", "xack"]
