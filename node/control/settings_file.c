@@ -43,8 +43,8 @@ int settings_file_open(struct settings_file *file, const char *folder, const str
                   result == TORC_EIO ? strerror(errno) : torc_strerror(result));
     } else if (result != TORC_OK && result != TORC_ENOTFOUND) {
         log_error(log,
-                  "%s is damaged or of another version (%s); restore it, or remove it to have the "
-                  "node take the settings from the other nodes",
+                  "%s is damaged or of another version (%s); remove it to have the node take "
+                  "the settings from the other nodes",
                   file->path, torc_strerror(result));
     }
     return result == TORC_ENOTFOUND ? TORC_OK : result;

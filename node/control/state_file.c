@@ -83,8 +83,8 @@ static int read_state(const struct state_file *file, const struct log *log,
                   result == TORC_EIO ? strerror(errno) : torc_strerror(result));
     } else if (result != TORC_OK && result != TORC_ENOTFOUND) {
         log_error(log,
-                  "%s is damaged or of another version (%s); restore it, or remove it to have "
-                  "the node start with a new identity",
+                  "%s is damaged or of another version (%s); remove it to have the node start "
+                  "with a new identity. Do not restore a backup: it may lack votes",
                   file->path, torc_strerror(result));
     }
     return result;
