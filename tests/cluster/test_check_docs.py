@@ -93,9 +93,18 @@ def test_the_listed_limits_are_those_of_the_code():
         assert int(digits.replace(" ", "")) * (2 ** 20 if unit else 1) == limit, row
 
 
-def test_the_listed_options_of_the_whole_cluster_are_those_of_the_code():
-    options = sources("node/config/config_table.c").split('{.name = "')[1:]
-    shared = [option.split('"')[0] for option in options if ".shared = true" in option]
-    shared.append("requirepass")  # changes a user, and users belong to the cluster
-    listed = rows("operations.md", "Change an option while the cluster runs")[0][0]
-    assert sorted(re.findall(r"`([^`]+)`", listed)) == sorted(shared)
+def test_the_listed_log_lines_are_those_of_the_node():
+    node = sources("node/**/*.[ch]")
+    lines = [line for row in rows("operations.md", "Log lines") for line in re.findall(r"`([^`]+)`", row[0])]
+    assert lines
+    assert [part for line in lines for part in line.split("…") if part.strip() not in node] == []
+
+
+def test_the_listed_options_of_config_set_are_those_of_the_code():
+    options = {option.split('"')[0]: option
+               for option in sources("node/config/config_table.c").split('{.name = "')[1:]}
+    shared = {name for name, option in options.items() if ".shared = true" in option}
+    shared.add("requirepass")  # changes a user, and users belong to the cluster
+    local = {name for name, option in options.items() if ".changeable = true" in option} - shared
+    table = rows("operations.md", "Change an option while the cluster runs")
+    assert [set(re.findall(r"`([^`]+)`", row[0])) for row in table] == [shared, local]
