@@ -11,6 +11,7 @@ import re
 import sys
 import textwrap
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -21,30 +22,37 @@ HEAD = """# Compatibility with Redis
 
 <!-- Made by tools/make_compatibility.py from the command table. Change its notes, not this page. -->
 
-This is what becomes of each command and each configuration name of Redis 7.4. In RESP2 and RESP3, a command
-that is listed here takes Redis's arguments and options, and gives Redis's replies and errors, except for what
-its line says.
-
-Torc also has some [commands of Redis 8 and Valkey 9](#commands-of-redis-8-and-valkey-9). It accepts the
-options of both. Where the two reply differently, mostly in errors, Torc follows Redis 8.8.
+Torc has the [commands](#commands) of Redis 7.4, and some of Redis 8 and Valkey 9. In RESP2 and RESP3 they
+take Redis's options and give its replies and errors, except as this page says. Where Redis 8.8 and Valkey 9
+reply differently, mostly in errors, Torc follows Redis.
 
 """
-REACHES = {
-    "any slots": ("Any node answers. The keys may be in any slots, and the command is atomic.",
-                  "All keys must be in one slot. Only the node that leads it answers, others reply "
-                  "`-MOVED`."),
-    "all slots": ("The keys may be in any slots. On several slots the command is not atomic, but in `MULTI`.",
-                  "The same."),
-    "cluster": ("The command means all nodes.", "It means this node."),
-    "node": ("It means the node that you ask.", "The same."),
-}
+SCOPES = """## Scope
+
+On the client port, a command on keys takes keys of any slots, and is atomic. On the direct port its keys must
+be in one slot, which that node leads. A command without keys concerns the node that you ask. The exceptions:
+
+**Not atomic across slots**, outside of `MULTI` and scripts:
+{split}.
+
+**On all nodes**, if sent to the client port:
+{cluster}.
+
+"""
+
+
+class Scope(Enum):
+    PLAIN = auto()  # its keys, or this node
+    SPLIT = auto()
+    CLUSTER = auto()
+
 
 GROUPS = {
     "string": "Strings", "generic": "Keys", "list": "Lists", "hash": "Hashes", "set": "Sets",
     "sorted-set": "Sorted sets", "stream": "Streams", "bitmap": "Bitmaps", "hyperloglog": "HyperLogLogs",
     "geo": "Geo", "pubsub": "Pub/sub", "transactions": "Transactions", "scripting": "Scripts and functions",
     "connection": "Connection", "server": "Server", "cluster": "Cluster",
-    "newer": "Commands of Redis 8 and Valkey 9",
+    "newer": "Of Redis 8 and Valkey 9",
 }
 
 ROW = re.compile(r'\{"([a-z._|-]+)",\s*(-?\d+),\s*([A-Z_|\s0]+),\s*(ROUTE_\w+),\s*([\w, -]+?),\s*(GROUP_\w+),'
@@ -54,7 +62,7 @@ REFUSED_ROW = re.compile(r'PLACED_BY_HAND\("([a-z-]+)", -?\d+,\s*"Refused: ([^"]
 
 @dataclass
 class Command:
-    reach: str
+    scope: Scope
     summary: str
     internal: bool = False
     container: bool = False
@@ -63,16 +71,16 @@ class Command:
 
 @dataclass
 class Redis:
-    groups: dict[str, dict[str, str]] = field(default_factory=dict)  # group -> command -> its options
+    groups: dict[str, list[str]] = field(default_factory=dict)  # of commands
     names: list[str] = field(default_factory=list)  # of the configuration
 
 
-def reach_of(route: str, flags: str) -> str:
-    if route == "ROUTE_SLOT" or "SCRIPT" in flags or "KEY_STREAMS" in flags:
-        return "any slots"
-    if route.startswith("ROUTE_SPLIT"):
-        return "all slots"
-    return "cluster" if route.startswith("ROUTE_ALL") else "node"
+def scope_of(name: str, route: str, flags: str, handler: str) -> Scope:
+    if route.startswith("ROUTE_SPLIT") and "SCRIPT" not in flags and "KEY_STREAMS" not in flags:
+        return Scope.SPLIT
+    passed_on = (name in ("swapdb", "monitor", "slowlog|get", "clusterscan")  # by their handlers
+                 or handler in ("hotkeys_command", "commandlog_get_command"))
+    return Scope.CLUSTER if passed_on or route.startswith("ROUTE_ALL") else Scope.PLAIN
 
 
 def read_table() -> dict[str, Command]:
@@ -81,17 +89,14 @@ def read_table() -> dict[str, Command]:
     source = "".join(path.read_text(encoding="utf-8") for path in paths)
     commands = {}
     for name, _, flags, route, _, _, handler, summary in ROW.findall(source):
-        reach = reach_of(route, flags)
-        # The handlers of these pass them on to all nodes.
-        reach = "cluster" if name in ("swapdb", "monitor", "slowlog|get", "clusterscan") else reach
-        reach = "cluster" if handler in ("hotkeys_command", "commandlog_get_command") else reach
         summary = "".join(re.findall(r'"([^"]*)"', summary))
         refused = handler == "refused_command"
         commands[name.upper().replace("|", " ")] = Command(
-            reach, summary.replace("Refused", "refused").rstrip(".") if refused else summary,
+            scope_of(name, route, flags, handler),
+            re.sub("^Refused[:,] ", "", summary).rstrip(".") if refused else summary,
             "COMMAND_INTERNAL" in flags, handler == "NULL", refused)
     for name, reason in REFUSED_ROW.findall(source):
-        commands["CLUSTER " + name.upper()] = Command("node", f"refused: {reason.rstrip('.')}", refused=True)
+        commands["CLUSTER " + name.upper()] = Command(Scope.PLAIN, reason.rstrip("."), refused=True)
     written = len(re.findall(r'\{"[a-z]|PLACED_BY_HAND\("', source))
     if written != len(commands):
         sys.exit(f"make_compatibility: {written} rows in the command table, {len(commands)} understood")
@@ -107,8 +112,7 @@ def read_redis() -> Redis:
         elif line and not line.startswith("#") and group == "configuration":
             redis.names.append(line)
         elif line and not line.startswith("#"):
-            name, _, options = line.partition(": ")
-            redis.groups.setdefault(group, {})[name] = options
+            redis.groups.setdefault(group, []).append(line)
     return redis
 
 
@@ -121,6 +125,8 @@ def read_notes(known: set[str]) -> dict[str, str]:
         for name in names.split(", "):
             if name not in known:
                 sys.exit(f"make_compatibility: the notes name {name}, which Redis does not have")
+            if name in notes:
+                sys.exit(f"make_compatibility: {name} has two notes")
             notes[name] = text
     return notes
 
@@ -130,28 +136,22 @@ def listed(names: list[str]) -> str:
     return textwrap.fill(text, WIDTH, break_long_words=False, break_on_hyphens=False).replace("~", " ")
 
 
-def group_text(title: str, theirs: dict[str, str], ours: dict[str, Command], notes: dict[str, str]) -> str:
-    text = f"## {title}\n\n"
-    there = [name for name in theirs if name in ours]
-    missing = [name for name in theirs if name not in ours]
-    if there:
-        text += "| command | options | reach | difference |\n|---|---|---|---|\n"
-    for name in there:
-        command = ours[name]
-        note = command.summary if command.refused else notes.get(name, "")
-        text += f"| {name} | {theirs[name]} | {command.reach} | {note} |\n"
-    if missing:
-        text += ("\n" if there else "") + "Not there yet:\n" + listed(missing) + ".\n"
-        text += "".join(f"\n{notes[name]}\n" for name in missing if name in notes)
-    return text + "\n"
+def table(title: str, column: str, texts: dict[str, str]) -> str:
+    """Commands with the same text share a row."""
+    rows: dict[str, list[str]] = {}
+    for name, text in texts.items():
+        rows.setdefault(text, []).append(f"`{name}`")
+    return (f"## {title}\n\n| commands | {column} |\n|---|---|\n"
+            + "".join(f"| {', '.join(names)} | {text} |\n" for text, names in rows.items()) + "\n")
 
 
-def own_text(ours: dict[str, Command], theirs: set[str]) -> str:
-    text = "## Other commands\n\n| command | reach | what it does |\n|---|---|---|\n"
-    for name, command in sorted(ours.items()):
-        if name not in theirs and not command.internal and not command.container:
-            text += f"| {name} | {command.reach} | {command.summary} |\n"
-    return text + "\n"
+def commands_text(redis: Redis, ours: dict[str, Command]) -> str:
+    text = "## Commands\n\nEach command with subcommands also has `HELP`.\n\n"
+    for group, title in GROUPS.items():
+        names = [name for name in redis.groups[group] if name in ours and not ours[name].refused]
+        text += f"**{title}**\n{listed([name for name in names if not name.endswith(' HELP')])}.\n\n"
+    missing = [name for group in redis.groups.values() for name in group if name not in ours]
+    return text + (f"**Not there yet**\n{listed(missing)}.\n\n" if missing else "")
 
 
 def strings(source: str, array: str) -> list[str]:
@@ -169,13 +169,10 @@ def configuration_text(names: list[str]) -> str:
     aliases = dict(zip(others[::2], others[1::2]))
     redis_names = (folder / "redis_names.c").read_text(encoding="utf-8")
     idle, needed = strings(redis_names, "idle"), strings(redis_names, "needed")
-    text = ("## Configuration\n\nThese names have an effect in a `redis.conf`. `man torc-node` says what "
-            "each option does.\n\n| name in Redis | option of Torc |\n|---|---|\n")
-    for name in names:
-        if name in ("include", "user"):
-            text += f"| `{name}` | the same, in a file |\n"
-        elif name in own or name in aliases:
-            text += f"| `{name}` | `{aliases.get(name, name)}` |\n"
+    text = "## Configuration\n\nThese names of a `redis.conf` are options of Torc too:\n"
+    text += listed([name for name in names if name in {*own, "include", "user"} - aliases.keys()]) + ".\n"
+    text += "\nThese stand for an option of Torc:\n\n| Redis | Torc |\n|---|---|\n"
+    text += "".join(f"| `{name}` | `{aliases[name]}` |\n" for name in names if name in aliases)
     text += ("\n**No effect**, because Torc does not have what they tune. They are accepted, and the node "
              "says so:\n")
     text += listed([name for name in names if name in idle and name not in own]) + ".\n"
@@ -191,12 +188,17 @@ def page() -> str:
     redis = read_redis()
     theirs = {name for group in redis.groups.values() for name in group}
     notes = read_notes(theirs)
-    text = HEAD + "| reach | on the client port | on the direct port |\n|---|---|---|\n"
-    text += "".join(f"| {reach} | {client} | {direct} |\n" for reach, (client, direct) in REACHES.items())
-    text += "\n"
-    for group, title in GROUPS.items():
-        text += group_text(title, redis.groups[group], ours, notes)
-    return text + own_text(ours, theirs) + configuration_text(redis.names)
+    for name in [name for name, note in notes.items() if note.startswith("refused: ")]:
+        ours[name] = Command(Scope.PLAIN, notes.pop(name).removeprefix("refused: "), refused=True)
+    refused = {name: command.summary for name, command in ours.items() if command.refused}
+    public = {name: command for name, command in sorted(ours.items())
+              if not command.internal and not command.container and not name.endswith(" HELP")}
+    scopes = {scope.name.lower(): listed([name for name, command in public.items() if command.scope == scope])
+              for scope in Scope}
+    own = {name: command.summary for name, command in public.items() if name not in theirs}
+    return (HEAD + SCOPES.format(**scopes) + table("Differences", "difference", notes)
+            + table("Refused", "reason", dict(sorted(refused.items()))) + commands_text(redis, ours)
+            + table("Other commands", "what it does", own) + configuration_text(redis.names))
 
 
 def main() -> int:
