@@ -127,10 +127,12 @@ struct ledger {
     _Atomic int32_t full_count;  /* one if it is, and one for each stream whose replica is */
 
     /* Slots that change hands bring no new data into the cluster, so they should cost no keys. From
-     * a new view until something needs room, the node keeps more than MARK_LIMIT. */
+     * a new view until something needs room or new data comes, the node keeps more than
+     * MARK_LIMIT. */
     _Atomic bool is_lenient;
-    _Atomic bool stock_is_due; /* a new view has come since memory_take_stock */
-    _Atomic bool is_shrinking; /* eviction is behind */
+    _Atomic int64_t least_kept; /* since that view, and since slots last arrived */
+    _Atomic bool stock_is_due;  /* a new view has come since memory_take_stock */
+    _Atomic bool is_shrinking;  /* eviction is behind */
 };
 
 /* In bytes; 0 = there is no limit. */

@@ -38,7 +38,7 @@
 /* Compaction starts when so many percent of the used bytes are unused in the allocator's pages, and
  * not for fewer bytes than COMPACT_BYTES_MIN. */
 #define COMPACT_PERCENT 8
-#define COMPACT_LENIENT_PERCENT 3 /* after slots have moved: see ledger.is_lenient */
+#define COMPACT_SHORT_PERCENT 3 /* while the node is above --memory */
 #define COMPACT_BYTES_MIN (8u * 1024 * 1024)
 #define COMPACT_LOOKS 10          /* measurements between two reads of the allocator's statistics */
 #define COMPACT_PAUSE 300         /* measurements to pause after a round that did not help */
@@ -383,7 +383,9 @@ static bool evict_for_a_while(struct worker *worker)
  * but evicting for those pages would cost keys. */
 static uint64_t unused_percent_max(const struct node *node)
 {
-    return is_lenient(node) && memory_is_short(node) ? COMPACT_LENIENT_PERCENT : COMPACT_PERCENT;
+    const bool saves_keys = atomic_load_explicit(&node->compact_pressed, memory_order_relaxed) ||
+                            (is_lenient(node) && memory_is_short(node));
+    return saves_keys ? COMPACT_SHORT_PERCENT : COMPACT_PERCENT;
 }
 
 /* Unused pages that compaction will free. */
@@ -645,9 +647,10 @@ static void watch(struct node *node, uint64_t now_ms)
     const bool moves = atomic_load(&ledger->awaited) + atomic_load(&ledger->leaving) +
                            atomic_load(&ledger->missing) >
                        0;
+    const bool is_over = atomic_load(&ledger->resident) > ledger_mark(node, MARK_OVER);
     const bool is_awaited = ledger_has_waiters(ledger) || ledger_is_reclaiming(ledger);
-    const bool purges =
-        is_awaited ? now_ms >= watch->purge_at_ms : is_due && moves && limit_of(node) != 0;
+    const bool purges = is_awaited ? now_ms >= watch->purge_at_ms
+                                   : is_due && (moves || is_over) && limit_of(node) != 0;
     if (purges) {
         watch->purge_at_ms = now_ms + PURGE_MS;
         allocator_purge();

@@ -1,5 +1,6 @@
 #include "node/memory/stock.h"
 
+#include "node/core/excess.h"
 #include "node/core/node.h"
 #include "node/store/databases.h"
 #include "ring/capacity.h"
@@ -12,6 +13,7 @@ struct stock {
     size_t missing_slots, empty_slots; /* that a syncing node has to get; without an old copy */
     uint64_t led_bytes, leaving_bytes;
     bool has_moved_slots;
+    bool slots_arrive;
 };
 
 static uint64_t permille(size_t part, size_t all)
@@ -24,6 +26,7 @@ void memory_slots_assigned(struct node *node, size_t led_slots, size_t copied_sl
 {
     struct ledger *ledger = &node->ledger;
     const uint64_t share = permille(led_slots, led_slots + copied_slots);
+    atomic_store(&ledger->least_kept, INT64_MAX);
     atomic_store(&ledger->is_lenient, true);
     atomic_store(&node->room_request, 0); /* it was for other slots */
     atomic_store(&ledger->stock_is_due, ledger_mark(node, MARK_LIMIT) != 0);
@@ -54,6 +57,7 @@ static void count_slot(struct stock *stock, const struct slot *slot)
         const bool is_missing = !leads && !copy->may_serve && copy->needed && !copy->attached;
         stock->missing_slots += is_missing;
         stock->empty_slots += is_missing && !copy->complete;
+        stock->slots_arrive |= is_missing || !copy->complete;
     }
 }
 
@@ -70,6 +74,19 @@ static uint64_t unevictable_bytes(const struct node *node, uint64_t bytes)
     const size_t expiring =
         store_expiry_count(node->store) + store_expiry_count(node->incoming_store);
     return bytes / 1000 * (1000 - permille(expiring, node_key_count(node)));
+}
+
+/* A write that exceeds the part of the led slots ends the lenience too. But that may never come:
+ * the new data may be copies, or the node may be evicting for a replica. */
+static void end_lenience_if_grown(struct node *node, int64_t kept, bool slots_arrive)
+{
+    struct ledger *ledger = &node->ledger;
+    const int64_t least = atomic_load(&ledger->least_kept);
+    if (slots_arrive || kept < least) {
+        atomic_store(&ledger->least_kept, slots_arrive ? INT64_MAX : kept);
+    } else if (kept - excess_noise(node) > least) {
+        atomic_store(&ledger->is_lenient, false);
+    }
 }
 
 void memory_take_stock(struct node *node)
@@ -105,4 +122,5 @@ void memory_take_stock(struct node *node)
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* it is gone */
     }
     atomic_store(&ledger->has_moved_slots, stock.has_moved_slots);
+    end_lenience_if_grown(node, kept, stock.slots_arrive);
 }

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from test_memory import watched
+from test_memory import wait_resident, watched
 from torc_cluster import BUILD, encode, key_for, parse_info, slot_of, wait_until
 
 MEGABYTE = 1 << 20
@@ -22,7 +22,7 @@ def fill(cluster, count=None):
             raw.send(b"".join(request % i for i in range(first, first + 1000)))
         assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
     if count is None and cluster[0].ask("CONFIG", "GET", "eviction")[1] != b"none":
-        wait_until(lambda: all(node.resident_bytes() < 1.03 * MEMORY for node in cluster.nodes))
+        wait_resident(cluster.nodes, 1.03, MEMORY)
 
 
 def evicted(nodes):

@@ -46,12 +46,22 @@ def watched(nodes, memory=MEMORY):
         thread.join()
 
 
+def wait_resident(nodes, part=1.05, memory=MEMORY, limit=10):
+    """Until each node is below that part of --memory. It asks them nothing before, so they may rest."""
+    try:
+        wait_until(lambda: all(node.resident_bytes() < part * memory for node in nodes), limit)
+    except AssertionError:
+        figures = [f"{node.resident_bytes() / memory:.3f} {parse_info(node.ask('INFO', 'memory'))}"
+                   for node in nodes]
+        pytest.fail("\n".join([f"not all nodes are below {part} of --memory:", *figures]))
+
+
 @pytest.fixture
 def full_node(new_cluster):
     """A node with 96 MB whose memory is used up by small values."""
     node = new_cluster(1, ["--memory", "96mb", "--threads", 2])[0]
     fill(node, 95_000)
-    wait_until(lambda: node.resident_bytes() < 1.05 * MEMORY)
+    wait_resident([node])
     return node
 
 
@@ -63,7 +73,7 @@ def test_large_values_find_room(full_node):
             assert client.set(f"large:{number}", LARGE)
             assert client.strlen(f"large:{number}") == len(LARGE)
     assert peaks[0] <= 1.10
-    wait_until(lambda: node.resident_bytes() <= 1.02 * MEMORY, 2)
+    wait_resident([node], 1.02, limit=2)
     kept = [number for number in range(4) if client.exists(f"large:{number}")]
     assert 3 in kept and len(kept) >= 2, "no more is evicted than they need"
     assert client.get("large:3") == LARGE
@@ -85,7 +95,7 @@ def test_commands_that_copy_a_large_value_wait_for_room(full_node, writes, read)
             assert client.execute_command(verb, "large", *arguments) > 0
     assert peaks[0] <= 1.10
     fill(full_node, 45_000)  # uses up the room that was made
-    wait_until(lambda: full_node.resident_bytes() < 1.05 * MEMORY)
+    wait_resident([full_node])
     with watched([full_node]) as peaks:
         is_whole = client.execute_command(read[0], "large", *read[1:]) == LARGE
     assert is_whole and peaks[0] <= 1.10
@@ -109,7 +119,7 @@ def test_a_union_waits_for_room(full_node, verb):
     client = full_node.client(socket_timeout=60)
     for first in range(0, 20_000, 500):
         client.sadd("{a}%d" % (first // 500 % 2), *(b"%d%s" % (i, SMALL) for i in range(first, first + 500)))
-    wait_until(lambda: full_node.resident_bytes() < 1.05 * MEMORY)
+    wait_resident([full_node])
     members = client.scard("{a}0") + client.scard("{a}1")
     with watched([full_node]) as peaks:
         assert client.execute_command(*verb, "{a}0", "{a}1") == members
@@ -134,7 +144,7 @@ def test_compound_commands_wait_for_room(full_node, writes, reads):
         last_reply(full_node, writes)
     assert peaks[0] <= 1.10
     fill(full_node, 45_000)
-    wait_until(lambda: full_node.resident_bytes() < 1.05 * MEMORY)
+    wait_resident([full_node])
     with watched([full_node]) as peaks:
         is_whole = last_reply(full_node, reads)[0] == LARGE
     assert is_whole and peaks[0] <= 1.10
@@ -145,7 +155,7 @@ def full_pair(new_cluster):
     """Two nodes that lead and copy half of the keys each, and are full."""
     nodes = new_cluster(2, ["--memory", "96mb", "--threads", 2]).nodes
     fill(nodes[0], 95_000)
-    wait_until(lambda: all(node.resident_bytes() < 1.05 * MEMORY for node in nodes))
+    wait_resident(nodes)
     return nodes
 
 
@@ -164,7 +174,7 @@ def test_they_find_room_at_every_node_that_they_pass(full_pair):
             list(pool.map(write, range(3, 7)))  # there is room for one: two that cross may evict each other
         assert write(7)
     assert max(peaks) <= 1.10
-    wait_until(lambda: all(node.resident_bytes() <= 1.02 * MEMORY for node in full_pair), 2)
+    wait_resident(full_pair, 1.02, limit=2)
 
 
 def test_copies_find_room_at_a_replica_and_at_a_node_that_forwards(full_pair):
@@ -185,7 +195,7 @@ def test_other_nodes_evict_for_a_reply_that_the_own_keys_leave_no_room_for(new_c
     fill(primary, 95_000)
     assert client.set("large", LARGE)
     fill(primary, 8_000)
-    wait_until(lambda: all(node.resident_bytes() < 1.05 * MEMORY for node in cluster.nodes))
+    wait_resident(cluster.nodes)
     with watched(cluster.nodes) as peaks:
         reply = last_reply(primary, [(read[0], "large", *read[1:])])
     is_whole = LARGE in reply
@@ -204,7 +214,7 @@ def test_large_values_that_gather_at_one_replica_find_room(new_cluster):
         return crowded.kept_raw().command("CLUSTER", "COUNTKEYSINSLOT", slot) > 0
 
     keys = [key_for(lambda slot: table[slot] is node and is_copied(slot)) for node in cluster.nodes[::-1]]
-    wait_until(lambda: all(node.resident_bytes() < 1.05 * MEMORY for node in cluster.nodes))
+    wait_resident(cluster.nodes)
     client = crowded.client(socket_timeout=60)
     with watched(cluster.nodes) as peaks:
         for key in keys:
@@ -212,7 +222,7 @@ def test_large_values_that_gather_at_one_replica_find_room(new_cluster):
             is_whole = client.get(key) == LARGE
             assert is_whole, "what was answered OK is there"
     assert max(peaks) <= 1.10
-    wait_until(lambda: all(node.resident_bytes() <= 1.02 * MEMORY for node in cluster.nodes), 2)
+    wait_resident(cluster.nodes, 1.02, limit=2)
 
 
 @pytest.mark.parametrize("eviction", ["none", "s3fifo"])
@@ -273,7 +283,7 @@ def test_a_write_has_room_for_its_copies_or_is_refused_whole(new_cluster, size, 
     for commands in copying_writes(LARGE[:size], near, far):
         client.delete(near, far, "{%s}large" % near)
         fill(cluster[0], 20_000)
-        wait_until(lambda: all(node.resident_bytes() < 1.05 * MEMORY for node in cluster.nodes))
+        wait_resident(cluster.nodes)
         with watched(cluster.nodes) as peaks:
             reply = last_reply(cluster[0], commands)
         name = [words[0] for words in commands]

@@ -5,7 +5,7 @@ import contextlib
 
 import pytest
 
-from test_memory import MEGABYTE, MEMORY, watched
+from test_memory import MEGABYTE, MEMORY, wait_resident, watched
 from torc_cluster import encode, key_for, wait_until
 
 OPTIONS = ["--memory", MEMORY, "--threads", 2]
@@ -21,7 +21,7 @@ def fill(node):
     with node.raw(limit=60) as raw:
         raw.send(encode("CLIENT", "REPLY", "OFF") + writes("old", 4000, 21_000))
         assert raw.command("CLIENT", "REPLY", "ON") == b"OK"
-    wait_until(lambda: node.resident_bytes() < 1.05 * MEMORY)
+    wait_resident([node])
 
 
 def in_parallel(count, work):

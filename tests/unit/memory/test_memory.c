@@ -199,6 +199,59 @@ START_TEST(ticks_free_it_all)
 }
 END_TEST
 
+/* Grows the node by some percent of --memory, without asking for room, as its primaries do. */
+static void grow(unsigned percent)
+{
+    const size_t wanted =
+        node_memory(&fake->node) + ledger_mark(&fake->node, MARK_LIMIT) / 100 * percent;
+    for (unsigned i = 0; node_memory(&fake->node) < wanted; i++) {
+        char key[32];
+        snprintf(key, sizeof(key), "new:%zu:%u", wanted, i);
+        fake_set(fake, led, key, "value", 0);
+    }
+    memory_take_stock(&fake->node);
+}
+
+static void take_view_with_room(void)
+{
+    atomic_store(&fake->node.config.memory_bytes_max, 2 * node_memory(&fake->node));
+    memory_follow_config(&fake->node);
+    memory_slots_assigned(&fake->node, 1, 0, 1);
+    memory_take_stock(&fake->node);
+}
+
+/* Or a cluster that is filled after it has formed would stay above --memory for ever. */
+START_TEST(new_data_ends_the_lenience_of_a_view)
+{
+    take_view_with_room();
+    if (_i == 1) {
+        delete_big();
+        memory_take_stock(&fake->node);
+    }
+    grow(0);
+    ck_assert(fake->node.ledger.is_lenient);
+    grow(2);
+    ck_assert(!fake->node.ledger.is_lenient);
+    take_view_with_room();
+    grow(0);
+    ck_assert(fake->node.ledger.is_lenient);
+}
+END_TEST
+
+START_TEST(slots_that_arrive_are_no_new_data)
+{
+    struct copy *copy = &fake->node.slots[led].copy;
+    copy->complete = false;
+    take_view_with_room();
+    grow(2);
+    copy->complete = true;
+    grow(2); /* the rest of it, since the last look */
+    ck_assert(fake->node.ledger.is_lenient);
+    grow(2);
+    ck_assert(!fake->node.ledger.is_lenient);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("memory");
@@ -213,6 +266,8 @@ int main(void)
     tcase_add_test(tests, who_is_busy_frees_for_as_long_while_memory_is_short);
     tcase_add_test(tests, an_idle_worker_frees_too_when_the_overshoot_is_in_use);
     tcase_add_test(tests, ticks_free_it_all);
+    tcase_add_loop_test(tests, new_data_ends_the_lenience_of_a_view, 0, 2);
+    tcase_add_test(tests, slots_that_arrive_are_no_new_data);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
