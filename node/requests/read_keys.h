@@ -40,7 +40,7 @@ void read_keys_set(struct read_keys *reads, const struct key_log *log);
 /* Begin with *at = 0. False after the last key, which is borrowed from the list. */
 bool read_keys_next(const struct read_keys *reads, size_t *at, struct bytes *key);
 
-/* Appends the list to a reply, as in docs/internals/protocol.md, "What clients keep". False, and
+/* Appends the list to a reply, as in docs/internals/protocol.md, "Client-side caching". False, and
  * the reply is as it was: the keys are not known, or do not fit into a frame. */
 bool read_keys_encode(const struct read_keys *reads, struct buf *reply) TORC_MUST_USE;
 /* Takes the list off the end of a reply. 0 or TORC_ECORRUPT. */
