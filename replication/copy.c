@@ -1,11 +1,9 @@
-/* Roles, taking over, and the follower's side; the primary's is in copy_primary.c. */
+/* Roles and taking over. The two sides of a stream are in copy_primary.c and copy_follower.c. */
 #include "replication/copy.h"
 
-#include "base/codec.h"
 #include "base/error.h"
 #include "replication/copy_internal.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,13 +64,7 @@ static void forget_members(struct copy *copy)
     copy->stage = COPY_IDLE;
 }
 
-static void detach(struct copy *copy)
-{
-    copy->attached = false;
-    copy->confirmed = false;
-}
-
-static void stop_receiving(struct copy *copy, const struct copy_host *host)
+void copy_stop_receiving(struct copy *copy, const struct copy_host *host)
 {
     if (copy->receiving) {
         host->incoming_drop(host->context, copy->index);
@@ -82,14 +74,14 @@ static void stop_receiving(struct copy *copy, const struct copy_host *host)
     }
 }
 
-static void forget_data(struct copy *copy, const struct copy_host *host)
+void copy_forget_data(struct copy *copy, const struct copy_host *host)
 {
-    stop_receiving(copy, host);
+    copy_stop_receiving(copy, host);
     host->data_clear(host->context, copy->index);
     forget_outcomes(&copy->outcomes);
     forget_transactions(&copy->transactions);
     copy->complete = false;
-    detach(copy);
+    copy_detach(copy);
     copy->source = COPY_PEER_NONE;
     copy->effect_epoch = 0;
     copy->sequence = 0;
@@ -238,7 +230,7 @@ bool copy_yield(struct copy *copy)
     copy_free_members(copy);
     copy->stage = COPY_IDLE;
     copy->acting = false;
-    detach(copy);
+    copy_detach(copy);
     copy->role = copy->stays ? COPY_FOLLOWER : COPY_NONE;
     copy->source = copy->stays ? copy->leader : COPY_PEER_NONE;
     copy->none_since = copy->stays ? copy->none_since : copy->epoch;
@@ -286,7 +278,7 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
         bool listens = copy->role == COPY_FOLLOWER && !installed->demoted &&
                        copy->source != COPY_PEER_NONE && is_up(installed, copy->source);
         if (!listens) {
-            detach(copy);
+            copy_detach(copy);
         }
         stage = COPY_ASKING;
     } else if (stage == COPY_FETCHING) {
@@ -315,7 +307,7 @@ static void install_follower(struct copy *copy, const struct copy_host *host,
     forget_members(copy);
     copy->role = COPY_FOLLOWER;
     if (leader != copy->leader || was_primary || installed->demoted) {
-        stop_receiving(copy, host);
+        copy_stop_receiving(copy, host);
     }
     /* Until the new primary attaches us we go on listening to the old one, so that what it had
      * under way is not refused: the new one serves only once the old one has stopped. Not to one
@@ -323,7 +315,7 @@ static void install_follower(struct copy *copy, const struct copy_host *host,
     bool deposed =
         copy->source != COPY_PEER_NONE && copy->source != leader && !is_up(installed, copy->source);
     if (was_primary || installed->demoted || deposed || copy->source == COPY_PEER_NONE) {
-        detach(copy);
+        copy_detach(copy);
         copy->source = leader;
     }
     copy->leader = leader;
@@ -334,22 +326,16 @@ static void install_none(struct copy *copy, const struct copy_host *host,
 {
     copy_drop_locks(copy, host);
     forget_members(copy);
-    stop_receiving(copy, host);
+    copy_stop_receiving(copy, host);
     if (copy->role != COPY_NONE) {
         copy->none_since = installed->view->epoch;
     }
     copy->role = COPY_NONE;
-    detach(copy);
+    copy_detach(copy);
     copy->source = COPY_PEER_NONE;
     if (is_led && installed->view->settled_epoch >= copy->none_since) {
-        forget_data(copy, host);
+        copy_forget_data(copy, host);
     }
-}
-
-/* True while copy_send_whole has more to send. */
-static bool sends_whole(const struct copy *copy)
-{
-    return copy->member_count > 0 && copy->role != COPY_PRIMARY;
 }
 
 /* True if the view says of the slot what the one before said, and the copy is as that one would
@@ -359,7 +345,7 @@ static bool is_untouched(const struct copy *copy, const struct copy_host *host,
 {
     const struct view *like = installed->like;
     if (like == NULL || installed->demoted || copy->epoch != like->epoch ||
-        installed->view->epoch != like->epoch + 1 || sends_whole(copy) ||
+        installed->view->epoch != like->epoch + 1 || copy_sends_whole(copy) ||
         view_slot_moved(like, copy->index) != view_slot_moved(installed->view, copy->index)) {
         return false;
     }
@@ -403,7 +389,8 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     bool missed = view->epoch != copy->epoch + 1;
     bool reign_begins = leader != copy->leader || (missed && copy->source != leader);
     if (copy->role == COPY_NONE && copy->complete && (leads || owner || learner || placed)) {
-        forget_data(copy, host); /* of a time when the slot was ours; others went on without us */
+        copy_forget_data(copy,
+                         host); /* of a time when the slot was ours; others went on without us */
     }
     if (leads) {
         int result = install_primary(copy, host, installed);
@@ -456,7 +443,7 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
         return true;
     }
     if (!copy->holds) {
-        forget_data(copy, host); /* what we hold is older than what was lost */
+        copy_forget_data(copy, host); /* what we hold is older than what was lost */
     }
     struct standing ours = copy_standing(copy);
     /* The source has stopped, so its standing is final; what we, and others that follow it, lack of
@@ -471,16 +458,16 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
     }
     if (answers->best.complete && standing_compare(&ours, &answers->best) < 0) {
         copy->source = answers->best_peer;
-        detach(copy);
+        copy_detach(copy);
         copy->stage = COPY_FETCHING;
         return true;
     }
     if (!copy->complete) {
-        forget_data(copy, host); /* nobody holds it: it begins empty */
+        copy_forget_data(copy, host); /* nobody holds it: it begins empty */
         copy->complete = true;
     }
-    stop_receiving(copy, host);
-    detach(copy);
+    copy_stop_receiving(copy, host);
+    copy_detach(copy);
     copy->source = COPY_PEER_NONE;
     copy->stage = COPY_JOINING;
     return true;
@@ -492,284 +479,4 @@ void copy_note_equal(struct copy *copy, uint16_t peer)
     if (member != NULL && member->stage == MEMBER_WANTED) {
         member->equal = true;
     }
-}
-
-/* ---- follower ---- */
-
-void copy_note_outcome(struct outcomes **outcomes, const struct write_name *write_name,
-                       struct bytes reply)
-{
-    if (*outcomes == NULL) {
-        *outcomes = outcomes_create();
-    }
-    if (*outcomes == NULL || outcomes_note(*outcomes, write_name, reply) != TORC_OK) {
-        abort(); /* a write that is asked for again would be made twice */
-    }
-}
-
-struct outcome {
-    struct write_name write_name;
-    struct bytes reply;
-};
-
-/* Takes name and reply from the front of a payload. False: they are not lawful. */
-static bool take_outcome(struct bytes *payload, struct outcome *out)
-{
-    struct reader reader;
-    if (write_name_decode(payload, &out->write_name) != TORC_OK) {
-        return false;
-    }
-    reader_init(&reader, *payload);
-    out->reply = read_bytes32(&reader, OUTCOME_REPLY_SIZE_MAX);
-    if (reader.failed) {
-        return false;
-    }
-    *payload = (struct bytes){(const char *)reader.at, reader_left(&reader)};
-    return true;
-}
-
-struct bytes copy_peek_effects(const struct op *op)
-{
-    struct bytes effects = op->payload;
-    struct outcome outcome;
-    const bool ordinary = op->kind == OP_EFFECT && (op->flags & OP_FLAG_TRANSACTION) == 0 &&
-                          ((op->flags & OP_FLAG_ONCE) == 0 || take_outcome(&effects, &outcome));
-    return ordinary ? effects : (struct bytes){NULL, 0};
-}
-
-static enum copy_verdict receive_effect(struct copy *copy, const struct copy_host *host,
-                                        const struct op *op)
-{
-    if (op->sequence <= copy->sequence && op->epoch <= copy->effect_epoch) {
-        return COPY_APPLIED; /* sent again after a reconnect */
-    }
-    if (op->sequence != copy->sequence + 1) {
-        detach(copy); /* something is missing: the sender finds out and refills us */
-        return COPY_SKIPPED;
-    }
-    struct bytes effects = op->payload;
-    struct outcome outcome;
-    struct copy_step step = {.kind = 0};
-    bool named = (op->flags & OP_FLAG_ONCE) != 0;
-    if ((op->flags & OP_FLAG_TRANSACTION) != 0 && !copy_read_step(copy, host, &effects, &step)) {
-        return COPY_BROKEN;
-    }
-    if (named && !take_outcome(&effects, &outcome)) {
-        return COPY_BROKEN;
-    }
-    if (step.kind == OP_STEP_PREPARE && host->may_copy != NULL &&
-        !host->may_copy(host->context, op->payload.size)) {
-        return COPY_BROKEN;
-    }
-    const bool changes = effects.size > 0 || step.kind == 0;
-    switch (changes ? host->data_apply(host->context, copy->index, effects) : APPLY_DONE) {
-    case APPLY_DONE: break;
-    case APPLY_REFUSED:
-        return COPY_BROKEN; /* nothing has changed, so that the host may try again */
-    case APPLY_FAILED:
-        forget_data(copy, host); /* it may have half of the effect, and must never be served */
-        return COPY_SKIPPED;
-    }
-    if (named) {
-        copy_note_outcome(&copy->outcomes, &outcome.write_name, outcome.reply);
-    }
-    copy_take_step(&copy->transactions, &step);
-    copy_sink(copy, host, op, NULL);
-    return COPY_APPLIED;
-}
-
-static enum copy_verdict receive_key(struct copy *copy, const struct copy_host *host,
-                                     const struct op *op)
-{
-    struct copy_key key = {.database = (uint16_t)op->sequence, .dump = {NULL, 0}};
-    if (op->kind == OP_REFILL_EFFECT) {
-        const enum apply_result result =
-            host->incoming_apply(host->context, copy->index, op->payload);
-        if (result == APPLY_FAILED) {
-            stop_receiving(copy, host); /* so its end is skipped, and the sender begins again */
-            return COPY_SKIPPED;
-        }
-        return result == APPLY_DONE ? COPY_APPLIED : COPY_BROKEN;
-    }
-    if (op->sequence >= DATABASES_MAX) {
-        return COPY_BROKEN;
-    }
-    if (op->kind == OP_REFILL_DROP) {
-        key.key = op->payload;
-    } else if (op_decode_refill_key(op->payload, &key.key, &key.expire_at_ms, &key.dump) !=
-               TORC_OK) {
-        return COPY_BROKEN;
-    }
-    if (op->kind == OP_REFILL_PIECE) {
-        bool first = (op->flags & OP_FLAG_FIRST) != 0;
-        return host->incoming_piece(host->context, copy->index, &key, first) ? COPY_APPLIED
-                                                                             : COPY_BROKEN;
-    }
-    return host->incoming_key(host->context, copy->index, &key) ? COPY_APPLIED : COPY_BROKEN;
-}
-
-/* A syncing node becomes an owner when it reports that it is confirmed. So only a confirm of its
- * present view counts: in any view since, the sender may have dropped the node and acknowledged
- * writes without it. A sender that still waits for the node confirms it again in each view. */
-static void take_confirm(struct copy *copy, const struct op *op)
-{
-    copy->confirmed = (op->kind == OP_CONFIRM || (op->flags & OP_FLAG_CONFIRM) != 0) &&
-                      (copy->may_serve || op->view_epoch == copy->epoch);
-    copy->counts = copy->counts || copy->confirmed;
-}
-
-/* What we hold is whole, and all that follows comes from the sender. */
-static enum copy_verdict end_refill(struct copy *copy, const struct op *op, uint16_t sender,
-                                    uint64_t generation)
-{
-    copy->source = sender;
-    copy->generation = generation;
-    if (copy->role == COPY_PRIMARY) {
-        copy->source = COPY_PEER_NONE;
-        copy->stage = COPY_JOINING;
-    } else {
-        copy->attached = true;
-        take_confirm(copy, op);
-    }
-    return COPY_APPLIED;
-}
-
-static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *host,
-                                     const struct op *op, uint16_t sender, uint64_t generation)
-{
-    host->incoming_end(host->context, copy->index);
-    forget_outcomes(&copy->outcomes);
-    copy->outcomes = copy->incoming;
-    copy->incoming = NULL;
-    forget_transactions(&copy->transactions);
-    copy->transactions = copy->incoming_transactions;
-    copy->incoming_transactions = NULL;
-    copy->receiving = false;
-    copy->complete = true;
-    copy->sequence = op->sequence;
-    copy->effect_epoch = op->epoch;
-    return end_refill(copy, op, sender, generation);
-}
-
-/* The sender takes our copy to be equal to its own. */
-static enum copy_verdict receive_keep(struct copy *copy, const struct copy_host *host,
-                                      const struct op *op, uint16_t sender, uint64_t generation)
-{
-    struct standing ours = copy_standing(copy);
-    struct standing theirs = {true, op->epoch, op->sequence};
-    if (standing_compare(&ours, &theirs) != 0) {
-        return COPY_SKIPPED;
-    }
-    stop_receiving(copy, host);
-    return end_refill(copy, op, sender, generation);
-}
-
-/* Whether a refill that the sender made under that view is wanted. One that has been on its way
- * since before this node was demoted, or since an earlier reign of the sender, may lack what others
- * have acknowledged meanwhile. */
-static bool may_refill(const struct copy *copy, uint16_t sender, uint64_t view_epoch)
-{
-    if (copy->role == COPY_PRIMARY) {
-        return copy->stage == COPY_FETCHING && copy->source == sender && view_epoch == copy->epoch;
-    }
-    return copy->role == COPY_FOLLOWER && copy->leader == sender &&
-           view_epoch >= copy->refills_from;
-}
-
-/* From now on nothing is acknowledged without us. */
-static enum copy_verdict receive_confirm(struct copy *copy, const struct op *op, uint16_t sender,
-                                         uint64_t generation)
-{
-    if (copy->role != COPY_FOLLOWER || !copy->attached || copy->source != sender ||
-        copy->generation != generation) {
-        return COPY_SKIPPED;
-    }
-    take_confirm(copy, op);
-    return COPY_APPLIED;
-}
-
-/* Without memory for a second copy, the first is given up if nothing relies on it. */
-static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host *host,
-                                       const struct op *op, uint16_t sender, uint64_t generation)
-{
-    stop_receiving(copy, host);
-    detach(copy);
-    const bool fits = op->sequence == 0 || host->refill_size == NULL ||
-                      host->incoming_reserve(host->context, copy->index, op->sequence);
-    if (fits) {
-        host->incoming_begin(host->context, copy->index);
-        copy->receiving = true;
-    } else if (copy->complete && (!copy->counts || host->break_drop_counted)) {
-        forget_data(copy, host);
-    }
-    copy->source = sender;
-    copy->generation = generation;
-    return fits ? COPY_APPLIED : COPY_NO_MEMORY;
-}
-
-static enum copy_verdict receive_refill(struct copy *copy, const struct copy_host *host,
-                                        const struct op *op, uint16_t sender, uint64_t generation)
-{
-    if (op->kind == OP_CONFIRM) {
-        return receive_confirm(copy, op, sender, generation);
-    }
-    if (op->kind == OP_REFILL_BEGIN) {
-        return receive_begin(copy, host, op, sender, generation);
-    }
-    bool keep = op->kind == OP_REFILL_END && (op->flags & OP_FLAG_KEEP) != 0;
-    if (keep) {
-        return receive_keep(copy, host, op, sender, generation);
-    }
-    if (!copy->receiving || copy->generation != generation) {
-        return COPY_SKIPPED;
-    }
-    if (op->kind == OP_REFILL_OUTCOME) {
-        struct bytes payload = op->payload;
-        struct outcome outcome;
-        if (!take_outcome(&payload, &outcome) || payload.size != 0) {
-            return COPY_BROKEN;
-        }
-        copy_note_outcome(&copy->incoming, &outcome.write_name, outcome.reply);
-        return COPY_APPLIED;
-    }
-    if (op->kind == OP_REFILL_STEP) {
-        return copy_receive_refill_step(copy, op->payload);
-    }
-    return op->kind == OP_REFILL_END ? receive_end(copy, host, op, sender, generation)
-                                     : receive_key(copy, host, op);
-}
-
-enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
-                               uint16_t sender, uint64_t generation, uint64_t own_epoch)
-{
-    if (op->kind == OP_CHECK) {
-        return copy_receive_check(copy, host, op, sender, generation);
-    }
-    if (TORC_UNLIKELY(sends_whole(copy))) {
-        copy_free_members(copy); /* the copy may change: copy_send_whole must begin again */
-    }
-    if (op->kind != OP_EFFECT) {
-        if (op->view_epoch > copy->epoch) {
-            return COPY_LATER; /* installing that view may undo it */
-        }
-        bool wanted = may_refill(copy, sender, op->view_epoch) ||
-                      (host->break_old_epoch && copy->role == COPY_FOLLOWER);
-        return wanted ? receive_refill(copy, host, op, sender, generation) : COPY_SKIPPED;
-    }
-    bool listens =
-        copy->role == COPY_FOLLOWER || (copy->role == COPY_PRIMARY && copy->stage == COPY_ASKING);
-    bool from_source = copy->attached && copy->source == sender && copy->generation == generation;
-    if ((listens && from_source) || (host->break_old_epoch && copy->complete)) {
-        return receive_effect(copy, host, op);
-    }
-    if (op->epoch > own_epoch) {
-        return COPY_LATER; /* under that view the sender may be the one to listen to */
-    }
-    /* One that leads the slot by a newer view than its own, which does not count on us, need not
-     * wait for us. The view of the slot: the node's own epoch follows when all slots have it. */
-    bool older_view = copy->leader == sender && !copy->owner;
-    /* One whose slot has moved away from us, and who does not know it yet: whom it has moved to is
-     * waited for as well. */
-    bool moved = copy->role == COPY_NONE;
-    return (older_view || moved) && op->epoch < copy->epoch ? COPY_APPLIED : COPY_SKIPPED;
 }

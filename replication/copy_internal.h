@@ -53,6 +53,21 @@ void copy_note_outcome(struct outcomes **outcomes, const struct write_name *writ
                        struct bytes reply);
 
 void copy_free_members(struct copy *copy);
+/* True while copy_send_whole has more to send. */
+static inline bool copy_sends_whole(const struct copy *copy)
+{
+    return copy->member_count > 0 && copy->role != COPY_PRIMARY;
+}
+/* The copy takes no more effects from its source. */
+static inline void copy_detach(struct copy *copy)
+{
+    copy->attached = false;
+    copy->confirmed = false;
+}
+/* Drops what a refill has brought so far. */
+void copy_stop_receiving(struct copy *copy, const struct copy_host *host);
+/* Leaves the copy empty, and not complete. */
+void copy_forget_data(struct copy *copy, const struct copy_host *host);
 
 /* Makes *op the next effect of this primary. */
 static inline void copy_number(const struct copy *copy, struct op *op)

@@ -1,0 +1,287 @@
+/* The follower's side of a copy: what it does with each operation of a stream. */
+#include "replication/copy.h"
+
+#include "base/codec.h"
+#include "base/error.h"
+#include "replication/copy_internal.h"
+
+#include <stdlib.h>
+
+void copy_note_outcome(struct outcomes **outcomes, const struct write_name *write_name,
+                       struct bytes reply)
+{
+    if (*outcomes == NULL) {
+        *outcomes = outcomes_create();
+    }
+    if (*outcomes == NULL || outcomes_note(*outcomes, write_name, reply) != TORC_OK) {
+        abort(); /* a write that is asked for again would be made twice */
+    }
+}
+
+struct outcome {
+    struct write_name write_name;
+    struct bytes reply;
+};
+
+/* Takes name and reply from the front of a payload. False: they are not lawful. */
+static bool take_outcome(struct bytes *payload, struct outcome *out)
+{
+    struct reader reader;
+    if (write_name_decode(payload, &out->write_name) != TORC_OK) {
+        return false;
+    }
+    reader_init(&reader, *payload);
+    out->reply = read_bytes32(&reader, OUTCOME_REPLY_SIZE_MAX);
+    if (reader.failed) {
+        return false;
+    }
+    *payload = (struct bytes){(const char *)reader.at, reader_left(&reader)};
+    return true;
+}
+
+struct bytes copy_peek_effects(const struct op *op)
+{
+    struct bytes effects = op->payload;
+    struct outcome outcome;
+    const bool ordinary = op->kind == OP_EFFECT && (op->flags & OP_FLAG_TRANSACTION) == 0 &&
+                          ((op->flags & OP_FLAG_ONCE) == 0 || take_outcome(&effects, &outcome));
+    return ordinary ? effects : (struct bytes){NULL, 0};
+}
+
+static enum copy_verdict receive_effect(struct copy *copy, const struct copy_host *host,
+                                        const struct op *op)
+{
+    if (op->sequence <= copy->sequence && op->epoch <= copy->effect_epoch) {
+        return COPY_APPLIED; /* sent again after a reconnect */
+    }
+    if (op->sequence != copy->sequence + 1) {
+        copy_detach(copy); /* something is missing: the sender finds out and refills us */
+        return COPY_SKIPPED;
+    }
+    struct bytes effects = op->payload;
+    struct outcome outcome;
+    struct copy_step step = {.kind = 0};
+    bool named = (op->flags & OP_FLAG_ONCE) != 0;
+    if ((op->flags & OP_FLAG_TRANSACTION) != 0 && !copy_read_step(copy, host, &effects, &step)) {
+        return COPY_BROKEN;
+    }
+    if (named && !take_outcome(&effects, &outcome)) {
+        return COPY_BROKEN;
+    }
+    if (step.kind == OP_STEP_PREPARE && host->may_copy != NULL &&
+        !host->may_copy(host->context, op->payload.size)) {
+        return COPY_BROKEN;
+    }
+    const bool changes = effects.size > 0 || step.kind == 0;
+    switch (changes ? host->data_apply(host->context, copy->index, effects) : APPLY_DONE) {
+    case APPLY_DONE: break;
+    case APPLY_REFUSED:
+        return COPY_BROKEN; /* nothing has changed, so that the host may try again */
+    case APPLY_FAILED:
+        copy_forget_data(copy, host); /* it may have half of the effect, and must never be served */
+        return COPY_SKIPPED;
+    }
+    if (named) {
+        copy_note_outcome(&copy->outcomes, &outcome.write_name, outcome.reply);
+    }
+    copy_take_step(&copy->transactions, &step);
+    copy_sink(copy, host, op, NULL);
+    return COPY_APPLIED;
+}
+
+static enum copy_verdict receive_key(struct copy *copy, const struct copy_host *host,
+                                     const struct op *op)
+{
+    struct copy_key key = {.database = (uint16_t)op->sequence, .dump = {NULL, 0}};
+    if (op->kind == OP_REFILL_EFFECT) {
+        const enum apply_result result =
+            host->incoming_apply(host->context, copy->index, op->payload);
+        if (result == APPLY_FAILED) {
+            copy_stop_receiving(copy,
+                                host); /* so its end is skipped, and the sender begins again */
+            return COPY_SKIPPED;
+        }
+        return result == APPLY_DONE ? COPY_APPLIED : COPY_BROKEN;
+    }
+    if (op->sequence >= DATABASES_MAX) {
+        return COPY_BROKEN;
+    }
+    if (op->kind == OP_REFILL_DROP) {
+        key.key = op->payload;
+    } else if (op_decode_refill_key(op->payload, &key.key, &key.expire_at_ms, &key.dump) !=
+               TORC_OK) {
+        return COPY_BROKEN;
+    }
+    if (op->kind == OP_REFILL_PIECE) {
+        bool first = (op->flags & OP_FLAG_FIRST) != 0;
+        return host->incoming_piece(host->context, copy->index, &key, first) ? COPY_APPLIED
+                                                                             : COPY_BROKEN;
+    }
+    return host->incoming_key(host->context, copy->index, &key) ? COPY_APPLIED : COPY_BROKEN;
+}
+
+/* A syncing node becomes an owner when it reports that it is confirmed. So only a confirm of its
+ * present view counts: in any view since, the sender may have dropped the node and acknowledged
+ * writes without it. A sender that still waits for the node confirms it again in each view. */
+static void take_confirm(struct copy *copy, const struct op *op)
+{
+    copy->confirmed = (op->kind == OP_CONFIRM || (op->flags & OP_FLAG_CONFIRM) != 0) &&
+                      (copy->may_serve || op->view_epoch == copy->epoch);
+    copy->counts = copy->counts || copy->confirmed;
+}
+
+/* What we hold is whole, and all that follows comes from the sender. */
+static enum copy_verdict end_refill(struct copy *copy, const struct op *op, uint16_t sender,
+                                    uint64_t generation)
+{
+    copy->source = sender;
+    copy->generation = generation;
+    if (copy->role == COPY_PRIMARY) {
+        copy->source = COPY_PEER_NONE;
+        copy->stage = COPY_JOINING;
+    } else {
+        copy->attached = true;
+        take_confirm(copy, op);
+    }
+    return COPY_APPLIED;
+}
+
+static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *host,
+                                     const struct op *op, uint16_t sender, uint64_t generation)
+{
+    host->incoming_end(host->context, copy->index);
+    outcomes_destroy(copy->outcomes);
+    copy->outcomes = copy->incoming;
+    copy->incoming = NULL;
+    transactions_destroy(copy->transactions);
+    copy->transactions = copy->incoming_transactions;
+    copy->incoming_transactions = NULL;
+    copy->receiving = false;
+    copy->complete = true;
+    copy->sequence = op->sequence;
+    copy->effect_epoch = op->epoch;
+    return end_refill(copy, op, sender, generation);
+}
+
+/* The sender takes our copy to be equal to its own. */
+static enum copy_verdict receive_keep(struct copy *copy, const struct copy_host *host,
+                                      const struct op *op, uint16_t sender, uint64_t generation)
+{
+    struct standing ours = copy_standing(copy);
+    struct standing theirs = {true, op->epoch, op->sequence};
+    if (standing_compare(&ours, &theirs) != 0) {
+        return COPY_SKIPPED;
+    }
+    copy_stop_receiving(copy, host);
+    return end_refill(copy, op, sender, generation);
+}
+
+/* Whether a refill that the sender made under that view is wanted. One that has been on its way
+ * since before this node was demoted, or since an earlier reign of the sender, may lack what others
+ * have acknowledged meanwhile. */
+static bool may_refill(const struct copy *copy, uint16_t sender, uint64_t view_epoch)
+{
+    if (copy->role == COPY_PRIMARY) {
+        return copy->stage == COPY_FETCHING && copy->source == sender && view_epoch == copy->epoch;
+    }
+    return copy->role == COPY_FOLLOWER && copy->leader == sender &&
+           view_epoch >= copy->refills_from;
+}
+
+/* From now on nothing is acknowledged without us. */
+static enum copy_verdict receive_confirm(struct copy *copy, const struct op *op, uint16_t sender,
+                                         uint64_t generation)
+{
+    if (copy->role != COPY_FOLLOWER || !copy->attached || copy->source != sender ||
+        copy->generation != generation) {
+        return COPY_SKIPPED;
+    }
+    take_confirm(copy, op);
+    return COPY_APPLIED;
+}
+
+/* Without memory for a second copy, the first is given up if nothing relies on it. */
+static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host *host,
+                                       const struct op *op, uint16_t sender, uint64_t generation)
+{
+    copy_stop_receiving(copy, host);
+    copy_detach(copy);
+    const bool fits = op->sequence == 0 || host->refill_size == NULL ||
+                      host->incoming_reserve(host->context, copy->index, op->sequence);
+    if (fits) {
+        host->incoming_begin(host->context, copy->index);
+        copy->receiving = true;
+    } else if (copy->complete && (!copy->counts || host->break_drop_counted)) {
+        copy_forget_data(copy, host);
+    }
+    copy->source = sender;
+    copy->generation = generation;
+    return fits ? COPY_APPLIED : COPY_NO_MEMORY;
+}
+
+static enum copy_verdict receive_refill(struct copy *copy, const struct copy_host *host,
+                                        const struct op *op, uint16_t sender, uint64_t generation)
+{
+    if (op->kind == OP_CONFIRM) {
+        return receive_confirm(copy, op, sender, generation);
+    }
+    if (op->kind == OP_REFILL_BEGIN) {
+        return receive_begin(copy, host, op, sender, generation);
+    }
+    bool keep = op->kind == OP_REFILL_END && (op->flags & OP_FLAG_KEEP) != 0;
+    if (keep) {
+        return receive_keep(copy, host, op, sender, generation);
+    }
+    if (!copy->receiving || copy->generation != generation) {
+        return COPY_SKIPPED;
+    }
+    if (op->kind == OP_REFILL_OUTCOME) {
+        struct bytes payload = op->payload;
+        struct outcome outcome;
+        if (!take_outcome(&payload, &outcome) || payload.size != 0) {
+            return COPY_BROKEN;
+        }
+        copy_note_outcome(&copy->incoming, &outcome.write_name, outcome.reply);
+        return COPY_APPLIED;
+    }
+    if (op->kind == OP_REFILL_STEP) {
+        return copy_receive_refill_step(copy, op->payload);
+    }
+    return op->kind == OP_REFILL_END ? receive_end(copy, host, op, sender, generation)
+                                     : receive_key(copy, host, op);
+}
+
+enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
+                               uint16_t sender, uint64_t generation, uint64_t own_epoch)
+{
+    if (op->kind == OP_CHECK) {
+        return copy_receive_check(copy, host, op, sender, generation);
+    }
+    if (TORC_UNLIKELY(copy_sends_whole(copy))) {
+        copy_free_members(copy); /* the copy may change: copy_send_whole must begin again */
+    }
+    if (op->kind != OP_EFFECT) {
+        if (op->view_epoch > copy->epoch) {
+            return COPY_LATER; /* installing that view may undo it */
+        }
+        bool wanted = may_refill(copy, sender, op->view_epoch) ||
+                      (host->break_old_epoch && copy->role == COPY_FOLLOWER);
+        return wanted ? receive_refill(copy, host, op, sender, generation) : COPY_SKIPPED;
+    }
+    bool listens =
+        copy->role == COPY_FOLLOWER || (copy->role == COPY_PRIMARY && copy->stage == COPY_ASKING);
+    bool from_source = copy->attached && copy->source == sender && copy->generation == generation;
+    if ((listens && from_source) || (host->break_old_epoch && copy->complete)) {
+        return receive_effect(copy, host, op);
+    }
+    if (op->epoch > own_epoch) {
+        return COPY_LATER; /* under that view the sender may be the one to listen to */
+    }
+    /* One that leads the slot by a newer view than its own, which does not count on us, need not
+     * wait for us. The view of the slot: the node's own epoch follows when all slots have it. */
+    bool older_view = copy->leader == sender && !copy->owner;
+    /* One whose slot has moved away from us, and who does not know it yet: whom it has moved to is
+     * waited for as well. */
+    bool moved = copy->role == COPY_NONE;
+    return (older_view || moved) && op->epoch < copy->epoch ? COPY_APPLIED : COPY_SKIPPED;
+}
