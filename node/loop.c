@@ -448,6 +448,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     worker_follow_view(worker);
     refills_step(worker);
     age_outcomes(worker, now_ms);
+    histories_tick(worker, now_ms);
     copy_audit_step(worker, now_ms);
     worker->sweep_behind = maintenance_sweep(worker);
     deferred_free_tick(worker);
@@ -532,6 +533,7 @@ void worker_attach(struct worker *worker, struct worker_parts *parts)
                                   .context = worker};
     worker->adapter = &parts->adapter;
     worker->refills = &parts->refills;
+    worker->histories = &parts->histories;
     worker->audit_walk = &parts->audit_walk;
     worker->client_index = &parts->client_index;
     worker->links = &parts->links;

@@ -11,6 +11,7 @@
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/copy_audit.h"
+#include "node/replicas/histories.h"
 #include "node/replicas/refills.h"
 #include "node/requests/client_index.h"
 #include "node/tracking/remote_reads.h"
@@ -23,6 +24,7 @@ extern const struct session_filter *const node_filters[];
 struct worker_parts {
     struct copy_adapter adapter;
     struct refills refills;
+    struct histories histories;
     struct copy_audit_walk audit_walk;
     struct client_index client_index;
     struct links links;

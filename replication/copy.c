@@ -54,6 +54,7 @@ void copy_deinit(struct copy *copy)
     forget_transactions(&copy->incoming_transactions);
     copy_free_hold(copy);
     copy_free_claims(copy);
+    copy_end_history(copy);
 }
 
 static void forget_members(struct copy *copy)
@@ -66,6 +67,7 @@ static void forget_members(struct copy *copy)
 
 void copy_stop_receiving(struct copy *copy, const struct copy_host *host)
 {
+    copy->catching_up = false;
     if (copy->receiving) {
         host->incoming_drop(host->context, copy->index);
         forget_outcomes(&copy->incoming);
@@ -80,6 +82,7 @@ void copy_forget_data(struct copy *copy, const struct copy_host *host)
     host->data_clear(host->context, copy->index);
     forget_outcomes(&copy->outcomes);
     forget_transactions(&copy->transactions);
+    copy_end_history(copy);
     copy->complete = false;
     copy_detach(copy);
     copy->source = COPY_PEER_NONE;
@@ -155,6 +158,17 @@ static bool is_movable(const struct view *view, uint16_t slot)
         up += node->status == NODE_UP;
     }
     return up > 0;
+}
+
+static bool is_owner_away(const struct view *view, uint16_t slot)
+{
+    uint16_t placed[COPIES_MAX];
+    bool away = false;
+    for (size_t i = view_owners_placed(view, slot, placed); i > 0 && !away; i--) {
+        const struct view_node *node = &view->nodes[placed[i - 1]];
+        away = node->status != NODE_UP && !node->lost;
+    }
+    return away;
 }
 
 /* True if the peer is up by the view: it may go on telling us what was under way. */
@@ -287,6 +301,7 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
         stage = COPY_JOINING;
     }
     forget_members(copy);
+    copy->catching_up = false;
     copy->members = members;
     copy->member_count = (uint8_t)count;
     copy->role = COPY_PRIMARY;
@@ -413,6 +428,7 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     copy->owner = owner;
     copy->holds = holds;
     copy->needed = placed;
+    copy->owner_is_away = is_owner_away(view, copy->index);
     copy->leaves = placed && view->changing &&
                    !contains(others, view_owners_target(view, copy->index, others), self);
     copy->may_serve = self >= 0 && view->nodes[self].status == NODE_UP;
@@ -436,6 +452,22 @@ bool copy_is_ready(const struct copy *copy)
 
 /* ---- taking over ---- */
 
+/* The old primary may have acted under this view, and made effects that no holder has got in time.
+ * Nobody was told of them, but other copies may have them. Their numbers are not used again, since
+ * copies of equal standing must be equal. */
+void copy_begin_joining(struct copy *copy)
+{
+    const struct standing ours = copy_standing(copy);
+    const struct standing acted = {true, copy->epoch, copy->acted};
+    if (copy->acted > 0 && standing_compare(&ours, &acted) < 0) {
+        copy->effect_epoch = copy->epoch;
+        copy->sequence = (copy->acted > copy->sequence ? copy->acted : copy->sequence) + 1;
+        copy_restart_history(copy);
+    }
+    copy->source = COPY_PEER_NONE;
+    copy->stage = COPY_JOINING;
+}
+
 bool copy_resolve(struct copy *copy, const struct copy_host *host,
                   const struct copy_answers *answers)
 {
@@ -456,6 +488,7 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
     if (answers->may_wait && comes && lacks) {
         return false;
     }
+    copy->acted = answers->acted;
     if (answers->best.complete && standing_compare(&ours, &answers->best) < 0) {
         copy->source = answers->best_peer;
         copy_detach(copy);
@@ -468,8 +501,7 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
     }
     copy_stop_receiving(copy, host);
     copy_detach(copy);
-    copy->source = COPY_PEER_NONE;
-    copy->stage = COPY_JOINING;
+    copy_begin_joining(copy);
     return true;
 }
 

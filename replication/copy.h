@@ -7,6 +7,7 @@
  *                                                 HELD: transactions have locked it
  *              acting: the view gives the slot to another node, which has not asked for it yet
  *     member   WANTED ─► REFILLING ─► FOLLOWING ─► ATTACHED        an owner, or a learner
+ *                        CATCHING_UP instead, if its copy is only behind: see copy_catch_up.h
  *   follower   listens to its source
  *              attached: it gets every effect, in order
  *              confirmed: the source waits for its acknowledgements
@@ -38,6 +39,7 @@
 
 struct replica_stream; /* the ordered stream towards one node; defined by the caller */
 struct copy;
+struct effect_history;
 
 /* How far a copy goes. Copies of equal standing have equal data. */
 struct standing {
@@ -65,18 +67,20 @@ enum copy_stage { /* of a primary */
 };
 
 enum member_stage {
-    MEMBER_WANTED,    /* to be attached; nothing was sent yet */
-    MEMBER_REFILLING, /* is being sent the keys of the slot */
-    MEMBER_FOLLOWING, /* gets every effect; has not acknowledged the end of its refill */
-    MEMBER_ATTACHED,  /* replies wait for it */
+    MEMBER_WANTED,      /* to be attached; nothing was sent yet */
+    MEMBER_REFILLING,   /* is being sent the keys of the slot */
+    MEMBER_CATCHING_UP, /* is being sent the effects that it has missed */
+    MEMBER_FOLLOWING,   /* gets every effect; has not acknowledged the end of its refill */
+    MEMBER_ATTACHED,    /* replies wait for it */
 };
 
 struct copy_member {
     struct replica_stream *stream; /* NULL = none yet */
     uint64_t position;             /* in the stream: end of the last operation sent */
     uint64_t attached_at;          /* in the stream: end of what attached it, or of what `asks` */
-    uint64_t cursor;               /* where its refill continues */
-    struct pieces *pieces;         /* its refill's large keys; owned; NULL = none */
+    uint64_t cursor; /* where its refill continues; or the next sequence that it has missed, 0 = not
+                        known */
+    struct pieces *pieces; /* its refill's large keys; owned; NULL = none */
     uint16_t peer;
     uint8_t stage;  /* enum member_stage */
     bool owner;     /* the slot is not served without it. It is an owner by the view; or it was
@@ -85,9 +89,11 @@ struct copy_member {
     bool syncing;   /* by the view */
     bool equal;     /* its copy equals ours: it needs no refill */
     bool no_memory; /* its refill must not begin now; the caller of copy_step says so */
-    bool asks;      /* its large refill waits to hear whether it has the memory */
-    bool refused;   /* it had not; it is asked again after a copy_step without budget */
+    bool asks;      /* we wait to hear whether it can catch up, or has the memory for a refill */
+    bool refused;   /* it had no memory; it is asked again after a copy_step without budget */
     bool scanned;   /* its refill has sent every key, except for some of the large ones */
+    bool declined;  /* it cannot catch up */
+    uint8_t offers; /* to catch up, since it has last followed */
 };
 
 struct copy {
@@ -110,18 +116,23 @@ struct copy {
     bool leaves;    /* the ring change under way will take the slot from this node */
     bool untouched; /* the last view changed nothing about this slot */
     uint8_t member_count;
-    uint16_t leader; /* peer that leads by the view; COPY_PEER_NONE = this node, or none */
-    uint16_t source; /* peer whose operations may change this copy */
-    uint16_t index;  /* of the slot; constant */
-    uint16_t level;  /* of the view: what every member reads; see ring/feature_level.h */
+    bool has_history;   /* `history` is not NULL; a write reads it together with member_count */
+    bool owner_is_away; /* a node that is to have the slot is not up, and may have kept its copy */
+    bool catching_up;   /* it has accepted its source's offer, and takes the missed effects */
+    uint16_t leader;    /* peer that leads by the view; COPY_PEER_NONE = this node, or none */
+    uint16_t source;    /* peer whose operations may change this copy */
+    uint16_t index;     /* of the slot; constant */
+    uint16_t level;     /* of the view: what every member reads; see ring/feature_level.h */
     struct copy_member *members; /* owned; a follower has one in copy_send_whole */
     uint64_t sequence;           /* of the last effect */
     uint64_t effect_epoch;       /* of the last effect */
     uint64_t generation;         /* of the stream that attached or refills this copy */
     uint64_t epoch;              /* of the view that gave the role */
+    uint64_t acted;              /* COPY_FETCHING: as in struct copy_answers */
     uint64_t none_since;         /* COPY_NONE: the epoch since which the slot is not on this node */
     uint64_t refills_from; /* refills under older views are void: the epoch of the last view that
                               voided this node's attachments, or began the reign of the leader */
+    struct effect_history *history;    /* ends at `sequence`; owned; NULL = none */
     struct outcomes *outcomes;         /* of named writes; owned; NULL = none */
     struct outcomes *incoming;         /* the same, of the refill under way */
     struct transactions *transactions; /* over several slots; owned; NULL = none */
@@ -211,10 +222,13 @@ struct copy_host {
     /* Sets count and digest of the range. If they differ between two copies, the copies differ. */
     void (*data_digest)(void *context, uint16_t slot, struct op_range *range);
 
+    /* This copy has caught up, and needed no refill. The function may be NULL. */
+    void (*caught_up)(void *context, uint16_t slot);
     /* The bytes that a receiver must reserve for a refill of the slot; 0 if that is too little to
-     * ask. The function may be NULL: then the next two are never called. */
+     * ask. The function may be NULL: then incoming_reserve is never called. */
     uint64_t (*refill_size)(void *context, uint16_t slot);
-    /* True if the member has answered COPY_NO_MEMORY to the refill that it has acknowledged. */
+    /* True if the member has answered COPY_NO_MEMORY or COPY_DECLINED to the question that it has
+     * acknowledged. */
     bool (*refill_refused)(void *context, uint16_t slot, const struct copy_member *member);
     /* Reserves so many bytes until incoming_end or incoming_drop. False: they are not free. */
     bool (*incoming_reserve)(void *context, uint16_t slot, uint64_t size);
@@ -235,6 +249,8 @@ struct copy_host {
     bool break_drop_counted;        /* makes room for a refill with a copy that counts */
     bool break_move_early;          /* moves a slot while its new owners are being refilled */
     bool break_old_epoch;           /* takes operations of deposed primaries */
+    bool break_catch_up_diverged;   /* catches up although it has effects that the sender has not */
+    bool break_catch_up_gap;        /* catches up although the history begins too late */
     bool break_apply_prepared;      /* members apply effects before they are decided */
     bool break_decide_unheld;       /* decides although the home slot had another primary since */
     bool break_vote_unheld;         /* votes although the hold was lost */
@@ -300,7 +316,9 @@ struct copy_answers {
     uint16_t best_peer;     /* the peer that has it */
     struct standing least;  /* the lowest among the copies that count and are complete */
     struct standing source; /* of the peer that this copy follows; incomplete = no answer */
-    bool may_wait;          /* the copy may still wait for what is on its way from its source */
+    uint64_t acted; /* the highest sequence that any node has under this view's epoch, from the old
+                       primary; 0 = none */
+    bool may_wait;  /* the copy may still wait for what is on its way from its source */
 };
 /* All nodes have answered: decides whether the copy fetches the slot, begins empty, or joins.
  * False: it waits for its source; ask again. */
@@ -308,8 +326,9 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
                   const struct copy_answers *answers);
 /* Notes that the member's copy equals ours as it is now, so that it needs no refill. */
 void copy_note_equal(struct copy *copy, uint16_t peer);
-/* Sends the copy to the peer, which is the slot's new primary and has asked for it, as far as the
- * stream has room. True: all is sent. Otherwise the next call goes on. */
+/* Sends the copy, or the effects that are missing, to the peer, which is the slot's new primary and
+ * has asked for it, as far as the stream has room. True: all is sent. Otherwise the next call goes
+ * on. */
 bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t peer);
 
 /* ---- primary; its effects go through copy_sink.h ---- */
@@ -317,7 +336,8 @@ bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t p
 /* Forgets outcomes that nobody asks for any more: see outcomes_age. */
 void copy_age(struct copy *copy);
 /* True if the slot's members should be attached soon: because clients wait until it is served, or
- * because a refill is under way, during which each changed key is sent whole. */
+ * because a refill is under way, during which each changed key is sent whole, or because a member
+ * has to catch up before the history moves on. */
 bool copy_is_urgent(const struct copy *copy);
 /* Goes on attaching members, and sends about `budget` bytes to each. With budget 0 it begins no
  * refill and sends no keys. True while there is more to do. */
@@ -363,6 +383,7 @@ enum copy_verdict {
     COPY_LATER,     /* hold it: it belongs to a view that is not installed here yet */
     COPY_BROKEN,    /* malformed: close the stream */
     COPY_NO_MEMORY, /* the beginning of a refill: it does not fit, and the sender must be told */
+    COPY_DECLINED,  /* an offer to catch up: this copy cannot, and the sender must be told */
     COPY_DIFFERS,   /* a check: this copy differs from the primary's */
     COPY_PASSED,    /* a check: nothing to compare, as this copy does not follow the sender */
 };
@@ -370,6 +391,14 @@ enum copy_verdict {
  * epoch of the view that the node has installed. */
 enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
                                uint16_t sender, uint64_t generation, uint64_t own_epoch);
+
+/* True if the sender must be told that the operation was skipped. No reply waits for the middle of
+ * a refill or of a catch-up: its end is skipped as well. */
+static inline bool copy_reports_skip(const struct op *op)
+{
+    return (op->kind == OP_EFFECT && (op->flags & OP_FLAG_MISSED) == 0) ||
+           op->kind == OP_REFILL_END || op->kind == OP_CONFIRM;
+}
 
 /* The commands of an ordinary effect, unchecked; empty for every other operation. */
 struct bytes copy_peek_effects(const struct op *op);

@@ -52,7 +52,7 @@ static enum copy_verdict receive_effect(struct copy *copy, const struct copy_hos
                                         const struct op *op)
 {
     if (op->sequence <= copy->sequence && op->epoch <= copy->effect_epoch) {
-        return COPY_APPLIED; /* sent again after a reconnect */
+        return COPY_APPLIED; /* sent again after a reconnect, or from a history */
     }
     if (op->sequence != copy->sequence + 1) {
         copy_detach(copy); /* something is missing: the sender finds out and refills us */
@@ -137,8 +137,7 @@ static enum copy_verdict end_refill(struct copy *copy, const struct op *op, uint
     copy->source = sender;
     copy->generation = generation;
     if (copy->role == COPY_PRIMARY) {
-        copy->source = COPY_PEER_NONE;
-        copy->stage = COPY_JOINING;
+        copy_begin_joining(copy);
     } else {
         copy->attached = true;
         take_confirm(copy, op);
@@ -160,6 +159,7 @@ static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *
     copy->complete = true;
     copy->sequence = op->sequence;
     copy->effect_epoch = op->epoch;
+    copy_restart_history(copy);
     return end_refill(copy, op, sender, generation);
 }
 
@@ -171,6 +171,9 @@ static enum copy_verdict receive_keep(struct copy *copy, const struct copy_host 
     struct standing theirs = {true, op->epoch, op->sequence};
     if (standing_compare(&ours, &theirs) != 0) {
         return COPY_SKIPPED;
+    }
+    if (copy->catching_up && host->caught_up != NULL) {
+        host->caught_up(host->context, copy->index);
     }
     copy_stop_receiving(copy, host);
     return end_refill(copy, op, sender, generation);
@@ -228,6 +231,9 @@ static enum copy_verdict receive_refill(struct copy *copy, const struct copy_hos
     if (op->kind == OP_REFILL_BEGIN) {
         return receive_begin(copy, host, op, sender, generation);
     }
+    if (op->kind == OP_CATCH_UP) {
+        return copy_receive_offer(copy, host, op, sender, generation);
+    }
     bool keep = op->kind == OP_REFILL_END && (op->flags & OP_FLAG_KEEP) != 0;
     if (keep) {
         return receive_keep(copy, host, op, sender, generation);
@@ -249,6 +255,18 @@ static enum copy_verdict receive_refill(struct copy *copy, const struct copy_hos
     }
     return op->kind == OP_REFILL_END ? receive_end(copy, host, op, sender, generation)
                                      : receive_key(copy, host, op);
+}
+
+/* An effect from the history of the sender, to which this copy is not attached. */
+static enum copy_verdict receive_missed(struct copy *copy, const struct copy_host *host,
+                                        const struct op *op, uint16_t sender, uint64_t generation)
+{
+    if (!copy->catching_up || copy->source != sender || copy->generation != generation) {
+        return COPY_SKIPPED;
+    }
+    const enum copy_verdict verdict = receive_effect(copy, host, op);
+    copy->source = sender; /* also if the copy is lost: a new primary has to ask it again */
+    return verdict;
 }
 
 enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
@@ -273,6 +291,9 @@ enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, 
     bool from_source = copy->attached && copy->source == sender && copy->generation == generation;
     if ((listens && from_source) || (host->break_old_epoch && copy->complete)) {
         return receive_effect(copy, host, op);
+    }
+    if ((op->flags & OP_FLAG_MISSED) != 0) {
+        return receive_missed(copy, host, op, sender, generation);
     }
     if (op->epoch > own_epoch) {
         return COPY_LATER; /* under that view the sender may be the one to listen to */

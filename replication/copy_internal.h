@@ -63,11 +63,31 @@ static inline void copy_detach(struct copy *copy)
 {
     copy->attached = false;
     copy->confirmed = false;
+    copy->catching_up = false;
 }
-/* Drops what a refill has brought so far. */
+/* Ends a catch-up, and drops what a refill has brought so far. */
 void copy_stop_receiving(struct copy *copy, const struct copy_host *host);
 /* Leaves the copy empty, and not complete. */
 void copy_forget_data(struct copy *copy, const struct copy_host *host);
+
+/* A new primary has all that it will get: it goes on to attach its members. */
+void copy_begin_joining(struct copy *copy);
+
+/* Adds the effect to the history, which the copy must have. */
+void copy_record(const struct copy *copy, const struct op *op);
+/* For a copy that has got its standing by other means than an effect. */
+void copy_restart_history(const struct copy *copy);
+void copy_end_history(struct copy *copy);
+/* Asks a member whether it can catch up. False: it needs a refill, and nothing was sent. */
+bool copy_offer_catch_up(const struct copy_host *host, const struct copy *copy,
+                         struct copy_member *member);
+/* Sends about `budget` bytes of the history. True: the member was sent all. It is MEMBER_WANTED
+ * again if the history no longer has what it needs. */
+bool copy_send_missed(const struct copy_host *host, const struct copy *copy,
+                      struct copy_member *member, size_t budget);
+/* Receives an OP_CATCH_UP from a sender that may refill this copy. */
+enum copy_verdict copy_receive_offer(struct copy *copy, const struct copy_host *host,
+                                     const struct op *op, uint16_t sender, uint64_t generation);
 
 /* Makes *op the next effect of this primary. */
 static inline void copy_number(const struct copy *copy, struct op *op)

@@ -96,6 +96,7 @@ static void attach(const struct copy_host *host, const struct copy *copy,
                                                (confirm ? OP_FLAG_CONFIRM : 0)),
                             .epoch = copy->effect_epoch,
                             .sequence = copy->sequence});
+    member->declined = false;
     member->stage = confirm ? MEMBER_ATTACHED : MEMBER_FOLLOWING;
     member->attached_at = member->position;
     pieces_destroy(member->pieces);
@@ -108,6 +109,7 @@ static void confirm(const struct copy_host *host, const struct copy *copy,
 {
     copy_append(host, copy, member, (struct op){.kind = OP_CONFIRM});
     member->stage = MEMBER_ATTACHED;
+    member->offers = 0;
     member->attached_at = member->position;
 }
 
@@ -246,7 +248,9 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
         struct copy_member *member = &copy->members[i];
         if (member->stage == MEMBER_FOLLOWING &&
             !host->stream_has_room(host->context, member->stream)) {
-            member->stage = MEMBER_WANTED; /* out of reach: it is refilled when it is not */
+            /* Slow, or out of reach. When there is room it gets what it has missed, or a refill. */
+            member->stage = copy->has_history ? MEMBER_CATCHING_UP : MEMBER_WANTED;
+            member->cursor = op->sequence;
             member->equal = false;
         } else if (member->stage >= MEMBER_FOLLOWING) {
             copy_append(host, copy, member, *op);
@@ -308,22 +312,49 @@ static void refill(const struct copy_host *host, const struct copy *copy,
     buf_deinit(&feed.payload);
 }
 
-/* Takes the answer of a member that was asked for memory, if it has come. */
-static void take_answer(const struct copy_host *host, const struct copy *copy,
-                        struct copy_member *member)
+/* Begins to send a member what it lacks. */
+static void begin_sending(const struct copy_host *host, const struct copy *copy,
+                          struct copy_member *member)
 {
-    if (member->stage == MEMBER_REFILLING && member->asks &&
-        host->stream_acks(host->context, member->stream, member->attached_at,
-                          member->attached_at) != MEMBER_ACKS_PENDING) {
-        member->asks = false;
-        member->refused = host->refill_refused(host->context, copy->index, member);
-        member->stage = member->refused ? MEMBER_WANTED : MEMBER_REFILLING;
+    if (!copy_offer_catch_up(host, copy, member)) {
+        begin_refill(host, copy, member);
     }
 }
 
-static bool may_send_keys(const struct copy_host *host, const struct copy_member *member)
+static void send_more(const struct copy_host *host, const struct copy *copy,
+                      struct copy_member *member, size_t budget)
 {
-    return member->stage == MEMBER_REFILLING && !member->asks &&
+    if (member->stage == MEMBER_REFILLING) {
+        refill(host, copy, member, budget);
+    } else if (copy_send_missed(host, copy, member, budget)) {
+        attach(host, copy, member, true);
+    }
+}
+
+static bool is_being_sent(const struct copy_member *member)
+{
+    return member->stage == MEMBER_REFILLING || member->stage == MEMBER_CATCHING_UP;
+}
+
+/* Takes the answer of a member that was asked to catch up, or for memory, if it has come. */
+static void take_answer(const struct copy_host *host, const struct copy *copy,
+                        struct copy_member *member)
+{
+    if (is_being_sent(member) && member->asks &&
+        host->stream_acks(host->context, member->stream, member->attached_at,
+                          member->attached_at) != MEMBER_ACKS_PENDING) {
+        member->asks = false;
+        if (host->refill_refused(host->context, copy->index, member)) {
+            member->refused = member->stage == MEMBER_REFILLING;
+            member->declined = true;
+            member->stage = MEMBER_WANTED;
+        }
+    }
+}
+
+static bool may_send_more(const struct copy_host *host, const struct copy_member *member)
+{
+    return is_being_sent(member) && !member->asks &&
            host->stream_has_room(host->context, member->stream);
 }
 
@@ -357,7 +388,8 @@ static bool step_member(const struct copy_host *host, struct copy *copy, struct 
     if (member->stream != NULL && host->stream_ended(host->context, member->stream)) {
         member->stream = NULL;
         member->stage = MEMBER_WANTED;
-        member->equal = false;
+        member->equal = member->asks = member->declined = false;
+        member->offers = 0;
     }
     if (member->stage >= MEMBER_FOLLOWING) {
         enum member_acks acks = look(host, member);
@@ -386,10 +418,10 @@ static bool step_member(const struct copy_host *host, struct copy *copy, struct 
             !host->stream_has_room(host->context, member->stream)) {
             return true;
         }
-        begin_refill(host, copy, member);
+        begin_sending(host, copy, member);
     }
-    if (budget > 0 && may_send_keys(host, member)) {
-        refill(host, copy, member, budget);
+    if (budget > 0 && may_send_more(host, member)) {
+        send_more(host, copy, member, budget);
     }
     return member->stage != MEMBER_ATTACHED;
 }
@@ -399,11 +431,11 @@ bool copy_is_urgent(const struct copy *copy)
     if (copy->role != COPY_PRIMARY || copy->stage < COPY_JOINING) {
         return false;
     }
-    bool refilling = false;
+    bool sending = false;
     for (size_t i = 0; i < copy->member_count; i++) {
-        refilling = refilling || copy->members[i].stage == MEMBER_REFILLING;
+        sending = sending || is_being_sent(&copy->members[i]);
     }
-    return refilling || copy->stage == COPY_JOINING;
+    return sending || copy->stage == COPY_JOINING;
 }
 
 bool copy_awaits(const struct copy *copy)
@@ -412,7 +444,7 @@ bool copy_awaits(const struct copy *copy)
     for (size_t i = 0; i < copy->member_count; i++) {
         const struct copy_member *member = &copy->members[i];
         awaits = awaits || member->stage == MEMBER_FOLLOWING ||
-                 (member->stage == MEMBER_REFILLING && member->asks) ||
+                 (is_being_sent(member) && member->asks) ||
                  (member->stage == MEMBER_WANTED &&
                   (member->equal || member->refused || member->stream == NULL));
     }
@@ -424,8 +456,7 @@ uint16_t copy_lacking(const struct copy *copy)
     uint16_t peer = COPY_PEER_NONE;
     for (size_t i = 0; i < copy->member_count; i++) {
         const struct copy_member *member = &copy->members[i];
-        if (member->stage == MEMBER_REFILLING ||
-            (member->stage == MEMBER_WANTED && !member->equal)) {
+        if (is_being_sent(member) || (member->stage == MEMBER_WANTED && !member->equal)) {
             if (peer != COPY_PEER_NONE) {
                 return COPY_PEER_NONE;
             }
@@ -495,15 +526,17 @@ bool copy_send_whole(struct copy *copy, const struct copy_host *host, uint16_t p
         }
         copy->member_count = 1;
         *copy->members = (struct copy_member){.peer = peer, .stream = stream, .owner = true};
-        begin_refill(host, copy, copy->members);
     }
     struct copy_member *receiver = copy->members;
     take_answer(host, copy, receiver);
-    while (may_send_keys(host, receiver)) {
-        refill(host, copy, receiver, COPY_WHOLE_STEP);
+    if (receiver->stage == MEMBER_WANTED && !receiver->refused) {
+        begin_sending(host, copy, receiver);
+    }
+    while (may_send_more(host, receiver)) {
+        send_more(host, copy, receiver, COPY_WHOLE_STEP);
     }
     const bool is_sent = receiver->stage == MEMBER_FOLLOWING;
-    if (receiver->stage != MEMBER_REFILLING) {
+    if (!is_being_sent(receiver)) {
         copy_free_members(copy);
     }
     return is_sent;

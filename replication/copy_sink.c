@@ -10,6 +10,9 @@ void copy_sink(struct copy *copy, const struct copy_host *host, const struct op 
     assert(op->sequence == copy->sequence + 1);
     copy->sequence = op->sequence;
     copy->effect_epoch = op->epoch;
+    if (TORC_UNLIKELY(copy->has_history)) {
+        copy_record(copy, op);
+    }
     if (made_here != NULL) {
         copy_feed_members(copy, host, op, made_here);
     }

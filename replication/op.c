@@ -56,9 +56,9 @@ int op_decode(struct bytes input, struct op *out, size_t *consumed)
     out->view_epoch = read_u64(&reader);
     out->epoch = read_u64(&reader);
     out->sequence = read_u64(&reader);
-    if (out->kind < OP_EFFECT || out->kind > OP_REFILL_STEP || out->slot >= SLOT_COUNT ||
+    if (out->kind < OP_EFFECT || out->kind > OP_CATCH_UP || out->slot >= SLOT_COUNT ||
         (out->flags & ~(OP_FLAG_KEEP | OP_FLAG_CONFIRM | OP_FLAG_ONCE | OP_FLAG_FIRST |
-                        OP_FLAG_LAST | OP_FLAG_TRANSACTION)) != 0) {
+                        OP_FLAG_LAST | OP_FLAG_TRANSACTION | OP_FLAG_MISSED)) != 0) {
         return TORC_ECORRUPT;
     }
     if (input.size < sizeof(uint32_t) + size) {

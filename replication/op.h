@@ -36,6 +36,7 @@ enum op_kind {
     OP_CHECK = 10,         /* payload: run and range; the receiver compares, and changes nothing */
     OP_PART = 11,          /* payload: a part of a large operation, see OP_PART_SIZE; level 1 */
     OP_REFILL_STEP = 12,   /* payload: OP_STEP_PREPARE or OP_STEP_DECIDE as it was; level 1 */
+    OP_CATCH_UP = 13,      /* payload: the outline of the sender's history; level 2 */
 };
 
 enum op_flag {
@@ -46,6 +47,7 @@ enum op_flag {
     OP_FLAG_LAST = 16,   /* OP_PART: the operation is complete, and stands where this part does */
     OP_FLAG_ONCE = 4,    /* OP_EFFECT: the payload begins with the payload of an outcome */
     OP_FLAG_TRANSACTION = 32, /* OP_EFFECT: before that, a step of a transaction; level 1 */
+    OP_FLAG_MISSED = 64,      /* OP_EFFECT: it is from the history, and nobody waits; level 2 */
 };
 
 /* Steps of a transaction over several slots: u8, then what is named here.

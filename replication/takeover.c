@@ -378,6 +378,20 @@ static void collect_answers(const struct takeover *takeover, size_t index,
     }
 }
 
+/* See struct copy_answers. Every node that is up has answered, also the one that has acted. */
+static uint64_t find_acted(const struct takeover *takeover, size_t index)
+{
+    uint64_t acted = 0;
+    for (size_t peer = 0; peer < takeover->ask_count; peer++) {
+        struct standing theirs;
+        if (answer_of_peer(takeover, (uint16_t)peer, index, &theirs) &&
+            theirs.effect_epoch == takeover->view->epoch && theirs.sequence > acted) {
+            acted = theirs.sequence;
+        }
+    }
+    return acted;
+}
+
 /* Those who lack something of what the source has are asked again. */
 static void ask_again(struct takeover *takeover, size_t index, const uint16_t holders[COPIES_MAX],
                       size_t count, const struct standing *source)
@@ -397,7 +411,8 @@ static bool resolve(struct takeover *takeover, size_t index, bool may_wait)
     uint16_t slot = takeover->slots[index];
     uint16_t holders[COPIES_MAX];
     size_t count = view_holders(takeover->view, slot, holders);
-    struct copy_answers answers = {.best_peer = COPY_PEER_NONE, .may_wait = may_wait};
+    struct copy_answers answers = {
+        .best_peer = COPY_PEER_NONE, .acted = find_acted(takeover, index), .may_wait = may_wait};
     collect_answers(takeover, index, holders, count, &answers);
     struct copy *copy = host->lock(host->context, slot);
     if (copy == NULL) {

@@ -282,7 +282,7 @@ int ack_decode(struct bytes input, enum ack_kind *kind, uint64_t *position)
     reader_init(&reader, (struct bytes){input.data, ACK_SIZE});
     uint8_t wire_kind = read_u8(&reader);
     *position = read_u64(&reader);
-    if (wire_kind < ACK_UP_TO || wire_kind > ACK_NO_MEMORY) {
+    if (wire_kind < ACK_UP_TO || wire_kind > ACK_REFUSED) {
         return TORC_ECORRUPT;
     }
     *kind = (enum ack_kind)wire_kind;

@@ -158,7 +158,7 @@ enum ack_kind {
     ACK_UP_TO = 1,
     ACK_SKIPPED = 2,
     ACK_UP_TO_FULL = 3,
-    ACK_NO_MEMORY = 4, /* for a refill; it has the slot in place of a position */
+    ACK_REFUSED = 4, /* a refill or a catch-up; it has the slot in place of a position */
 };
 void ack_encode(struct buf *out, enum ack_kind kind, uint64_t position);
 /* 0, TORC_EAGAIN, TORC_ECORRUPT. Reads ACK_SIZE bytes. */

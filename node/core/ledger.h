@@ -118,6 +118,10 @@ struct ledger {
                                         its own sake; 0 = none */
     _Atomic uint64_t large_writes;   /* how many such values were stored */
 
+    /* Histories of effects. They are part of the overhead, and shrink when keys need the room: see
+     * replicas/histories.h. */
+    _Atomic uint64_t histories;
+
     /* The size of a refill that does not fit, and that the node needs; 0 = none. Its sender keeps
      * asking. The first is of this period of measuring, the second of the one before. */
     _Atomic uint64_t refusing, refused;

@@ -44,6 +44,7 @@ struct script_worker;
 struct links;
 struct request;
 struct refills;
+struct histories;
 struct refused_client;
 struct copy_adapter;
 struct stream_sender;
@@ -175,6 +176,7 @@ struct worker {
     uint64_t term;                     /* when the present batch began */
     struct copy_adapter *adapter;
     struct refills *refills;
+    struct histories *histories;
     struct copy_audit_walk *audit_walk;     /* its part in checking copies */
     uint64_t now_wall_us, now_wall_ms;      /* when the present batch began */
     struct session peer_session;            /* the session under which effects are applied */

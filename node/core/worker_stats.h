@@ -19,6 +19,7 @@ struct worker_stats {
     _Atomic uint64_t transactions_committed, transactions_restarted; /* over several slots */
     _Atomic uint64_t effects_sent, effects_applied, effects_refused;
     _Atomic uint64_t refill_bytes, refill_keys; /* sent to fill slots that move or lack data */
+    _Atomic uint64_t catch_ups;                 /* copies that got what they had missed */
     _Atomic uint64_t check_ranges_sent, check_ranges_compared, check_ranges_differing;
 };
 

@@ -552,6 +552,13 @@ static void data_digest(void *context, uint16_t slot, struct op_range *range)
 
 /* ---- refills ---- */
 
+static void caught_up(void *context, uint16_t slot)
+{
+    (void)slot;
+    const struct copy_adapter *adapter = context;
+    stat_add(&adapter->worker->stats.catch_ups, 1);
+}
+
 static uint64_t refill_size(void *context, uint16_t index)
 {
     const struct copy_adapter *adapter = context;
@@ -567,7 +574,7 @@ static bool refill_refused(void *context, uint16_t slot, const struct copy_membe
     const struct copy_adapter *adapter = context;
     const uint64_t bit = UINT64_C(1) << slot % 64;
     const bool refused = (atomic_fetch_and(&member->stream->refused[slot / 64], ~bit) & bit) != 0;
-    if (refused && member->owner) {
+    if (refused && member->owner && member->stage == MEMBER_REFILLING) {
         atomic_store(&peers_at(adapter->node->peers, member->peer)->room.refused_ms,
                      clock_monotonic_ms());
     }
@@ -712,6 +719,7 @@ void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct w
                                          .incoming_apply = incoming_apply,
                                          .data_digest = data_digest,
                                          .data_range_end = data_range_end,
+                                         .caught_up = caught_up,
                                          .refill_size = refill_size,
                                          .refill_refused = refill_refused,
                                          .incoming_reserve = incoming_reserve,

@@ -7,6 +7,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/store/databases.h"
+#include "replication/copy_catch_up.h"
 
 #include <string.h>
 
@@ -27,6 +28,14 @@
 #define BACKLOG_MAX_ASKED (48u * 1024)
 #define BACKLOG_MAX (1024u * 1024)
 #define STARVED_US 100000 /* without progress: then streams may get longer */
+
+/* The refill of a large slot rests too, but less: its writes are sent in full meanwhile, and its
+ * receiver holds two copies. Its streams are kept short enough for a wait of about a millisecond.
+ */
+#define LARGE_SLOT_BYTES (1024u * 1024)
+#define LARGE_TIME_PART 4   /* it takes at most this part of the worker's time */
+#define LARGE_BURST_US 2500 /* its part of the time between two ticks */
+#define BACKLOG_MAX_LARGE (192u * 1024)
 
 /* ---- sets of places ---- */
 
@@ -104,7 +113,21 @@ static bool is_asked(struct worker *worker, uint64_t now_us)
 
 size_t refills_backlog_max(const struct worker *worker)
 {
-    return worker != NULL && worker->refills->holds_back ? BACKLOG_MAX_ASKED : BACKLOG_MAX;
+    return worker != NULL && worker->refills->backlog_max > 0 ? worker->refills->backlog_max
+                                                              : BACKLOG_MAX;
+}
+
+/* Adds to the time that refills of large slots may take. Without clients they never run out. */
+static void count_large_time(struct refills *refills, uint64_t now_us, bool asked)
+{
+    const bool has_rested = refills->large_time_us <= 0;
+    const int64_t time_us =
+        refills->large_time_us + (int64_t)((now_us - refills->large_counted_us) / LARGE_TIME_PART);
+    refills->large_time_us = asked && time_us < LARGE_BURST_US ? time_us : LARGE_BURST_US;
+    refills->large_counted_us = now_us - (now_us - refills->large_counted_us) % LARGE_TIME_PART;
+    if (has_rested && refills->large_time_us > 0) {
+        refills->urgent.idle = 0;
+    }
 }
 
 /* Credits may be delayed. Without one, a member gets slots until it says that it is full. */
@@ -172,6 +195,25 @@ static void await_hold(struct worker *worker, struct slot *slot, bool wants_turn
     }
 }
 
+/* Does copy_step with a slice of a large slot, and takes the time that this costs. Slot lock held.
+ */
+static bool step_large(struct worker *worker, struct slot *slot)
+{
+    struct refills *refills = worker->refills;
+    const uint64_t began_us = clock_monotonic_us();
+    const size_t backlog_max = refills->backlog_max;
+    if (backlog_max == 0 && began_us < refills->asked_until_us &&
+        began_us < refills->sent_us + STARVED_US) {
+        refills->backlog_max = BACKLOG_MAX_LARGE;
+    }
+    const bool pending = copy_step(&slot->copy, &worker->adapter->copies, SLICE_BYTES);
+    refills->backlog_max = backlog_max;
+    const uint64_t took_us = clock_monotonic_us() - began_us;
+    const uint64_t most_us = REST_US_MAX / LARGE_TIME_PART;
+    refills->large_time_us -= (int64_t)(took_us < most_us ? took_us : most_us);
+    return pending;
+}
+
 /* Does the next step for one slot, and sends a slice of bytes if `may_send`. Returns how many bytes
  * were sent. */
 static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
@@ -187,12 +229,19 @@ static uint64_t step_slot(struct worker *worker, uint32_t place, bool may_send)
     bool served = slot_leads(slot);
     uint64_t bytes = adapter->appended_bytes;
     uint64_t keys = adapter->appended_keys;
-    const bool is_due = may_send && (refills->allowance > 0 || !served);
+    /* A catch-up has to be faster than the writes to its slot, and the history bounds it. */
+    const bool may_wait = served && !copy_has_member_catching_up(&slot->copy);
+    const bool is_large =
+        may_send && may_wait && databases_memory(slot_keys(slot)) >= LARGE_SLOT_BYTES;
+    const bool is_due = may_send && (refills->allowance > 0 || !may_wait) &&
+                        (refills->large_time_us > 0 || !is_large);
     const unsigned receivers = is_due ? find_receivers(worker->node, &slot->copy) : 0;
     may_send = is_due && (receivers != 0 || copy_is_urgent(&slot->copy));
     bool taken_over = slot->copy.role != COPY_PRIMARY || slot->copy.stage >= COPY_JOINING;
-    bool pending =
-        copy_step(&slot->copy, &adapter->copies, may_send ? SLICE_BYTES : 0) || !taken_over;
+    bool pending = may_send && is_large
+                       ? step_large(worker, slot)
+                       : copy_step(&slot->copy, &adapter->copies, may_send ? SLICE_BYTES : 0);
+    pending = pending || !taken_over;
     charge(worker->node, slot, receivers);
     bool urgent = pending && copy_is_urgent(&slot->copy);
     bool waiting = pending && (!taken_over || copy_awaits(&slot->copy));
@@ -309,6 +358,7 @@ void refills_step(struct worker *worker)
     }
     count_allowance(worker, now_us);
     bool asked = is_asked(worker, now_us);
+    count_large_time(refills, now_us, asked);
     bool may_begin = refills->allowance > 0 && !ledger_is_behind(&worker->node->ledger) &&
                      !(asked && now_us < refills->rest_until_us);
     if (refills->awaited != NULL) {
@@ -325,9 +375,10 @@ void refills_step(struct worker *worker)
     uint64_t limit = asked ? ROUND_BYTES_ASKED : ROUND_BYTES;
     uint64_t sent = send_some(worker, &refills->urgent, limit);
     if (may_begin && sent < limit) {
-        refills->holds_back = asked && now_us < refills->sent_us + STARVED_US;
+        refills->backlog_max =
+            asked && now_us < refills->sent_us + STARVED_US ? BACKLOG_MAX_ASKED : 0;
         sent += send_some(worker, &refills->pending, limit - sent);
-        refills->holds_back = false;
+        refills->backlog_max = 0;
     }
     if (sent > 0) {
         refills->sent_us = clock_monotonic_us();

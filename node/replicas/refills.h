@@ -5,7 +5,8 @@
  * Clients come first. --migration-rate limits the bytes that are sent for slots in service, and a
  * worker with clients spends only a part of its time on refills. Urgent slots (copy_is_urgent) do
  * not wait. These are slots that no node serves until their refill is done, and slots whose refill
- * has begun, since every write to them is sent in full meanwhile.
+ * has begun, since every write to them is sent in full meanwhile. Only a large slot that is served
+ * rests between its slices.
  *
  * One for each worker. Only its thread may touch it, except for the fields marked otherwise.
  */
@@ -56,7 +57,9 @@ struct refills {
     uint64_t asked_until_us; /* until then the worker counts as having clients */
     uint64_t commands_seen;
     struct slot *awaited; /* a hold keeps its refill from going on: see slot_turns.h; NULL = none */
-    bool holds_back;      /* in this round: keep the streams short */
+    size_t backlog_max;   /* for now: keep the streams so short; 0 = as usual */
+    int64_t large_time_us;     /* that refills of large slots may still take; negative: they rest */
+    uint64_t large_counted_us; /* when that was last computed */
 };
 
 /* True if some slot may have members to attach. */

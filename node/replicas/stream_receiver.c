@@ -172,12 +172,10 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
         if (op.kind == OP_CHECK) {
             copy_audit_note(worker, bus->peer, &op, verdict);
         }
-        if (verdict == COPY_NO_MEMORY) {
-            ack_encode(&bus->out, ACK_NO_MEMORY, op.slot);
+        if (verdict == COPY_NO_MEMORY || verdict == COPY_DECLINED) {
+            ack_encode(&bus->out, ACK_REFUSED, op.slot);
         }
-        /* No reply waits for the middle of a refill. */
-        bool awaited = op.kind == OP_EFFECT || op.kind == OP_REFILL_END || op.kind == OP_CONFIRM;
-        if (verdict == COPY_SKIPPED && awaited) {
+        if (verdict == COPY_SKIPPED && copy_reports_skip(&op)) {
             *skipped = bus->position;
             ack_encode(&bus->out, ACK_SKIPPED, *skipped);
             stat_add(&worker->stats.effects_refused, 1);

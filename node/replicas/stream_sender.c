@@ -244,7 +244,7 @@ static int accept_ack(struct stream_sender *sender, enum ack_kind kind, uint64_t
     if (kind == ACK_SKIPPED) {
         return stream_skip(&stream->stream, number);
     }
-    if (kind != ACK_NO_MEMORY) {
+    if (kind != ACK_REFUSED) {
         note_full(sender, kind == ACK_UP_TO_FULL); /* before any reply leaves */
         return stream_ack(&stream->stream, number);
     }

@@ -43,6 +43,8 @@ file(GLOB core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/ring/*.c
 add_library(torc_sim_core STATIC ${core_sources})
 target_compile_definitions(torc_sim_core PUBLIC SLOT_BITS=5 PLACEMENT_TOKENS_PER_UNIT=32
                            COPY_TOLD_SIZE_MIN=64 BACKLOG_BLOCK_BYTES=300 STREAM_BLOCK_SIZE=64u)
+set_source_files_properties(${PROJECT_SOURCE_DIR}/replication/effect_history.c PROPERTIES
+                            COMPILE_DEFINITIONS HISTORY_BLOCK_BYTES=300)
 set_target_properties(torc_sim_core PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 target_link_libraries(torc_sim_core PUBLIC torc_base PRIVATE PkgConfig::XXHASH m)
 
@@ -91,6 +93,10 @@ add_test(NAME sim/cluster_compare COMMAND sim_cluster --compare --seeds ${compar
 add_test(NAME sim/cluster_compare_moved_to_one_that_goes COMMAND sim_cluster --compare --seed 130)
 # A node without memory for a refill gives up only copies that nothing relies on.
 add_test(NAME sim/cluster_refusals COMMAND sim_cluster --refusals --seeds ${compare_seeds})
+# A copy that catches up becomes equal to its primary, also in the middle of transactions.
+add_test(NAME sim/cluster_histories COMMAND sim_cluster --histories --seeds ${settings_seeds})
+add_test(NAME sim/cluster_histories_compared
+         COMMAND sim_cluster --histories --transactions --compare --refusals --seeds ${compare_seeds})
 # What was answered about the cluster-wide settings holds everywhere, whatever fails.
 add_test(NAME sim/cluster_settings COMMAND sim_cluster --settings --seeds ${settings_seeds})
 # The first settings waited for nodes that a ring change replaced, and the change for the settings.

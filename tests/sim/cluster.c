@@ -43,6 +43,8 @@ static const char *const variant_names[VARIANT_COUNT] = {
     [VARIANT_NAMES_STAY] = "names-stay",
     [VARIANT_LEAVE_BLINDLY] = "leave-blindly",
     [VARIANT_DROP_COUNTED] = "drop-counted",
+    [VARIANT_CATCH_UP_DIVERGED] = "catch-up-diverged",
+    [VARIANT_CATCH_UP_GAP] = "catch-up-gap",
     [VARIANT_SETTINGS_ANSWERED_EARLY] = "settings-answered-early",
     [VARIANT_SETTINGS_ASK_NOBODY] = "settings-ask-nobody",
     [VARIANT_SETTINGS_OLD_REIGN] = "settings-old-reign",
@@ -200,6 +202,8 @@ struct cluster *cluster_create(uint64_t seed, enum variant variant,
     cluster->settings = focus->settings ? settings_watch_create() : NULL;
     cluster->transactions = focus->transactions ? transaction_history_create() : NULL;
     cluster->refusing = focus->refusals || variant == VARIANT_DROP_COUNTED;
+    cluster->keeps_histories =
+        focus->histories || variant == VARIANT_CATCH_UP_DIVERGED || variant == VARIANT_CATCH_UP_GAP;
     draw_setup(cluster);
     cluster_upgrade_draw(cluster);
     cluster->last_port = 10000;

@@ -58,6 +58,8 @@ enum variant {
     VARIANT_LEAVE_BLINDLY,      /* a node that leaves trusts in nodes that may have ended */
     VARIANT_RISE_EARLY,         /* the feature level rises without nodes that are down */
     VARIANT_DROP_COUNTED,       /* a copy that counts is given up for the memory of a refill */
+    VARIANT_CATCH_UP_DIVERGED,  /* a copy catches up that has the tail of a deposed primary */
+    VARIANT_CATCH_UP_GAP,       /* a copy catches up from a history that begins too late */
     /* Of runs with cluster-wide settings: */
     VARIANT_SETTINGS_ANSWERED_EARLY, /* a change is answered before every node has it */
     VARIANT_SETTINGS_ASK_NOBODY,     /* a new leader does not ask for the newest set */
@@ -127,7 +129,7 @@ struct cluster_fault {
 
 /* What a simulated cluster is to show, beside what every one shows. */
 struct cluster_focus {
-    bool settings, transactions, refusals;
+    bool settings, transactions, refusals, histories;
 };
 
 struct cluster {
@@ -147,6 +149,7 @@ struct cluster {
     struct settings_watch *settings;          /* owned; NULL: there are none in this run */
     struct transaction_history *transactions; /* the same */
     bool loading;                             /* clients ask */
+    bool keeps_histories;                     /* copies can catch up */
     bool refusing;                            /* refills often find no memory */
     bool comparing; /* primaries have their copies compared, all the time */
     bool replacing; /* from now on only the newest release is started */
@@ -161,6 +164,7 @@ struct cluster {
     bool lost[SLOT_COUNT];        /* no copy that counts is left: its loss is lawful */
     struct {
         uint64_t moves, crashes, losses, takeovers, installs, unknown, refused, skips;
+        uint64_t catch_ups;
         uint64_t excused;                /* of the losses: nobody could have known of a crash yet */
         uint64_t compared, passed;       /* ranges of copies: equal, not to be compared */
         uint64_t committed, begun_again; /* transactions */

@@ -545,6 +545,7 @@ static void tick(struct sim_node *node)
     sim_takeovers(node);
     sim_report(node);
     sim_expire(node);
+    sim_limit_histories(node);
     sim_transactions_tick(node);
     settle(node);
     bool removed = node->view != NULL && view_was_removed(node->view, &node->id);

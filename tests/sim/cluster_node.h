@@ -190,6 +190,7 @@ bool sim_leads_nothing(const struct sim_node *node);
 
 /* cluster_stream.c */
 void sim_host_init(struct sim_node *node);
+void sim_limit_histories(struct sim_node *node);
 struct replica_stream *sim_stream_open(struct sim_node *node, uint16_t peer, uint64_t incarnation);
 void sim_stream_end(struct sim_node *node, uint16_t peer, const struct view *next);
 void sim_streams_destroy(struct sim_node *node);

@@ -3,6 +3,7 @@
  * sockets. */
 #include "base/codec.h"
 #include "base/error.h"
+#include "replication/copy_catch_up.h"
 #include "tests/sim/cluster_node.h"
 
 #include <assert.h>
@@ -83,6 +84,25 @@ static bool incoming_reserve(void *context, uint16_t slot, uint64_t size)
            (node->cluster->network.now_us / 1000000 + slot + node->index) % 2 == 0;
 }
 
+static void caught_up(void *context, uint16_t slot)
+{
+    (void)slot;
+    const struct sim_node *node = context;
+    node->cluster->seen.catch_ups++;
+}
+
+/* Histories differ by slot and node, from a few effects to all. Now and then one ends. */
+void sim_limit_histories(struct sim_node *node)
+{
+    const struct cluster *cluster = node->cluster;
+    const uint64_t turn = cluster->network.now_us / 100000;
+    for (uint16_t slot = 0; slot < SLOT_COUNT && cluster->keeps_histories; slot++) {
+        const uint64_t draw = cluster->seed + slot + node->index;
+        const size_t usual = (draw * 7 + turn) % 499 == 0 ? 0 : (size_t)600 << draw % 4 * 3;
+        copy_limit_history(&node->copies[slot], (struct history_limits){usual, 8 * usual});
+    }
+}
+
 void sim_host_init(struct sim_node *node)
 {
     enum variant variant = node->cluster->variant;
@@ -93,10 +113,13 @@ void sim_host_init(struct sim_node *node)
         .stream_has_room = stream_has_room,
         .stream_append = append_op,
         .stream_acks = stream_acks,
+        .caught_up = caught_up,
         .refill_size = refill_size,
         .refill_refused = refill_refused,
         .incoming_reserve = incoming_reserve,
         .break_drop_counted = variant == VARIANT_DROP_COUNTED,
+        .break_catch_up_diverged = variant == VARIANT_CATCH_UP_DIVERGED,
+        .break_catch_up_gap = variant == VARIANT_CATCH_UP_GAP,
         .break_serve_before_joined = variant == VARIANT_SERVE_BEFORE_JOINED,
         .break_attach_early = variant == VARIANT_ATTACH_EARLY,
         .break_wrong_cursor_side = variant == VARIANT_WRONG_CURSOR_SIDE,
@@ -350,10 +373,10 @@ static void note_op(struct sim_node *node, uint16_t from, const struct op *op,
 {
     static const char *const kinds[] = {"?",     "effect",  "begin",   "key",   "end",
                                         "drop",  "confirm", "outcome", "piece", "piece effect",
-                                        "check", "part",    "step"};
-    static_assert(sizeof(kinds) / sizeof(kinds[0]) == OP_REFILL_STEP + 1, "a name for each");
-    bool quiet =
-        verdict == COPY_APPLIED && op->kind != OP_REFILL_BEGIN && op->kind != OP_REFILL_END;
+                                        "check", "part",    "step",    "offer"};
+    static_assert(sizeof(kinds) / sizeof(kinds[0]) == OP_CATCH_UP + 1, "a name for each");
+    bool quiet = verdict == COPY_APPLIED && op->kind != OP_REFILL_BEGIN &&
+                 op->kind != OP_CATCH_UP && op->kind != OP_REFILL_END;
     if (!quiet) {
         cluster_note(node->cluster, "node %u from %u: slot %u %s%s %llu.%llu (epoch %llu) %s",
                      node->index, from, op->slot, kinds[op->kind],
@@ -405,8 +428,8 @@ static void apply_all(struct sim_node *node, uint16_t from)
         } else {
             note_op(node, from, &op, verdict);
         }
-        if (verdict == COPY_NO_MEMORY ||
-            (verdict == COPY_SKIPPED && (op.kind == OP_EFFECT || op.kind == OP_REFILL_END))) {
+        if (verdict == COPY_NO_MEMORY || verdict == COPY_DECLINED ||
+            (verdict == COPY_SKIPPED && op.kind != OP_CONFIRM && copy_reports_skip(&op))) {
             receiver->skipped = receiver->position;
             write_ack(&acks, ACK_SKIPPED, receiver->position);
             node->cluster->seen.skips++;

@@ -1,6 +1,7 @@
 /*
  * Simulates clusters: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] [--verbose]
- * [--all] [--twice] [--compare] [--settings] [--transactions] [--refusals] [--table N [FILE]].
+ * [--all] [--twice] [--compare] [--settings] [--transactions] [--refusals] [--histories] [--table N
+ * [FILE]].
  *
  * With --compare the copies are compared all the time, as torc-ring check has it done, and no
  * difference may be found. That is a run of its own: what goes over the network is drawn anew.
@@ -11,6 +12,9 @@
  * With --transactions clients also ask for transactions over several slots. The same holds.
  *
  * With --refusals every refill asks for memory, and often finds none. The same holds.
+ *
+ * With --histories copies keep their latest effects, and others catch up from these. The same
+ * holds.
  *
  * --table says for each deliberate mistake which checker catches it first, and at which seed up to
  * N. With a file of lines "variant seed", what an earlier run found, it looks there first: a minute
@@ -24,7 +28,8 @@
 #include <string.h>
 
 struct totals {
-    uint64_t done, unknown, refused, views, crashes, losses, installs, inconclusive, skips;
+    uint64_t done, unknown, refused, views, crashes, losses, installs, inconclusive, skips,
+        catch_ups;
     uint64_t compared, passed;
     uint64_t committed, begun_again, unchecked;
     uint64_t virtual_us;
@@ -42,6 +47,7 @@ static void add_totals(struct totals *totals, const struct cluster *cluster)
     totals->losses += cluster->seen.losses;
     totals->installs += cluster->seen.installs;
     totals->skips += cluster->seen.skips;
+    totals->catch_ups += cluster->seen.catch_ups;
     totals->compared += cluster->seen.compared;
     totals->passed += cluster->seen.passed;
     totals->committed += cluster->seen.committed;
@@ -78,12 +84,13 @@ static bool run(uint64_t seed, const struct mode *mode, struct totals *totals, c
     if (!well && !mode->quiet) {
         cluster_print_lines(cluster);
         printf("seed %llu FAILS: %s\n", (unsigned long long)seed, cluster->failure);
-        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s\n", (unsigned long long)seed,
+        printf("repeat it with: sim_cluster --seed %llu%s%s%s%s%s%s%s\n", (unsigned long long)seed,
                variant == VARIANT_NONE ? "" : " --variant ",
                variant == VARIANT_NONE ? "" : variant_name(variant),
                mode->comparing ? " --compare" : "", mode->focus.settings ? " --settings" : "",
                mode->focus.transactions ? " --transactions" : "",
-               mode->focus.refusals ? " --refusals" : "");
+               mode->focus.refusals ? " --refusals" : "",
+               mode->focus.histories ? " --histories" : "");
     }
     cluster_destroy(cluster);
     return well;
@@ -160,6 +167,8 @@ static bool parse(int argc, char **argv, struct arguments *out)
             out->mode.focus.transactions = true;
         } else if (strcmp(argv[i], "--refusals") == 0) {
             out->mode.focus.refusals = true;
+        } else if (strcmp(argv[i], "--histories") == 0) {
+            out->mode.focus.histories = true;
         } else if ((strcmp(argv[i], "--seed") == 0 || strcmp(argv[i], "--from") == 0) &&
                    has_value) {
             out->first = strtoull(argv[++i], NULL, 0);
@@ -188,7 +197,7 @@ int main(int argc, char **argv)
     if (!parse(argc, argv, &arguments)) {
         fprintf(stderr, "usage: sim_cluster [--seed N | --seeds N [--from M]] [--variant NAME] "
                         "[--verbose] [--all] [--twice] [--compare] [--settings] [--transactions] "
-                        "[--refusals] [--table SEEDS [FILE]]\n");
+                        "[--refusals] [--histories] [--table SEEDS [FILE]]\n");
         return 2;
     }
     if (arguments.table > 0) {
@@ -219,7 +228,7 @@ int main(int argc, char **argv)
     printf("failures %llu; %.0f virtual s, %llu operations, %llu unknown, %llu refused, %llu "
            "views, %llu crashes, %llu slots lost lawfully, %llu skips, %llu inconclusive, %llu "
            "ranges compared, %llu passed over, %llu transactions, %llu attempts begun again, %llu "
-           "runs in which slots were lost\n",
+           "runs in which slots were lost, %llu catch-ups\n",
            (unsigned long long)failures, (double)totals.virtual_us / 1e6,
            (unsigned long long)totals.done, (unsigned long long)totals.unknown,
            (unsigned long long)totals.refused, (unsigned long long)totals.views,
@@ -227,6 +236,6 @@ int main(int argc, char **argv)
            (unsigned long long)totals.skips, (unsigned long long)totals.inconclusive,
            (unsigned long long)totals.compared, (unsigned long long)totals.passed,
            (unsigned long long)totals.committed, (unsigned long long)totals.begun_again,
-           (unsigned long long)totals.unchecked);
+           (unsigned long long)totals.unchecked, (unsigned long long)totals.catch_ups);
     return failures == 0 ? 0 : 1;
 }

@@ -9,6 +9,9 @@ target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER
                            CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u)
 set_source_files_properties(${top}/node/transactions/open_scripts.c PROPERTIES
                             COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
+set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c
+                            PROPERTIES COMPILE_DEFINITIONS # so that most slots have a history
+                            "HISTORY_SLOT_BYTES_MIN=64;HISTORY_USUAL_BYTES_MIN=2048;HISTORY_BLOCK_BYTES=512")
 target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)
 set_target_properties(torc_sim_node PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 # All that the node links but libev, which event_loop.c replaces.

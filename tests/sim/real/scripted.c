@@ -295,6 +295,42 @@ static void publish_and_hang_up(struct client *client)
     scenario_end_load(client);
 }
 
+static void count_in_two_slots(struct client *client)
+{
+    client_queue(client, "MULTI");
+    client_queue(client, "INCR {a}count");
+    client_queue(client, "SET {b}value:%u #%u PX 500", draw_index(8), (unsigned)draw(1, 100));
+    client_queue(client, "EXEC");
+    (void)outcome_of(client, client_read_exec(client, 2));
+}
+
+/* A replica is paused until it is taken out, and misses transactions, expiry and a long effect. */
+static void catch_up_after_a_pause(struct client *client)
+{
+    lead_all_slots(client, host_at(0));
+    must(client, client_call(client, "SET {a}large #1000000"));
+    must(client, client_call(client, "SET {b}large #1000000"));
+    fiber_sleep(LEASE); /* the histories begin */
+    scenario_add_client("counter", count_in_two_slots);
+    client_queue(client, "SET {a}long #%d", LONG_SIZE);
+    client_queue(client, "APPEND {a}long x");
+    client_queue(client, "COPY {a}long {a}copy");
+    for (struct fiber *at = host_at(2)->process->threads; at != NULL; at = at->next_thread) {
+        fiber_freeze(at, 3 * LEASE);
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        (void)outcome_of(client, client_read(client));
+    }
+    must(client, client_call(client, "BITOP NOT {a}inverted {a}long"));
+    fiber_sleep(3 * LEASE);
+    scenario_end_load(client);
+    client_connect_to(client, host_at(2));
+    const char *info = must(client, client_call(client, "INFO migration"))->text;
+    if (strstr(info, "migration_catch_ups:0") != NULL) {
+        fail("copies", "the paused node has caught up in no slot");
+    }
+}
+
 static void with_failing_allocations(void)
 {
     scenario.node_count = 3;
@@ -325,5 +361,6 @@ const struct script scripts[] = {
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
     {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},
+    {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};

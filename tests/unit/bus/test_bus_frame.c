@@ -282,7 +282,7 @@ START_TEST(test_ack)
     ck_assert_int_eq(kind, ACK_UP_TO_FULL);
     *buf_head(&out) = 4;
     ck_assert_int_eq(ack_decode(buf_bytes(&out), &kind, &position), TORC_OK);
-    ck_assert_int_eq(kind, ACK_NO_MEMORY);
+    ck_assert_int_eq(kind, ACK_REFUSED);
     for (unsigned wrong = 0; wrong < 256; wrong += wrong == 0 ? 5 : 1) {
         *buf_head(&out) = (char)wrong;
         ck_assert_int_eq(ack_decode(buf_bytes(&out), &kind, &position), TORC_ECORRUPT);

@@ -54,6 +54,47 @@ START_TEST(a_refill_that_has_begun_does_not_rest)
 }
 END_TEST
 
+START_TEST(the_refill_of_a_large_slot_rests_while_clients_ask)
+{
+    begin(2, NODE_UP, NODE_SYNCING);
+    const uint16_t slot = next_lacking(0, 2);
+    fill(slot, 1000);
+    ck_assert_uint_ge(step_asked(), ROUND_BYTES_ASKED);
+    ck_assert(is_in(&refills->urgent, slot));
+    refills->rest_until_us = FAR_US; /* no other slot begins */
+    refills->large_time_us = -(int64_t)FAKE_LONG_MS * 1000;
+    ck_assert_uint_eq(step_asked(), 0);
+    ck_assert(!refills->again);
+    refills->large_time_us = 0; /* the rest is over */
+    refills->large_counted_us -= 1000;
+    ck_assert_uint_ge(step_asked(), ROUND_BYTES_ASKED);
+
+    set_backlog(2, BACKLOG_MAX / 2); /* too much to stand before a write */
+    refills->large_time_us = 1;
+    refills->sent_us = refills->asked_until_us = FAR_US;
+    look(false);
+    ck_assert_uint_eq(step(), 0);
+
+    refills->large_time_us = -(int64_t)FAKE_LONG_MS * 1000;
+    refills->asked_until_us = 0;
+    ck_assert_uint_ge(step(), SLICE_BYTES); /* the clients have gone */
+}
+END_TEST
+
+START_TEST(a_large_slot_that_is_not_served_does_not_rest)
+{
+    begin(2, NODE_UP, NODE_SYNCING);
+    const uint16_t slot = next_lacking(0, 2);
+    fill(slot, 1000);
+    copy_of(slot)->stage = COPY_JOINING;
+    copy_of(slot)->members[0].owner = true;
+    refills->rest_until_us = FAR_US;
+    refills->large_time_us = -(int64_t)FAKE_LONG_MS * 1000;
+    refills->large_counted_us = clock_monotonic_us();
+    ck_assert_uint_ge(step_asked(), SLICE_BYTES);
+}
+END_TEST
+
 START_TEST(while_clients_ask_little_is_put_into_a_stream)
 {
     begin(2, NODE_UP, NODE_SYNCING);
@@ -292,6 +333,8 @@ int main(void)
     tcase_add_checked_fixture(tests, refills_setup, refills_teardown);
     tcase_add_test(tests, while_clients_ask_a_round_is_short_and_then_it_rests);
     tcase_add_test(tests, a_refill_that_has_begun_does_not_rest);
+    tcase_add_test(tests, the_refill_of_a_large_slot_rests_while_clients_ask);
+    tcase_add_test(tests, a_large_slot_that_is_not_served_does_not_rest);
     tcase_add_test(tests, while_clients_ask_little_is_put_into_a_stream);
     tcase_add_test(tests, it_rests_for_as_long_as_the_round_took_and_not_for_ever);
     tcase_add_test(tests, without_clients_it_does_not_rest);

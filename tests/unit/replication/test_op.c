@@ -138,10 +138,10 @@ START_TEST(test_several)
 }
 END_TEST
 
-#define KIND_LAST OP_REFILL_STEP
+#define KIND_LAST OP_CATCH_UP
 #define FLAGS_KNOWN                                                                                \
     (unsigned)(OP_FLAG_KEEP | OP_FLAG_CONFIRM | OP_FLAG_ONCE | OP_FLAG_FIRST | OP_FLAG_LAST |      \
-               OP_FLAG_TRANSACTION)
+               OP_FLAG_TRANSACTION | OP_FLAG_MISSED)
 
 static int decode_with(size_t at, uint8_t value)
 {

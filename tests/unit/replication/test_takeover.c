@@ -375,6 +375,51 @@ START_TEST(what_the_old_primary_has_under_way_is_waited_for_a_moment)
 }
 END_TEST
 
+/* The slot has moved away from the old primary. Its last effect reaches node 2 late, and the new
+ * primary never. */
+START_TEST(numbers_that_the_old_primary_has_used_are_not_used_again)
+{
+    run(7);
+    struct view *change = fake_change(view);
+    fake_seal(change);
+    struct view *moved = fake_next(change);
+    view_set_slot_moved(moved, slot);
+    fake_seal(moved);
+    uint16_t owners[COPIES_MAX];
+    ck_assert_uint_eq(view_owners(moved, slot, owners), 2);
+    const uint16_t leader = owners[0];
+    const uint16_t other = owners[1];
+    for (uint16_t i = 0; i < 3; i++) {
+        begin(i, change, false);
+    }
+    run(7);
+    for (uint16_t i = 0; i < 3; i++) {
+        begin(i, moved, false);
+    }
+    ck_assert(fake_copy(&cluster, 0, slot)->acting);
+    fake_write(&cluster, 0, slot, 'a', '1');
+    fake_break_stream(&cluster, 0, leader);
+    for (unsigned i = 0; i < 2; i++) {
+        ask(leader, 0);
+        ask(leader, other);
+        ask(leader, 0); /* it is told to stop */
+        takeover_tick(takeovers[leader], now_ms);
+        now_ms += 2000;
+    }
+    struct copy *copy = fake_copy(&cluster, leader, slot);
+    ck_assert_int_eq(copy->stage, COPY_JOINING);
+    fake_deliver_all(&cluster);
+    ck_assert_int_eq(cluster.nodes[other]->data[slot][0], '1');
+    const struct standing ours = copy_standing(copy);
+    const struct standing theirs = copy_standing(fake_copy(&cluster, other, slot));
+    ck_assert_int_gt(standing_compare(&ours, &theirs), 0);
+    fake_join(&cluster, leader, slot);
+    fake_expect_equal(&cluster, leader, other, slot);
+    view_release(moved);
+    view_release(change);
+}
+END_TEST
+
 /* The last write of the old primary reaches the other replica after it was asked: it is asked
  * again, and need not be sent the whole. */
 START_TEST(who_lacks_what_is_on_its_way_is_asked_again)
@@ -516,6 +561,7 @@ int main(void)
     tcase_add_test(tcase, what_another_holds_more_is_sent_for);
     tcase_add_test(tcase, what_was_promised_and_did_not_come_is_sent_for_again);
     tcase_add_test(tcase, what_the_old_primary_has_under_way_is_waited_for_a_moment);
+    tcase_add_test(tcase, numbers_that_the_old_primary_has_used_are_not_used_again);
     tcase_add_test(tcase, who_lacks_what_is_on_its_way_is_asked_again);
     tcase_add_test(tcase, answers_that_are_late_or_wrong_are_not_taken);
     tcase_add_test(tcase, strange_requests_are_refused);

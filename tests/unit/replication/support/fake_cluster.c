@@ -235,6 +235,25 @@ static struct op_place data_range_end(void *context, uint16_t slot, struct op_pl
     return (struct op_place){from.key + keys >= FAKE_KEYS ? 0 : from.key + keys, 0};
 }
 
+static bool refill_refused(void *context, uint16_t slot, const struct copy_member *member)
+{
+    (void)context;
+    (void)slot;
+    bool declined = false;
+    for (size_t i = 0; i < member->stream->count; i++) {
+        const struct fake_op *op = &member->stream->ops[i];
+        declined = declined || (op->end == member->attached_at && op->declined);
+    }
+    return declined;
+}
+
+static void caught_up(void *context, uint16_t slot)
+{
+    (void)slot;
+    struct fake_node *node = context;
+    node->catch_ups++;
+}
+
 static void incoming_begin(void *context, uint16_t slot)
 {
     struct fake_node *node = context;
@@ -294,6 +313,8 @@ void fake_cluster_init(struct fake_cluster *cluster)
                                         .incoming_apply = incoming_apply,
                                         .data_digest = data_digest,
                                         .data_range_end = data_range_end,
+                                        .refill_refused = refill_refused,
+                                        .caught_up = caught_up,
                                         .incoming_begin = incoming_begin,
                                         .incoming_key = incoming_key,
                                         .incoming_end = incoming_end,
@@ -471,6 +492,7 @@ bool fake_deliver(struct fake_cluster *cluster, uint16_t from, uint16_t to)
     stream->delivered++;
     op->answered = true;
     op->skipped = verdict == COPY_SKIPPED;
+    op->declined = verdict == COPY_DECLINED;
     cluster->compared += op->op.kind == OP_CHECK && verdict == COPY_APPLIED;
     cluster->differing += verdict == COPY_DIFFERS;
     cluster->passed += verdict == COPY_PASSED;
@@ -547,7 +569,8 @@ void fake_kinds(const struct fake_cluster *cluster, uint16_t from, uint16_t to, 
     size_t count = stream == NULL ? 0 : stream->count;
     ck_assert_uint_lt(count, 64);
     for (size_t i = 0; i < count; i++) {
-        out[i] = "?EBKNDCOPT="[stream->ops[i].op.kind];
+        const struct op *op = &stream->ops[i].op;
+        out[i] = "?EBKNDCOPT=??UM"[(op->flags & OP_FLAG_MISSED) != 0 ? OP_CATCH_UP + 1 : op->kind];
     }
     out[count] = '\0';
 }

@@ -24,6 +24,7 @@ struct fake_op {
     uint64_t end;
     bool answered;
     bool skipped;
+    bool declined;
 };
 
 struct replica_stream {
@@ -46,6 +47,7 @@ struct fake_node {
     uint64_t epoch;          /* of the view that is installed */
     const struct view *view; /* it; retained */
     struct copy_host host;
+    unsigned catch_ups;
     bool fails_effects; /* after it has made their change */
     struct copy copies[SLOT_COUNT];
     char data[SLOT_COUNT][FAKE_KEYS]; /* value of key 'a' + i; 0 = does not exist */
@@ -102,7 +104,7 @@ struct copy_member *fake_member(struct fake_cluster *cluster, uint16_t primary, 
                                 uint16_t peer);
 /* Kinds of the operations that went from one to the other, as letters: E effect, B begin, K key, N
  * end, D drop, C confirm, O outcome, P piece, T an effect on one
- * that is sent in pieces, = check. Into out[64]. */
+ * that is sent in pieces, = check, U offer to catch up, M missed effect. Into out[64]. */
 void fake_kinds(const struct fake_cluster *cluster, uint16_t from, uint16_t to, char out[64]);
 
 #endif
