@@ -107,6 +107,16 @@ static void expect_body(const char *hex, const char *expected)
 START_TEST(the_checksum)
 {
     ck_assert_uint_eq(rdb_crc(BYTES_LITERAL("123456789")), UINT64_C(0xe9c6d914c4b8d9ca));
+    char bytes[16 * 1024 + 7];
+    uint64_t crc = 0;
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        bytes[i] = (char)(i * 7);
+        crc ^= (uint8_t)bytes[i];
+        for (int bit = 0; bit < 8; bit++) {
+            crc = crc >> 1 ^ (crc & 1) * UINT64_C(0x95ac9329ac4bc9b5);
+        }
+    }
+    ck_assert_uint_eq(rdb_crc((struct bytes){bytes, sizeof(bytes)}), crc);
 }
 END_TEST
 
