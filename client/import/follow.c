@@ -101,7 +101,7 @@ void follower_attach(struct follower *follower, size_t shard, struct pass *pass,
                                                     .database = database};
 }
 
-/* It goes on to the end of a transaction: the next shard's commands take the same pipeline. */
+/* It goes on to the end of a transaction: the target takes one step at a time. */
 static int apply_feed(struct feed *feed, struct job *job)
 {
     struct input *input = feed->replay.input;
@@ -134,6 +134,7 @@ int follower_round(struct follower *follower)
         result = apply_feed(&follower->feeds[i], source->job);
         resuming = resuming || follower->feeds[i].state.resuming;
     }
+    result = result == TORC_OK ? target_keep_alive(pass->target) : result;
     result = result == TORC_OK ? target_drain(pass->target) : result;
     /* The oldest of these writes has just missed the round before. */
     follower->lag_ms = clock_now_ms() - follower->round_ms;

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #define READ_SIZE ((size_t)256 * 1024)
-#define STEP_SIZE_MAX ((size_t)32 * 1024 * 1024) /* read beyond what a record is known to need */
+#define STEP_SIZE_MAX ((size_t)16 * 1024 * 1024) /* read beyond what a record is known to need */
 #define WINDOW_SIZE_MAX ((uint64_t)REQUEST_BULK_SIZE_MAX + READ_SIZE)
 #define MANIFEST_SIZE_MAX ((size_t)1024 * 1024)
 

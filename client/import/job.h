@@ -13,6 +13,7 @@
  *      plain_command   rewrites those that only a replica would accept
  *      held_expiry     keeps keys and fields from expiring meanwhile; expiry_release: ends that
  *      target          pipelines to the nodes of the cluster
+ *      slot_batches    sorts keys by slot for them; footprint: the slots of a command
  *      tally           what was copied, and what was left out
  *      link            one connection; key_scan: all keys at its server
  */

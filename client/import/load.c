@@ -129,7 +129,7 @@ static int load_snapshot(struct pass *pass, struct input *input, enum share shar
         input_consume(input, record.size);
     }
     rdb_file_deinit(&file);
-    return result == TORC_OK ? target_drain(pass->target) : result;
+    return result == TORC_OK ? target_flush(pass->target) : result;
 }
 
 static int load_commands(struct pass *pass, struct input *input)

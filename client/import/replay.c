@@ -4,9 +4,12 @@
 
 #include <inttypes.h>
 
+#define LOOK_AHEAD_SIZE ((size_t)64 * 1024) /* for the end of a transaction */
+
 void replay_deinit(struct replay *replay)
 {
     aof_command_deinit(&replay->command);
+    aof_command_deinit(&replay->ahead);
 }
 
 static int refuse(const struct replay *replay, const char *why)
@@ -17,16 +20,48 @@ static int refuse(const struct replay *replay, const char *why)
                     job_quote(replay->command.argv[0], quoted), why);
 }
 
-static bool is(const struct replay *replay, const char *name)
+static bool is(const struct aof_command *command, const char *name)
 {
-    return bytes_equal_nocase(replay->command.argv[0], name);
+    return bytes_equal_nocase(command->argv[0], name);
 }
 
 /* True if it changes no data. */
-static bool is_idle(const struct replay *replay)
+static bool is_idle(const struct replay *replay, const struct aof_command *command)
 {
-    return is(replay, "ping") || is(replay, "replconf") || is(replay, "publish") ||
-           is(replay, "spublish") || (replay->share == SHARE_OTHER_SHARD && is(replay, "function"));
+    return command->argc == 0 || is(command, "ping") || is(command, "replconf") ||
+           is(command, "publish") || is(command, "spublish") ||
+           (replay->share == SHARE_OTHER_SHARD && is(command, "function"));
+}
+
+/* Of the transaction whose MULTI begins the window. Everything, unless its end is in sight. */
+static void look_ahead(struct replay *replay, struct footprint *footprint)
+{
+    struct aof_command *command = &replay->ahead;
+    struct bytes rest = buf_bytes(&replay->input->window);
+    rest.size = rest.size < LOOK_AHEAD_SIZE ? rest.size : LOOK_AHEAD_SIZE;
+    while (!footprint->is_everything && aof_next_command(rest, command) == TORC_OK) {
+        rest = (struct bytes){rest.data + command->size, rest.size - (size_t)command->size};
+        if (is_idle(replay, command) || is(command, "select") || is(command, "multi")) {
+            continue;
+        }
+        if (is(command, "exec")) {
+            return;
+        }
+        target_add_footprint(replay->pass->target, footprint, command->argv, command->argc);
+    }
+    footprint->is_everything = true;
+}
+
+static int begin_step(struct replay *replay)
+{
+    struct footprint footprint = {0};
+    if (is(&replay->command, "multi")) {
+        look_ahead(replay, &footprint);
+    } else {
+        target_add_footprint(replay->pass->target, &footprint, replay->command.argv,
+                             replay->command.argc);
+    }
+    return target_begin_step(replay->pass->target, &footprint);
 }
 
 static int execute(struct replay *replay)
@@ -49,30 +84,33 @@ static int apply(struct replay *replay)
 {
     const struct aof_command *command = &replay->command;
     struct pass *pass = replay->pass;
-    if (command->argc == 0 || is_idle(replay)) {
+    if (is_idle(replay, command)) {
         return TORC_OK;
     }
-    if (is(replay, "select")) {
+    if (is(command, "select")) {
         return command->argc == 2 && aof_parse_number(command->argv[1], &replay->database)
                    ? TORC_OK
                    : refuse(replay, "names no database");
     }
     if (replay->share != SHARE_ALL &&
-        (is(replay, "flushall") || is(replay, "flushdb") || is(replay, "swapdb"))) {
+        (is(command, "flushall") || is(command, "flushdb") || is(command, "swapdb"))) {
         return refuse(replay, "means one shard of the source, and would change all of the target");
     }
-    if (replay->share != SHARE_ALL && is(replay, "restore-asking")) {
+    if (replay->share != SHARE_ALL && is(command, "restore-asking")) {
         return refuse(replay, "shows that the source moves slots; import when that has ended");
     }
     if (!target_has_command(pass->target, command->argv, command->argc)) {
         return refuse(replay, "is a command that Torc does not have");
     }
-    replay->in_transaction = is(replay, "multi") || (replay->in_transaction && !is(replay, "exec"));
+    const bool begins_step = !replay->in_transaction;
+    replay->in_transaction =
+        is(command, "multi") || (replay->in_transaction && !is(command, "exec"));
     if (pass->planning) {
         pass->tally->commands++;
         return target_check_database(pass->target, replay->database);
     }
-    return execute(replay);
+    const int result = begins_step ? begin_step(replay) : TORC_OK;
+    return result == TORC_OK ? execute(replay) : result;
 }
 
 int replay_available(struct replay *replay)

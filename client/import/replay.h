@@ -35,6 +35,7 @@ struct replay {
     uint64_t database;
     bool in_transaction;
     struct aof_command command;
+    struct aof_command ahead; /* a later command of the transaction */
 };
 
 void replay_deinit(struct replay *replay);

@@ -96,6 +96,6 @@ int scan_copy(struct pass *pass, struct source *source)
         struct copying copying = {pass, source, &source->shards[i].link};
         result = key_scan(copying.link, "scanning", NULL, copy_keys, &copying);
     }
-    result = result == TORC_OK ? target_drain(pass->target) : result;
+    result = result == TORC_OK ? target_flush(pass->target) : result;
     return result == TORC_OK ? source_check_unchanged(source) : result;
 }

@@ -2,6 +2,7 @@
 
 #include "client/engine/clock.h"
 #include "client/import/key_scan.h"
+#include "client/import/slot_batches.h"
 #include "client/rules/reply.h"
 #include "client/rules/topology.h"
 #include "rdb/rdb_crc.h"
@@ -14,8 +15,11 @@
 #define SEND_SIZE ((size_t)32 * 1024)   /* so much is queued before it is sent */
 #define COPIED_SIZE ((size_t)64 * 1024) /* longer arguments are sent from where they are */
 #define PENDING_MAX 4096                /* requests of one lane without a reply */
+#define SIDE_LANES 16                   /* for steps over several slots */
+#define KEEP_ALIVE_MS 1000
+#define NO_LANE SIZE_MAX
 
-enum note_kind { NOTE_KEY, NOTE_LIBRARY, NOTE_SELECT, NOTE_COMMAND };
+enum note_kind { NOTE_KEY, NOTE_LIBRARY, NOTE_OWN, NOTE_COMMAND };
 
 /* What is kept of a request until its reply comes. */
 struct note {
@@ -29,21 +33,37 @@ struct note {
 };
 
 struct lane {
-    struct link link; /* closed if the node leads no slot */
+    struct link link; /* closed if the node leads no slot; of a side lane, until it is needed */
     struct buf notes; /* oldest first */
     uint64_t database;
+    uint64_t answered; /* requests so far */
+};
+
+/* The last step that used a slot. It is done when the lane has answered so many requests. */
+struct claim {
+    size_t lane;
+    uint64_t until;
 };
 
 struct target {
     struct target_options options;
     struct topology *topology;
-    struct lane *lanes; /* by node */
+    struct lane *lanes; /* by node, and then the side lanes */
+    size_t lane_count;
     struct pollfd *events;
-    size_t first; /* the node that gets commands and questions */
+    size_t first; /* the node that gets libraries and questions */
     struct link questions;
     bool has_database[DATABASES_MAX];
     bool refused; /* a reply has failed the job */
+    struct slot_batches batches;
+
+    struct footprint step; /* the current one; it has not claimed its slots yet */
+    size_t step_lane;
+    struct claim claims[SLOT_COUNT];
+    struct claim claim_on_all;
 };
+
+static key_receiver put_key;
 
 static size_t pending(const struct lane *lane)
 {
@@ -82,8 +102,11 @@ int target_create(struct target **out, const struct target_options *options)
         return job_fail_memory(options->job);
     }
     target->options = *options;
-    target->lanes = calloc(target->topology->node_count + 1, sizeof(*target->lanes));
-    target->events = calloc(target->topology->node_count + 1, sizeof(*target->events));
+    target->batches.receive = put_key;
+    target->batches.context = target;
+    target->lane_count = target->topology->node_count + SIDE_LANES;
+    target->lanes = calloc(target->lane_count, sizeof(*target->lanes));
+    target->events = calloc(target->lane_count, sizeof(*target->events));
     if (target->lanes == NULL || target->events == NULL) {
         return job_fail_memory(options->job);
     }
@@ -96,11 +119,12 @@ void target_destroy(struct target *target)
     if (target == NULL) {
         return;
     }
-    for (size_t i = 0; target->lanes != NULL && i < target->topology->node_count; i++) {
+    for (size_t i = 0; target->lanes != NULL && i < target->lane_count; i++) {
         link_close(&target->lanes[i].link);
         buf_deinit(&target->lanes[i].notes);
     }
     link_close(&target->questions);
+    slot_batches_deinit(&target->batches);
     topology_destroy(target->topology);
     free(target->lanes);
     free(target->events);
@@ -123,6 +147,12 @@ int target_open_link(struct target *target, struct link *out)
 bool target_has_command(const struct target *target, const struct bytes *argv, size_t argc)
 {
     return command_table_find(target->options.commands, argv, argc) != NULL;
+}
+
+void target_add_footprint(const struct target *target, struct footprint *footprint,
+                          const struct bytes *argv, size_t argc)
+{
+    footprint_add(footprint, command_table_find(target->options.commands, argv, argc), argv, argc);
 }
 
 int target_check_database(struct target *target, uint64_t database)
@@ -212,6 +242,7 @@ static int serve(struct target *target, struct lane *lane)
         }
         memcpy(&note, buf_head(&lane->notes), sizeof(note));
         buf_consume(&lane->notes, sizeof(note));
+        lane->answered++;
         if (note.kind == NOTE_KEY || note.kind == NOTE_LIBRARY) {
             judge_value(target, lane, &note, reply);
         } else {
@@ -230,7 +261,7 @@ static bool is_busy(const struct lane *lane)
 /* Waits for a moment, and serves all lanes: no node is to be idle while one is slow. */
 static int turn(struct target *target)
 {
-    const size_t count = target->topology->node_count;
+    const size_t count = target->lane_count;
     int result = TORC_OK;
     for (size_t i = 0; i < count; i++) {
         const struct lane *lane = &target->lanes[i];
@@ -250,7 +281,7 @@ static int turn(struct target *target)
 int target_drain(struct target *target)
 {
     int result = TORC_OK;
-    for (size_t i = 0; i < target->topology->node_count; i++) {
+    for (size_t i = 0; i < target->lane_count; i++) {
         while (result == TORC_OK && pending(&target->lanes[i]) > 0) {
             result = turn(target);
         }
@@ -262,11 +293,21 @@ int target_drain(struct target *target)
 
 static void put_head(struct buf *out, char kind, uint64_t number)
 {
-    char text[DECIMAL_SIZE];
-    const struct bytes digits = link_decimal(number, text);
-    write_u8(out, (uint8_t)kind);
-    buf_append(out, digits.data, digits.size);
-    write_fixed(out, "\r\n", 2);
+    size_t digits = 1;
+    for (uint64_t rest = number; rest >= 10; rest /= 10) {
+        digits++;
+    }
+    if (buf_room(out) < digits + 3 && buf_reserve(out, digits + 3) != TORC_OK) {
+        return;
+    }
+    char *at = buf_tail(out);
+    buf_commit(out, digits + 3);
+    at[0] = kind;
+    at[digits + 1] = '\r';
+    at[digits + 2] = '\n';
+    for (; digits > 0; number /= 10) {
+        at[digits--] = (char)('0' + number % 10);
+    }
 }
 
 /* If this fails, the request stays torn. It has no note, and the node never executes it. */
@@ -306,7 +347,7 @@ static void add_note(struct lane *lane, struct note *note, struct bytes name)
     if (name.size > 0) {
         memcpy(note->name, name.data, note->name_size);
     }
-    buf_append(&lane->notes, note, sizeof(*note));
+    write_fixed(&lane->notes, note, sizeof(*note));
 }
 
 static int begin_request(struct target *target, struct lane *lane, uint64_t database, size_t argc)
@@ -325,7 +366,7 @@ static int begin_request(struct target *target, struct lane *lane, uint64_t data
             return result;
         }
         link_put_words(&lane->link, "SELECT ?", link_decimal(database, text));
-        add_note(lane, &(struct note){.kind = NOTE_SELECT, .origin = "the source"},
+        add_note(lane, &(struct note){.kind = NOTE_OWN, .origin = "the source"},
                  BYTES_LITERAL("SELECT"));
         lane->database = database;
     }
@@ -353,24 +394,29 @@ static int end_request(struct target *target, struct lane *lane, struct note *no
 
 /* A value of a file becomes a dump by its type before it, and an end. The file's checksum has been
  * verified, so the dump gets none: that spares the node and this program a pass over it. */
-static int put_dump(struct target *target, struct lane *lane, const struct rdb_record *key,
-                    uint16_t version)
+static int put_dump(struct target *target, struct lane *lane, const struct dumped_key *key)
 {
     struct buf *out = &lane->link.out;
     put_head(out, '$', 1 + key->value.size + RDB_END_SIZE);
     write_u8(out, key->type);
     const int result = put_bytes(target, lane, key->value);
     if (result == TORC_OK) {
-        write_u16(out, version);
+        write_u16(out, key->version);
         write_u64(out, 0);
         write_fixed(out, "\r\n", 2);
     }
     return result;
 }
 
-int target_restore(struct target *target, uint64_t database, const struct rdb_record *key,
-                   uint16_t version)
+static size_t leader_of(const struct target *target, uint16_t slot)
 {
+    return topology_owners(target->topology, slot)->nodes[0];
+}
+
+static int put_key(void *context, const struct dumped_key *key)
+{
+    struct target *target = context;
+    struct lane *lane = &target->lanes[leader_of(target, key->slot)];
     char time[DECIMAL_SIZE], use[DECIMAL_SIZE];
     const struct bytes head[] = {BYTES_LITERAL("RESTORE"), key->name,
                                  link_decimal(key->expire_at_ms, time)};
@@ -387,20 +433,40 @@ int target_restore(struct target *target, uint64_t database, const struct rdb_re
         options[count++] = bytes_of(idle ? "IDLETIME" : "FREQ");
         options[count++] = link_decimal((uint64_t)(idle ? key->idle_s : key->frequency), use);
     }
-    struct lane *lane =
-        &target->lanes[topology_owners(target->topology, slot_of_key(key->name))->nodes[0]];
-    struct note note = {.kind = NOTE_KEY, .value_kind = key->value_kind, .database = database};
-    int result = begin_request(target, lane, database, 4 + count);
+    struct note note = {.kind = NOTE_KEY, .value_kind = key->kind, .database = key->database};
+    int result = begin_request(target, lane, key->database, 4 + count);
     result = result == TORC_OK ? put_arguments(target, lane, head, 3) : result;
-    result = result == TORC_OK ? put_dump(target, lane, key, version) : result;
+    result = result == TORC_OK ? put_dump(target, lane, key) : result;
     result = result == TORC_OK ? put_arguments(target, lane, options, count) : result;
     return result == TORC_OK ? end_request(target, lane, &note, key->name) : result;
 }
 
-static int put_in_order(struct target *target, const struct bytes *argv, size_t argc,
-                        struct note *note)
+int target_restore(struct target *target, uint64_t database, const struct rdb_record *key,
+                   uint16_t version)
 {
-    struct lane *lane = &target->lanes[target->first];
+    const struct dumped_key dumped = {.name = key->name,
+                                      .value = key->value,
+                                      .expire_at_ms = key->expire_at_ms,
+                                      .idle_s = key->idle_s,
+                                      .frequency = (int16_t)key->frequency,
+                                      .slot = slot_of_key(key->name),
+                                      .database = (uint16_t)database,
+                                      .version = version,
+                                      .type = key->type,
+                                      .kind = (uint8_t)key->value_kind};
+    const int result = target_check_database(target, database);
+    return result == TORC_OK ? slot_batches_add(&target->batches, &dumped) : result;
+}
+
+int target_flush(struct target *target)
+{
+    const int result = slot_batches_flush(&target->batches);
+    return result == TORC_OK ? target_drain(target) : result;
+}
+
+static int put_command(struct target *target, struct lane *lane, const struct bytes *argv,
+                       size_t argc, struct note *note)
+{
     int result = begin_request(target, lane, note->database, argc);
     result = result == TORC_OK ? put_arguments(target, lane, argv, argc) : result;
     return result == TORC_OK ? end_request(target, lane, note, argv[0]) : result;
@@ -411,15 +477,115 @@ int target_load_library(struct target *target, struct bytes text)
     const bool replace = target->options.replace;
     const struct bytes argv[] = {BYTES_LITERAL("FUNCTION"), BYTES_LITERAL("LOAD"),
                                  replace ? BYTES_LITERAL("REPLACE") : text, text};
-    return put_in_order(target, argv, replace ? 4 : 3,
-                        &(struct note){.kind = NOTE_LIBRARY, .value_kind = RDB_KIND_LIBRARY});
+    return put_command(target, &target->lanes[target->first], argv, replace ? 4 : 3,
+                       &(struct note){.kind = NOTE_LIBRARY, .value_kind = RDB_KIND_LIBRARY});
+}
+
+int target_keep_alive(struct target *target)
+{
+    const uint64_t now_ms = clock_now_ms();
+    const struct bytes ping = BYTES_LITERAL("PING");
+    int result = TORC_OK;
+    for (size_t i = 0; i < target->lane_count && result == TORC_OK; i++) {
+        struct lane *lane = &target->lanes[i];
+        if (lane->link.job != NULL && lane->link.heard_ms + KEEP_ALIVE_MS < now_ms) {
+            struct note note = {
+                .kind = NOTE_OWN, .database = lane->database, .origin = "the source"};
+            result = put_command(target, lane, &ping, 1, &note);
+        }
+    }
+    if (result == TORC_OK && target->questions.heard_ms + KEEP_ALIVE_MS < now_ms) {
+        target->questions.heard_ms = now_ms;
+        result = link_call(&target->questions, NULL, "PING");
+    }
+    return result;
+}
+
+/* ---- steps ---- */
+
+static void end_step(struct target *target)
+{
+    const struct lane *lane = &target->lanes[target->step_lane];
+    const struct claim claim = {target->step_lane, lane->answered + pending(lane)};
+    if (target->step.is_everything) {
+        target->claim_on_all = claim;
+    }
+    for (size_t i = 0; i < target->step.count; i++) {
+        target->claims[target->step.slots[i]] = claim;
+    }
+    target->step.is_everything = false;
+    target->step.count = 0;
+}
+
+/* False if the claim is still open, on another lane than *lane. */
+static bool follow_claim(const struct target *target, struct claim claim, size_t *lane)
+{
+    if (target->lanes[claim.lane].answered >= claim.until) {
+        return true;
+    }
+    *lane = *lane == NO_LANE ? claim.lane : *lane;
+    return *lane == claim.lane;
+}
+
+/* Finds the lane with the unanswered steps that this one must follow, or NO_LANE. False if they
+ * are on several. */
+static bool find_earlier_steps(const struct target *target, const struct footprint *footprint,
+                               size_t *lane)
+{
+    *lane = NO_LANE;
+    bool one = follow_claim(target, target->claim_on_all, lane);
+    for (size_t i = 0; i < footprint->count && one; i++) {
+        one = follow_claim(target, target->claims[footprint->slots[i]], lane);
+    }
+    for (size_t i = 0; footprint->is_everything && i < target->lane_count && one; i++) {
+        const struct claim all = {i, target->lanes[i].answered + pending(&target->lanes[i])};
+        one = follow_claim(target, all, lane);
+    }
+    return one;
+}
+
+/* The least busy one. The side lanes are spread over the nodes. */
+static int choose_side_lane(struct target *target, size_t *out)
+{
+    const size_t first = *out = target->topology->node_count;
+    for (size_t i = first; i < target->lane_count; i++) {
+        *out = pending(&target->lanes[i]) < pending(&target->lanes[*out]) ? i : *out;
+    }
+    struct link *link = &target->lanes[*out].link;
+    size_t node = (*out - first) % target->topology->node_count;
+    node = target->lanes[node].link.job != NULL ? node : target->first;
+    return link->job == NULL ? open_link(target, node, link) : TORC_OK;
+}
+
+int target_begin_step(struct target *target, const struct footprint *footprint)
+{
+    size_t lane = NO_LANE;
+    int result = TORC_OK;
+    end_step(target);
+    while (result == TORC_OK && !find_earlier_steps(target, footprint, &lane)) {
+        result = turn(target);
+    }
+    if (result == TORC_OK && lane == NO_LANE) {
+        if (footprint->is_everything || footprint->count == 0) {
+            lane = target->first;
+        } else if (footprint->count == 1) {
+            lane = leader_of(target, footprint->slots[0]);
+        } else {
+            result = choose_side_lane(target, &lane);
+        }
+    }
+    if (result == TORC_OK) {
+        target->step = *footprint;
+        target->step_lane = lane;
+    }
+    return result;
 }
 
 int target_execute(struct target *target, const struct target_command *command)
 {
-    return put_in_order(target, command->argv, command->argc,
-                        &(struct note){.kind = NOTE_COMMAND,
-                                       .database = command->database,
-                                       .origin = command->origin,
-                                       .offset = command->offset});
+    return put_command(target, &target->lanes[target->step_lane], command->argv, command->argc,
+                       &(struct note){.kind = NOTE_COMMAND,
+                                      .database = command->database,
+                                      .origin = command->origin,
+                                      .offset = command->offset});
 }

@@ -1,7 +1,11 @@
 /*
  * The cluster that is imported into: one pipeline to the client port of each node, for only that
  * port has databases. A key goes to the node that leads its slot. If the slot moves, that node
- * forwards it. Commands all take one pipeline, which keeps their order. One thread.
+ * forwards it. One thread.
+ *
+ * Commands go to the leaders too, in *steps*: a command, or a transaction. Steps that share a slot
+ * keep their order, because the later one takes the same pipeline, or waits for the reply to the
+ * earlier one. A step over several slots stalls its pipeline, so there are some more for those.
  *
  * Replies come later, and are counted in the tally. A key that is refused is left out. Any other
  * error makes one of the next calls fail.
@@ -9,6 +13,7 @@
 #ifndef TORC_CLIENT_IMPORT_TARGET_H
 #define TORC_CLIENT_IMPORT_TARGET_H
 
+#include "client/import/footprint.h"
 #include "client/import/link.h"
 #include "client/import/tally.h"
 #include "client/rules/command_table.h"
@@ -33,6 +38,8 @@ void target_destroy(struct target *target); /* NULL is allowed */
 /* Opens another connection to some node that is there. Call link_close in any case. */
 int target_open_link(struct target *target, struct link *out) TORC_MUST_USE;
 bool target_has_command(const struct target *target, const struct bytes *argv, size_t argc);
+void target_add_footprint(const struct target *target, struct footprint *footprint,
+                          const struct bytes *argv, size_t argc);
 /* Fails unless the cluster has this database, and the user may use it. */
 int target_check_database(struct target *target, uint64_t database) TORC_MUST_USE;
 int target_count_keys(struct target *target, uint64_t *out) TORC_MUST_USE;
@@ -50,10 +57,15 @@ struct target_command {
     const char *origin; /* for messages; borrowed until target_destroy */
     uint64_t offset;    /* in the origin */
 };
-/* Drain the keys before the first command. */
+/* Chooses the pipeline for the commands up to the next step. Flush the keys before the first. */
+int target_begin_step(struct target *target, const struct footprint *footprint) TORC_MUST_USE;
 int target_execute(struct target *target, const struct target_command *command) TORC_MUST_USE;
 
-/* Waits for all replies. */
+/* Between steps: uses the connections that are idle, which a node or a firewall would close. */
+int target_keep_alive(struct target *target) TORC_MUST_USE;
+/* Sends the keys that are still held back (slot_batches.h), and drains. */
+int target_flush(struct target *target) TORC_MUST_USE;
+/* Waits for the replies to all that has been sent. */
 int target_drain(struct target *target) TORC_MUST_USE;
 
 #endif

@@ -5,6 +5,7 @@ import gzip
 import itertools
 import lzma
 import pathlib
+import random
 import struct
 import threading
 import time
@@ -250,6 +251,21 @@ def test_fields_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path
         assert target[0].ask("HPEXPIRETIME", key, "FIELDS", 2, "kept", "over") == [LATER_MS, -2], key
     assert target[0].ask("HPEXPIRETIME", "many", "FIELDS", len(many), *many) == [LATER_MS + i for i in many]
     assert target[0].ask("EXISTS", "gone") == 0
+
+
+def test_commands_that_share_a_key_keep_their_order_over_all_nodes(source, target, tmp_path):
+    rng, commands = random.Random(1), []
+    for number in range(400):
+        one, other, third = (f"list{i}" for i in rng.sample(range(24), 3))
+        push, move = f"RPUSH {one} {number}", f"LMOVE {one} {other} RIGHT LEFT"
+        commands += rng.choice(8 * [[push], [move], ["MULTI", f"RPUSH {third} {number}", move, "EXEC"]] + [
+            [f"SELECT {rng.choice(DATABASES)}"], [push, f"COPY {one} {other} REPLACE"],
+            [f"SORT {one} LIMIT 0 9 STORE {other}"], [f"LMPOP 2 {one} {other} LEFT"], ["SWAPDB 0 3"],
+            [f"SET name{number} {number}", push, f"SORT {one} LIMIT 0 9 DESC GET name* STORE {one}-sorted"]])
+    ask(source, *commands)
+    (tmp_path / "file").write_bytes(b"".join(encode(*words.split()) for words in commands))
+    well(target, "import", tmp_path / "file")
+    assert_same(source, target)
 
 
 @pytest.mark.parametrize("eviction, message", [("noeviction", "OOM"), ("allkeys-lru", "the cluster is full")])
