@@ -15,6 +15,7 @@
  *      target          pipelines to the nodes of the cluster
  *      slot_batches    sorts keys by slot for them; footprint: the slots of a command
  *      tally           what was copied, and what was left out
+ *      group_hints     the prefixes that would gain from a key group
  *      link            one connection; key_scan: all keys at its server
  */
 #ifndef TORC_CLIENT_IMPORT_JOB_H

@@ -21,6 +21,9 @@ int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint1
         tally_leave_out(pass->tally, key->value_kind, "its dump is longer than 512 MiB", place);
     } else if (pass->planning) {
         tally_add_planned(pass->tally, key);
+        if (pass->hints != NULL) {
+            group_hints_add(pass->hints, key);
+        }
         return target_check_database(pass->target, database);
     } else {
         if (pass->holds_expiry &&

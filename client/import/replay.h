@@ -5,6 +5,7 @@
 #ifndef TORC_CLIENT_IMPORT_REPLAY_H
 #define TORC_CLIENT_IMPORT_REPLAY_H
 
+#include "client/import/group_hints.h"
 #include "client/import/held_expiry.h"
 #include "client/import/input.h"
 #include "client/import/target.h"
@@ -18,6 +19,7 @@ struct pass {
     bool planning;     /* only check and count */
     bool holds_expiry; /* commands will be replayed */
     struct holder holder;
+    struct group_hints *hints; /* while planning; NULL = none are wanted */
 };
 
 /* The share of the source that an input has. */

@@ -20,6 +20,7 @@ struct import {
     struct inputs inputs; /* files, or the snapshots of the shards */
     struct load_facts facts;
     struct tally plan;
+    struct group_hints hints;
     struct pass pass; /* the one that copies */
     bool scans;       /* the source forbids PSYNC */
     bool replays;     /* commands, so the cluster must have no other keys */
@@ -92,6 +93,7 @@ static int make_plan(struct import *import)
                         .target = transfer->target,
                         .tally = &import->plan,
                         .planning = true,
+                        .hints = import->request->dry_run ? &import->hints : NULL,
                         .holds_expiry = import->request->follow};
     int result = TORC_OK;
     for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
@@ -130,6 +132,7 @@ static int show_plan(struct import *import)
                           needed > (double)free_bytes ? ", which is too little" : "");
     }
     buf_append_text(&text, "\n");
+    group_hints_write(&import->hints, &text);
     transfer_print(transfer, &text);
     return result;
 }

@@ -6,6 +6,7 @@ import itertools
 import lzma
 import pathlib
 import random
+import shlex
 import struct
 import threading
 import time
@@ -192,6 +193,21 @@ def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path
     (tmp_path / "a.manifest").write_text("file gone.rdb seq 1 type b\n")
     assert "gone.rdb: No such file" in run(target, "import", tmp_path)[2]
     assert target[0].ask("DBSIZE") == 0
+
+
+def test_a_dry_run_names_the_prefixes_of_queues(source, target):
+    ask(source, "HSET bull:mail:meta a 1", "RPUSH bull:mail:wait 1", "SADD rq:queues a",
+        "HSET dramatiq:default.msgs a 1", "SET stat:processed 1", "RPUSH queue:low 1",
+        "SADD _kombu.binding.celery a", "SADD _kombu.binding.celery.pidbox a", "RPUSH celery 1",
+        "XADD orders:eu * f v", "RPUSH orders:us 1", ("RPUSH", "Ann's $(jobs):1", 1),
+        "RPUSH recent:1 a", "EXPIRE recent:1 5000", "SET cache:1 a")
+    out = well(target, "import", saved(source), "--dry-run")
+    commands = [shlex.split(line) for line in out.splitlines() if line.startswith("  torc-ring group add ")]
+    assert all(words[-1] == "--keep" for words in commands)
+    assert {words[3]: set(words[4:-1]) for words in commands} == {
+        "bullmq": {"bull:"}, "rq": {"rq:"}, "dramatiq": {"dramatiq:"}, "orders": {"orders:"},
+        "celery": {"_kombu.", "unacked", "celery"}, "annsjobs": {"Ann's $(jobs):"},
+        "sidekiq": {"queue", "schedule", "retry", "dead", "processes", "stat:"}}
 
 
 def test_an_append_only_folder(control_program, target):

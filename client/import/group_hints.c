@@ -1,0 +1,150 @@
+#include "client/import/group_hints.h"
+
+#include <ctype.h>
+
+#define NAME_SIZE_MAX 32 /* of a group */
+#define PROGRAM_PREFIXES_MAX 6
+#define CELERY_BINDING "_kombu.binding." /* and then the name of a queue, which is a list */
+
+struct program {
+    const char *name;
+    const char *mark; /* a key that begins like this shows the program */
+    const char *prefixes[PROGRAM_PREFIXES_MAX];
+};
+
+static const struct program programs[] = {
+    {"bullmq", "bull:", {"bull:"}},
+    {"rq", "rq:", {"rq:"}},
+    {"dramatiq", "dramatiq:", {"dramatiq:"}},
+    {"celery", CELERY_BINDING, {"_kombu.", "unacked"}},
+    {"sidekiq", "stat:processed", {"queue", "schedule", "retry", "dead", "processes", "stat:"}},
+};
+
+static bool begins(struct bytes text, struct bytes beginning)
+{
+    return text.size >= beginning.size && memcmp(text.data, beginning.data, beginning.size) == 0;
+}
+
+/* Cuts off what a group does not take, or a terminal cannot show. */
+static struct bytes usable_part(struct bytes prefix)
+{
+    size_t size = 0;
+    while (size < prefix.size && size < GROUP_HINT_PREFIX_SIZE_MAX && prefix.data[size] >= ' ' &&
+           prefix.data[size] <= '~' && prefix.data[0] != '-') {
+        size++;
+    }
+    return (struct bytes){prefix.data, size};
+}
+
+/* Groups must not overlap, so the shorter of two prefixes stays. */
+static void add_prefix(struct group_hints *hints, const char *program, struct bytes prefix)
+{
+    size_t kept = 0;
+    prefix = usable_part(prefix);
+    if (prefix.size == 0) {
+        return;
+    }
+    for (size_t i = 0; i < hints->count; i++) {
+        struct group_hint *hint = &hints->items[i];
+        if (begins(prefix, bytes_of(hint->prefix))) {
+            hint->program = hint->program != NULL ? hint->program : program;
+            return;
+        }
+    }
+    for (size_t i = 0; i < hints->count; i++) {
+        if (begins(bytes_of(hints->items[i].prefix), prefix)) {
+            program = program != NULL ? program : hints->items[i].program;
+        } else {
+            hints->items[kept++] = hints->items[i];
+        }
+    }
+    hints->count = kept;
+    if (kept >= (program != NULL ? GROUP_HINTS_MAX : GROUP_HINTS_MAX / 4)) {
+        hints->has_more = true;
+        return;
+    }
+    hints->items[kept] = (struct group_hint){.program = program};
+    memcpy(hints->items[hints->count++].prefix, prefix.data, prefix.size);
+}
+
+static void add_program(struct group_hints *hints, const struct program *program, struct bytes key)
+{
+    for (size_t i = 0; i < PROGRAM_PREFIXES_MAX && program->prefixes[i] != NULL; i++) {
+        add_prefix(hints, program->name, bytes_of(program->prefixes[i]));
+    }
+    const size_t skipped = strlen(CELERY_BINDING);
+    if (begins(key, BYTES_LITERAL(CELERY_BINDING)) &&
+        memmem(key.data, key.size, "pidbox", strlen("pidbox")) == NULL) { /* that has no jobs */
+        add_prefix(hints, program->name, (struct bytes){key.data + skipped, key.size - skipped});
+    }
+}
+
+void group_hints_add(struct group_hints *hints, const struct rdb_record *key)
+{
+    const struct bytes name = key->name;
+    if (name.size == 0 || key->expire_at_ms != 0) {
+        return;
+    }
+    for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++) {
+        if (name.data[0] == programs[i].mark[0] && begins(name, bytes_of(programs[i].mark))) {
+            add_program(hints, &programs[i], name);
+            return;
+        }
+    }
+    if (key->value_kind == RDB_KIND_LIST || key->value_kind == RDB_KIND_STREAM) {
+        const char *colon = memchr(name.data, ':', name.size);
+        const size_t size = colon != NULL ? (size_t)(colon - name.data) + 1 : name.size;
+        add_prefix(hints, NULL, (struct bytes){name.data, size});
+    }
+}
+
+/* The letters and digits of the text. */
+static void write_name(const char *text, struct buf *out)
+{
+    size_t size = 0;
+    for (; *text != '\0' && size < NAME_SIZE_MAX; text++) {
+        if (isalnum((unsigned char)*text)) {
+            buf_append_format(out, "%c", tolower((unsigned char)*text));
+            size++;
+        }
+    }
+    buf_append_text(out, size == 0 ? "queues" : "");
+}
+
+static void write_quoted(const char *word, struct buf *out)
+{
+    bool plain = true;
+    for (const char *at = word; *at != '\0'; at++) {
+        plain = plain && (isalnum((unsigned char)*at) || strchr("_-.:/", *at) != NULL);
+    }
+    buf_append_text(out, plain ? " " : " '");
+    for (; *word != '\0'; word++) {
+        buf_append(out, *word == '\'' ? "'\\''" : word, *word == '\'' ? 4 : 1);
+    }
+    buf_append_text(out, plain ? "" : "'");
+}
+
+void group_hints_write(const struct group_hints *hints, struct buf *out)
+{
+    bool written[GROUP_HINTS_MAX] = {0};
+    if (hints->count > 0) {
+        buf_append_text(out, "these look like queues; in a key group they are faster, and never "
+                             "evicted. Before the import:\n");
+    }
+    for (size_t i = 0; i < hints->count; i++) {
+        const char *program = hints->items[i].program;
+        if (written[i]) {
+            continue;
+        }
+        buf_append_text(out, "  torc-ring group add ");
+        write_name(program != NULL ? program : hints->items[i].prefix, out);
+        for (size_t k = i; k < hints->count; k++) {
+            if (k == i || (program != NULL && hints->items[k].program == program)) {
+                write_quoted(hints->items[k].prefix, out);
+                written[k] = true;
+            }
+        }
+        buf_append_text(out, " --keep\n");
+    }
+    buf_append_text(out, hints->has_more ? "  and more\n" : "");
+}
