@@ -36,6 +36,7 @@
 #include "node/requests/room_request.h"
 #include "node/requests/unread.h"
 #include "node/scripts/script_worker.h"
+#include "node/sentinel/moving.h"
 #include "node/sentinel/sentinel.h"
 #include "node/sentinel/subscribers.h"
 #include "node/tracking/invalidation.h"
@@ -475,6 +476,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     remote_changes_tick(worker, now_ms);
     pubsub_tick(worker, now_ms);
     sentinel_tick(worker, now_ms);
+    moving_tick(worker, now_ms);
     refused_clients_tick(worker, now_ms);
     worker->tracking.is_over_limit =
         worker->tracking.is_over_limit || tracking_is_over(worker->node);
@@ -670,5 +672,6 @@ void worker_follow_view(struct worker *worker)
         remote_changes_tick(worker, clock_monotonic_ms());
         pubsub_follow_view(worker);
         subscribers_follow_view(worker);
+        moving_tick(worker, clock_monotonic_ms());
     }
 }

@@ -251,6 +251,7 @@
     X(client_info)                                                                                 \
     X(client_kill)                                                                                 \
     X(client_list)                                                                                 \
+    X(client_maint_notifications)                                                                  \
     X(client_no_evict)                                                                             \
     X(client_no_touch)                                                                             \
     X(client_pause)                                                                                \

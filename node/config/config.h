@@ -67,6 +67,7 @@ struct config {
     uint16_t sentinel_port;           /* 0 = none */
     uint16_t announce_sentinel_port;
     char sentinel_name[CONFIG_SENTINEL_NAME_SIZE_MAX + 1];
+    bool clients_reach_nodes;                   /* at their announced addresses; default no */
     char unix_socket[CONFIG_PATH_SIZE_MAX + 1]; /* "" = none */
     char unix_socket_mode[sizeof("0777")];      /* octal; 0 = by the umask */
     char join[CONFIG_JOIN_SIZE_MAX + 1];        /* HOST:PORT[,HOST:PORT...]; "" = found a cluster */

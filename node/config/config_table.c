@@ -164,6 +164,16 @@ static const struct config_option options[] = {
      .initial = "mymaster",
      .help = "the master that SENTINEL MASTERS lists, as redis-py needs; other clients may use any "
              "name (default mymaster)"},
+    {.name = "clients-reach-nodes",
+     .argument = "YES",
+     .kind = CONFIG_CHOICE,
+     .storage = STORE_BOOL,
+     AT(clients_reach_nodes),
+     .choices = yes_choices,
+     .initial = "no",
+     .help =
+         "yes: clients reach every node at its announced address, so a node that stops may send "
+         "them there (default no)"},
     {.name = "unixsocket",
      .argument = "PATH",
      .kind = CONFIG_TEXT,

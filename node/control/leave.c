@@ -1,8 +1,8 @@
 /*
  * How a node leaves in an orderly way. It reports that it is leaving, and the view gives its slots
  * to their other owners, or moves them if they have none. Once the node leads nothing, is complete
- * as a replica, and the others have answered that are needed instead of it, it says goodbye, so
- * that nobody waits for it.
+ * as a replica, its clients have moved (sentinel/moving.h), and the others have answered that are
+ * needed instead of it, it says goodbye, so that nobody waits for it.
  */
 #include "base/error.h"
 #include "node/control/control.h"
@@ -83,6 +83,16 @@ static size_t count_waiting(const struct node *node)
     return waiting;
 }
 
+/* True if the clients that were told to move have done so, or have had their time. */
+static bool clients_have_moved(const struct node *node)
+{
+    unsigned moved = 0;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        moved += atomic_load(&node->workers[i]->clients_moved);
+    }
+    return moved == node->worker_count;
+}
+
 /* True if this node has had no lease for long. Then there is no majority that could give its slots
  * to others. */
 static bool is_cut_off(const struct node *node, const struct view *view)
@@ -107,8 +117,9 @@ static bool is_done(struct control *control, const struct view *view, int self, 
     struct node *node = control->node;
     bool up = view->nodes[self].status == NODE_UP;
     struct view_progress state = view_progress_look(node);
-    if ((up && (!view->nodes[self].leaving || state.unready + state.busy > 0)) || led > 0 ||
-        count_waiting(node) > 0) {
+    if ((up && (!view->nodes[self].leaving || state.unready + state.busy > 0 ||
+                !clients_have_moved(node))) ||
+        led > 0 || count_waiting(node) > 0) {
         control->farewell.epoch = 0;
         return false;
     }

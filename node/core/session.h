@@ -33,6 +33,15 @@ enum session_access {
 
 enum session_reply_mode { REPLY_ON, REPLY_OFF, REPLY_SKIP_NEXT, REPLY_SKIP_THIS };
 
+/* What CLIENT MAINT_NOTIFICATIONS has asked for: see sentinel/moving.h. */
+enum session_moving {
+    MOVING_OFF,
+    MOVING_TO_ADDRESS, /* the notification has to name a node */
+    MOVING_BY_ITSELF,  /* it has to name none */
+    MOVING_EITHER_WAY,
+    MOVING_NOTIFIED,
+};
+
 /* Whether the client is blocked, and whether CLIENT UNBLOCK has asked to end that. */
 enum session_blocking {
     SESSION_FREE,
@@ -99,6 +108,8 @@ struct session {
     struct late_commands *after_exec; /* of the EXEC under way: see late_commands.h; or NULL */
     uint16_t queued_database;         /* in MULTI: where the next command will work */
     uint16_t next_database;           /* to be selected once the EXEC under way has succeeded */
+    uint16_t moving_database;         /* that was selected when it set `moving` */
+    uint8_t moving;                   /* enum session_moving */
 
     /* registry lock */
     const char *user_name; /* borrowed from the login; NULL = "default" */

@@ -98,6 +98,8 @@ struct wait_lists {
 
 /* Belongs to transactions/. Each pointer is NULL until it is needed. */
 struct worker_transactions {
+    uint64_t unsampled;                /* since the last sample of crossing_sample.h, */
+    uint64_t sampled_ms;               /* which was taken then; wall clock */
     struct coordinators *coordinators; /* of transactions over several slots */
     struct store *scratch;             /* where values of several slots are brought together */
     struct guesses *guesses;           /* what scripts over several slots get */
@@ -132,6 +134,7 @@ struct worker {
     _Atomic bool compacting;      /* it is moving keys out of sparse pages, slot by slot */
     _Atomic bool stats_reset;     /* CONFIG RESETSTAT: see command_stats_restart */
     _Atomic bool view_came;       /* there is a new view: held requests may be able to go on */
+    _Atomic bool clients_moved;   /* the node may stop, for their part: see sentinel/moving.h */
     _Atomic size_t waiting_count; /* length of waits.unacknowledged; only this worker writes it */
     struct mailbox posted;     /* blocked requests of this worker that were served or taken out */
     struct mailbox tasks_done; /* by helpers: see helpers.h */
@@ -189,6 +192,7 @@ struct worker {
     struct connection *pushing;        /* clients with messages to send, the oldest first */
     struct connection *unread;         /* clients that have not read all their replies */
     uint64_t unread_look_at_ms;        /* when to check them next; monotonic clock */
+    uint64_t moving_until_ms;          /* 0 = its clients were not told to move; monotonic clock */
     struct connection *room_waiters;   /* clients whose large request waits for room */
     struct bus_connection *bus_connections;
     uint64_t last_bus_number;

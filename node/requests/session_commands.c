@@ -126,6 +126,7 @@ void reset_command(struct call *call)
     session->no_touch = false;
     session->pipeline_order = ORDER_DEFAULT;
     session->counts_nodes = false;
+    session->moving = MOVING_OFF;
     session->readonly = false;
     session_select(session, 0);
     /* Before a login the filters hold only its deadline and its count of requests. Those stay. */

@@ -37,6 +37,9 @@ static const struct command client_subcommands[] = {
      .syntax =
          "[TYPE (NORMAL | MASTER | REPLICA | PUBSUB)] [ID client-id:int ...] [USER username] [ADDR "
          "ip:port] [LADDR ip:port] [SKIPME (YES | NO)] [MAXAGE maxage:int] " NEWER_FILTERS(" ")},
+    {"client|maint_notifications", -3, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
+     client_maint_notifications_command, "Asks to be told to move before the node stops.", "7.0.0",
+     "O(1)", .syntax = "(ON | OFF) [MOVING-ENDPOINT-TYPE type]"},
     {"client|no-evict", 3, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CONNECTION,
      client_no_evict_command, "Exempts the connection from being closed to free memory.", "7.0.0",
      "O(1)", .syntax = "(ON | OFF)"},

@@ -19,8 +19,8 @@ PROGRAMS = [["node", FOLDER / "sentinel_ioredis.mjs"], ["ruby", FOLDER / "sentin
 
 
 @contextlib.contextmanager
-def running(words, cluster):
-    command = [*words, *(str(node.sentinel_port) for node in cluster.nodes)]
+def running(words, ports):
+    command = [*words, *map(str, ports)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as program:
         try:
             yield program
@@ -41,7 +41,8 @@ def test_clients_survive_their_node(new_cluster):
     cluster = new_cluster(3, ["--sentinel-port", SENTINEL_PORT])
     faults = ["kill", "terminate", "pause"]
     with contextlib.ExitStack() as stack:
-        programs = [stack.enter_context(running(words, cluster)) for words in PROGRAMS]
+        sentinels = [node.sentinel_port for node in cluster.nodes]
+        programs = [stack.enter_context(running(words, sentinels)) for words in PROGRAMS]
         for fault in faults:
             port = min(write_with(programs, f"before {fault}"))
             node = next(node for node in cluster.nodes if node.port == port)
@@ -56,3 +57,11 @@ def test_clients_survive_their_node(new_cluster):
     assert {json.loads(job)["args"][0].encode() for job in client.lrange("queue:default", 0, -1)} == written
     assert {json.loads(job)["headers"]["argsrepr"][2:-2].encode()
             for job in client.lrange("celery", 0, -1)} == written
+
+
+def test_node_redis_is_told_to_move(new_cluster):
+    node, other = new_cluster(2).nodes
+    with running(["node", FOLDER / "moving.mjs"], [node.port]) as program:
+        assert write_with([program], "before") == {node.port}
+        assert node.terminate() == 0
+        assert write_with([program], "after") == {other.port}

@@ -1,0 +1,149 @@
+#include "node/sentinel/moving.h"
+
+#include "node/commands/call.h"
+#include "node/commands/handlers.h"
+#include "node/requests/connection.h"
+#include "node/requests/replies.h"
+#include "node/sentinel/master.h"
+#include "node/sentinel/sentinel.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Without an address a client reconnects after half of it. By then its load balancer should have
+ * seen that the node is not ready. */
+#define GRACE_SECONDS 6
+
+void client_maint_notifications_command(struct call *call)
+{
+    struct session *session = call->session;
+    const bool on = call_argument_is(call, 2, "on");
+    const bool has_type =
+        on && call->argc == 5 && call_argument_is(call, 3, "moving-endpoint-type");
+    if ((!on && !call_argument_is(call, 2, "off")) || (call->argc != 3 && !has_type)) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    const bool wants_address =
+        has_type &&
+        (call_argument_is(call, 4, "internal-ip") || call_argument_is(call, 4, "internal-fqdn") ||
+         call_argument_is(call, 4, "external-ip") || call_argument_is(call, 4, "external-fqdn"));
+    if (has_type && !wants_address && !call_argument_is(call, 4, "none")) {
+        reply_error(call->reply, "ERR moving-endpoint-type must be internal-ip, internal-fqdn, "
+                                 "external-ip, external-fqdn or none");
+        return;
+    }
+    if (on && session->protocol != 3) {
+        reply_error(call->reply, "ERR maintenance notifications need RESP3; send HELLO 3 first");
+        return;
+    }
+    session->moving = !on             ? MOVING_OFF
+                      : wants_address ? MOVING_TO_ADDRESS
+                      : has_type      ? MOVING_BY_ITSELF
+                                      : MOVING_EITHER_WAY;
+    session->moving_database = atomic_load(&session->database);
+    reply_ok(call->reply);
+}
+
+/* The address of a connection tells little: behind a proxy, a Service or a mapped port it may be
+ * the announced one too. Only on loopback is that good evidence; elsewhere the operator has to say.
+ */
+static bool reaches_nodes(const struct worker *worker, const struct view_node *self,
+                          const struct session *session)
+{
+    char announced[HOST_SIZE_MAX + sizeof(":65535")];
+    snprintf(announced, sizeof(announced), "%s:%u", self->host, master_port(self, session->tls));
+    return worker->node->config.clients_reach_nodes ||
+           (!session->tls && strncmp(announced, "127.", 4) == 0 &&
+            strcmp(announced, session->local_address) == 0);
+}
+
+/* NULL if no node can be named. Clients disagree on how an IPv6 address is written here. */
+static const struct view_node *find_target(struct worker *worker, const struct view_node *self,
+                                           const struct session *session)
+{
+    if (session->moving == MOVING_BY_ITSELF || !reaches_nodes(worker, self, session)) {
+        return NULL;
+    }
+    const struct view_node *target = sentinel_master_of(worker, session);
+    return target == NULL || target->leaving || strchr(target->host, ':') != NULL ? NULL : target;
+}
+
+/* node-redis moves with its first handshake alone. It would silently lose subscriptions, tracked
+ * keys, and a later SELECT. After a broken connection it restores them. */
+static bool can_move(const struct session *session)
+{
+    const unsigned state = SESSION_SUBSCRIBED | SESSION_TRACKING | SESSION_MULTI | SESSION_MONITOR;
+    return session->access == ACCESS_ANY && !session->is_unix && session->protocol == 3 &&
+           (atomic_load(&session->modes) & state) == 0 &&
+           atomic_load(&session->database) == session->moving_database;
+}
+
+static void notify(struct connection *connection, const struct view_node *self, unsigned seconds)
+{
+    struct session *session = &connection->session;
+    const struct view_node *target = find_target(connection->worker, self, session);
+    /* A null in place of the address that it has asked for ends a process of node-redis. */
+    if (target == NULL && session->moving == MOVING_TO_ADDRESS) {
+        session->moving = MOVING_OFF;
+        return;
+    }
+    struct buf push = {0};
+    struct reply_writer writer = {.out = &push, .protocol = session->protocol};
+    reply_push(&writer, 4);
+    reply_bulk_text(&writer, "MOVING");
+    /* A pool acts once on equal notifications, and must not take the next stop for this one. */
+    reply_integer(&writer, (int64_t)connection->worker->view->epoch);
+    reply_integer(&writer, seconds);
+    if (target == NULL) {
+        reply_null(&writer);
+    } else {
+        reply_bulk_format(&writer, "%s:%u", target->host, master_port(target, session->tls));
+    }
+    if (!push.failed) {
+        session->moving = MOVING_NOTIFIED;
+        replies_tell_bytes(connection, buf_bytes(&push));
+    }
+    buf_deinit(&push);
+}
+
+/* Only once: a client that comes back to this node would be sent away again and again. */
+static void notify_all(struct worker *worker, const struct view_node *self, unsigned seconds)
+{
+    for (struct connection *at = worker->connections; at != NULL; at = at->next) {
+        if (at->session.moving != MOVING_OFF && can_move(&at->session)) {
+            notify(at, self, seconds);
+        }
+    }
+}
+
+static bool awaits_clients(const struct worker *worker)
+{
+    const struct connection *at = worker->connections;
+    while (at != NULL && at->session.moving != MOVING_NOTIFIED) {
+        at = at->next;
+    }
+    return at != NULL;
+}
+
+void moving_tick(struct worker *worker, uint64_t now_ms)
+{
+    const struct node *node = worker->node;
+    if (!atomic_load(&node->leaving) || worker->view == NULL ||
+        atomic_load(&worker->clients_moved)) {
+        return;
+    }
+    const int self = view_find(worker->view, &node->id);
+    if (self < 0 || !worker->view->nodes[self].leaving) {
+        return;
+    }
+    if (worker->moving_until_ms == 0) {
+        const unsigned half = node->config.leave_timeout_s / 2;
+        const unsigned seconds = half < GRACE_SECONDS ? half : GRACE_SECONDS;
+        worker->moving_until_ms = now_ms + seconds * UINT64_C(1000);
+        notify_all(worker, &worker->view->nodes[self], seconds);
+    }
+    if (now_ms >= worker->moving_until_ms || !awaits_clients(worker)) {
+        atomic_store(&worker->clients_moved, true);
+    }
+}
