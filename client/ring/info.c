@@ -137,3 +137,46 @@ bool info_next_replica(struct bytes *text, struct replica_lag *out)
     }
     return false;
 }
+
+/* Takes off what comes before the next comma, and the comma. */
+static struct bytes take_item(struct bytes *text)
+{
+    const char *comma = memchr(text->data, ',', text->size);
+    const size_t size = comma == NULL ? text->size : (size_t)(comma - text->data);
+    const struct bytes item = {text->data, size};
+    *text = (struct bytes){text->data + size, text->size - size};
+    (void)take_prefix(text, ",");
+    return item;
+}
+
+static bool is_printable(struct bytes text)
+{
+    size_t at = 0;
+    while (at < text.size && text.data[at] >= ' ' && text.data[at] < 0x7f) {
+        at++;
+    }
+    return at == text.size;
+}
+
+bool info_next_advice(struct bytes *text, struct info_advice *out)
+{
+    for (struct bytes line; next_line(text, &line);) {
+        if (!take_prefix(&line, "group_advice") || !is_printable(line)) {
+            continue;
+        }
+        while (line.size > 0 && line.data[0] >= '0' && line.data[0] <= '9') {
+            line = (struct bytes){line.data + 1, line.size - 1};
+        }
+        out->name = take_item(&line);
+        struct bytes rate = take_item(&line);
+        out->prefixes = take_item(&line);
+        if (take_prefix(&out->name, ":name=") && take_prefix(&rate, "per_minute=") &&
+            take_prefix(&out->prefixes, "prefixes=")) {
+            out->per_minute = number_of(rate);
+            if (out->per_minute != INFO_UNKNOWN) {
+                return true;
+            }
+        }
+    }
+    return false;
+}

@@ -54,4 +54,14 @@ struct replica_lag {
 /* Takes the next line about a replica out of *text; false when there is none left. */
 bool info_next_replica(struct bytes *text, struct replica_lag *out);
 
+/* A key group that the node advises. The texts are borrowed, and can be printed. */
+struct info_advice {
+    struct bytes name;
+    uint64_t per_minute;
+    struct bytes prefixes; /* words for a shell */
+};
+
+/* The same for the next line of `INFO advice`. */
+bool info_next_advice(struct bytes *text, struct info_advice *out);
+
 #endif

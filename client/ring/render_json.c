@@ -41,6 +41,23 @@ static json_t *imbalance_json(const struct imbalance *imbalance)
                      "bytes", imbalance->bytes, "ops", imbalance->ops);
 }
 
+static json_t *advice_json(const struct summary *summary)
+{
+    const struct advice *advice = &summary->advice;
+    json_t *groups = json_array();
+    for (size_t i = 0; i < advice->count; i++) {
+        struct buf command = {0};
+        advice_write_command(&command, &advice->groups[i], summary->view);
+        groups = json_parts_append(
+            groups, command.failed ? NULL
+                                   : json_pack("{s:s%, s:I}", "command", buf_head(&command),
+                                               buf_size(&command), "crossing_per_minute",
+                                               (json_int_t)advice->groups[i].per_minute));
+        buf_deinit(&command);
+    }
+    return groups;
+}
+
 json_t *render_status_json(const struct summary *summary)
 {
     const struct view *view = summary->view;
@@ -63,6 +80,7 @@ json_t *render_status_json(const struct summary *summary)
                              json_parts_count(summary->ops_per_second), "imbalance",
                              imbalance_json(&summary->imbalance), "nodes", nodes, "warnings",
                              json_parts_lines(buf_bytes(&summary->warnings)));
+    more = json_parts_join(more, json_pack("{s:o}", "advice", advice_json(summary)));
     return json_parts_join(out, more);
 }
 

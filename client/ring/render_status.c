@@ -197,6 +197,22 @@ static void render_warnings(struct buf *out, const struct summary *summary, stru
     }
 }
 
+/* The command is never broken, so that it can be copied. */
+static void render_advice(struct buf *out, const struct summary *summary, struct look look)
+{
+    const struct advice *advice = &summary->advice;
+    for (size_t i = 0; i < advice->count; i++) {
+        char rate[CELL_SIZE];
+        cells_number(rate, (double)advice->groups[i].per_minute, 1000);
+        buf_append_format(out,
+                          "\n%sadvice:%s %s requests a minute cross slots. A key group would "
+                          "end that:\n  ",
+                          cells_colour(look, COLOUR_BOLD), cells_colour(look, COLOUR_NONE), rate);
+        advice_write_command(out, &advice->groups[i], summary->view);
+        buf_append_text(out, "\n");
+    }
+}
+
 static void render_head(struct buf *out, const struct summary *summary, struct look look)
 {
     const struct view *view = summary->view;
@@ -252,4 +268,5 @@ void render_status(struct buf *out, const struct summary *summary, struct look l
         buf_append_text(out, "\n");
         render_warnings(out, summary, look);
     }
+    render_advice(out, summary, look);
 }

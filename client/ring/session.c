@@ -181,9 +181,10 @@ int session_ask(struct session *session, const struct question *question, struct
 int session_ask_info(struct session *session, struct summary *summary)
 {
     /* With an argument, INFO is about the node alone, whatever --info-scope says. */
-    const struct bytes argv[] = {BYTES_LITERAL("INFO"), BYTES_LITERAL("default")};
+    const struct bytes argv[] = {BYTES_LITERAL("INFO"), BYTES_LITERAL("default"),
+                                 BYTES_LITERAL("advice")};
     const struct question question = {
-        .view = session_view(session), .argv = argv, .argc = 2, .timeout_ms = INFO_TIMEOUT_MS};
+        .view = session_view(session), .argv = argv, .argc = 3, .timeout_ms = INFO_TIMEOUT_MS};
     const uint64_t begun_ms = clock_now_ms();
     struct answers answers;
     int result = session_ask(session, &question, &answers);

@@ -87,6 +87,7 @@ void summary_deinit(struct summary *summary)
 {
     free(summary->nodes);
     buf_deinit(&summary->warnings);
+    advice_deinit(&summary->advice);
     *summary = (struct summary){.view = NULL};
 }
 
@@ -134,6 +135,7 @@ void summary_read_info(struct summary *summary, size_t index, struct bytes info)
         return; /* another node has the address now, and is asked for itself */
     }
     summary->nodes[index].info = read;
+    advice_read(&summary->advice, info);
     while (info_next_replica(&info, &replica)) {
         const int found = view_find(summary->view, &replica.id);
         if (found >= 0) {

@@ -11,6 +11,7 @@
 
 #include "base/attributes.h"
 #include "base/buf.h"
+#include "client/ring/advice.h"
 #include "client/ring/info.h"
 #include "ring/view.h"
 #include "ring/waits.h"
@@ -52,6 +53,7 @@ struct summary {
     int waits_for; /* the node that keeps slots from being served, or from moving; -1 = none */
     struct change_progress progress; /* while changing */
     uint64_t asked_ms; /* how long asking took: clocks were read within it. The caller's to set */
+    struct advice advice;
 
     /* By summary_judge: sums over the nodes that answer, and what is wrong. */
     uint64_t keys;

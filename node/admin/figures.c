@@ -101,6 +101,7 @@ void figures_write(struct buf *out, struct node *node, bool keyspace)
     write_times(out, node);
     write_hot_keys(out, node);
     write_big_keys(out, node);
+    group_advice_write(&node->key_stats->advice, clock_monotonic_ms(), out);
 }
 
 void torc_figures_command(struct call *call)

@@ -3,6 +3,8 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "node/access/access.h"
+#include "node/access/login.h"
+#include "node/access/permit.h"
 #include "node/admin/info_commands.h"
 #include "node/admin/memory_report.h"
 #include "node/commands/call.h"
@@ -15,6 +17,7 @@
 #include "node/core/script_cache.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
+#include "node/hotkeys/key_stats.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
@@ -544,6 +547,21 @@ static void write_title(struct buf *out, const char *title)
     buf_append_format(out, "%s# %s\r\n", buf_size(out) == 0 ? "" : "\r\n", title);
 }
 
+/* It names keys. So it has to be asked for by name, by a client that may see the dashboard. */
+static void write_advice(struct buf *out, const struct call *call)
+{
+    bool wanted = false;
+    for (size_t i = 1; i < call->argc; i++) {
+        wanted = wanted || call_argument_is(call, i, "advice");
+    }
+    const struct user *user = login_restricted_user(call->session);
+    if (wanted && call->session->login != NULL && (user == NULL || permit_all_reads(user))) {
+        write_title(out, "Advice");
+        group_advice_write(&worker_node(call->worker)->key_stats->advice, clock_monotonic_ms(),
+                           out);
+    }
+}
+
 void info_write_sections(struct buf *out, const struct call *call, bool keyspace)
 {
     const size_t count = sizeof(sections) / sizeof(sections[0]) - (keyspace ? 0 : 1);
@@ -576,6 +594,7 @@ void info_command(struct call *call)
         call_reply_text(call, &text);
     } else if (!info_asks_others(call)) {
         info_write_sections(&text, call, true);
+        write_advice(&text, call);
         call_reply_text(call, &text);
     }
 }

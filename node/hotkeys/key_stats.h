@@ -7,6 +7,7 @@
 #define TORC_NODE_HOTKEYS_KEY_STATS_H
 
 #include "node/hotkeys/big_keys.h"
+#include "node/hotkeys/group_advice.h"
 #include "node/hotkeys/hot_keys.h"
 #include "node/hotkeys/profile.h"
 
@@ -18,6 +19,7 @@ struct key_stats {
     struct hot_keys hot;
     struct big_keys big;
     struct profile profile;
+    struct group_advice advice; /* has samples of its own: see transactions/crossing_sample.h */
 };
 
 struct timed_call {

@@ -19,6 +19,7 @@
 #include "node/requests/long_command.h"
 #include "node/requests/request.h"
 #include "node/transactions/coordinator_state.h"
+#include "node/transactions/crossing_sample.h"
 #include "node/transactions/plan.h"
 #include "node/transactions/probe.h"
 #include "node/transactions/rpc.h"
@@ -90,6 +91,7 @@ static void destroy(struct coordinator *self)
     LIST_REMOVE(self->worker->transactions.coordinators->first, self, next, previous);
     open_scripts_remove(&self->worker->transactions.coordinators->scripts, self);
     transaction_plan_destroy(self->plan);
+    crossing_sample_end(self->sample);
     if (self->request != NULL) { /* a script has borrowed from it */
         request_destroy(self->request);
     }
@@ -102,13 +104,18 @@ static void destroy(struct coordinator *self)
     free(self);
 }
 
+/* The name and the key of the home slot come first, unless a script is to begin again. */
+static size_t first_argument(const struct request *request)
+{
+    return (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
+}
+
 /* Leaves `plan` NULL if the request is invalid, or if there is no memory. */
 static void make_plan(struct coordinator *self)
 {
     struct request *request = self->request;
     const struct buf *text = &request->text;
-    /* The name and the key of the home slot come first, unless a script is to begin again. */
-    const size_t first = (request->command->flags & COMMAND_TOGETHER) != 0 ? 2 : 0;
+    const size_t first = first_argument(request);
     const struct plan_origin origin = {
         .worker = self->worker,
         .home = request->slot,
@@ -472,6 +479,7 @@ static void announce(struct coordinator *self)
 
 static void begin_round(struct coordinator *self)
 {
+    crossing_sample_steps(self->sample, plan_steps(self->plan));
     if (self->votes_early) {
         self->lost = true; /* a script wants more than it did on its guesses */
     } else if (!self->is_long && !self->votes_last && plan_is_last_round(self->plan)) {
@@ -580,6 +588,9 @@ static void begin(struct coordinator *self, uint64_t now_ms)
         end(self, true);
         return;
     }
+    const size_t first = first_argument(self->request);
+    self->sample = crossing_sample_begin(self->worker, self->arguments.items + first,
+                                         self->arguments.count - first);
     self->deadline_ms = now_ms + request_timeout_ms(self->worker);
     set_stage(self, STAGE_HOME);
     self->lost = true; /* the first attempt begins like any other */

@@ -50,6 +50,7 @@ struct coordinator {
     struct request *request;        /* ours until request_returned */
     struct argument_list arguments; /* of the request */
     struct plan *plan;
+    struct crossing_sample *sample; /* usually NULL */
     struct transaction_head head;   /* slot and hold: the home slot */
     struct transaction_clock clock; /* of this execution of the plan */
     struct ballot ballot;

@@ -12,6 +12,7 @@
 #include "node/requests/request.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
+#include "node/transactions/crossing_sample.h"
 #include "node/transactions/node_request.h"
 #include "node/transactions/scratch.h"
 #include "node/transactions/slot_query.h"
@@ -397,6 +398,7 @@ bool waits_begin(struct request *request)
     }
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
+    crossing_sample_end(crossing_sample_begin(request->worker, argv, argc));
     write_type(&waits->type, request, argv, argc);
     if (waits->type.failed) {
         destroy(waits);

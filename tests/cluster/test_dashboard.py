@@ -88,6 +88,22 @@ def test_the_keyboard_reaches_every_control(cluster, browser):
     assert browser.texts("#scope") == [f"Node {address(cluster[1])}"]
 
 
+def test_a_key_group_is_advised(new_cluster, browser):
+    cluster = new_cluster(2)
+    browser.show(cluster[0])
+
+    def is_advised():
+        for number in range(200):
+            transaction = cluster[0].client().pipeline()
+            transaction.hset(f"{MARKUP}:{number}", "a", 1).lpush(f"{MARKUP}:new", 1).execute()
+        return browser.texts("#warnings code")
+
+    words = "group add img-src-x-onerro $'<img/src\\075x/onerror\\075alert(1)>:'"
+    assert wait_until(is_advised, 30) in [[f"torc-ring -s {address(node)} {words}"] for node in cluster.nodes]
+    assert browser.texts("#health") == ["Healthy"] and browser.texts("img:not(header *)") == []
+    assert browser.get_log("browser") == []
+
+
 def test_slots_move_and_nodes_fail(new_cluster, browser):
     cluster = new_cluster(2, ["--cluster-name", MARKUP], room=3)
     first, second = cluster.nodes

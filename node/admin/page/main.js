@@ -51,8 +51,8 @@ function showHealth() {
   document.querySelector('main').classList.toggle('stale', state.failure !== null);
   byId('health').className = `pill ${tone}`;
   update(byId('health'), word);
-  update(byId('warnings'), warnings.map(([severity, problem, advice]) =>
-    html('li', { class: severity }, html('strong', {}, problem), ' ', advice)));
+  update(byId('warnings'), warnings.map(([severity, problem, advice, command]) =>
+    html('li', { class: severity }, html('strong', {}, problem), ' ', advice, command ? html('code', {}, command) : [])));
 }
 
 function showOwners() {

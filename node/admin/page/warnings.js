@@ -71,8 +71,33 @@ function* clusterWarnings({ nodes, unowned, belowCopies, copies }) {
   }
 }
 
-// Returns [severity, problem, advice] for each, the gravest first.
+// Each node has seen only the transactions that it coordinates, so groups with a common prefix are joined.
+// The nodes have quoted the prefixes for a shell.
+function* groupAdvice(nodes) {
+  const groups = [];
+  const overlap = (a, b) => a.startsWith(b) || b.startsWith(a);
+  const fresh = nodes.filter(({ figures }) => figures.state === 'fresh');
+  const server = fresh[0]?.address;
+  const lines = fresh.flatMap(({ figures }) => figures.list('group_advice'));
+  for (const { name, per_minute: rate, prefixes } of lines.toSorted((a, b) => b.prefixes.length - a.prefixes.length)) {
+    const words = prefixes.split(' ');
+    const group = groups.find((old) => old.name === name || old.words.some((a) => words.some((b) => overlap(a, b))));
+    if (group) {
+      group.rate += Number(rate);
+      group.words = [...new Set([...group.words, ...words])];
+    } else {
+      groups.push({ name, rate: Number(rate), words });
+    }
+  }
+  for (const { name, rate, words } of groups) {
+    const widest = words.filter((word) => !words.some((other) => other !== word && word.startsWith(other)));
+    yield ['notice', `${format.count(rate)} requests a minute cross slots.`, 'A key group would end that:',
+      `torc-ring -s ${server.startsWith('[') ? `'${server}'` : server} group add ${name} ${widest.join(' ')}`];
+  }
+}
+
+// Returns [severity, problem, advice, command] for each, the gravest first. Most have no command.
 export function warningsOf(cluster) {
-  return [...nodeWarnings(cluster.nodes), ...clusterWarnings(cluster)]
+  return [...nodeWarnings(cluster.nodes), ...clusterWarnings(cluster), ...groupAdvice(cluster.nodes)]
     .sort(([a], [b]) => SEVERITIES.indexOf(a) - SEVERITIES.indexOf(b));
 }

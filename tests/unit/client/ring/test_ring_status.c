@@ -98,6 +98,29 @@ START_TEST(says_how_many_slots_wait_for_a_node)
 }
 END_TEST
 
+START_TEST(joins_the_advice_of_the_nodes)
+{
+    begin(made_view(3, 3, 2, 0));
+    advice_read(&summary.advice,
+                BYTES_LITERAL("group_advice0:name=queue,per_minute=5,prefixes=queue:mail mail\r\n"
+                              "group_advice1:name=rq,per_minute=1,prefixes=rq:\r\n"
+                              "group_advice2:name=bad,per_minute=1,prefixes=\033[2J\r\n"
+                              "group_advice3:name=short\r\n"));
+    advice_read(
+        &summary.advice,
+        BYTES_LITERAL("group_advice0:name=sidekiq,per_minute=7,prefixes=queue: queues stat:\r\n"
+                      "group_advice1:name=rq,per_minute=2000,prefixes=rq:\r\n"));
+    const char *shown = render(false);
+    ck_assert_uint_eq(summary.advice.count, 2);
+    ck_assert_uint_eq(summary.warning_count, 0);
+    shown_expect(shown, "advice: 12 requests a minute cross slots. A key group would end that:\n"
+                        "  torc-ring -s n1:7001 group add sidekiq mail queue: queues stat:\n");
+    shown_expect(shown, "  torc-ring -s n1:7001 group add rq rq:\n");
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
 START_TEST(warns_of_slots_without_owner)
 {
     begin(made_view(3, 2, 1, 1));
@@ -429,6 +452,7 @@ int main(void)
     tcase_add_test(tests, counts_a_healthy_cluster);
     tcase_add_test(tests, warns_of_a_node_that_is_down);
     tcase_add_test(tests, says_how_many_slots_wait_for_a_node);
+    tcase_add_test(tests, joins_the_advice_of_the_nodes);
     tcase_add_test(tests, warns_of_slots_without_owner);
     tcase_add_test(tests, warns_of_too_few_nodes_for_the_copies);
     tcase_add_test(tests, warns_of_imbalance);

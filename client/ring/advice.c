@@ -1,0 +1,102 @@
+#include "client/ring/advice.h"
+
+#include "client/ring/info.h"
+
+#include <string.h>
+
+void advice_deinit(struct advice *advice)
+{
+    for (size_t i = 0; i < advice->count; i++) {
+        buf_deinit(&advice->groups[i].prefixes);
+    }
+    advice->count = 0;
+}
+
+static bool next_word(struct bytes *text, struct bytes *word)
+{
+    while (text->size > 0 && *text->data == ' ') {
+        *text = (struct bytes){text->data + 1, text->size - 1};
+    }
+    const char *blank = text->size == 0 ? NULL : memchr(text->data, ' ', text->size);
+    *word = (struct bytes){text->data, blank == NULL ? text->size : (size_t)(blank - text->data)};
+    if (word->size > 0) {
+        *text = (struct bytes){text->data + word->size, text->size - word->size};
+    }
+    return word->size > 0;
+}
+
+/* True if `word` begins with one of the words; with `or_equal`, also if it is one. */
+static bool is_covered(struct bytes words, struct bytes word, bool or_equal)
+{
+    for (struct bytes other; next_word(&words, &other);) {
+        if (other.size < word.size + or_equal && memcmp(other.data, word.data, other.size) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool covers_any(struct bytes words, struct bytes others)
+{
+    for (struct bytes word; next_word(&others, &word);) {
+        if (is_covered(words, word, true)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct advised_group *find_group(struct advice *advice, const struct info_advice *line)
+{
+    for (size_t i = 0; i < advice->count; i++) {
+        struct advised_group *group = &advice->groups[i];
+        const struct bytes words = buf_bytes(&group->prefixes);
+        if (bytes_equal(line->name, bytes_of(group->name)) || covers_any(words, line->prefixes) ||
+            covers_any(line->prefixes, words)) {
+            return group;
+        }
+    }
+    return advice->count < ADVICE_GROUPS_MAX ? &advice->groups[advice->count++] : NULL;
+}
+
+void advice_read(struct advice *advice, struct bytes info)
+{
+    for (struct info_advice line; info_next_advice(&info, &line);) {
+        struct advised_group *group =
+            line.name.size < ADVICE_NAME_SIZE ? find_group(advice, &line) : NULL;
+        if (group == NULL) {
+            continue;
+        }
+        /* The node that knows most has recognized the program. */
+        if (line.prefixes.size >= buf_size(&group->prefixes)) {
+            memcpy(group->name, line.name.data, line.name.size);
+            group->name[line.name.size] = '\0';
+        }
+        group->per_minute += line.per_minute;
+        for (struct bytes word; next_word(&line.prefixes, &word);) {
+            if (!is_covered(buf_bytes(&group->prefixes), word, true)) {
+                buf_append_format(&group->prefixes, " %.*s", (int)word.size, word.data);
+            }
+        }
+    }
+}
+
+void advice_write_command(struct buf *out, const struct advised_group *group,
+                          const struct view *view)
+{
+    const struct bytes words = buf_bytes(&group->prefixes);
+    out->failed = out->failed || group->prefixes.failed;
+    const struct view_node *node = view->nodes;
+    while (node->status != NODE_UP && node + 1 < view->nodes + view->node_count) {
+        node++;
+    }
+    buf_append_format(out,
+                      strchr(node->host, ':') != NULL ? "torc-ring -s '[%s]:%u' group add %s"
+                                                      : "torc-ring -s %s:%u group add %s",
+                      node->host, node->client_port, group->name);
+    for (struct bytes rest = words, word; next_word(&rest, &word);) {
+        if (!is_covered(words, word, false)) {
+            buf_append_format(out, " %.*s", (int)word.size, word.data);
+        }
+    }
+}

@@ -1,0 +1,126 @@
+#include "node/transactions/crossing_sample.h"
+
+#include "node/core/worker.h"
+#include "node/hotkeys/key_stats.h"
+#include "node/os/clock.h"
+#include "node/transactions/batch.h"
+#include "node/transactions/plan.h"
+#include "ring/slot.h"
+
+#include <stdlib.h>
+
+/* One of so many is sampled, and each that comes after a pause: rare ones are all seen. A prime, so
+ * that a program's cycle of transactions does not always show the same one. */
+#define SAMPLE_EVERY 31
+#define PAUSE_MS 10
+
+struct crossing_sample {
+    struct worker *worker;
+    uint64_t weight;
+    bool is_for_all_nodes; /* the keys of its steps only route them */
+    struct crossing crossing;
+};
+
+static enum crossing_use use_of(const struct command *command)
+{
+    switch (command->group) {
+    case GROUP_LIST:
+    case GROUP_SET:
+    case GROUP_SORTED_SET:
+    case GROUP_GEO:
+    case GROUP_STREAM: return CROSSING_COLLECTION;
+    case GROUP_HASH:
+    case GROUP_SCRIPTING: return CROSSING_RECORD;
+    default: return CROSSING_VALUE;
+    }
+}
+
+static bool is_full(const struct crossing_sample *self)
+{
+    return self->crossing.key_count >= CROSSING_KEYS_MAX;
+}
+
+/* The inner form of a script has a key for its routing even if the client has named none. */
+static bool has_client_keys(const struct command *command, const struct bytes *argv)
+{
+    if ((command->flags & COMMAND_INTERNAL) == 0) {
+        return command->first_key != 0;
+    }
+    return (command->flags & COMMAND_SCRIPT) != 0 && !bytes_equal(argv[2], BYTES_LITERAL("0"));
+}
+
+/* Of a script only the first key counts, where it begins: it may not use the others. */
+static void add_command(struct crossing_sample *self, const struct bytes *argv, size_t argc)
+{
+    const struct command *command = command_find(self->worker->node->commands, *argv);
+    command = command == NULL ? NULL : command_resolve(command, argv, argc);
+    if (command == NULL || !command_arity_ok(command, argc) || !has_client_keys(command, argv)) {
+        return;
+    }
+    const size_t end = command_keys_end(command, argv, argc);
+    for (size_t at = (size_t)command->first_key; at < end && !is_full(self);
+         at = command_key_next(command, at)) {
+        crossing_add_key(&self->crossing, argv[at], slot_of_key(argv[at]), use_of(command));
+        if ((command->flags & COMMAND_SCRIPT) != 0) {
+            break;
+        }
+    }
+}
+
+struct crossing_sample *crossing_sample_begin(struct worker *worker, const struct bytes *argv,
+                                              size_t argc)
+{
+    struct worker_transactions *state = &worker->transactions;
+    if (++state->unsampled < SAMPLE_EVERY && worker->now_wall_ms - state->sampled_ms < PAUSE_MS) {
+        return NULL;
+    }
+    struct crossing_sample *self = calloc(1, sizeof(*self));
+    if (self != NULL) {
+        self->worker = worker;
+        self->weight = state->unsampled;
+        add_command(self, argv, argc);
+    }
+    state->unsampled = 0;
+    state->sampled_ms = worker->now_wall_ms;
+    return self;
+}
+
+static void add_batch(struct crossing_sample *self, const struct step *step)
+{
+    struct batch_reader reader;
+    struct bytes key;
+    struct key_state state;
+    const struct bytes *argv;
+    size_t argc;
+    batch_reader_init(&reader, step->argv, step->argc);
+    while (batch_next_watch(&reader, &key, &state)) {
+        if (is_full(self)) {
+            return;
+        }
+        crossing_add_key(&self->crossing, key, step->slot, CROSSING_VALUE);
+    }
+    for (size_t i = 0; i < CROSSING_KEYS_MAX && !is_full(self) && batch_next(&reader, &argv, &argc);
+         i++) {
+        add_command(self, argv, argc);
+    }
+}
+
+void crossing_sample_steps(struct crossing_sample *sample, const struct step *steps)
+{
+    for (; sample != NULL && steps != NULL && !sample->is_for_all_nodes && !is_full(sample);
+         steps = steps->next) {
+        sample->is_for_all_nodes = steps->command != NULL;
+        if (!sample->is_for_all_nodes) {
+            add_batch(sample, steps);
+        }
+    }
+}
+
+void crossing_sample_end(struct crossing_sample *sample)
+{
+    if (sample != NULL && !sample->is_for_all_nodes) {
+        group_advice_add(&sample->worker->node->key_stats->advice, &sample->crossing,
+                         sample->weight, clock_monotonic_ms());
+    }
+    free(sample);
+}
