@@ -22,6 +22,7 @@ from torc_cluster import BUILD, PATIENCE, ROOT, SENTINEL_PORT, free_port_base, w
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")),
          *sorted((ROOT / "docs" / "man").iterdir())]
+PAGES.remove(ROOT / "docs" / "frameworks.md")  # test_framework_programs.py runs it
 MODULES = ROOT / "tests" / "clients" / "node_modules"
 
 FENCED = re.compile(r"^```(?P<language>.*)\n(?P<code>(?:.*\n)*?)```$", re.MULTILINE)
