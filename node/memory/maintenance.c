@@ -17,6 +17,9 @@
 #define SWEEP_IDLE_US 35000       /* between two looks, if no key has expired lately */
 #define SWEEP_AHEAD_MS 1000       /* longer than the tick of a worker that rests */
 #define SWEEP_BUDGET_US 350       /* of each tick: a command may have to wait so long */
+/* Writes to a slot are acknowledged only after the deletions before them. With a longer backlog
+ * towards a member, a tick deletes only one batch there. */
+#define SWEEP_BACKLOG_BYTES (128u * 1024)
 
 bool maintenance_may_delete(const struct worker *worker, const struct slot *slot)
 {
@@ -122,6 +125,20 @@ static bool sweep_slot(struct sweep *sweep, bool *expires)
     return found < SWEEP_KEYS_PER_SLOT;
 }
 
+/* Slot lock held. */
+static bool has_member_behind(const struct slot *slot)
+{
+    for (size_t i = 0; i < slot->copy.member_count; i++) {
+        const struct copy_member *member = &slot->copy.members[i];
+        if (member->stage == MEMBER_ATTACHED &&
+            atomic_load_explicit(&member->stream->backlog_size, memory_order_relaxed) >
+                SWEEP_BACKLOG_BYTES) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A node that rests gets no new expiry times, so one round over the slots finds the first. */
 bool maintenance_sweep_wanted(const struct worker *worker)
 {
@@ -167,13 +184,15 @@ bool maintenance_sweep(struct worker *worker)
         }
         worker->swept_at_rest += node_rests(node);
         bool expires = false;
+        bool rests = false;
         if (maintenance_may_delete(worker, slot) && !sweep_slot(&sweep, &expires)) {
             /* Step back, so that this slot is the next one again. */
             worker->sweep_slot =
                 (uint16_t)((slot_index + SLOT_COUNT - node->worker_count) % SLOT_COUNT);
+            rests = has_member_behind(slot);
         }
         slot_unlock(slot);
-        if (expires && clock_monotonic_us() - started > SWEEP_BUDGET_US) {
+        if (rests || (expires && clock_monotonic_us() - started > SWEEP_BUDGET_US)) {
             return true;
         }
     }

@@ -2,6 +2,7 @@
 #include "node/memory/maintenance.h"
 
 #include "node/replicas/copy_adapter.h"
+#include "replication/copy_sink.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>
@@ -66,6 +67,30 @@ START_TEST(a_member_that_is_being_refilled_drops_an_evicted_key)
 }
 END_TEST
 
+START_TEST(expiry_does_not_outrun_a_member)
+{
+    struct worker *worker = &fake->worker;
+    fake_node_settle(fake);
+    fake_give_lease(fake);
+    worker_begin(worker);
+    ck_assert(slot_serves(slot));
+    for (unsigned i = 0; i < KEYS; i++) {
+        char key[16];
+        snprintf(key, sizeof(key), "old%u", i);
+        fake_set(fake, SLOT, key, "value", 1);
+    }
+    static const char large[32 * 1024];
+    for (unsigned i = 0; i < 8; i++) {
+        copy_publish(&slot->copy, &worker->adapter->copies,
+                     &(struct effects){.text = {large, sizeof(large)}});
+    }
+    ck_assert(maintenance_sweep(worker));
+    ck_assert_uint_eq(stat_read(&worker->stats.expired), 64);
+    ck_assert(maintenance_sweep(worker)); /* it never stops, however long the backlog is */
+    ck_assert_uint_eq(stat_read(&worker->stats.expired), 128);
+}
+END_TEST
+
 /* The members would keep the key. */
 START_TEST(the_node_stops_if_the_effect_cannot_be_written)
 {
@@ -81,6 +106,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, a_member_that_is_being_refilled_drops_an_evicted_key, 0, 2);
+    tcase_add_test(tests, expiry_does_not_outrun_a_member);
     tcase_add_test_raise_signal(tests, the_node_stops_if_the_effect_cannot_be_written, SIGABRT);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
