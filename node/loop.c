@@ -5,6 +5,7 @@
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/core/rest.h"
+#include "node/export/export.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/maintenance.h"
 #include "node/memory/memory.h"
@@ -17,6 +18,7 @@
 #include "node/os/unix_socket.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/pubsub_hooks.h"
+#include "node/replicas/snapshot.h"
 #include "node/replicas/stream_sender.h"
 #include "node/requests/admission.h"
 #include "node/requests/advance.h"
@@ -67,13 +69,9 @@
 
 const struct key_listener *const node_listeners[] = {&tracking_listener, &watched_keys_listener,
                                                      &blocking_listener, NULL};
-const struct session_filter *const node_filters[] = {&access_filter,
-                                                     &sentinel_filter,
-                                                     &pubsub_filter,
-                                                     &monitor_filter,
-                                                     &transaction_filter,
-                                                     &tracking_filter,
-                                                     NULL};
+const struct session_filter *const node_filters[] = {
+    &access_filter, &sentinel_filter,    &pubsub_filter,   &monitor_filter,
+    &export_filter, &transaction_filter, &tracking_filter, NULL};
 
 /* ---- accepting ---- */
 
@@ -457,6 +455,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     if (worker->index == 0) {
         room_request_tick(worker, now_ms);
         replica_room_tick(worker, now_ms);
+        snapshot_tick(worker->node, now_ms);
     }
     large_requests_tick(worker);
     /* Skip compaction while expiry is behind: keys that expire soon need not be moved, and one tick

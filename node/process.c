@@ -27,6 +27,7 @@
 #include "node/os/signals.h"
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
+#include "node/replicas/snapshot.h"
 #include "node/requests/admission.h"
 #include "node/scripts/confined_call.h"
 #include "node/scripts/read_only_form.h"
@@ -64,7 +65,8 @@ static int create_parts(struct node *node)
         node->tracking == NULL || node->scripts == NULL || node->copy_audit == NULL ||
         node->peers == NULL || node->cluster_text == NULL || node->slots == NULL ||
         node->workers == NULL || node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
-        observe_create(node) != TORC_OK || sentinel_create(node) != TORC_OK) {
+        observe_create(node) != TORC_OK || snapshot_create(node) != TORC_OK ||
+        sentinel_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -120,6 +122,7 @@ static void destroy_parts(struct node *node)
     }
     access_destroy(node);
     observe_destroy(node);
+    snapshot_destroy(node);
     sentinel_destroy(node);
     tracking_destroy(node->tracking);
     pubsub_destroy(node);

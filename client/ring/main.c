@@ -37,6 +37,7 @@ static enum exit_code run(struct session *session)
     case RING_CHECK: return verb_check(session);
     case RING_IMPORT: return verb_import(session);
     case RING_COMPARE: return verb_compare(session);
+    case RING_EXPORT: return verb_export(session);
     }
     return EXIT_USAGE;
 }

@@ -10,19 +10,21 @@
 
 #define ACCEPTED_OPTIONS                                                                           \
     "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --replace, --flush, --dry-run, --follow, "   \
-    "--switch, --source-*, --user, --password[-file], "                                            \
+    "--switch, --for WHOM, --source-*, --user, --password[-file], "                                \
     "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
     "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check, import, "   \
-    "compare"
+    "compare, export"
 #define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance"
+#define ACCEPTED_READERS "redis, valkey"
 #define ACCEPTED_BALANCES "bytes, ops, slots"
 
 /* What was said, before it is known whether it fits together. */
 struct words {
     int count;
     char **words;
-    const char *by; /* NULL: not given */
+    const char *by;     /* NULL: not given */
+    const char *reader; /* of --for; the same */
 };
 
 /* What stands behind each changing verb. */
@@ -76,6 +78,7 @@ const char *ring_options_help(void)
            "                       while the cluster is used\n"
            "  import SOURCE        copy the keys and functions of Redis or Valkey\n"
            "  compare URL          verify that such a server has the same keys and values\n"
+           "  export FILE          write the cluster at one moment to an RDB file\n"
            "\n"
            "NODE is an id, its first 4 or more characters, or host:port of any of its\n"
            "ports. A change is made by the cluster: it goes on when torc-ring is killed.\n"
@@ -91,9 +94,10 @@ const char *ring_options_help(void)
            "  -h, --help           print this and exit\n"
            "      --version        print the version and exit\n"
            "\n"
-           "Import and compare\n"
+           "Import, compare and export\n"
            "      --dry-run            only read the source, and show the plan\n"
-           "      --replace            overwrite keys that exist\n"
+           "      --replace            overwrite keys that exist; export: the file\n"
+           "      --for WHOM           export: redis (default) or valkey\n"
            "      --flush              first delete ALL keys and functions of the cluster\n"
            "      --follow             go on applying the source's writes until Ctrl-C\n"
            "      --switch             follow, then pause the source's writes and compare\n"
@@ -258,6 +262,28 @@ static int parse_source(struct ring_options *out, enum ring_verb verb, const str
     return TORC_OK;
 }
 
+static int parse_export(struct ring_options *out, const struct words *words,
+                        char error[RING_ERROR_SIZE])
+{
+    const char *reader = words->reader != NULL ? words->reader : "redis";
+    out->verb = RING_EXPORT;
+    if (words->count != 2 || words->words[1][0] == '\0' || strcmp(words->words[1], "-") == 0 ||
+        strstr(words->words[1], "://") != NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE, "export: one file is needed; accepted: export FILE");
+        return TORC_EINVAL;
+    }
+    out->export = (struct export_request){.path = words->words[1],
+                                          .for_valkey = strcmp(reader, "valkey") == 0,
+                                          .replace = out->import.replace};
+    out->import.replace = false;
+    if (!out->export.for_valkey && strcmp(reader, "redis") != 0) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "--for: '%.100s' is not accepted; accepted: " ACCEPTED_READERS, reader);
+        return TORC_EINVAL;
+    }
+    return TORC_OK;
+}
+
 static int parse_verb(struct ring_options *out, struct words words, char error[RING_ERROR_SIZE])
 {
     if (words.count == 0) {
@@ -265,7 +291,7 @@ static int parse_verb(struct ring_options *out, struct words words, char error[R
         return TORC_EINVAL;
     }
     const char *verb = words.words[0];
-    const struct words rest = {words.count - 1, words.words + 1, words.by};
+    const struct words rest = {words.count - 1, words.words + 1, words.by, words.reader};
     if (strcmp(verb, "status") == 0) {
         return parse_bare(out, RING_STATUS, &words, error);
     }
@@ -283,6 +309,9 @@ static int parse_verb(struct ring_options *out, struct words words, char error[R
     }
     if (strcmp(verb, "compare") == 0) {
         return parse_source(out, RING_COMPARE, &words, error);
+    }
+    if (strcmp(verb, "export") == 0) {
+        return parse_export(out, &words, error);
     }
     if (strcmp(verb, "plan") == 0) {
         return parse_plan(out, rest, error);
@@ -313,7 +342,7 @@ static const char *check_import(const struct ring_options *options)
     const struct import_request *import = &options->import;
     const struct torc_security *security = &import->security;
     if ((import->replace || import->flush || import->dry_run) && options->verb != RING_IMPORT) {
-        return "--replace, --flush, --dry-run: only with import";
+        return "--replace, --flush, --dry-run: only with import; --replace also with export";
     }
     if (import->follow && (options->verb != RING_IMPORT || !import->is_url || import->dry_run)) {
         return "--follow, --switch: only with import redis://..., and not with --dry-run";
@@ -346,6 +375,12 @@ static int check(const struct ring_options *options, const struct words *words,
         (void)snprintf(error, RING_ERROR_SIZE, "%s", check_import(options));
         return TORC_EINVAL;
     }
+    if (options->verb == RING_EXPORT ? options->json : words->reader != NULL) {
+        (void)snprintf(error, RING_ERROR_SIZE, "%s",
+                       options->verb == RING_EXPORT ? "--json: not with export"
+                                                    : "--for: only with export");
+        return TORC_EINVAL;
+    }
     if (words->by != NULL && !(planning && options->change.kind == CHANGE_REBALANCE)) {
         (void)snprintf(error, RING_ERROR_SIZE, "--by: only with rebalance");
         return TORC_EINVAL;
@@ -375,6 +410,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
     static const struct option long_options[] = {
         {"server", required_argument, NULL, 's'},
         {"by", required_argument, NULL, 'b'},
+        {"for", required_argument, NULL, 'f'},
         {"json", no_argument, NULL, 'j'},
         {"yes", no_argument, NULL, 'y'},
         {"watch", no_argument, NULL, 'w'},
@@ -408,6 +444,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         switch (code) {
         case 's': out->seeds = optarg; break;
         case 'b': words.by = optarg; break;
+        case 'f': words.reader = optarg; break;
         case 'j': out->json = true; break;
         case 'y': out->yes = true; break;
         case 'w': out->watch = true; break;
@@ -416,6 +453,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         case ':':
             (void)snprintf(error, RING_ERROR_SIZE, "%.100s: a value is missing; accepted: %s", word,
                            optopt == 'b'   ? ACCEPTED_BALANCES
+                           : optopt == 'f' ? ACCEPTED_READERS
                            : optopt == 's' ? "HOST:PORT"
                                            : "see --help");
             return TORC_EINVAL;

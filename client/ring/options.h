@@ -22,7 +22,8 @@ enum ring_verb {
     RING_WATCH,
     RING_CHECK,
     RING_IMPORT,
-    RING_COMPARE
+    RING_COMPARE,
+    RING_EXPORT
 };
 
 enum change_kind { CHANGE_ADD, CHANGE_DRAIN, CHANGE_WEIGHT, CHANGE_REMOVE, CHANGE_REBALANCE };
@@ -52,6 +53,12 @@ struct import_request {
     bool switches;
 };
 
+struct export_request {
+    const char *path; /* borrowed from argv */
+    bool for_valkey;
+    bool replace;
+};
+
 struct ring_options {
     enum ring_verb verb;
     const char *seeds; /* as given: "host:port,..."; checked by torc_connect. Borrowed from argv */
@@ -65,6 +72,7 @@ struct ring_options {
     int key_count;
     struct change_request change; /* of RING_PLAN and RING_CHANGE */
     struct import_request import; /* of RING_IMPORT and RING_COMPARE */
+    struct export_request export; /* of RING_EXPORT */
 };
 
 /* Options may stand before and behind the verb; "--" ends them. Sorts argv. With help or version

@@ -15,7 +15,7 @@ _torc_ring_nodes() {
 
 _torc_ring() {
     local changes='add drain weight remove rebalance'
-    local verbs="status slots plan $changes cancel watch check import compare"
+    local verbs="status slots plan $changes cancel watch check import compare export"
     local word servers='' verb='' change='' node='' skip='' login=() i
     COMPREPLY=()
 
@@ -36,6 +36,7 @@ _torc_ring() {
         -s | --server) skip=servers ;;
         --server=*) servers=${word#*=} ;;
         --by) skip=by ;;
+        --for) skip=reader ;;
         --password-file | --tls-ca | --tls-cert | --tls-key | --source-password-file | \
             --source-ca | --source-cert | --source-key) skip='file' ;;
         --user | --password | --tls-name) skip=text ;;
@@ -57,7 +58,9 @@ _torc_ring() {
     local choices=''
     if [ "$skip" = by ]; then
         choices='bytes ops slots'
-    elif [[ $skip == file || ($verb == import && -z $skip$node && $current != -*) ]]; then
+    elif [ "$skip" = reader ]; then
+        choices='redis valkey'
+    elif [[ $skip == file || ($verb == ??port && -z $skip$node && $current != -*) ]]; then
         compopt -o filenames 2>/dev/null
         mapfile -t COMPREPLY < <(compgen -f -- "$current")
         return
@@ -68,6 +71,7 @@ _torc_ring() {
         choices+=' --user --password --password-file --tls --tls-ca --tls-cert --tls-key --tls-name'
         [ "$change" != rebalance ] || choices+=' --by'
         [ "$verb" != import ] || choices+=' --dry-run --replace --flush --follow --switch --yes'
+        [ "$verb" != export ] || choices+=' --for --replace'
         if [[ $verb == import || $verb == compare ]]; then
             choices+=' --source-password-file --source-ca --source-cert --source-key'
         fi

@@ -1,6 +1,6 @@
 /*
- * What the verbs import and compare share: the job, the connections to both sides, and the line of
- * progress. Not pure; one thread.
+ * What the verbs import, compare and export share: the job, the connections to both sides, and the
+ * line of progress. Not pure; one thread.
  */
 #ifndef TORC_CLIENT_RING_TRANSFER_H
 #define TORC_CLIENT_RING_TRANSFER_H

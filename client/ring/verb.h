@@ -17,6 +17,7 @@ enum exit_code verb_watch(struct session *session);
 enum exit_code verb_check(struct session *session);
 enum exit_code verb_import(struct session *session);
 enum exit_code verb_compare(struct session *session);
+enum exit_code verb_export(struct session *session);
 
 /* Follows the change under way until none is. *turned_back: it ended where it had begun. */
 enum exit_code watch_to_the_end(struct session *session, bool *turned_back);

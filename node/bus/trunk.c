@@ -13,7 +13,7 @@
 #define CREDIT_MIN (TRUNK_WINDOW / 4) /* less is not worth a frame */
 #define OUT_MAX (128u * 1024) /* of one channel: the others wait behind so much of a refill */
 
-enum trunk_kind { KIND_DATA = 1, KIND_OPEN = 2, KIND_CREDIT = 3, KIND_CLOSE = 4 };
+enum trunk_kind { KIND_DATA = 1, KIND_OPEN = 2, KIND_CREDIT = 3, KIND_CLOSE = 4, KIND_COUNT = 5 };
 
 struct channel {
     struct transport_codec codec; /* first, so that one is the other */
@@ -31,6 +31,16 @@ static void put_header(struct trunk *trunk, uint32_t id, enum trunk_kind kind, s
     write_u32(&trunk->out, id);
     write_u32(&trunk->out, (uint32_t)kind << SIZE_BITS | (uint32_t)size);
     transport_want_send(trunk->wire);
+}
+
+/* Sends the counter if it has risen. That takes an export, so no older node ever gets this. */
+static void put_count(struct trunk *trunk)
+{
+    const uint64_t count = trunk->cuts == NULL ? 0 : cuts_now(trunk->cuts);
+    if (TORC_UNLIKELY(count != trunk->count_sent)) {
+        put_header(trunk, (uint32_t)count, KIND_COUNT, (size_t)(count >> 32));
+        trunk->count_sent = count;
+    }
 }
 
 static void leave(struct channel *channel)
@@ -80,6 +90,7 @@ static ssize_t encode(struct transport_codec *codec, struct bytes plain)
     if (size == 0) {
         return -EAGAIN;
     }
+    put_count(trunk);
     put_header(trunk, channel->id, KIND_DATA, size);
     buf_append(&trunk->out, plain.data, size);
     channel->credit -= size;
@@ -192,6 +203,11 @@ static bool take_header(struct trunk *trunk)
             end(channel);
         }
         return size == 0;
+    case KIND_COUNT:
+        if (trunk->cuts != NULL) {
+            cuts_hear(trunk->cuts, (uint64_t)size << 32 | (id ^ OPENED_BY_PEER));
+        }
+        return true;
     default: return false;
     }
 }

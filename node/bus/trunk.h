@@ -16,6 +16,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "node/os/transport.h"
+#include "replication/cut.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,18 +28,20 @@
 
 struct channel;
 
-/* Zeroed but for the first three fields = no channels. */
+/* Zeroed but for the first four fields = no channels. */
 struct trunk {
     /* The peer has opened a channel. The callee takes the codec over, for transport_open_channel.
      */
     void (*accept)(void *context, struct transport_codec *codec);
     void *context;
     struct transport *wire; /* is asked to send when `out` grows */
+    struct cuts *cuts;      /* the node's: its counter travels with all data. NULL = none */
     struct buf out;         /* for the connection; call trunk_sent */
     /* for the trunk alone */
     struct channel *channels;
     size_t accepted_count;
     uint32_t last_id;
+    uint64_t count_sent;            /* of `cuts` */
     char header[TRUNK_HEADER_SIZE]; /* of the next frame, as far as it has come */
     size_t header_size;
     uint32_t data_id; /* the channel whose data is arriving */

@@ -148,8 +148,10 @@ static struct trunk_connection *create(struct trunks *trunks, struct peer *peer)
     if (connection != NULL) {
         connection->all = trunks;
         connection->peer = peer;
-        connection->trunk = (struct trunk){
-            .accept = trunks->accept, .context = trunks->context, .wire = &connection->transport};
+        connection->trunk = (struct trunk){.accept = trunks->accept,
+                                           .context = trunks->context,
+                                           .wire = &connection->transport,
+                                           .cuts = &trunks->node->cuts};
         LIST_APPEND(trunks->first, connection, next, previous);
     }
     return connection;
@@ -243,6 +245,9 @@ int trunks_connect(struct trunks *trunks, struct peer *peer, struct transport *t
         return TORC_ECONNECT;
     }
     if (trunks->accept == NULL || node_feature_level(trunks->node) < LEVEL_TRUNKS) {
+        if (trunks->accept != NULL) {
+            atomic_store(&trunks->node->has_bare_links, true);
+        }
         return dial(trunks, &address, transport, owner, context);
     }
     struct trunk_connection *connection = find(trunks, peer, &address);

@@ -393,6 +393,11 @@
     X(module_list)                                                                                 \
     X(monitor)                                                                                     \
     X(refused)                                                                                     \
+    X(replconf)                                                                                    \
+    X(sync)                                                                                        \
+    X(torc_export_begin)                                                                           \
+    X(torc_export_read)                                                                            \
+    X(torc_export_end)                                                                             \
     X(replicaof)                                                                                   \
     X(sentinel_get_master_addr)                                                                    \
     X(sentinel_master)                                                                             \

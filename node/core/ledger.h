@@ -54,6 +54,7 @@ enum account {
     ACCOUNT_COPIES,          /* of large values, which are about to be made: see headroom.h */
     ACCOUNT_REPLIES,         /* that clients have not read yet */
     ACCOUNT_OUTGOING,        /* replies on their way from a helper, or to another node */
+    ACCOUNT_SNAPSHOT, /* old values that an export has yet to read: see replicas/snapshot.h */
     ACCOUNTS
 };
 

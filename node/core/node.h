@@ -19,6 +19,7 @@
 #include "node/os/mailbox.h"
 #include "node/store/evictor.h"
 #include "node/store/store.h"
+#include "replication/cut.h"
 #include "ring/gossip.h"
 #include "ring/settings.h"
 #include "ring/view.h"
@@ -45,6 +46,7 @@ struct pubsub;
 struct script_cache;
 struct session_filter;
 struct sentinel;
+struct snapshot;
 struct tracking;
 struct watched_keys;
 struct worker;
@@ -131,6 +133,7 @@ struct node {
     struct key_stats *key_stats;
     struct observe *observe;
     struct sentinel *sentinel; /* NULL without --sentinel-port */
+    struct snapshot *snapshot; /* see replicas/snapshot.h */
     struct tracking *tracking;
     struct script_cache *scripts;
     struct pubsub *pubsub;                  /* see pubsub/pubsub.h */
@@ -169,6 +172,9 @@ struct node {
     /* CLIENT PAUSE; wall clock. A pause of all commands is one of writes too. */
     _Atomic uint64_t pause_until_ms; /* of writes; 0 = not paused */
     _Atomic uint64_t pause_all_until_ms;
+    _Atomic uint64_t snapshot_cut; /* of the snapshot that runs; 0 = none */
+    struct cuts cuts;
+    _Atomic bool has_bare_links; /* a worker has connected without a trunk, which carries `cuts` */
     _Atomic uint64_t queue_warning_due_ms; /* see memory/evict.c; wall clock */
     _Atomic uint64_t http_warning_due_ms;  /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes;  /* times it learned of new users or limits late */

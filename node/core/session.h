@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 struct command;
+struct export;
 struct late_commands;
 struct login;
 struct monitor;
@@ -100,6 +101,8 @@ struct session {
     bool counts_nodes;               /* it adds up what DBSIZE says of each node: see dispatch.c */
     struct login *login;             /* see access/login.h; NULL for other nodes */
     struct monitor *monitor;         /* see observe/monitor.c; NULL = it is none */
+    struct export *export;           /* see export/export.h; NULL = it gets none */
+    uint8_t export_options;          /* what it has said by REPLCONF */
     struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */
     struct subscription *subscribed[LISTEN_KINDS];   /* see pubsub/subscriptions.h */

@@ -20,6 +20,7 @@
 
 struct held_events;
 struct long_effect;
+struct slot_snapshot;
 struct tracked;
 struct waiters;
 
@@ -57,6 +58,8 @@ struct slot {
     /* slot lock */
     struct held_events *held_events; /* of a transaction; NULL = none: see held_events.h */
     uint64_t history_entered;        /* its part of ledger.histories */
+    struct slot_snapshot *snapshot;  /* NULL = nothing is to be saved: see replicas/snapshot.h */
+    uint64_t passed_cut;             /* of the last snapshot */
     bool wanted;                     /* a request waits until a transaction has left the slot */
     uint64_t left_epoch; /* epoch of the last view that took the slot from this node while it served
                             it; the next primary must ask this node before it serves. 0 = none */

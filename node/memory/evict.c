@@ -3,6 +3,7 @@
 #include "node/core/rare_warning.h"
 #include "node/core/worker.h"
 #include "node/memory/maintenance.h"
+#include "node/replicas/snapshot.h"
 #include "node/store/databases.h"
 
 #define QUEUE_WARNING_PAUSE_MS 600000
@@ -88,6 +89,9 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     if (victim != NULL) {
         *bytes += object_memory(victim);
         note_if_queue(worker, keys, victim);
+        if (snapshot_is_on(node)) {
+            snapshot_before_changes(worker, slot);
+        }
         maintenance_delete(worker, slot, keys, victim, EVENT_EVICTED);
         stat_add(&worker->stats.evicted, 1);
     }

@@ -7,7 +7,10 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/publish.h"
+#include "node/replicas/snapshot.h"
 #include "node/store/databases.h"
+#include "node/store/piece.h"
+#include "node/store/snapshot.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -86,6 +89,10 @@ static void sweep_fields(const struct sweep *sweep, struct keyspace *keys, struc
 static void sweep_object(void *context, struct keyspace *keys, struct object *object)
 {
     struct sweep *sweep = context;
+    if (TORC_UNLIKELY(keyspace_has_snapshot(keys)) && object_is_big(object) &&
+        keyspace_snapshot_pending(keys, object_key(object)) != NULL) {
+        return; /* to save it at once would stall the worker: it expires when the scan has passed */
+    }
     if (object_type(object) != OBJECT_HASH ||
         object_expired_at(keyspace_expire_at_ms(keys, object), sweep->worker->now_wall_ms)) {
         maintenance_delete(sweep->worker, sweep->slot, keys, object, EVENT_EXPIRED);
@@ -118,6 +125,9 @@ static bool sweep_slot(struct sweep *sweep, bool *expires)
         if (soonest_ms != 0 && soonest_ms <= now_ms) {
             sweep->worker->sweep_idle = 0;
             slot_advance_clock(sweep->slot, sweep->worker->now_wall_us);
+            if (snapshot_is_on(sweep->worker->node)) {
+                snapshot_before_changes(sweep->worker, sweep->slot);
+            }
             found +=
                 keyspace_expired(keys, now_ms, SWEEP_KEYS_PER_SLOT - found, sweep_object, sweep);
         }

@@ -12,6 +12,7 @@
 
 #include "base/attributes.h"
 #include "base/codec.h"
+#include "node/store/stream_id.h"
 #include "rdb/rdb_type.h"
 
 #include <stdbool.h>
@@ -27,5 +28,18 @@ bool rdb_read_stream(struct reader *in, enum rdb_type type, struct buf *out) TOR
 /* The other way round, with the type before it: the oldest one that loses nothing. Returns the
  * version that has that type. */
 uint16_t rdb_write_stream(struct reader *payload, struct buf *out);
+
+struct stream;
+
+/* How far a stream is written. Zeroed but for `type` = not at all. */
+struct rdb_stream_writer {
+    enum rdb_type type; /* RDB_STREAM_7_0 or RDB_STREAM_7_2 */
+    uint8_t stage;
+    size_t block, group, consumer; /* indexes */
+    struct stream_id pending;      /* the next pending entry has this id, or a larger one */
+};
+/* Appends about `budget` bytes of a stream that does not change. True: that was the end. */
+bool rdb_write_stream_part(struct rdb_stream_writer *writer, const struct stream *stream,
+                           size_t budget, struct buf *out);
 
 #endif

@@ -143,7 +143,118 @@ static void write_block(struct buf *out, const struct stream *stream, size_t ind
     buf_deinit(&pack.bytes);
 }
 
-/* ---- consumer groups ---- */
+/* ---- the whole, item by item ---- */
+
+enum stage {
+    STAGE_BEGIN,
+    STAGE_BLOCKS,
+    STAGE_GROUP,
+    STAGE_GROUP_PENDING,
+    STAGE_CONSUMER,
+    STAGE_CONSUMER_PENDING,
+    STAGE_END,
+};
+
+static enum stage write_next_block(struct rdb_stream_writer *writer, const struct stream *stream,
+                                   struct buf *out)
+{
+    if (writer->block < stream->length) {
+        write_block(out, stream, writer->block++);
+        return STAGE_BLOCKS;
+    }
+    rdb_write_length(out, stream->count);
+    write_id_lengths(out, stream->last_id);
+    write_id_lengths(out, stream_first_id(stream));
+    write_id_lengths(out, stream->max_deleted_id);
+    rdb_write_length(out, stream->entries_added);
+    rdb_write_length(out, groups_count(stream->groups));
+    return STAGE_GROUP;
+}
+
+/* Writes some pending entries of the group, or of one consumer. False: there are no more. */
+static bool write_pending(struct rdb_stream_writer *writer, const struct stream_group *group,
+                          const struct stream_consumer *consumer, struct buf *out)
+{
+    enum { PENDING_AT_ONCE = 64 };
+    struct group_cursor cursor = group_pending_from(group, consumer, writer->pending);
+    struct group_pending pending;
+    for (unsigned count = 0; group_next_pending(&cursor, &pending); count++) {
+        if (count == PENDING_AT_ONCE) {
+            writer->pending = pending.id;
+            return true;
+        }
+        write_raw_id(out, pending.id);
+        if (consumer == NULL) {
+            write_u64(out, pending.delivered_ms);
+            rdb_write_length(out, pending.deliveries);
+        }
+    }
+    writer->pending = STREAM_ID_MIN;
+    return false;
+}
+
+static enum stage write_of_group(struct rdb_stream_writer *writer, const struct stream_group *group,
+                                 struct buf *out)
+{
+    if (writer->stage == STAGE_GROUP) {
+        rdb_write_string(out, group_name(group));
+        write_id_lengths(out, group->last_id);
+        rdb_write_length(out, (uint64_t)group->entries_read);
+        rdb_write_length(out, group->pending.count);
+        return STAGE_GROUP_PENDING;
+    }
+    if (writer->stage == STAGE_GROUP_PENDING) {
+        if (write_pending(writer, group, NULL, out)) {
+            return STAGE_GROUP_PENDING;
+        }
+        rdb_write_length(out, group->consumer_count);
+        return STAGE_CONSUMER;
+    }
+    if (writer->consumer == group->consumer_count) {
+        writer->consumer = 0;
+        writer->group++;
+        return STAGE_GROUP;
+    }
+    const struct stream_consumer *consumer = group_consumer_at(group, writer->consumer);
+    if (writer->stage == STAGE_CONSUMER) {
+        rdb_write_string(out, consumer_name(consumer));
+        write_u64(out, consumer->seen_ms);
+        if (writer->type >= RDB_STREAM_7_2) {
+            write_u64(out, consumer->active_ms == 0 ? UINT64_MAX : consumer->active_ms);
+        }
+        rdb_write_length(out, consumer->pending.count);
+    }
+    if (write_pending(writer, group, consumer, out)) {
+        return STAGE_CONSUMER_PENDING;
+    }
+    writer->consumer++;
+    return STAGE_CONSUMER;
+}
+
+static enum stage write_item(struct rdb_stream_writer *writer, const struct stream *stream,
+                             struct buf *out)
+{
+    if (writer->stage == STAGE_BEGIN) {
+        rdb_write_length(out, stream->length);
+        return STAGE_BLOCKS;
+    }
+    if (writer->stage == STAGE_BLOCKS) {
+        return write_next_block(writer, stream, out);
+    }
+    return writer->group == groups_count(stream->groups)
+               ? STAGE_END
+               : write_of_group(writer, groups_at(stream->groups, writer->group), out);
+}
+
+bool rdb_write_stream_part(struct rdb_stream_writer *writer, const struct stream *stream,
+                           size_t budget, struct buf *out)
+{
+    const size_t before = buf_size(out);
+    while (writer->stage != STAGE_END && buf_size(out) - before < budget) {
+        writer->stage = (uint8_t)write_item(writer, stream, out);
+    }
+    return writer->stage == STAGE_END;
+}
 
 /* Without such times a reader takes it that each consumer got an entry when it was last seen. */
 static bool needs_active_times(const struct stream *stream)
@@ -160,43 +271,6 @@ static bool needs_active_times(const struct stream *stream)
     return false;
 }
 
-static void write_consumer(struct buf *out, enum rdb_type type, const struct stream_group *group,
-                           const struct stream_consumer *consumer)
-{
-    struct group_cursor cursor = group_pending_from(group, consumer, STREAM_ID_MIN);
-    struct group_pending pending;
-    rdb_write_string(out, consumer_name(consumer));
-    write_u64(out, consumer->seen_ms);
-    if (type >= RDB_STREAM_7_2) {
-        write_u64(out, consumer->active_ms == 0 ? UINT64_MAX : consumer->active_ms);
-    }
-    rdb_write_length(out, consumer->pending.count);
-    while (group_next_pending(&cursor, &pending)) {
-        write_raw_id(out, pending.id);
-    }
-}
-
-static void write_group(struct buf *out, enum rdb_type type, const struct stream_group *group)
-{
-    struct group_cursor cursor = group_pending_from(group, NULL, STREAM_ID_MIN);
-    struct group_pending pending;
-    rdb_write_string(out, group_name(group));
-    write_id_lengths(out, group->last_id);
-    rdb_write_length(out, (uint64_t)group->entries_read);
-    rdb_write_length(out, group->pending.count);
-    while (group_next_pending(&cursor, &pending)) {
-        write_raw_id(out, pending.id);
-        write_u64(out, pending.delivered_ms);
-        rdb_write_length(out, pending.deliveries);
-    }
-    rdb_write_length(out, group->consumer_count);
-    for (size_t i = 0; i < group->consumer_count; i++) {
-        write_consumer(out, type, group, group_consumer_at(group, i));
-    }
-}
-
-/* ---- the whole ---- */
-
 uint16_t rdb_write_stream(struct reader *payload, struct buf *out)
 {
     struct stream *stream;
@@ -206,19 +280,7 @@ uint16_t rdb_write_stream(struct reader *payload, struct buf *out)
     }
     const enum rdb_type type = needs_active_times(stream) ? RDB_STREAM_7_2 : RDB_STREAM_7_0;
     write_u8(out, (uint8_t)type);
-    rdb_write_length(out, stream->length);
-    for (size_t i = 0; i < stream->length; i++) {
-        write_block(out, stream, i);
-    }
-    rdb_write_length(out, stream->count);
-    write_id_lengths(out, stream->last_id);
-    write_id_lengths(out, stream_first_id(stream));
-    write_id_lengths(out, stream->max_deleted_id);
-    rdb_write_length(out, stream->entries_added);
-    rdb_write_length(out, groups_count(stream->groups));
-    for (size_t i = 0; i < groups_count(stream->groups); i++) {
-        write_group(out, type, groups_at(stream->groups, i));
-    }
+    (void)rdb_write_stream_part(&(struct rdb_stream_writer){.type = type}, stream, SIZE_MAX, out);
     stream_destroy(stream);
     return type == RDB_STREAM_7_2 ? VERSION_OF_REDIS_7_2 : VERSION_OF_REDIS_7_0;
 }

@@ -13,6 +13,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/piece_effect.h"
 #include "node/replicas/refills.h"
+#include "node/replicas/snapshot.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
 #include "node/store/piece.h"
@@ -162,6 +163,10 @@ static enum member_acks stream_acks(void *context, struct replica_stream *stream
 
 static bool data_journal_begin(void *context, uint16_t slot)
 {
+    const struct copy_adapter *adapter = context;
+    if (snapshot_is_on(adapter->node)) {
+        snapshot_before_transaction(adapter->node, slot_of(context, slot));
+    }
     return keyspace_journal_begin(slot_keys(slot_of(context, slot))) == TORC_OK;
 }
 

@@ -7,6 +7,7 @@
 #include "node/core/listener.h"
 #include "node/core/node.h"
 #include "node/replicas/publish.h"
+#include "node/replicas/snapshot.h"
 #include "node/requests/min_replicas.h"
 #include "node/requests/slot_visit.h"
 #include "node/resp/glob.h"
@@ -187,6 +188,14 @@ static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t ind
     if (!slot_visit_lock(visit, slot)) {
         return false;
     }
+    if (snapshot_is_on(worker_node(call->worker))) {
+        snapshot_before_changes(call->worker, slot);
+    }
+    const bool is_long = slot->snapshot != NULL; /* the keys are saved first */
+    if (is_long) {
+        slot_is_long(slot);
+        node_count_task(worker_node(call->worker), slot, 1);
+    }
     for (struct keyspace *keys = slot_keys(slot); slot_serves(slot) && keys != NULL;
          keys = keyspace_next(keys)) {
         if (keyspace_count(keys) > 0 && (all || keyspace_number(keys) == call->database)) {
@@ -199,7 +208,10 @@ static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t ind
     if (slot_serves(slot) && slot_is_listened(worker_node(call->worker), slot)) {
         listeners_flushed(worker_node(call->worker), slot, call->worker);
     }
-    slot_unlock(slot);
+    if (is_long) {
+        node_count_task(worker_node(call->worker), slot, -1);
+    }
+    is_long ? slot_unlock_long(slot) : slot_unlock(slot);
     return true;
 }
 

@@ -13,6 +13,8 @@ struct view;
 
 /* True for a client's command on all keys: each node answers for the slots that it serves. */
 bool coverage_is_needed(const struct command *command);
+/* True if every slot has a primary that is up. */
+bool coverage_is_whole(const struct view *view);
 /* True for such a command while some slot has no primary that is up. */
 bool coverage_is_lacking(const struct command *command, const struct view *view);
 

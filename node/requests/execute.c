@@ -13,6 +13,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
+#include "node/replicas/snapshot.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/locked_read.h"
 #include "node/requests/min_replicas.h"
@@ -562,7 +563,9 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
         count_refusal(worker, &call, before);
         return CALL_REPLIED;
     }
-    call_handler(worker, &call);
+    if (!snapshot_is_on(worker->node) || snapshot_admits(slot, &call)) {
+        call_handler(worker, &call);
+    }
     if (run.must_wait != NULL) {
         assert(call.changes == 0);
         call.outcome = *run.must_wait ? CALL_WAITS : call.outcome;

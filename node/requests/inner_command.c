@@ -4,6 +4,7 @@
 #include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
+#include "node/replicas/snapshot.h"
 #include "node/requests/locked_read.h"
 #include "node/store/databases.h"
 
@@ -47,7 +48,9 @@ void inner_command_run(struct call *call, const struct command *command, const s
     one.may_defer = may_defer;
     one.inner = true;
     one.sequel = NULL;
-    headroom_call(&one);
+    if (call->worker == NULL || !snapshot_is_on(call->worker->node) || !snapshot_defers(&one)) {
+        headroom_call(&one);
+    }
     if (call->worker != NULL && call->worker->is_helper) {
         activity_advance(&call->worker->activity); /* it may have any number of commands */
     }

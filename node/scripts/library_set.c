@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "node/requests/shared_change.h"
+#include "rdb/rdb_functions.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -104,6 +105,23 @@ struct library_totals library_totals_of(const struct settings *settings)
         }
     }
     return totals;
+}
+
+void libraries_write_rdb(const struct settings *settings, struct buf *out)
+{
+    struct reader reader;
+    struct bytes name;
+    for (size_t i = 0; settings != NULL && i < settings->count; i++) {
+        const struct bytes value = settings->items[i].value;
+        const size_t count = is_library(&settings->items[i], &name) ? read_head(&reader, value) : 0;
+        for (size_t left = count; left > 0; left--) {
+            (void)read_function(&reader, 0);
+        }
+        if (count > 0 && !reader.failed) {
+            const size_t size = reader_left(&reader);
+            rdb_write_library(out, (struct bytes){value.data + value.size - size, size});
+        }
+    }
 }
 
 /* False without memory. */

@@ -57,6 +57,9 @@ struct library_totals {
 /* Counts the libraries in the settings; NULL = none. Any thread. */
 struct library_totals library_totals_of(const struct settings *settings);
 
+/* Appends them as an RDB file has them. Any thread. */
+void libraries_write_rdb(const struct settings *settings, struct buf *out);
+
 /* Appends the value of the library's setting. */
 void library_encode(const struct library *library, struct bytes text, struct buf *out);
 

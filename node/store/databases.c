@@ -116,6 +116,7 @@ void databases_discard(struct keyspace *all)
 /* Takes all keys out. Returns how many of them expire. */
 static struct expiry_counts take_all(struct keyspace *keys, struct table *to)
 {
+    keyspace_will_change_all(keys);
     const uint64_t before = keys->table.memory;
     const struct expiry_counts expiries = keyspace_take_expiry_counts(keys);
     table_init(to);
@@ -152,6 +153,8 @@ int keyspace_move(struct keyspace *from, struct bytes key, uint64_t hash, struct
     if (place.at == SEGMENT_NOT_FOUND) {
         return TORC_ENOTFOUND;
     }
+    keyspace_will_change(from, key, hash);
+    keyspace_will_change(to, key, hash);
     if (keyspace_is_journaled(from) || keyspace_is_journaled(to)) {
         int result = keyspace_copy(from, key, hash, to, key, hash);
         if (result == TORC_OK) {

@@ -285,6 +285,7 @@ struct change {
 static struct change change_begin(struct keyspace *keys, struct bytes key, uint64_t hash,
                                   struct bytes name)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_hash_field(keys, key, hash, name);
     }

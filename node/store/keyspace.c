@@ -162,6 +162,7 @@ static int put(struct keyspace *keys, uint64_t hash, const struct object_draft *
 int keyspace_put(struct keyspace *keys, uint64_t hash, const struct object_draft *draft,
                  uint64_t expire_at_ms, struct object **out)
 {
+    keyspace_will_change(keys, draft->key, hash);
     const bool noted = keyspace_is_journaled(keys) && journal_replace(keys, draft->key, hash);
     int result = put(keys, hash, draft, expire_at_ms, out);
     if (TORC_UNLIKELY(noted) && result != 0) {
@@ -378,6 +379,7 @@ static int create_zeros(struct keyspace *keys, struct bytes key, uint64_t hash, 
 int keyspace_edit_string(struct keyspace *keys, struct bytes key, uint64_t hash, size_t size,
                          size_t from, size_t count, char **data)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_text(keys, key, hash, size, from, count);
     }
@@ -404,6 +406,7 @@ int keyspace_edit_string(struct keyspace *keys, struct bytes key, uint64_t hash,
 int keyspace_set_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
                         uint64_t expire_at_ms)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_expiry(keys, key, hash);
     }
@@ -424,6 +427,7 @@ int keyspace_set_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
 
 bool keyspace_delete(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys) && journal_delete(keys, key, hash)) {
         return true;
     }
@@ -488,6 +492,7 @@ int keyspace_rename(struct keyspace *keys, struct bytes key, uint64_t hash, stru
     };
     uint64_t expire_at_ms = keyspace_expire_at_ms(keys, source);
     struct object *target;
+    keyspace_will_change(keys, key, hash);
     int result = keyspace_put(keys, to_hash, &draft, expire_at_ms, &target);
     if (result != 0) {
         return result;
@@ -509,6 +514,7 @@ int keyspace_rename(struct keyspace *keys, struct bytes key, uint64_t hash, stru
 
 void keyspace_clear(struct keyspace *keys)
 {
+    keyspace_will_change_all(keys);
     if (keyspace_is_journaled(keys)) {
         journal_clear(keys);
     }

@@ -13,6 +13,7 @@
 #include <stdalign.h>
 
 #define FILLED_WORDS ((SLOT_COUNT + 63) / 64)
+#define TIMED_HASHES_MAX 0x3fffffff /* of a keyspace: 30 bits */
 
 /* One cache line, so that no two slots share one, and a lookup reads only one. */
 struct keyspace {
@@ -21,11 +22,13 @@ struct keyspace {
     int16_t pending; /* bytes of the table's memory that are not yet in the store's total */
     uint16_t slot;
     bool journaled : 1;         /* see journal.h */
-    unsigned timed_hashes : 31; /* hashes with a field that expires */
+    bool has_snapshot : 1;      /* see snapshot.h */
+    unsigned timed_hashes : 30; /* hashes with a field that expires */
 };
 static_assert(sizeof(struct keyspace) == CACHE_LINE, "one line a keyspace");
 
 struct keyspace_journal;
+struct keyspace_snapshot;
 
 /* A numbered database: a keyspace for each slot. */
 struct database {
@@ -33,7 +36,8 @@ struct database {
     struct eviction *eviction; /* constant; the store's */
     unsigned number;           /* constant */
     _Atomic(struct keyspace_journal **)
-        journals;                          /* by slot, whose lock guards it; NULL until needed */
+        journals; /* by slot, whose lock guards it; NULL until needed */
+    _Atomic(struct keyspace_snapshot **) snapshots; /* the same */
     _Atomic uint64_t filled[FILLED_WORDS]; /* any thread; a bit for each keyspace with keys */
     struct keyspace keyspaces[SLOT_COUNT];
 };
@@ -74,6 +78,27 @@ void database_init(struct database *database, struct store *store, unsigned numb
 static inline struct place keyspace_place(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
     return table_place(&keys->table, key, hash);
+}
+
+/* Of snapshot.c, for the two functions below. */
+void snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash);
+void snapshot_save_all(struct keyspace *keys);
+
+/* Whatever changes, creates or deletes a key calls this first, even before the journal. Places stay
+ * valid. */
+static inline void keyspace_will_change(struct keyspace *keys, struct bytes key, uint64_t hash)
+{
+    if (TORC_UNLIKELY(keys->has_snapshot)) {
+        snapshot_save_key(keys, key, hash);
+    }
+}
+
+/* The same for all keys at once. */
+static inline void keyspace_will_change_all(struct keyspace *keys)
+{
+    if (TORC_UNLIKELY(keys->has_snapshot)) {
+        snapshot_save_all(keys);
+    }
 }
 
 /* Puts an object in, which is moved on success; the key must be absent. 0 or TORC_ENOMEM. */

@@ -249,6 +249,7 @@ int keyspace_list_push(struct keyspace *keys, struct bytes key, uint64_t hash, e
     if (what.size > CONTAINER_SIZE_MAX) {
         return TORC_ETOOBIG;
     }
+    keyspace_will_change(keys, key, hash);
     const bool noted =
         keyspace_is_journaled(keys) && journal_list_insert(keys, key, hash, index, count);
     int result = list == NULL ? create(keys, key, hash, &what) : insert_values(keys, place, &what);
@@ -276,6 +277,7 @@ int keyspace_list_insert(struct keyspace *keys, struct bytes key, uint64_t hash,
     struct place place = list_place(keys, key, hash);
     assert(index <= list_count(place_object(place)));
     struct insertion what = insertion_of(index, &value, 1, false);
+    keyspace_will_change(keys, key, hash);
     const bool noted =
         keyspace_is_journaled(keys) && journal_list_insert(keys, key, hash, index, 1);
     int result = insert_values(keys, place, &what);
@@ -343,6 +345,7 @@ static int replace_in_chunks(struct keyspace *keys, struct place place, size_t i
 int keyspace_list_replace(struct keyspace *keys, struct bytes key, uint64_t hash, size_t index,
                           struct bytes value)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_list_replace(keys, key, hash, index);
     }
@@ -367,6 +370,7 @@ int keyspace_list_replace(struct keyspace *keys, struct bytes key, uint64_t hash
 void keyspace_list_remove(struct keyspace *keys, struct bytes key, uint64_t hash, size_t index,
                           size_t count)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_list_remove(keys, key, hash, index, count);
     }
@@ -410,6 +414,7 @@ static size_t small_remove_equal(struct keyspace *keys, struct place place, stru
 size_t keyspace_list_remove_equal(struct keyspace *keys, struct bytes key, uint64_t hash,
                                   struct bytes value, enum list_end from, size_t limit)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_list_remove_equal(keys, key, hash, value, from, limit);
     }

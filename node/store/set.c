@@ -359,6 +359,7 @@ static int add_to_run(struct keyspace *keys, struct place place, struct bytes me
 int keyspace_set_add(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes member,
                      bool *added, struct object **out)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_set_member(keys, key, hash, member);
     }
@@ -408,6 +409,7 @@ static bool remove_from_run(struct keyspace *keys, struct place place, struct by
 bool keyspace_set_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
                          struct bytes member)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_set_member(keys, key, hash, member);
     }

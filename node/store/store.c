@@ -20,6 +20,7 @@ void database_init(struct database *database, struct store *store, unsigned numb
     database->eviction = store->eviction;
     database->number = number;
     atomic_init(&database->journals, NULL);
+    atomic_init(&database->snapshots, NULL);
     for (size_t i = 0; i < FILLED_WORDS; i++) {
         atomic_init(&database->filled[i], 0);
     }
@@ -29,6 +30,7 @@ void database_init(struct database *database, struct store *store, unsigned numb
         keys->pending = 0;
         keys->slot = (uint16_t)slot;
         keys->journaled = false;
+        keys->has_snapshot = false;
         keys->timed_hashes = 0;
     }
 }
@@ -68,6 +70,7 @@ static void destroy_keys(struct database *database)
         keyspace_clear(&database->keyspaces[slot]);
     }
     free(atomic_load(&database->journals));
+    free(atomic_load(&database->snapshots));
 }
 
 void store_set_allocation_max(struct store *store, size_t size)
@@ -228,6 +231,7 @@ uint64_t key_hash(struct bytes key)
 
 void keyspace_discard(struct keyspace *keys)
 {
+    keyspace_will_change_all(keys);
     if (keyspace_is_journaled(keys)) {
         journal_clear(keys);
     }
@@ -282,9 +286,9 @@ static void count_timed_hashes(struct keyspace *keys, int64_t delta)
 {
     const int64_t after = (int64_t)keys->timed_hashes + delta;
     assert(after >= 0);
-    assert(after <= INT32_MAX);
+    assert(after <= TIMED_HASHES_MAX);
     count_keyspace(keys, &keyspace_store(keys)->timed, keys->timed_hashes, (size_t)after);
-    keys->timed_hashes = (uint32_t)after & INT32_MAX;
+    keys->timed_hashes = (uint32_t)after & TIMED_HASHES_MAX;
 }
 
 void keyspace_note_field_expiry(struct keyspace *keys, uint64_t hash, bool was_timed,

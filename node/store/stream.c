@@ -102,6 +102,7 @@ int keyspace_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash, 
         if (stream_id_compare(id, object_stream(object)->last_id) <= 0) {
             return TORC_EINVAL;
         }
+        keyspace_will_change(keys, key, hash);
         if (keyspace_is_journaled(keys)) {
             journal_stream_add(keys, key, hash, id);
         }
@@ -129,6 +130,7 @@ int keyspace_stream_add(struct keyspace *keys, struct bytes key, uint64_t hash, 
 bool keyspace_stream_delete(struct keyspace *keys, struct bytes key, uint64_t hash,
                             struct stream_id id)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_stream_delete(keys, key, hash, id);
     }
@@ -147,6 +149,7 @@ bool keyspace_stream_delete(struct keyspace *keys, struct bytes key, uint64_t ha
 void keyspace_stream_trim(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t count)
 {
     struct stream *stream = find(keys, key, hash);
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys) && count > 0) {
         journal_stream_trim(keys, key, hash, stream_id_at(stream, count - 1), count);
     }
@@ -164,6 +167,7 @@ void keyspace_stream_trim_between(struct keyspace *keys, struct bytes key, uint6
         keyspace_stream_trim(keys, key, hash, count); /* frees whole blocks */
         return;
     }
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_stream_trim(keys, key, hash, last, count);
     }
@@ -178,6 +182,7 @@ void keyspace_stream_trim_between(struct keyspace *keys, struct bytes key, uint6
 
 struct stream *keyspace_stream_change(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_stream_change(keys, key, hash);
     }

@@ -395,6 +395,7 @@ int keyspace_zset_add(struct keyspace *keys, struct bytes key, uint64_t hash,
     if (zset != NULL && object_type(zset) != OBJECT_ZSET) {
         return TORC_ETYPE;
     }
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_zset_add(keys, key, hash, change);
     }
@@ -420,6 +421,7 @@ void keyspace_zset_remove_ranks(struct keyspace *keys, struct bytes key, uint64_
     struct place place = zset_place(keys, key, hash);
     const struct object *zset = place_object(place);
     assert(count <= zset_count(zset) - rank);
+    keyspace_will_change(keys, key, hash);
     if (keyspace_is_journaled(keys)) {
         journal_zset_remove(keys, key, hash, rank, count);
     }

@@ -24,6 +24,7 @@
     X(server)                                                                                      \
     X(observe)                                                                                     \
     X(sentinel)                                                                                    \
+    X(export)                                                                                      \
     X(absent)                                                                                      \
     X(cluster)
 

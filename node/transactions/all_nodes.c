@@ -5,6 +5,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
+#include "node/replicas/snapshot.h"
 #include "node/requests/database.h"
 #include "node/requests/inner_command.h"
 #include "node/resp/element.h"
@@ -121,7 +122,7 @@ void torc_clearslot_command(struct call *call)
     struct keyspace *first = keyspace_find_in(selected, 0);
     const bool all = call_argument_is(call, 2, "all");
     const size_t count = all ? databases_count(first) : keyspace_count(selected);
-    if (call_defer(call, count * STEPS_EACH_KEY)) {
+    if (call_defer(call, count * STEPS_EACH_KEY) || snapshot_defers_flush(call)) {
         return;
     }
     for (struct keyspace *keys = first; keys != NULL; keys = keyspace_next(keys)) {

@@ -244,6 +244,7 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
                       : self->attempts == 0 ? LOCK_SHARED_BESIDE
                                             : LOCK_SHARED;
     self->attempts++;
+    self->count = cuts_now(&self->worker->node->cuts);
     open_script_note_attempt(&self->scripts);
     self->votes_last = self->votes_last || self->votes_early;
     self->votes_early = false;

@@ -56,6 +56,7 @@ struct coordinator {
     struct ballot ballot;
     struct session *direct; /* see plan_origin; owned */
     uint64_t epoch;         /* of the view when this attempt took the home slot */
+    uint64_t count;         /* of node->cuts when this attempt began */
     struct join rpcs;       /* steps and requests for votes of this attempt */
     struct join unawaited;  /* aborts, and the RPCs of earlier attempts: only a crash matters */
     enum stage stage;

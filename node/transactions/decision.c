@@ -131,7 +131,10 @@ void decision_make(struct coordinator *self, struct worker *thread)
                                       .reply = outcome,
                                       .writer = self->request->writer};
     const uint64_t sequence = slot->copy.sequence;
-    self->decided = !prepared->failed && slot_decide(thread, slot, &self->head, &decision);
+    const bool straddles =
+        self->head.mode == LOCK_EXCLUSIVE && cuts_lie_between(&thread->node->cuts, self->count);
+    self->decided =
+        !prepared->failed && !straddles && slot_decide(thread, slot, &self->head, &decision);
     self->lost = !self->decided;
     if (self->decided && slot->copy.sequence == sequence && decision.write_name != NULL) {
         slot_publish_unchanged(thread, slot, decision.write_name, outcome);

@@ -284,7 +284,7 @@ def test_monitors_that_leave_or_do_not_read_and_a_node_that_dies(new_cluster):
     ("WAITAOF 1 0 0", "numlocal"), ("WAITAOF 0 1 0", "numreplicas"), ("WAITAOF 0 0 -1", "negative"),
     ("MODULE LOAD a", "no modules"), ("MODULE LOADEX a", "no modules"), ("MODULE UNLOAD a", "no modules"),
     ("REPLICAOF 127.0.0.1 0", "--join"), ("SLAVEOF 127.0.0.1 0", "--join"), ("FAILOVER", "CLUSTER FAILOVER"),
-    ("SYNC", "DUMP"), ("PSYNC ? -1", "DUMP"), ("REPLCONF", "DUMP"), ("MIGRATE 127.0.0.1 0 k 0 1", "DUMP"),
+    ("SYNC", "DUMP"), ("PSYNC ? -1", "DUMP"), ("MIGRATE 127.0.0.1 0 k 0 1", "DUMP"),
     ("SCRIPT DEBUG YES", "no debugger"), ("DEBUG OBJECT absent", "no such key"),
     ("DEBUG PROTOCOL x", "verbatim"),
 ])

@@ -199,7 +199,8 @@ OPTIONS = ("--server --json --help --version "
 
 
 @pytest.mark.parametrize("line, offered", [
-    ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check import compare"),
+    ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check import compare "
+                   "export"),
     ("torc-ring import /dev/nul", "/dev/null"),
     ("torc-ring import x --sw", "--switch"),
     ("torc-ring compare --source-ca /dev/nul", "/dev/null"),

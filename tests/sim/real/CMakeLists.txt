@@ -12,6 +12,8 @@ set_source_files_properties(${top}/node/transactions/open_scripts.c PROPERTIES
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c
                             PROPERTIES COMPILE_DEFINITIONS # so that most slots have a history
                             "HISTORY_SLOT_BYTES_MIN=64;HISTORY_USUAL_BYTES_MIN=2048;HISTORY_BLOCK_BYTES=512")
+set_source_files_properties(${top}/node/replicas/snapshot.c PROPERTIES
+                            COMPILE_DEFINITIONS SNAPSHOT_STEP_BYTES=256u) # so that writes meet its scan
 target_compile_options(torc_sim_node PRIVATE -Og -g1 -include ${CMAKE_CURRENT_SOURCE_DIR}/atomics.h)
 set_target_properties(torc_sim_node PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint reads it twice
 # All that the node links but libev, which event_loop.c replaces.

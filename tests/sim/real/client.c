@@ -196,6 +196,28 @@ const struct reply *client_read(struct client *client)
     return NULL;
 }
 
+bool client_receive(struct client *client)
+{
+    const uint64_t deadline = world_now() + REPLY_LIMIT;
+    char data[READ_SIZE];
+    for (;;) {
+        if (buf_size(&client->out) > 0) {
+            const ssize_t sent =
+                socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+            buf_consume(&client->out, sent < 0 ? 0 : (size_t)sent);
+        }
+        const ssize_t got = socket_receive(client->fd, data, sizeof(data));
+        if (got >= 0 || errno != EAGAIN) {
+            buf_append(&client->in, data, got > 0 ? (size_t)got : 0);
+            return got > 0;
+        }
+        if (world_now() >= deadline) {
+            fail("requests end", "%s gets nothing from %s", client->name, client->host->name);
+        }
+        fiber_wait(deadline - world_now());
+    }
+}
+
 void client_listen(struct client *client, uint64_t time)
 {
     const uint64_t deadline = world_now() + time;

@@ -58,6 +58,9 @@ void client_queue(struct client *client, const char *format, ...) TORC_PRINTF(2,
 /* Sends what is queued, and waits for the next reply. NULL: the connection is lost. */
 const struct reply *client_read(struct client *client);
 #define client_call(client, ...) (client_queue(client, __VA_ARGS__), client_read(client))
+/* Sends what is queued, and waits until `in` has more bytes. False: the connection has ended, and
+ * `in` is as it was. */
+bool client_receive(struct client *client);
 /* Handles pushes for so long, or until the connection is lost. */
 void client_listen(struct client *client, uint64_t time);
 

@@ -2,6 +2,8 @@
 
 #include "node/commands/handlers.h"
 #include "node/core/script_calls.h"
+#include "node/replicas/copy_adapter.h"
+#include "node/replicas/snapshot.h"
 #include "node/requests/blocking.h"
 #include "node/requests/forward.h"
 #include "node/scripts/engine.h"
@@ -26,6 +28,10 @@ enum {
     MISLED_COMMITS,
     READ_FORGOTTEN,
     NO_TURNS,
+    COUNT_UNHEARD,
+    CHANGE_UNSAVED,
+    COMMIT_ACROSS_CUT,
+    SETTLE_AFTER_CUT,
     FAULTS
 };
 
@@ -44,6 +50,10 @@ const struct planted_fault planted_faults[] = {
     [MISLED_COMMITS] = {"misled-commits", "suspended-scripts"},
     [READ_FORGOTTEN] = {"read-forgotten", "read-before-a-script-writes"},
     [NO_TURNS] = {"no-turns", "write-between-transactions"},
+    [COUNT_UNHEARD] = {"count-unheard", "export-under-load"},
+    [CHANGE_UNSAVED] = {"change-unsaved", "export-under-load"},
+    [COMMIT_ACROSS_CUT] = {"commit-across-cut", "export-under-load"},
+    [SETTLE_AFTER_CUT] = {"settle-after-cut", "export-under-load"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -178,4 +188,38 @@ REPLACE(enum hold_result, copy_hold, struct copy *copy, const struct copy_host *
 {
     request->gives_way = request->gives_way && !is_planted(NO_TURNS);
     return __real_copy_hold(copy, host, request, out);
+}
+
+void __real_cuts_hear(struct cuts *cuts, uint64_t count);
+REPLACE(void, cuts_hear, struct cuts *cuts, uint64_t count)
+{
+    if (!is_planted(COUNT_UNHEARD)) {
+        __real_cuts_hear(cuts, count);
+    }
+}
+
+void __real_snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash);
+REPLACE(void, snapshot_save_key, struct keyspace *keys, struct bytes key, uint64_t hash)
+{
+    if (!is_planted(CHANGE_UNSAVED)) {
+        __real_snapshot_save_key(keys, key, hash);
+    }
+}
+
+bool __real_cuts_lie_between(const struct cuts *cuts, uint64_t earlier);
+REPLACE(bool, cuts_lie_between, const struct cuts *cuts, uint64_t earlier)
+{
+    return !is_planted(COMMIT_ACROSS_CUT) && __real_cuts_lie_between(cuts, earlier);
+}
+
+bool __real_copy_settle(struct copy *copy, const struct copy_host *host,
+                        const struct transaction_name *name, bool counts);
+REPLACE(bool, copy_settle, struct copy *copy, const struct copy_host *host,
+        const struct transaction_name *name, bool counts)
+{
+    if (is_planted(SETTLE_AFTER_CUT) && transactions_has_prepared(copy->transactions)) {
+        struct node *node = ((const struct copy_adapter *)host->context)->node;
+        snapshot_before_transaction(node, &node->slots[copy->index]);
+    }
+    return __real_copy_settle(copy, host, name, counts);
 }

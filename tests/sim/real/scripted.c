@@ -1,5 +1,6 @@
 #include "tests/sim/real/scripted.h"
 
+#include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/locks.h"
@@ -362,5 +363,6 @@ const struct script scripts[] = {
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
     {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
+    {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
     {"failing-allocations", with_failing_allocations, NULL},
     {NULL, NULL, NULL}};

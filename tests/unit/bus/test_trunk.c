@@ -203,7 +203,7 @@ static const struct {
     const char *bytes;
     size_t frames;
 } invalid[] = {
-    {"\1\0\0\0\0\0\0\5", 1},              /* no such kind */
+    {"\1\0\0\0\0\0\0\6", 1},              /* no such kind */
     {"\1\0\0\x80\0\0\0\2", 1},            /* opens a channel in the receiver's name */
     {"\1\0\0\0\1\0\0\2", 1},              /* an opening with a size */
     {OPEN_FIRST OPEN_FIRST, 2},           /* twice */

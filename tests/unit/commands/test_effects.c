@@ -6,6 +6,8 @@
 #include "tests/unit/commands/support/random_request.h"
 
 #include "base/prng.h"
+#include "node/store/databases.h"
+#include "node/store/snapshot.h"
 #include "tests/unit/seeds.h"
 
 #include <check.h>
@@ -163,6 +165,59 @@ START_TEST(the_log_names_every_key_that_has_changed)
 }
 END_TEST
 
+struct saved {
+    struct snapshot_sink sink; /* first, so that one is the other */
+    uint64_t sum;              /* of the digests */
+    int64_t bytes;
+};
+
+static bool save(struct snapshot_sink *sink, struct keyspace *keys, const struct object *object)
+{
+    const uint64_t digest = object_digest(object, keyspace_expire_at_ms(keys, object));
+    ((struct saved *)sink)->sum += digest * (2 * keyspace_number(keys) + 1);
+    return true;
+}
+
+static bool charge(struct snapshot_sink *sink, int64_t bytes)
+{
+    ((struct saved *)sink)->bytes += bytes;
+    return true;
+}
+
+START_TEST(a_snapshot_gets_each_key_as_it_was)
+{
+    struct buf request = {0};
+    struct keyspace *all = store_keyspace(primary.store, 0);
+    prng_init(&prng, (uint64_t)_i + 1);
+    for (int step = 0; step < STEPS; step++) {
+        struct saved saved = {.sink = {.save = save, .charge = charge}};
+        struct keyspace_digest before;
+        databases_digest_range(all, (struct digest_place){0}, (struct digest_place){0}, &before);
+        for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys)) {
+            size_t budget = prng_below(&prng, 100);
+            keyspace_snapshot_begin(keys, &saved.sink);
+            if (keyspace_has_snapshot(keys) && budget > 50) {
+                (void)keyspace_snapshot_step(keys, &budget);
+            }
+        }
+        primary.now_ms += prng_below(&prng, 3);
+        primary.database = prng_below(&prng, 10) == 0 ? random_database(&prng) : primary.database;
+        write_request(&request);
+        harness_run(&primary, buf_head(&request));
+        for (struct keyspace *keys = all; keys != NULL; keys = keyspace_next(keys)) {
+            while (keyspace_has_snapshot(keys)) {
+                const struct object *big = keyspace_snapshot_step(keys, &(size_t){1});
+                if (big != NULL && save(&saved.sink, keys, big)) {
+                    keyspace_snapshot_skip(keys, object_key(big));
+                }
+            }
+        }
+        ck_assert_msg(saved.sum == before.sum && saved.bytes == 0, "%s", buf_head(&request));
+    }
+    buf_deinit(&request);
+}
+END_TEST
+
 /* Commands with conditions, relative times or sums never reach a replica as they were sent. */
 START_TEST(effects_are_deterministic)
 {
@@ -197,6 +252,7 @@ int main(void)
     tcase_set_timeout(tests, 120);
     tcase_add_loop_test(tests, a_replica_ends_up_the_same, 0, SEEDS(ROUNDS));
     tcase_add_loop_test(tests, the_log_names_every_key_that_has_changed, 0, ROUNDS / 4);
+    tcase_add_loop_test(tests, a_snapshot_gets_each_key_as_it_was, 0, ROUNDS / 2);
     tcase_add_test(tests, effects_are_deterministic);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -23,6 +23,13 @@ struct harness_worker {
 
 static const struct key_listener *const no_listeners[] = {NULL};
 
+void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks)
+{
+    (void)worker;
+    (void)slot;
+    (void)acks;
+}
+
 void slot_replicate(struct call *call, struct slot *slot, size_t argc, const struct bytes *argv)
 {
     ck_assert_uint_eq(atomic_load(&slot->lock.held), 1);

@@ -1,0 +1,266 @@
+/* export: asks one node for the whole cluster as redis-cli --rdb does, and writes it to a file that
+ * gets its name only when it is whole. */
+#include "base/codec.h"
+#include "client/engine/clock.h"
+#include "client/ring/transfer.h"
+#include "client/ring/verb.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_sync.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define TAIL_SIZE 512 /* held back: the mark and the checksum, or why the export has failed */
+#define WRITE_SIZE (256u * 1024)
+#define CHECKSUM_SIZE 8
+
+struct download {
+    const struct export_request *request;
+    struct job *job;
+    struct link link;
+    struct buf in; /* received, and not yet written */
+    char mark[RDB_SYNC_MARK_SIZE];
+    char temporary[PATH_MAX]; /* "" = there is no such file */
+    int fd;
+    uint64_t crc; /* of what is written */
+};
+
+/* ---- the file ---- */
+
+static int fail_file(const struct download *download, const char *verb)
+{
+    return job_fail(download->job, TORC_EIO, "cannot %s %s: %s", verb, download->request->path,
+                    strerrordesc_np(errno));
+}
+
+static int fail_exists(const struct download *download)
+{
+    return job_fail(download->job, TORC_EIO, "%s exists; --replace overwrites it",
+                    download->request->path);
+}
+
+static int create_file(struct download *download)
+{
+    const char *path = download->request->path;
+    struct stat status;
+    if (lstat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
+        return job_fail(download->job, TORC_EIO, "%s exists, and is not a regular file", path);
+    }
+    if (lstat(path, &status) == 0 && !download->request->replace) {
+        return fail_exists(download);
+    }
+    const int size = snprintf(download->temporary, PATH_MAX, "%s.part-XXXXXX", path);
+    errno = ENAMETOOLONG;
+    download->fd = size < PATH_MAX ? mkostemp(download->temporary, O_CLOEXEC) : -1;
+    if (download->fd < 0) {
+        download->temporary[0] = '\0';
+        return fail_file(download, "create");
+    }
+    return TORC_OK;
+}
+
+/* From the front of the input. */
+static int write_some(struct download *download, size_t size)
+{
+    download->crc = rdb_crc_continue(download->crc, (struct bytes){buf_head(&download->in), size});
+    while (size > 0) {
+        const ssize_t written = write(download->fd, buf_head(&download->in), size);
+        if (written < 0 && errno != EINTR) {
+            return fail_file(download, "write");
+        }
+        if (written > 0) {
+            buf_consume(&download->in, (size_t)written);
+            size -= (size_t)written;
+            download->job->done += (uint64_t)written;
+        }
+    }
+    return TORC_OK;
+}
+
+/* So that the new name outlives a loss of power. Not every file system can. */
+static void sync_folder(const char *path)
+{
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof(copy), "%s", path);
+    const int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)fsync(fd);
+        (void)close(fd);
+    }
+}
+
+static int name_file(struct download *download)
+{
+    const char *path = download->request->path;
+    if (fsync(download->fd) != 0) {
+        return fail_file(download, "write");
+    }
+    const unsigned flags = download->request->replace ? 0 : RENAME_NOREPLACE;
+    int result = renameat2(AT_FDCWD, download->temporary, AT_FDCWD, path, flags);
+    if (result == 0) {
+        download->temporary[0] = '\0';
+    } else if (errno == EINVAL && flags != 0) {
+        result = link(download->temporary, path); /* NFS lacks the flag */
+    }
+    if (result != 0) {
+        return errno == EEXIST ? fail_exists(download) : fail_file(download, "create");
+    }
+    sync_folder(path);
+    return TORC_OK;
+}
+
+/* ---- the connection ---- */
+
+static int receive_more(struct download *download)
+{
+    const size_t before = buf_size(&download->in);
+    int result = link_send(&download->link);
+    result = result == TORC_OK ? link_receive(&download->link, &download->in) : result;
+    if (result != TORC_OK) {
+        return result;
+    }
+    return buf_size(&download->in) > before ? job_check(download->job) : link_wait(&download->link);
+}
+
+/* Asks for the file, and reads the line before it. */
+static int begin(struct download *download)
+{
+    struct link *link = &download->link;
+    struct buf *in = &download->in;
+    redisReply *reply = NULL;
+    link_put_words(link, "REPLCONF capa eof rdb-only 1 rdb-for ?",
+                   bytes_of(download->request->for_valkey ? "valkey" : "redis"));
+    int result = link_next(link, &reply);
+    if (result == TORC_OK && link_is_error(reply, "ERR 'replconf' is not supported")) {
+        result =
+            job_fail(download->job, TORC_EREPLY,
+                     "%s is too old: an export needs all nodes to run this release", link->name);
+    } else if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR) {
+        result = link_fail_reply(link, "REPLCONF", reply);
+    }
+    torc_reply_free(reply);
+    link_put_words(link, "SYNC", BYTES_LITERAL(""));
+    const char *end = NULL;
+    while (result == TORC_OK && end == NULL && buf_size(in) < TAIL_SIZE) {
+        result = receive_more(download);
+        end = buf_size(in) == 0 ? NULL : memmem(buf_head(in), buf_size(in), "\r\n", 2);
+    }
+    if (result != TORC_OK) {
+        return result;
+    }
+    const size_t prefix = strlen(RDB_SYNC_BEGINNING);
+    const size_t size = end == NULL ? 0 : (size_t)(end - buf_head(in));
+    if (size > 0 && *buf_head(in) == '-') {
+        return job_fail(download->job, TORC_EREPLY, "%s refuses SYNC: %.*s", link->name,
+                        (int)size - 1, buf_head(in) + 1);
+    }
+    if (size != prefix + RDB_SYNC_MARK_SIZE ||
+        memcmp(buf_head(in), RDB_SYNC_BEGINNING, prefix) != 0) {
+        return job_fail(download->job, TORC_EPROTOCOL, "%s sends no RDB file", link->name);
+    }
+    memcpy(download->mark, buf_head(in) + prefix, RDB_SYNC_MARK_SIZE);
+    buf_consume(in, size + 2);
+    return TORC_OK;
+}
+
+static bool has_ended(const struct download *download)
+{
+    const struct buf *in = &download->in;
+    return buf_size(in) >= CHECKSUM_SIZE + RDB_SYNC_MARK_SIZE &&
+           memcmp(buf_tail(in) - RDB_SYNC_MARK_SIZE, download->mark, RDB_SYNC_MARK_SIZE) == 0;
+}
+
+/* The connection has ended before the file. The node's last line may say why. */
+static void explain_end(struct download *download)
+{
+    const struct buf *in = &download->in;
+    const size_t prefix = strlen(RDB_SYNC_FAILURE);
+    const size_t tail = buf_size(in) < TAIL_SIZE ? buf_size(in) : TAIL_SIZE;
+    const char *line =
+        tail == 0 ? NULL : memmem(buf_tail(in) - tail, tail, RDB_SYNC_FAILURE, prefix);
+    const char *why = line == NULL ? NULL : line + prefix;
+    if (why != NULL && buf_tail(in) - why >= 2 && memcmp(buf_tail(in) - 2, "\r\n", 2) == 0) {
+        (void)snprintf(download->job->failure, JOB_FAILURE_SIZE, "the export has failed: %.*s",
+                       (int)(buf_tail(in) - 2 - why), why);
+    }
+}
+
+static int receive_file(struct download *download)
+{
+    struct buf *in = &download->in;
+    int result = TORC_OK;
+    while (result == TORC_OK && !has_ended(download)) {
+        result = buf_size(in) >= WRITE_SIZE + TAIL_SIZE
+                     ? write_some(download, buf_size(in) - TAIL_SIZE)
+                     : receive_more(download);
+    }
+    if (result == TORC_ECLOSED) {
+        explain_end(download);
+    }
+    if (result == TORC_OK) {
+        result = write_some(download, buf_size(in) - RDB_SYNC_MARK_SIZE - CHECKSUM_SIZE);
+    }
+    if (result != TORC_OK) {
+        return result;
+    }
+    struct reader end;
+    reader_init(&end, buf_bytes(in));
+    return read_u64(&end) == download->crc
+               ? write_some(download, CHECKSUM_SIZE)
+               : job_fail(download->job, TORC_ECORRUPT, "what %s has sent has a wrong checksum",
+                          download->link.name);
+}
+
+/* ---- the verb ---- */
+
+static enum exit_code run(struct transfer *transfer, struct download *download)
+{
+    if (create_file(download) != TORC_OK) {
+        return transfer_fail(transfer, EXIT_REFUSED);
+    }
+    int result = target_open_link(transfer->target, &download->link);
+    result = result == TORC_OK ? begin(download) : result;
+    if (result != TORC_OK) {
+        return transfer_fail(transfer, result == TORC_EREPLY       ? EXIT_REFUSED
+                                       : result == JOB_INTERRUPTED ? EXIT_UNFINISHED
+                                                                   : EXIT_UNREACHABLE);
+    }
+    job_begin(download->job, "exporting", 0);
+    if (receive_file(download) != TORC_OK || name_file(download) != TORC_OK) {
+        return transfer_fail(transfer, EXIT_UNFINISHED);
+    }
+    char size[CELL_SIZE];
+    cells_number(size, (double)download->job->done, 1024);
+    transfer_say(transfer, "%s: %s bytes for %s, in %.1f s\n", download->request->path, size,
+                 download->request->for_valkey ? "Valkey 9 or later" : "Redis 7.4 or later",
+                 (double)(clock_now_ms() - transfer->begun_ms) / 1000);
+    return EXIT_WELL;
+}
+
+enum exit_code verb_export(struct session *session)
+{
+    struct transfer transfer;
+    struct download download = {
+        .request = &session->options->export, .job = &transfer.job, .fd = -1};
+    (void)signal(SIGXFSZ, SIG_IGN); /* a limit on the size of files is then an error like others */
+    enum exit_code code = transfer_init(&transfer, session);
+    code = code == EXIT_WELL ? run(&transfer, &download) : code;
+    link_close(&download.link);
+    buf_deinit(&download.in);
+    if (download.fd >= 0) {
+        (void)close(download.fd);
+    }
+    if (download.temporary[0] != '\0') {
+        (void)unlink(download.temporary);
+    }
+    transfer_deinit(&transfer);
+    return code;
+}

@@ -1,0 +1,413 @@
+#include "node/export/export.h"
+
+#include "node/bus/broadcast.h"
+#include "node/commands/call.h"
+#include "node/config/version.h"
+#include "node/core/peers.h"
+#include "node/os/clock.h"
+#include "node/replicas/snapshot.h"
+#include "node/requests/advance.h"
+#include "node/requests/async_reply.h"
+#include "node/requests/client_index.h"
+#include "node/requests/client_socket.h"
+#include "node/requests/coverage.h"
+#include "node/requests/join.h"
+#include "node/requests/replies.h"
+#include "node/requests/request.h"
+#include "node/resp/element.h"
+#include "node/resp/number.h"
+#include "node/resp/request_text.h"
+#include "node/scripts/library_set.h"
+#include "rdb/rdb_crc.h"
+#include "rdb/rdb_string.h"
+#include "rdb/rdb_sync.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define READ_SIZE (64u * 1024)   /* from each node in a round */
+#define UNREAD_MAX (256u * 1024) /* by the client: then no round reads anything */
+#define BEGIN_LIMIT_MS 3000      /* for attempts to begin */
+#define BEGIN_PAUSE_MS 100       /* between two of them, at most */
+#define IDLE_PAUSE_MS 1          /* after a round without records, or while the client lags */
+#define ALIVE_MS (SNAPSHOT_IDLE_MS / 10)
+#define STALL_LIMIT_MS 60000 /* as Redis's repl-timeout */
+#define NUMBERS_MAX 4        /* arguments of a request to a node */
+#define FAILURE_SIZE 320
+
+/* A node that is up. */
+struct source {
+    size_t node;   /* in the view */
+    uint16_t peer; /* PEER_NONE: this node */
+    enum snapshot_progress progress;
+    uint64_t offset;    /* bytes that have come */
+    struct buf records; /* that are not in the file yet */
+};
+
+struct export
+{
+    struct connection *connection;
+    struct async_reply *reply; /* keeps the client blocked; it brings the last bytes */
+    ev_timer timer;            /* for the next round */
+    struct join join;          /* of the round under way */
+    const struct view *view;   /* of this attempt; retained; NULL = there is none */
+    uint64_t id;               /* of this attempt */
+    struct source *sources;
+    size_t source_count;
+    struct source *within; /* the file ends in the middle of its record; NULL = in none */
+    bool has_header;
+    uint64_t crc;
+    uint64_t size;                           /* of the file so far */
+    uint64_t started_ms, asked_ms, moved_ms; /* monotonic clock */
+    char mark[RDB_SYNC_MARK_SIZE + 1];
+    char failure[FAILURE_SIZE]; /* the first of this attempt; "" = none */
+    bool is_hopeless;           /* another attempt would fail too */
+};
+
+static bool has_option(const struct export *export, enum export_option option)
+{
+    return (export->connection->session.export_options & option) != 0;
+}
+
+static void pause_for(struct export *export, uint64_t pause_ms)
+{
+    ev_timer_set(&export->timer, (double)pause_ms / 1000, 0);
+    ev_timer_start(export->join.worker->loop, &export->timer);
+}
+
+/* `source`: the node that has said so; NULL = none. */
+static void note_failure(struct export *export, const struct source *source, struct bytes why)
+{
+    char node[NODE_ID_TEXT_SIZE] = "";
+    if (export->failure[0] != '\0') {
+        return;
+    }
+    if (source != NULL) {
+        node_id_format(&export->view->nodes[source->node].id, node);
+    }
+    (void)snprintf(export->failure, sizeof(export->failure), "%s%.8s%s%.*s",
+                   source != NULL ? "node " : "", node, source != NULL ? ": " : "", (int)why.size,
+                   why.data);
+}
+
+/* ---- the nodes ---- */
+
+static void ask(struct export *export, struct source *source, const char *command,
+                const uint64_t *numbers, size_t count)
+{
+    char texts[NUMBERS_MAX][NUMBER_INT64_SIZE];
+    struct bytes argv[1 + NUMBERS_MAX] = {bytes_of(command)};
+    struct request *child = join_add(&export->join, (size_t)(source - export->sources));
+    if (child == NULL) {
+        note_failure(export, NULL, BYTES_LITERAL("there is no memory"));
+        return;
+    }
+    assert(count <= NUMBERS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        argv[1 + i] = (struct bytes){texts[i], format_uint64(texts[i], numbers[i])};
+    }
+    child->command = command_find(export->join.worker->node->commands, argv[0]);
+    child->target = source->peer;
+    child->protocol = 2;
+    request_append(&child->text, 1 + count, argv);
+    child->text.failed ? request_fail(child, "ERR there is no memory") : request_start(child);
+}
+
+/* False: it is no reply to a read. */
+static bool take_records(struct source *source, struct bytes reply)
+{
+    struct bytes records;
+    if (*reply.data != '*' || element_number(reply, &reply) != 2 || *reply.data != ':') {
+        return false;
+    }
+    const int64_t progress = element_number(reply, &reply);
+    if (progress < SNAPSHOT_MORE || progress > SNAPSHOT_DONE || !reply_read_bulk(reply, &records)) {
+        return false;
+    }
+    source->progress = (enum snapshot_progress)progress;
+    source->offset += records.size;
+    buf_append(&source->records, records.data, records.size);
+    return !source->records.failed;
+}
+
+static void take_reply(void *owner, struct request *child)
+{
+    struct export *export = owner;
+    struct source *source = &export->sources[child->part];
+    const struct bytes reply = buf_bytes(&child->answer.bytes);
+    const bool is_whole = !child->answer.bytes.failed && element_size(reply) > 0;
+    if (is_whole && *reply.data == '-') {
+        struct bytes text = {reply.data + 1, reply.size - strlen("-\r\n")};
+        const bool is_plain = text.size > 4 && memcmp(text.data, "ERR ", 4) == 0;
+        const char *blank = memchr(text.data, ' ', text.size);
+        const size_t code = blank == NULL ? 0 : (size_t)(blank + 1 - text.data);
+        note_failure(export, source, (struct bytes){text.data + code, text.size - code});
+        export->is_hopeless = export->is_hopeless || is_plain;
+    } else if (!is_whole || !(export->has_header ? take_records(source, reply)
+                                                 : bytes_equal(reply, BYTES_LITERAL("+OK\r\n")))) {
+        note_failure(export, source, BYTES_LITERAL("its reply cannot be read"));
+    }
+}
+
+/* A node that does not hear of it notices by itself, somewhat later. */
+static void end_attempt(struct export *export)
+{
+    const bool is_stopping = atomic_load(&export->join.worker->node->stopping);
+    join_cancel(&export->join);
+    export->join.take_reply = NULL;
+    for (size_t i = 0; i < export->source_count; i++) {
+        if (export->sources[i].progress != SNAPSHOT_DONE && !is_stopping) {
+            ask(export, &export->sources[i], "torc.export.end", &export->id, 1);
+        }
+        buf_deinit(&export->sources[i].records);
+    }
+    join_cancel(&export->join);
+    free(export->sources);
+    view_release(export->view);
+    export->sources = NULL;
+    export->source_count = 0;
+    export->view = NULL;
+}
+
+/* Returns the reply, which is still to be given. */
+static struct async_reply *destroy(struct export *export)
+{
+    struct async_reply *reply = export->reply;
+    end_attempt(export);
+    ev_timer_stop(export->join.worker->loop, &export->timer);
+    export->connection->session.export = NULL;
+    free(export);
+    return reply;
+}
+
+/* ---- the file ---- */
+
+/* Takes the bytes out of the buffer. */
+static void append(struct export *export, struct buf *bytes)
+{
+    export->crc = rdb_crc_continue(export->crc, buf_bytes(bytes));
+    export->size += buf_size(bytes);
+    replies_tell(export->connection, bytes);
+}
+
+static void write_property(struct buf *out, const char *name, struct bytes value)
+{
+    write_u8(out, RDB_OPCODE_PROPERTY);
+    rdb_write_string(out, bytes_of(name));
+    rdb_write_string(out, value);
+}
+
+static void send_header(struct export *export)
+{
+    const struct settings *settings = node_settings(export->join.worker->node);
+    char now_s[NUMBER_INT64_SIZE];
+    struct buf line = {0};
+    struct buf head = {0};
+    buf_append_format(&line, RDB_SYNC_BEGINNING "%s\r\n", export->mark);
+    buf_append_text(&head, has_option(export, EXPORT_FOR_VALKEY) ? "VALKEY080" : "REDIS0012");
+    write_property(&head, "torc-ver", bytes_of(TORC_VERSION));
+    write_property(&head, "ctime",
+                   (struct bytes){now_s, format_uint64(now_s, clock_wall_ms() / 1000)});
+    libraries_write_rdb(settings, &head);
+    settings_release(settings);
+    replies_tell(export->connection, &line);
+    append(export, &head);
+    export->has_header = true;
+    export->moved_ms = clock_monotonic_ms();
+}
+
+/* Unless the file is in the middle of another node's record. */
+static void send_records(struct export *export, struct source *source)
+{
+    if (export->within == source || (export->within == NULL && buf_size(&source->records) > 0)) {
+        export->within = source->progress == SNAPSHOT_WITHIN_RECORD ? source : NULL;
+        append(export, &source->records);
+    }
+}
+
+static void finish(struct export *export)
+{
+    const struct log *log = &export->join.worker->node->log;
+    struct session *session = &export->connection->session;
+    struct buf *last = &export->reply->bytes;
+    if (export->failure[0] != '\0') {
+        log_warning(log, "the export for %s has failed: %s", session->address, export->failure);
+        buf_append_format(last, RDB_SYNC_FAILURE "%s\r\n", export->failure);
+    } else {
+        log_info(log, "exported %llu bytes for %s", (unsigned long long)export->size,
+                 session->address);
+        write_u8(last, RDB_OPCODE_END);
+        write_u64(last, rdb_crc_continue(export->crc, buf_bytes(last)));
+        buf_append_text(last, export->mark);
+    }
+    if (export->has_header) {
+        session_end(session);
+    }
+    async_reply_finish(destroy(export));
+}
+
+/* ---- beginning ---- */
+
+static void after_begin(void *owner)
+{
+    struct export *export = owner;
+    if (export->failure[0] == '\0') {
+        send_header(export);
+        pause_for(export, 0);
+    } else if (export->is_hopeless || clock_monotonic_ms() > export->started_ms + BEGIN_LIMIT_MS) {
+        finish(export);
+    } else {
+        end_attempt(export);
+        /* By chance, so that two exports do not keep each other from beginning. */
+        pause_for(export, prng_below(&export->join.worker->prng, BEGIN_PAUSE_MS));
+    }
+}
+
+/* NULL, or why there are none. */
+static const char *find_sources(struct export *export)
+{
+    struct worker *worker = export->join.worker;
+    const struct view *view = export->view = node_view(worker->node);
+    struct recipients all = {.node = worker->node, .view = view, .scope = TO_ALL_UP};
+    if (!worker_is_current(worker)) {
+        return "this node has lost contact with the others";
+    }
+    if (has_option(export, EXPORT_FUNCTIONS_ONLY)) {
+        return NULL;
+    }
+    if (!coverage_is_whole(view)) {
+        return "some slots have no node that is up";
+    }
+    export->sources = calloc(view->node_count, sizeof(*export->sources));
+    while (export->sources != NULL && recipients_next(&all)) {
+        if (all.peer == NULL && !node_id_equal(all.id, &worker->node->id)) {
+            return "there is no memory";
+        }
+        export->sources[export->source_count++] = (struct source){
+            .node = all.next - 1, .peer = all.peer == NULL ? PEER_NONE : all.peer->index};
+    }
+    return export->sources == NULL ? "there is no memory" : NULL;
+}
+
+/* No counter reaches the cut before the first read, when all nodes know of it. A node whose counter
+ * is further refuses, and its reply raises ours. */
+static void begin(struct export *export)
+{
+    struct worker *worker = export->join.worker;
+    export->failure[0] = '\0';
+    export->id = (prng_next(&worker->prng) ^ node_run(worker->node)) | 1;
+    export->join.take_reply = take_reply;
+    export->join.done = after_begin;
+    const char *failure = find_sources(export);
+    const uint64_t numbers[] = {export->id, cuts_now(&worker->node->cuts) + 1, export->view->epoch,
+                                has_option(export, EXPORT_FOR_VALKEY) ? RDB_FOR_VALKEY
+                                                                      : RDB_FOR_REDIS};
+    if (failure != NULL) {
+        note_failure(export, NULL, bytes_of(failure));
+    }
+    for (size_t i = 0; i < export->source_count && failure == NULL; i++) {
+        ask(export, &export->sources[i], "torc.export.begin", numbers, 4);
+    }
+    join_wait(&export->join);
+}
+
+/* ---- reading ---- */
+
+static void after_read(void *owner)
+{
+    struct export *export = owner;
+    const uint64_t size = export->size;
+    bool is_whole = true;
+    if (export->failure[0] != '\0') {
+        finish(export);
+        return;
+    }
+    /* From the one after the node that had the file, so that all get their turn. */
+    const size_t first = export->within == NULL ? 0 : (size_t)(export->within - export->sources);
+    for (size_t i = 0; i < export->source_count; i++) {
+        struct source *source = &export->sources[(first + i) % export->source_count];
+        send_records(export, source);
+        is_whole = is_whole && source->progress == SNAPSHOT_DONE && buf_size(&source->records) == 0;
+    }
+    is_whole ? finish(export) : pause_for(export, export->size > size ? 0 : IDLE_PAUSE_MS);
+}
+
+static void read_on(struct export *export)
+{
+    struct connection *connection = export->connection;
+    const uint64_t now_ms = clock_monotonic_ms();
+    const bool has_room =
+        connection->first == connection->blocked && buf_size(&connection->out) < UNREAD_MAX;
+    export->moved_ms = has_room ? now_ms : export->moved_ms;
+    if (now_ms > export->moved_ms + STALL_LIMIT_MS) {
+        log_warning(&export->join.worker->node->log,
+                    "the export for %s has failed: the client does not read",
+                    connection->session.address);
+        connection_close(connection);
+        return;
+    }
+    if (!has_room && now_ms < export->asked_ms + ALIVE_MS) {
+        pause_for(export, IDLE_PAUSE_MS);
+        return;
+    }
+    export->asked_ms = now_ms;
+    export->join.done = after_read;
+    for (size_t i = 0; i < export->source_count; i++) {
+        struct source *source = &export->sources[i];
+        const bool reads = has_room && buf_size(&source->records) == 0;
+        const uint64_t numbers[] = {export->id, source->offset, reads ? READ_SIZE : 0};
+        if (source->progress != SNAPSHOT_DONE) {
+            ask(export, source, "torc.export.read", numbers, 3);
+        }
+    }
+    join_wait(&export->join);
+}
+
+/* Each round begins here, so that the worker serves its other clients between two. */
+static void on_timer(struct ev_loop *loop, ev_timer *timer, int events)
+{
+    (void)loop;
+    (void)events;
+    struct export *export = timer->data;
+    worker_begin(export->join.worker);
+    export->has_header ? read_on(export) : begin(export);
+}
+
+/* ---- the client ---- */
+
+void export_start(struct call *call)
+{
+    struct worker *worker = call->worker;
+    struct connection *connection = client_index_find(worker->client_index, call->session->id);
+    if (connection == NULL || call->sequel == NULL) {
+        reply_error(call->reply, "ERR SYNC is not allowed in this context");
+        return;
+    }
+    struct export *export = calloc(1, sizeof(*export));
+    if (export == NULL || (export->reply = async_reply_begin(call)) == NULL) {
+        free(export);
+        call_reply_no_memory(call);
+        return;
+    }
+    export->connection = connection;
+    export->join = (struct join){.worker = worker, .owner = export, .at_most_once = true};
+    export->started_ms = clock_monotonic_ms();
+    for (size_t i = 0; i < RDB_SYNC_MARK_SIZE; i++) {
+        export->mark[i] = "0123456789abcdef"[prng_below(&worker->prng, 16)];
+    }
+    call->session->export = export;
+    ev_timer_init(&export->timer, on_timer, 0, 0);
+    export->timer.data = export;
+    pause_for(export, 0);
+}
+
+static void ended(struct node *node, struct session *session)
+{
+    (void)node;
+    if (session->export != NULL) {
+        async_reply_give(destroy(session->export)); /* the client is gone */
+    }
+}
+
+const struct session_filter export_filter = {.ended = ended};

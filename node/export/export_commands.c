@@ -1,0 +1,151 @@
+/* SYNC and REPLCONF as redis-cli --rdb sends them, and what the collecting node asks of all. */
+#include "node/commands/call.h"
+#include "node/commands/handlers.h"
+#include "node/export/export.h"
+#include "node/replicas/snapshot.h"
+#include "node/resp/number.h"
+
+#define READ_SIZE_MAX (1024u * 1024)
+#define SHOWN_MAX 64 /* bytes of an argument in an error */
+
+/* ---- of clients ---- */
+
+static const struct {
+    const char *name, *value;
+    unsigned set, clear; /* enum export_option */
+} options[] = {
+    {"capa", "eof", EXPORT_WITH_MARK, 0},
+    {"rdb-only", "1", EXPORT_ALONE, 0},
+    {"rdb-only", "0", 0, EXPORT_ALONE},
+    {"rdb-filter-only", "functions", EXPORT_FUNCTIONS_ONLY, 0},
+    {"rdb-for", "redis", 0, EXPORT_FOR_VALKEY},
+    {"rdb-for", "valkey", EXPORT_FOR_VALKEY, 0},
+};
+
+/* False: there is no such option. */
+static bool apply_option(const struct call *call, size_t at, unsigned *chosen)
+{
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+        if (call_argument_is(call, at, options[i].name) &&
+            call_argument_is(call, at + 1, options[i].value)) {
+            *chosen = (*chosen | options[i].set) & ~options[i].clear;
+            return true;
+        }
+    }
+    /* A client may be capable of anything, and have any version. */
+    return call_argument_is(call, at, "capa") || call_argument_is(call, at, "version");
+}
+
+static int shown_size(struct bytes argument)
+{
+    return argument.size < SHOWN_MAX ? (int)argument.size : SHOWN_MAX;
+}
+
+void replconf_command(struct call *call)
+{
+    unsigned chosen = call->session->export_options;
+    if (call->argc % 2 == 0) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    for (size_t i = 1; i < call->argc; i += 2) {
+        if (!apply_option(call, i, &chosen)) {
+            reply_error(call->reply, "ERR Unrecognized REPLCONF option: %.*s %.*s",
+                        shown_size(call->argv[i]), call->argv[i].data,
+                        shown_size(call->argv[i + 1]), call->argv[i + 1].data);
+            return;
+        }
+    }
+    call->session->export_options = (uint8_t)chosen;
+    reply_ok(call->reply);
+}
+
+void sync_command(struct call *call)
+{
+    const struct session *session = call->session;
+    const unsigned needed = EXPORT_WITH_MARK | EXPORT_ALONE;
+    const unsigned pushed =
+        SESSION_TRACKING | SESSION_SUBSCRIBED | SESSION_REDIRECTED_TO | SESSION_MONITOR;
+    const char *error = node_level_error(worker_node(call->worker), LEVEL_CUTS,
+                                         "ERR an export needs all nodes to run this release");
+    if ((session->export_options & needed) != needed) {
+        error = "ERR 'sync' is not supported for a replica: Redis cannot replicate Torc; copy keys "
+                "with redis-cli --rdb, or DUMP and RESTORE.";
+    } else if (session->access != ACCESS_ANY) {
+        error = "ERR an export has the whole cluster: ask for it once, at a client port";
+    } else if ((atomic_load(&session->modes) & pushed) != 0) {
+        error = "ERR SYNC is not allowed on a connection that gets messages";
+    }
+    if (error != NULL) {
+        reply_error(call->reply, "%s", error);
+    } else {
+        export_start(call);
+    }
+}
+
+/* ---- between nodes ---- */
+
+/* All arguments are numbers. False after it has replied. */
+static bool read_numbers(struct call *call, uint64_t *out)
+{
+    for (size_t i = 1; i < call->argc; i++) {
+        if (!parse_uint64(call->argv[i], &out[i - 1])) {
+            call_reply_syntax_error(call);
+            return false;
+        }
+    }
+    return true;
+}
+
+void torc_export_begin_command(struct call *call)
+{
+    struct node *node = worker_node(call->worker);
+    uint64_t numbers[4] = {0};
+    if (!read_numbers(call, numbers)) {
+        return;
+    }
+    if (numbers[0] == 0 || numbers[1] == 0 || numbers[1] > CUT_MAX || numbers[3] > RDB_FOR_VALKEY) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    if (atomic_load(&node->has_bare_links)) {
+        reply_error(call->reply, "ERR it has run beside a node of release 0.1.0: restart it once");
+        return;
+    }
+    const char *refusal =
+        snapshot_begin(node, &(struct snapshot_terms){.id = numbers[0],
+                                                      .cut = numbers[1],
+                                                      .epoch = numbers[2],
+                                                      .family = (enum rdb_family)numbers[3]});
+    refusal == NULL ? reply_ok(call->reply) : reply_error(call->reply, "TRYAGAIN %s", refusal);
+}
+
+void torc_export_read_command(struct call *call)
+{
+    uint64_t numbers[3] = {0};
+    if (!read_numbers(call, numbers)) {
+        return;
+    }
+    struct snapshot_read read = {.id = numbers[0],
+                                 .offset = numbers[1],
+                                 .size_max =
+                                     numbers[2] < READ_SIZE_MAX ? numbers[2] : READ_SIZE_MAX};
+    const enum snapshot_progress progress = snapshot_read(call->worker, &read, call->answer);
+    if (progress == SNAPSHOT_FAILED) {
+        reply_error(call->reply, "ERR %s", read.error);
+    } else {
+        reply_array(call->reply, 2);
+        reply_integer(call->reply, progress);
+        reply_bulk(call->reply, buf_bytes(&read.bytes));
+    }
+    buf_deinit(&read.bytes);
+}
+
+void torc_export_end_command(struct call *call)
+{
+    uint64_t id = 0;
+    if (read_numbers(call, &id)) {
+        snapshot_end(worker_node(call->worker), id);
+        reply_ok(call->reply);
+    }
+}

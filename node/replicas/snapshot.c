@@ -1,0 +1,554 @@
+#include "node/replicas/snapshot.h"
+
+#include "base/error.h"
+#include "node/commands/call.h"
+#include "node/os/clock.h"
+#include "node/rdb/record_queue.h"
+#include "node/replicas/publish.h"
+#include "node/store/databases.h"
+#include "node/store/piece.h"
+#include "node/store/snapshot.h"
+#include "replication/copy_lock.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#ifndef SNAPSHOT_STEP_BYTES
+#define SNAPSHOT_STEP_BYTES (16u * 1024) /* of keys and values: about 50 microseconds */
+#endif
+#define PIECE_BYTES (30u * 1024)    /* of a big value: nearly fills a buffer of a power of two */
+#define SLOT_STEP_BYTES 32          /* what a look at a slot counts as */
+#define QUEUED_ENOUGH (64u * 1024)  /* the scan waits until the reader has taken these */
+#define STALL_BYTES_MAX (16u << 20) /* that a worker saves at once, if no helper can */
+#define COST_PER_BYTE 4             /* of saving a value, against copying it */
+#define OVERSHOOT_SHARE_PERCENT 3   /* of --memory, beside what is free */
+#define UNLIMITED_BYTES_MIN (256u << 20) /* without --memory: this, or as much as the data */
+
+#define NO_MEMORY "there is no memory"
+#define NEW_VIEW "the cluster has changed: a node has come or gone, or slots have moved"
+#define TOO_SLOW                                                                                   \
+    "the old values of changed keys do not fit into --memory: read faster, or when less is "       \
+    "written"
+#define TOO_LARGE "a large value that was not saved yet has been evicted or changed"
+
+struct snapshot {
+    struct spinlock lock; /* nothing else is taken under it */
+    /* lock; node->snapshot_cut is written under it too */
+    struct snapshot_terms terms; /* of the present snapshot, or the last one */
+    const char *failure;         /* of that one; NULL = none */
+    struct record_queue queue;
+    size_t queue_charged;             /* bytes of it that are in the ledger */
+    struct record_block *scanned_end; /* of the big value that the scan is in; NULL = none */
+    uint64_t offset;                  /* bytes that were read */
+    uint64_t read_ms;                 /* monotonic clock */
+    uint32_t next_slot;               /* all before it are saved */
+    /* any thread */
+    _Atomic bool has_remains; /* slots may have parts of a snapshot that has ended */
+};
+
+/* A big value that is being saved in pieces. */
+struct big_value {
+    struct rdb_record_writer writer;
+    struct record_block *end; /* valid while the snapshot runs; NULL = nothing is written yet */
+};
+
+/* A slot that has passed the cut, and has keys to save. Slot lock. */
+struct slot_snapshot {
+    struct snapshot_sink sink; /* first, so that one is the other */
+    struct node *node;
+    struct keyspace *keys; /* of database 0; a refill gives the slot others */
+    uint64_t cut;
+    enum rdb_family family;
+    size_t stall_left;             /* bytes that the present changes may have saved */
+    struct keyspace *scanned_keys; /* where the scan is within a big value; NULL = it is not */
+    struct buf scanned_key;
+    struct big_value scanned;
+};
+
+/* ---- the queue and its memory ---- */
+
+/* False: that snapshot has ended, and nothing is locked. */
+static bool lock_running(struct node *node, uint64_t cut)
+{
+    spin_lock(&node->snapshot->lock);
+    const bool runs = cut != 0 && atomic_load(&node->snapshot_cut) == cut;
+    if (!runs) {
+        spin_unlock(&node->snapshot->lock);
+    }
+    return runs;
+}
+
+/* `failure` NULL: it is complete, or no longer wanted. */
+static void stop(struct node *node, uint64_t cut, const char *failure)
+{
+    struct snapshot *snapshot = node->snapshot;
+    if (!lock_running(node, cut)) {
+        return;
+    }
+    struct record_queue queue = snapshot->queue;
+    const size_t charged = snapshot->queue_charged;
+    atomic_store(&node->snapshot_cut, 0);
+    snapshot->failure = failure;
+    snapshot->queue = (struct record_queue){0};
+    snapshot->queue_charged = 0;
+    spin_unlock(&snapshot->lock);
+    atomic_store(&snapshot->has_remains, true);
+    record_queue_deinit(&queue);
+    ledger_enter(node, ACCOUNT_SNAPSHOT, -(int64_t)charged);
+}
+
+/* Nothing is evicted or refused for a snapshot: it gets what is free, and part of the overshoot. */
+static bool has_room(const struct node *node)
+{
+    const uint64_t limit = ledger_mark(node, MARK_LIMIT);
+    const uint64_t data = node_memory(node);
+    const uint64_t wanted = ledger_balance(&node->ledger, ACCOUNT_SNAPSHOT);
+    if (limit == 0) {
+        return wanted <= UNLIMITED_BYTES_MIN || wanted <= data;
+    }
+    const uint64_t part = ledger_data_part(limit, &node->ledger.overhead);
+    const uint64_t kept = data > node_freeing(node) ? data - node_freeing(node) : 0;
+    return wanted <= limit / 100 * OVERSHOOT_SHARE_PERCENT + (part > kept ? part - kept : 0);
+}
+
+/* Unlocks after a change of the queue. False: the snapshot has failed. */
+static bool unlock_queue(struct node *node, uint64_t cut)
+{
+    struct snapshot *snapshot = node->snapshot;
+    const int64_t grown = (int64_t)snapshot->queue.memory - (int64_t)snapshot->queue_charged;
+    const bool failed = snapshot->queue.failed;
+    snapshot->queue_charged = snapshot->queue.memory;
+    if (grown != 0) {
+        ledger_enter(node, ACCOUNT_SNAPSHOT, grown);
+    }
+    spin_unlock(&snapshot->lock);
+    if (failed || (grown > 0 && !has_room(node))) {
+        stop(node, cut, failed ? NO_MEMORY : TOO_SLOW);
+        return false;
+    }
+    return true;
+}
+
+/* ---- saving keys ---- */
+
+static bool save_small(const struct slot_snapshot *part, struct keyspace *keys,
+                       const struct object *object)
+{
+    struct rdb_record_writer writer;
+    struct buf record = {0};
+    rdb_record_begin(&writer, part->family, object, keyspace_expire_at_ms(keys, object), &record);
+    while (!rdb_record_continue(&writer, object, PIECE_OBJECT_MIN, &record)) {
+    }
+    bool saved = !record.failed && lock_running(part->node, part->cut);
+    if (saved) {
+        record_queue_add(&part->node->snapshot->queue, keyspace_number(keys), buf_bytes(&record));
+        saved = unlock_queue(part->node, part->cut);
+    }
+    buf_deinit(&record);
+    return saved;
+}
+
+enum piece_result { PIECE_MORE, PIECE_LAST, PIECE_FAILED };
+
+static enum piece_result save_piece(struct slot_snapshot *part, struct big_value *value,
+                                    struct keyspace *keys, const struct object *object)
+{
+    struct snapshot *snapshot = part->node->snapshot;
+    struct buf piece = {0};
+    if (value->end == NULL) {
+        rdb_record_begin(&value->writer, part->family, object, keyspace_expire_at_ms(keys, object),
+                         &piece);
+    }
+    const bool is_last = rdb_record_continue(&value->writer, object, PIECE_BYTES, &piece);
+    if (!lock_running(part->node, part->cut)) {
+        buf_deinit(&piece);
+        return PIECE_FAILED;
+    }
+    if (value->end == NULL) {
+        value->end = record_queue_open(&snapshot->queue, keyspace_number(keys));
+    }
+    if (value->end != NULL) {
+        record_queue_add_piece(&snapshot->queue, value->end, &piece, is_last);
+    }
+    if (value == &part->scanned) {
+        snapshot->scanned_end = is_last ? NULL : value->end;
+    }
+    const bool saved = unlock_queue(part->node, part->cut);
+    buf_deinit(&piece);
+    return !saved ? PIECE_FAILED : is_last ? PIECE_LAST : PIECE_MORE;
+}
+
+static bool save(struct snapshot_sink *sink, struct keyspace *keys, const struct object *object)
+{
+    struct slot_snapshot *part = (struct slot_snapshot *)sink;
+    const bool is_scanned = part->scanned_keys == keys &&
+                            bytes_equal(buf_bytes(&part->scanned_key), object_key(object));
+    const size_t size = object_memory(object);
+    if (size > part->stall_left) {
+        stop(part->node, part->cut, TOO_LARGE);
+        return false;
+    }
+    part->stall_left -= size;
+    if (!is_scanned && !object_is_big(object)) {
+        return save_small(part, keys, object);
+    }
+    struct big_value other = {.end = NULL};
+    enum piece_result result = PIECE_MORE;
+    part->scanned_keys = is_scanned ? NULL : part->scanned_keys;
+    while (result == PIECE_MORE) {
+        result = save_piece(part, is_scanned ? &part->scanned : &other, keys, object);
+    }
+    return result == PIECE_LAST;
+}
+
+static bool charge(struct snapshot_sink *sink, int64_t bytes)
+{
+    const struct slot_snapshot *part = (struct slot_snapshot *)sink;
+    ledger_enter(part->node, ACCOUNT_SNAPSHOT, bytes);
+    if (bytes > 0 && !has_room(part->node)) {
+        stop(part->node, part->cut, TOO_SLOW);
+    }
+    return bytes < 0 || atomic_load(&part->node->snapshot_cut) == part->cut;
+}
+
+/* ---- slots ---- */
+
+static void drop_part(struct slot *slot)
+{
+    struct slot_snapshot *part = slot->snapshot;
+    if (part == NULL) {
+        return;
+    }
+    for (struct keyspace *keys = part->keys; keys != NULL; keys = keyspace_next(keys)) {
+        keyspace_snapshot_end(keys);
+    }
+    buf_deinit(&part->scanned_key);
+    free(part);
+    slot->snapshot = NULL;
+}
+
+void snapshot_before_transaction(struct node *node, struct slot *slot)
+{
+    /* In this order, against that of snapshot_begin. */
+    const uint64_t now = cuts_now(&node->cuts);
+    const uint64_t cut = atomic_load(&node->snapshot_cut);
+    if (now < cut || slot->passed_cut == cut || !lock_running(node, cut)) {
+        return;
+    }
+    const enum rdb_family family = node->snapshot->terms.family;
+    spin_unlock(&node->snapshot->lock);
+    drop_part(slot);
+    slot->passed_cut = cut;
+    if (databases_count(slot_keys(slot)) == 0) {
+        return;
+    }
+    struct slot_snapshot *part = slot->snapshot = malloc(sizeof(*part));
+    if (part == NULL) {
+        stop(node, cut, NO_MEMORY);
+        return;
+    }
+    *part = (struct slot_snapshot){.sink = {.save = save, .charge = charge},
+                                   .node = node,
+                                   .keys = slot_keys(slot),
+                                   .cut = cut,
+                                   .family = family,
+                                   .stall_left = STALL_BYTES_MAX};
+    for (struct keyspace *keys = part->keys; keys != NULL; keys = keyspace_next(keys)) {
+        keyspace_snapshot_begin(keys, &part->sink);
+    }
+}
+
+void snapshot_before_changes(const struct worker *thread, struct slot *slot)
+{
+    /* A transaction that has taken the slot before the cut is part of it, if it commits. */
+    if (slot_leads(slot) && !copy_has_writer(&slot->copy)) {
+        snapshot_before_transaction(thread->node, slot);
+    }
+    if (slot->snapshot != NULL) {
+        slot->snapshot->stall_left = thread->is_helper ? SIZE_MAX : STALL_BYTES_MAX;
+    }
+}
+
+bool snapshot_defers_flush(struct call *call)
+{
+    size_t bytes = 0;
+    for (struct keyspace *keys = keyspace_find_in(call->keys, 0); keys != NULL;
+         keys = keyspace_next(keys)) {
+        bytes += keyspace_has_snapshot(keys) ? keyspace_memory(keys) : 0;
+    }
+    return call_defer_bytes(call, COST_PER_BYTE * bytes);
+}
+
+bool snapshot_defers(struct call *call)
+{
+    const struct command *command = call->command;
+    if (!call->may_defer || call->keys == NULL ||
+        (command->flags & (COMMAND_WRITE | COMMAND_BATCH)) != COMMAND_WRITE) {
+        return false;
+    }
+    if ((command->flags & COMMAND_ANY_KEY) != 0) {
+        return snapshot_defers_flush(call);
+    }
+    const size_t end =
+        keyspace_has_snapshot(call->keys) ? command_keys_end(command, call->argv, call->argc) : 0;
+    size_t bytes = 0;
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        const struct object *object = keyspace_snapshot_pending(call->keys, call->argv[i]);
+        bytes += object == NULL ? 0 : object_memory(object);
+    }
+    return call_defer_bytes(call, COST_PER_BYTE * bytes);
+}
+
+bool snapshot_admits(struct slot *slot, struct call *call)
+{
+    snapshot_before_changes(call->worker, slot);
+    return !snapshot_defers(call);
+}
+
+/* ---- the scan ---- */
+
+static void scan_big_value(struct slot_snapshot *part)
+{
+    struct keyspace *keys = part->scanned_keys;
+    const struct bytes key = buf_bytes(&part->scanned_key);
+    const struct object *object = keyspace_snapshot_pending(keys, key);
+    assert(object != NULL); /* a change would have saved the rest */
+    const enum piece_result result = save_piece(part, &part->scanned, keys, object);
+    part->sink.failed = result == PIECE_FAILED;
+    if (result == PIECE_LAST) {
+        part->scanned_keys = NULL;
+        keyspace_snapshot_skip(keys, key);
+    }
+}
+
+/* True: all of the slot is saved, or the sink has failed. */
+static bool scan_part(struct slot_snapshot *part, size_t *budget)
+{
+    struct keyspace *keys = part->keys;
+    while (keys != NULL && !part->sink.failed && *budget > 0) {
+        const struct object *big = NULL;
+        if (part->scanned_keys != NULL) {
+            scan_big_value(part);
+            *budget = 0;
+        } else if (!keyspace_has_snapshot(keys)) {
+            keys = keyspace_next(keys);
+        } else if ((big = keyspace_snapshot_step(keys, budget)) != NULL) {
+            const struct bytes key = object_key(big);
+            buf_reset(&part->scanned_key, 0);
+            buf_append(&part->scanned_key, key.data, key.size);
+            part->sink.failed = part->scanned_key.failed;
+            part->scanned_keys = keys;
+            part->scanned = (struct big_value){.end = NULL};
+        }
+    }
+    return keys == NULL || part->sink.failed;
+}
+
+/* False: it has to go on there later. */
+static bool scan_slot(struct worker *worker, struct slot *slot, uint64_t cut, size_t *budget,
+                      struct answer *answer)
+{
+    if (!slot_try_lock(slot)) {
+        return false;
+    }
+    /* Once the slot has passed the cut, a transaction may have it: what that changes is saved. */
+    snapshot_before_changes(worker, slot);
+    const bool is_done = slot_leads(slot) && slot->passed_cut == cut &&
+                         (slot->snapshot == NULL || scan_part(slot->snapshot, budget));
+    if (is_done) {
+        if (slot->snapshot != NULL && slot->snapshot->sink.failed) {
+            stop(worker->node, cut, NO_MEMORY); /* unless it has failed for another reason */
+        }
+        drop_part(slot);
+        slot_collect_acks(worker, slot, &answer->acks);
+    }
+    slot_unlock(slot);
+    return is_done;
+}
+
+static bool is_primary(const struct node *node, const struct view *view, uint32_t slot)
+{
+    uint16_t owners[COPIES_MAX];
+    return view_owners(view, (uint16_t)slot, owners) > 0 &&
+           node_id_equal(&view->nodes[owners[0]].id, &node->id);
+}
+
+/* Returns the slot at which to go on. The view says which ones, because the slots get their roles
+ * in a new view before that is known. */
+static uint32_t scan(struct worker *worker, const struct snapshot_terms *terms, uint32_t slot,
+                     struct answer *answer)
+{
+    struct node *node = worker->node;
+    const struct view *view = node_view(node);
+    size_t budget = view->epoch == terms->epoch ? SNAPSHOT_STEP_BYTES : 0;
+    while (slot < SLOT_COUNT && budget > 0 &&
+           (!is_primary(node, view, slot) ||
+            scan_slot(worker, &node->slots[slot], terms->cut, &budget, answer))) {
+        budget -= budget < SLOT_STEP_BYTES ? budget : SLOT_STEP_BYTES;
+        slot++;
+    }
+    view_release(view);
+    return slot;
+}
+
+/* ---- the reader ---- */
+
+const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms)
+{
+    struct snapshot *snapshot = node->snapshot;
+    /* A slot that came here after the cut would bring later writes along. */
+    if (atomic_load(&node->epoch) != terms->epoch || atomic_load(&node->unserved_slots) > 0) {
+        return "slots are changing hands";
+    }
+    const uint64_t now_ms = clock_monotonic_ms();
+    spin_lock(&snapshot->lock);
+    const bool is_free = atomic_load(&node->snapshot_cut) == 0;
+    if (is_free) {
+        snapshot->terms = *terms;
+        snapshot->failure = NULL;
+        snapshot->scanned_end = NULL;
+        snapshot->offset = snapshot->next_slot = 0;
+        snapshot->read_ms = now_ms;
+        atomic_store(&node->snapshot_cut, terms->cut);
+    }
+    const bool is_in_time = is_free && cuts_plan(&node->cuts, terms->cut);
+    if (is_free && !is_in_time) {
+        atomic_store(&node->snapshot_cut, 0); /* no slot has seen it: they take the lock */
+    }
+    spin_unlock(&snapshot->lock);
+    return is_in_time ? NULL : is_free ? "the cut has passed" : "another export is running";
+}
+
+static enum snapshot_progress explain(struct snapshot *snapshot, struct snapshot_read *read)
+{
+    spin_lock(&snapshot->lock);
+    const bool is_known = snapshot->terms.id == read->id && snapshot->failure != NULL;
+    read->error = is_known ? snapshot->failure : "the node has no such export";
+    spin_unlock(&snapshot->lock);
+    return SNAPSHOT_FAILED;
+}
+
+/* 0: that snapshot does not run. */
+static uint64_t cut_of(struct node *node, uint64_t id)
+{
+    spin_lock(&node->snapshot->lock);
+    const uint64_t cut = node->snapshot->terms.id == id ? atomic_load(&node->snapshot_cut) : 0;
+    spin_unlock(&node->snapshot->lock);
+    return cut;
+}
+
+enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read *read,
+                                     struct answer *answer)
+{
+    struct node *node = worker->node;
+    struct snapshot *snapshot = node->snapshot;
+    const struct record_queue *queue = &snapshot->queue;
+    const uint64_t now_ms = clock_monotonic_ms();
+    const uint64_t cut = cut_of(node, read->id);
+    if (!lock_running(node, cut)) {
+        return explain(snapshot, read);
+    }
+    const struct snapshot_terms terms = snapshot->terms;
+    const bool is_next = snapshot->offset == read->offset;
+    const bool scans =
+        is_next && read->size_max > 0 &&
+        (queue->size < QUEUED_ENOUGH || record_queue_awaits(queue, snapshot->scanned_end));
+    uint32_t slot = snapshot->next_slot;
+    snapshot->read_ms = now_ms;
+    spin_unlock(&snapshot->lock);
+
+    cuts_advance(&node->cuts, cut);
+    slot = scans ? scan(worker, &terms, slot, answer) : slot;
+    answer_guard(answer, worker->term);
+    if (!is_next || atomic_load(&node->epoch) != terms.epoch) {
+        stop(node, cut, is_next ? NEW_VIEW : "a reply was lost");
+    }
+
+    if (!lock_running(node, cut)) {
+        return explain(snapshot, read);
+    }
+    if (!queue->failed) {
+        record_queue_take(&snapshot->queue, read->size_max, &read->bytes);
+    }
+    snapshot->offset += buf_size(&read->bytes);
+    snapshot->next_slot = slot;
+    const enum snapshot_progress progress = queue->within_record ? SNAPSHOT_WITHIN_RECORD
+                                            : slot == SLOT_COUNT && queue->first == NULL
+                                                ? SNAPSHOT_DONE
+                                                : SNAPSHOT_MORE;
+    if (!unlock_queue(node, cut) || read->bytes.failed) {
+        stop(node, cut, NO_MEMORY);
+        return explain(snapshot, read);
+    }
+    if (progress == SNAPSHOT_DONE) {
+        stop(node, cut, NULL);
+    }
+    return progress;
+}
+
+void snapshot_end(struct node *node, uint64_t id)
+{
+    stop(node, cut_of(node, id), NULL);
+}
+
+/* ---- life ---- */
+
+/* False: a slot was busy. */
+static bool drop_remains(struct node *node)
+{
+    bool all = true;
+    for (struct slot *slot = node->slots; slot < node->slots + SLOT_COUNT; slot++) {
+        if (!slot_try_lock(slot)) {
+            all = false;
+            continue;
+        }
+        if (slot->passed_cut != atomic_load(&node->snapshot_cut)) {
+            drop_part(slot);
+        }
+        slot_unlock(slot);
+    }
+    return all;
+}
+
+void snapshot_tick(struct node *node, uint64_t now_ms)
+{
+    struct snapshot *snapshot = node->snapshot;
+    const uint64_t cut = atomic_load(&node->snapshot_cut);
+    if (snapshot == NULL) {
+        return;
+    }
+    if (cut != 0 && lock_running(node, cut)) {
+        const char *failure = atomic_load(&node->epoch) != snapshot->terms.epoch ? NEW_VIEW
+                              : now_ms > snapshot->read_ms + SNAPSHOT_IDLE_MS
+                                  ? "the node that collects it has been silent"
+                              : !has_room(node) ? TOO_SLOW
+                                                : NULL;
+        spin_unlock(&snapshot->lock);
+        if (failure != NULL) {
+            stop(node, cut, failure);
+        }
+    }
+    if (atomic_load(&snapshot->has_remains) && atomic_exchange(&snapshot->has_remains, false) &&
+        !drop_remains(node)) {
+        atomic_store(&snapshot->has_remains, true);
+    }
+}
+
+int snapshot_create(struct node *node)
+{
+    node->snapshot = calloc(1, sizeof(*node->snapshot));
+    return node->snapshot == NULL ? TORC_ENOMEM : TORC_OK;
+}
+
+void snapshot_destroy(struct node *node)
+{
+    if (node->snapshot == NULL) {
+        return;
+    }
+    stop(node, atomic_load(&node->snapshot_cut), NULL);
+    for (unsigned i = 0; node->slots != NULL && i < SLOT_COUNT; i++) {
+        drop_part(&node->slots[i]);
+    }
+    free(node->snapshot);
+    node->snapshot = NULL;
+}

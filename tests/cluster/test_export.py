@@ -1,0 +1,260 @@
+"""torc-ring export and redis-cli --rdb: the whole cluster at one moment, as Redis loads it."""
+
+import contextlib
+import random
+import resource
+import signal
+import socket
+import subprocess
+import threading
+
+import pytest
+
+from ring_tool import REFUSED, UNFINISHED, USAGE, begin, end, run, well
+from server_dumps import LATER_MS, value_of
+from torc_cluster import PATIENCE, Raw, encode, key_for, running_server, wait_until
+
+LIBRARY = "#!lua name=kept\nredis.register_function('kept', function() return 7 end)"
+BIG = 12000  # elements of a value that is saved in pieces
+MARK_SIZE = 40
+FAILURE = b"-ERR the export has failed: "
+
+
+def ask(raw, *commands):
+    """Commands as texts, or as tuples; none may fail. Returns the last reply."""
+    raw.send(b"".join(encode(*(words.split() if isinstance(words, str) else words)) for words in commands))
+    replies = [raw.reply() for _ in commands]
+    assert not [reply for reply in replies if isinstance(reply, Exception)]
+    return replies[-1]
+
+
+def fill(raw):
+    names = [f"{i:024}" for i in range(BIG)]
+    numbered = [word for i, name in enumerate(names) for word in (i, name)]
+    ask(raw, "SELECT 3", "SET text three", "RPUSH list a 1", "SELECT 0", f"SET text zero PXAT {LATER_MS}",
+        ("SET", "", ""), "SET number -70000", "SADD set 1 b", "SADD numbers 1 2", "ZADD zset 0.1 a inf b",
+        "HSET plain f 1", "HSET hash f 1 g 2", f"HPEXPIREAT hash {LATER_MS} FIELDS 1 g", "PFADD count a b",
+        "XADD stream 1-1 f v", "XADD stream 2-1 g w", "XGROUP CREATE stream group 0",
+        "XGROUP CREATECONSUMER stream group idle", "XREADGROUP GROUP group ann COUNT 1 STREAMS stream >",
+        "XGROUP CREATE empty group $ MKSTREAM", ("SET", "big:text", bytes(range(256)) * 2000),
+        ("RPUSH", "big:list", *names), ("SADD", "big:set", *names), ("ZADD", "big:zset", *numbered),
+        ("HSET", "big:hash", *numbered), f"HPEXPIREAT big:hash {LATER_MS} FIELDS 2 7 900",
+        *(("XADD", "big:stream", f"{i + 1}-1", "f", names[i] * 40) for i in range(400)),
+        "XGROUP CREATE big:stream first 0", "XGROUP CREATE big:stream second 0",
+        "XREADGROUP GROUP first ann COUNT 200 STREAMS big:stream >",
+        "XREADGROUP GROUP first bob COUNT 70 STREAMS big:stream >")
+
+
+def fill_ballast(raw, count=1600):
+    """More than sockets hold, so that an export stops while its client does not read."""
+    ask(raw, *(("SETRANGE", f"ballast:{i}", 10000, i) for i in range(count)))
+
+
+@contextlib.contextmanager
+def loaded(program, path):
+    with running_server(program, "--dir", path.parent, "--dbfilename", path.name,
+                        "--enable-debug-command", "yes") as port, Raw(port) as raw:
+        wait_until(lambda: raw.command("PING") == b"PONG")
+        raw.url = f"redis://127.0.0.1:{port}"
+        yield raw
+
+
+def streams(raw):
+    return [value_of(raw, key, timed=True) for key in ("stream", "empty", "big:stream")]
+
+
+@contextlib.contextmanager
+def stalled_export(node):
+    """An export whose moment has passed at that node, and whose client reads no more."""
+    with node.raw() as raw:
+        raw.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+        ask(raw, "REPLCONF capa eof rdb-only 1")
+        raw.send(encode("SYNC"))
+        while len(raw.buffer) < 20000:
+            raw.buffer += (data := raw.socket.recv(65536))
+            assert data and raw.buffer.startswith(b"$"), raw.buffer[:200]
+        yield raw
+
+
+def assert_all_freed(nodes):
+    wait_until(lambda: not any(node.client().info("memory")["memory_reserved"] for node in nodes))
+
+
+def test_redis_and_import_load_all_that_the_cluster_has(cluster, control_program, tmp_path):
+    path, second = tmp_path / "all.rdb", tmp_path / "cli.rdb"
+    cli = ["redis-cli", "-p", str(cluster[2].port)]
+    with cluster[1].raw() as raw:
+        fill(raw)
+        ask(raw, "FUNCTION FLUSH", ("FUNCTION", "LOAD", LIBRARY))
+        try:
+            assert "for Redis 7.4 or later" in well(cluster, "export", path)
+            well(cluster, "export", tmp_path / "valkey.rdb", "--for", "valkey")
+            for option, name in (("--rdb", second), ("--functions-rdb", tmp_path / "functions.rdb")):
+                subprocess.run([*cli, option, name], check=True, capture_output=True, timeout=30 * PATIENCE)
+            with loaded(control_program, tmp_path / "functions.rdb") as server:
+                assert (ask(server, "DBSIZE"), ask(server, "FCALL kept 0")) == (0, 7)
+            with loaded(control_program, second) as server:
+                assert "they are equal" in well(cluster, "compare", server.url)
+            with loaded(control_program, path) as server:
+                assert "they are equal" in well(cluster, "compare", server.url)
+                assert streams(server) == streams(raw) and ask(server, "FCALL kept 0") == 7
+                assert (tmp_path / "valkey.rdb").read_bytes().startswith(b"VALKEY080")
+                ask(raw, "FLUSHALL", "FUNCTION FLUSH")
+                well(cluster, "import", tmp_path / "valkey.rdb")
+                assert "they are equal" in well(cluster, "compare", server.url)
+                assert streams(server) == streams(raw) and ask(raw, "FCALL kept 0") == 7
+        finally:
+            cluster[0].ask("FUNCTION", "FLUSH")
+
+
+@pytest.mark.parametrize("changes", [
+    ["APPEND text x", "INCR number", "SREM set b", "RENAME zset other", "HPERSIST hash FIELDS 1 g",
+     "DEL plain",
+     "MOVE numbers 3", "XACK stream group 1-1", "SETRANGE big:text 9 x", "LPOP big:list", "SPOP big:set",
+     "MULTI", "ZPOPMIN big:zset", "HSET big:hash 1 x", "SET new 1", "EXEC",
+     ("EVAL", "return redis.call('xtrim', 'big:stream', 'maxlen', 1)", 0),
+     *(f"PEXPIRE ballast:{i} 1" for i in range(0, 1600, 7))],
+    ["SWAPDB 0 3", "FLUSHALL"],
+    ["MULTI", "FLUSHALL", "SET new 1", "EXEC"],
+], ids=["keys", "flush", "flush-in-a-transaction"])
+def test_later_changes_are_not_in_the_file(cluster, control_program, tmp_path, changes):
+    with cluster[0].raw() as raw:
+        fill(raw)
+        fill_ballast(raw)
+        well(cluster, "export", tmp_path / "before.rdb")
+        with stalled_export(cluster[0]) as export:
+            ask(raw, *changes)
+            line, _, rest = export.rest().partition(b"\r\n")
+    assert rest[-MARK_SIZE:] == line[-MARK_SIZE:], rest[-200:]
+    (tmp_path / "during.rdb").write_bytes(rest[:-MARK_SIZE])
+    with loaded(control_program, tmp_path / "before.rdb") as before, \
+            loaded(control_program, tmp_path / "during.rdb") as during:
+        assert ask(during, "DEBUG DIGEST") == ask(before, "DEBUG DIGEST")
+        assert streams(during) == streams(before)
+    assert_all_freed(cluster.nodes)
+
+
+def test_the_sum_of_a_bank_holds(cluster, control_program, tmp_path):
+    accounts = [f"account:{i}" for i in range(50)]
+    stop, failures, rounds = threading.Event(), [], [0, 0, 0]
+
+    def transfer(index):
+        try:
+            with cluster[index].raw() as raw:
+                while not stop.is_set():
+                    pairs = (random.sample(accounts, 2) for _ in range(20))
+                    ask(raw, *(one for a, b in pairs for one in ("MULTI", f"DECR {a}", f"INCR {b}", "EXEC")))
+                    rounds[index] += 1
+        except Exception as error:
+            failures.append(error)
+
+    threads = [threading.Thread(target=transfer, args=(index,)) for index in range(3)]
+    for thread in threads:
+        thread.start()
+    try:
+        wait_until(lambda: failures or all(rounds))
+        for number in range(3):
+            well(cluster, "export", tmp_path / f"{number}.rdb")
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+    assert not failures
+    for number in range(3):
+        with loaded(control_program, tmp_path / f"{number}.rdb") as server:
+            amounts = [int(amount or 0) for amount in ask(server, ("MGET", *accounts))]
+            assert any(amounts) and sum(amounts) == 0
+
+
+def test_a_client_that_goes_leaves_nothing_behind(cluster, tmp_path):
+    with cluster[0].raw() as raw:
+        fill_ballast(raw)
+        with stalled_export(cluster[0]):
+            fill_ballast(raw)
+            assert sum(node.client().info("memory")["memory_reserved"] for node in cluster.nodes) > 2 << 20
+    assert_all_freed(cluster.nodes)
+    well(cluster, "export", tmp_path / "next.rdb")
+
+
+def test_a_file_is_whole_or_absent(cluster, tmp_path):
+    path = tmp_path / "old.rdb"
+    path.write_bytes(b"mine")
+    cluster[0].ask("SETRANGE", "text", 100000, "x")
+    for target, reason in ((path, "--replace overwrites it"), (tmp_path, "not a regular file"),
+                           (tmp_path / "no" / "file", "No such file or directory")):
+        code, _, err = run(cluster, "export", target)
+        assert code == REFUSED and reason in err
+    code, _, err = end(begin(cluster, "export", path, "--replace",
+                             preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (50000, 50000))))
+    assert code == UNFINISHED and f"cannot write {path}: File too large" in err
+    assert list(tmp_path.iterdir()) == [path] and path.read_bytes() == b"mine"
+    well(cluster, "export", path, "--replace")
+    assert list(tmp_path.iterdir()) == [path] and path.read_bytes().startswith(b"REDIS0012")
+    for words in (["export"], ["export", path, "b"], ["export", path, "--for", "memcached"],
+                  ["export", path, "--json"], ["export", path, "--flush"], ["status", "--for", "redis"]):
+        assert run(cluster, *words)[0] == USAGE
+
+
+def test_who_may_ask(cluster, tmp_path):
+    node = cluster[0]
+    with node.raw() as raw, node.raw(direct=True) as direct:
+        assert "cannot replicate" in str(raw.command("SYNC"))
+        assert "Unrecognized" in str(raw.command("REPLCONF", "rdb-for", "memcached"))
+        assert "syntax" in str(raw.command("REPLCONF", "capa"))
+        ask(direct, "REPLCONF capa eof rdb-only 1")
+        assert "client port" in str(direct.command("SYNC"))
+        ask(raw, "REPLCONF capa eof rdb-only 1", "MULTI")
+        assert "not allowed" in str(raw.command("SYNC"))
+    node.ask("ACL", "SETUSER", "careful", "on", ">secret", "~*", "+@all", "-@dangerous")
+    try:
+        with node.raw() as raw:
+            ask(raw, "AUTH careful secret")
+            assert "NOPERM" in str(raw.command("SYNC"))
+        code, _, err = run(cluster, "export", tmp_path / "a.rdb", "--user", "careful", "--password", "secret")
+        assert code == REFUSED and "NOPERM" in err and not list(tmp_path.iterdir())
+    finally:
+        node.ask("ACL", "DELUSER", "careful")
+
+
+def test_a_slow_reader_fails_and_no_client_does(new_cluster):
+    node = new_cluster(1, ["--memory", "128mb", "--eviction", "none"])[0]
+    with node.raw() as raw:
+        fill_ballast(raw, 2400)
+        limit = node.client().info("memory")["used_memory_rss"] + (4 << 20)
+        with stalled_export(node) as export:
+            ask(raw, f"CONFIG SET maxmemory {limit}", *(f"DEL ballast:{i}" for i in range(2400)))
+            assert FAILURE in (last := export.rest()[-300:]) and b"do not fit into --memory" in last
+    assert_all_freed([node])
+
+
+def test_ctrl_c_and_a_lost_node_leave_no_file(new_cluster, tmp_path):
+    cluster = new_cluster(3, ["--busy-reply-threshold", "10"])
+    primaries = cluster.primaries()
+    node = primaries[0]  # torc-ring asks this one
+    key = key_for(lambda slot: primaries[slot] is node)
+
+    def begin_export():
+        """It waits for the slot of the script."""
+        process = begin(cluster, "export", tmp_path / "all.rdb")
+        wait_until(lambda: exports() == 1)
+        return process
+
+    def exports():
+        return sum(client["cmd"] == "sync" for client in node.client().client_list())
+
+    with node.raw() as script:
+        script.send(encode("EVAL", "while true do end", 1, key))
+        wait_until(lambda: "busy running a script" in str(node.ask("GET", key)))
+        process = begin_export()
+        process.send_signal(signal.SIGINT)
+        code, _, err = end(process)
+        assert code == UNFINISHED and "interrupted" in err and not list(tmp_path.iterdir())
+        wait_until(lambda: exports() == 0)
+
+        process = begin_export()
+        code, _, err = run(cluster, "export", tmp_path / "second.rdb")
+        assert code == REFUSED and "another export is running" in err
+        next(other for other in cluster.nodes if other is not node).kill()
+        code, _, err = end(process)
+        assert code == UNFINISHED and "the cluster has changed" in err and not list(tmp_path.iterdir())
+        node.ask("SCRIPT", "KILL")
