@@ -9,10 +9,13 @@
 
 #include <stdlib.h>
 
-/* One of so many is sampled, and each that comes after a pause: rare ones are all seen. A prime, so
- * that a program's cycle of transactions does not always show the same one. */
+/* One of so many is sampled. A prime, so that a program's cycle of transactions does not always
+ * show the same one. */
 #define SAMPLE_EVERY 31
+/* And one more for each pause of this length, of which some are saved up. So rare ones are all
+ * seen, also if they come in a burst, as Sidekiq's heartbeat does. */
 #define PAUSE_MS 10
+#define PAUSES_SAVED_MS 80
 
 struct crossing_sample {
     struct worker *worker;
@@ -71,9 +74,14 @@ struct crossing_sample *crossing_sample_begin(struct worker *worker, const struc
                                               size_t argc)
 {
     struct worker_transactions *state = &worker->transactions;
-    if (++state->unsampled < SAMPLE_EVERY && worker->now_wall_ms - state->sampled_ms < PAUSE_MS) {
+    if (worker->now_wall_ms - state->sampled_ms > PAUSES_SAVED_MS) {
+        state->sampled_ms = worker->now_wall_ms - PAUSES_SAVED_MS;
+    }
+    const bool has_paused = worker->now_wall_ms - state->sampled_ms >= PAUSE_MS;
+    if (++state->unsampled < SAMPLE_EVERY && !has_paused) {
         return NULL;
     }
+    state->sampled_ms += has_paused ? PAUSE_MS : 0;
     struct crossing_sample *self = calloc(1, sizeof(*self));
     if (self != NULL) {
         self->worker = worker;
@@ -81,7 +89,6 @@ struct crossing_sample *crossing_sample_begin(struct worker *worker, const struc
         add_command(self, argv, argc);
     }
     state->unsampled = 0;
-    state->sampled_ms = worker->now_wall_ms;
     return self;
 }
 
