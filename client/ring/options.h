@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define RING_ERROR_SIZE 320
+#define RING_ERROR_SIZE 400
 
 enum ring_verb {
     RING_STATUS,
