@@ -105,9 +105,9 @@ static void effect_restore(struct call *call, struct bytes value, uint64_t expir
 }
 
 /* Notes when and how often it was used, as far as that was said. */
-static void note_use(struct call *call, struct object *object,
-                     const struct restore_options *options)
+static void note_use(struct call *call, const struct restore_options *options)
 {
+    struct object *object = keyspace_find(call->keys, call->argv[1], call->hash);
     keyspace_touch(call->keys, object, call->now_ms);
     if (options->idle_s >= 0) {
         uint64_t idle_s = (uint64_t)options->idle_s;
@@ -128,18 +128,6 @@ static void refuse_dump(struct call *call, int error)
     }
 }
 
-/* A key may be wanted, and be over at once: then only what it replaced is gone. */
-static bool delete_if_over(struct call *call, uint64_t expire_at_ms)
-{
-    if (call->applying || !call_has_expired(call, expire_at_ms)) {
-        return false;
-    }
-    const bool deleted = keyspace_delete(call->keys, call->argv[1], call->hash);
-    assert(deleted);
-    call_effect_delete(call, call->argv[1]);
-    return true;
-}
-
 /* Creates or replaces the first key from a value in its portable form, and replies. */
 static void restore_value(struct call *call, struct bytes value, uint64_t expire_at_ms,
                           const struct restore_options *options)
@@ -156,29 +144,14 @@ static void restore_value(struct call *call, struct bytes value, uint64_t expire
         refuse_dump(call, converted && error == TORC_ECORRUPT ? TORC_EINVAL : error);
         return;
     }
-    if (!delete_if_over(call, expire_at_ms)) {
-        note_use(call, keyspace_find(call->keys, key, call->hash), options);
+    if (!call->applying && call_has_expired(call, expire_at_ms)) {
+        /* It was wanted and is over at once: only what it replaced is gone. */
+        bool deleted = keyspace_delete(call->keys, key, call->hash);
+        assert(deleted);
+        call_effect_delete(call, key);
+    } else {
+        note_use(call, options);
         effect_restore(call, value, expire_at_ms);
-    }
-    reply_ok(call->reply);
-}
-
-/* Most keys of an import are strings. They need no portable form, and replicas get a SET. */
-static void restore_string(struct call *call, struct bytes text, uint64_t expire_at_ms,
-                           const struct restore_options *options)
-{
-    struct object *object;
-    const int error = text.size > OBJECT_SIZE_MAX
-                          ? TORC_EINVAL
-                          : keyspace_set_string(call->keys, call->argv[1], call->hash, text,
-                                                expire_at_ms, &object);
-    if (error != TORC_OK) {
-        refuse_dump(call, error);
-        return;
-    }
-    if (!delete_if_over(call, expire_at_ms)) {
-        note_use(call, object, options);
-        effect_set(call, call->argv[1], text, expire_at_ms);
     }
     reply_ok(call->reply);
 }
@@ -212,19 +185,11 @@ void restore_command(struct call *call)
     }
     /* Replicas get the portable form, which every release knows. */
     struct buf converted = {0};
-    struct bytes text = {0};
-    const bool is_string = rdb_is_string(call->argv[3]);
-    const size_t copies = call->effects != NULL ? 2 : 1; /* for the store, and for the effect */
-    int result = call->applying ? TORC_ENOTFOUND
-                 : is_string    ? rdb_to_string(call->argv[3], &converted, &text)
-                                : rdb_to_object(call->argv[3], &converted);
-    if (result == TORC_OK && is_string) {
-        if (!call_defer_copy(call, text.size * copies)) {
-            restore_string(call, text, expire_at_ms, &options);
-        }
-    } else if (result == TORC_OK || result == TORC_ENOTFOUND) {
+    int result = call->applying ? TORC_ENOTFOUND : rdb_to_object(call->argv[3], &converted);
+    if (result == TORC_OK || result == TORC_ENOTFOUND) {
         struct bytes value = result == TORC_OK ? buf_bytes(&converted) : call->argv[3];
-        if (!call_defer_copy(call, buf_size(&converted) * copies)) {
+        /* Once for the store, and once for the effect. */
+        if (!call_defer_copy(call, buf_size(&converted) * (call->effects != NULL ? 2 : 1))) {
             restore_value(call, value, expire_at_ms, &options);
         }
     } else if (result == TORC_EUNSUPPORTED) {

@@ -11,7 +11,6 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
-#include "rdb/rdb_type.h"
 
 /* Every Redis from 4.0 on takes this version. */
 #define RDB_VERSION_WRITTEN 8
@@ -23,15 +22,7 @@
  * the value is lawful.
  */
 int rdb_to_object(struct bytes dump, struct buf *out) TORC_MUST_USE;
-/* True if it begins as the dump of a string does. */
-static inline bool rdb_is_string(struct bytes dump)
-{
-    return dump.size > 0 && dump.data[0] == RDB_STRING;
-}
-/* For such a dump, the string itself; borrowed from the dump, or from `scratch`. The same errors.
- */
-int rdb_to_string(struct bytes dump, struct buf *scratch, struct bytes *out) TORC_MUST_USE;
-/* The reverse of rdb_to_object: `object` is what object_dump has written; a string is consumed
+/* The other way round: `object` is what object_dump has written; a string is consumed
  * (base/consume.h). Out of memory shows in out->failed. */
 void rdb_from_object(struct bytes object, struct buf *out);
 

@@ -274,18 +274,6 @@ static const struct form *find_form(unsigned rdb)
     return found;
 }
 
-int rdb_to_string(struct bytes dump, struct buf *scratch, struct bytes *out)
-{
-    struct reader in;
-    const int opened = rdb_open(dump, &in);
-    if (opened != TORC_OK) {
-        return opened;
-    }
-    (void)read_u8(&in);
-    *out = rdb_read_string(&in, scratch);
-    return scratch->failed ? TORC_ENOMEM : reader_finish(&in);
-}
-
 int rdb_to_object(struct bytes dump, struct buf *out)
 {
     struct reader in;
