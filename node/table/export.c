@@ -6,7 +6,7 @@
 
 const struct command export_rows[] = {
     {"replconf", -1, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, replconf_command,
-     "Says what SYNC is to send.", "3.0.0", "O(1)", .syntax = "[(option value) ...]"},
+     "Says what SYNC is to send.", "3.0.0", "O(1)", NULL},
     {"sync", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, sync_command,
      "Sends the whole cluster at one moment as an RDB file, as for redis-cli --rdb.", "1.0.0",
      O_N_KEYS, NULL},
