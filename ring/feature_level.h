@@ -9,7 +9,8 @@
  *      2   release 0.2.0: torc.crashed; keys that were read and messages travel with replies;
  *          a clock in the heads of transactions; an epoch in torc.messages;
  *          memory in requests for a lease; credits in torc.room; shares of slots, and queues for
- *          them; the client in a request's id; one request for a node's slots in a wait
+ *          them; the client in a request's id; one request for a node's slots in a wait;
+ *          key groups
  *
  * To change a format: raise FEATURE_LEVEL with each release that changes any, add a line here and
  * to docs/internals/protocol.md ("Feature levels"), and write the new form from that level of the

@@ -588,6 +588,36 @@ static bool turn_back(const struct membership_input *input, struct view *next)
     return true;
 }
 
+/* ---- key groups ---- */
+
+/* The next version of the groups; NULL = they stay. The steps in which keys are copied or deleted
+ * end on the wish of the node that does it. The others end when all nodes have carried them out. */
+static const struct key_groups *next_groups(const struct membership_input *input, bool settled)
+{
+    const struct view *view = input->view;
+    const enum key_groups_step step = key_groups_step(view->groups);
+    if (key_groups_version(input->groups) == key_groups_version(view->groups) + 1 &&
+        view->level >= GROUPS_LEVEL && (step != GROUPS_STEADY || settled)) {
+        return key_groups_retain(input->groups);
+    }
+    if ((step == GROUPS_DRAIN || step == GROUPS_COPY) && !view_serves_all_slots(view)) {
+        return key_groups_next(view->groups, GROUPS_NO_OWNER); /* or the keys would wait for it */
+    }
+    return settled && (step == GROUPS_DRAIN || step == GROUPS_SWITCH)
+               ? key_groups_next(view->groups, GROUPS_NO_FAILURE)
+               : NULL;
+}
+
+static bool change_groups(const struct membership_input *input, bool settled, struct view *next)
+{
+    const struct key_groups *groups = next_groups(input, settled);
+    if (groups != NULL) {
+        key_groups_release(next->groups);
+        next->groups = groups;
+    }
+    return groups != NULL;
+}
+
 /* ---- the feature level ---- */
 
 /* The cluster does without the node, and it has no vote: if it comes back it has to read what there
@@ -671,6 +701,9 @@ struct view *membership_next(const struct membership_input *input)
         changed = turn_back(input, next) || move_slots(input, next);
     } else if (!changed && settled) {
         changed = begin_change(input, next);
+    }
+    if (!next->changing || key_groups_step(next->groups) != GROUPS_STEADY) {
+        changed = change_groups(input, settled, next) || changed;
     }
     changed = choose_voters(input, next) || changed;
     if (!changed) {

@@ -4,6 +4,7 @@
  *
  *      silent for a lease ─► down        heard again ─► syncing        holds all it owns ─► up
  *      new, or another weight ─► a target ring ─► slots move ─► the target becomes current
+ *      a key group is added or removed ─► the steps of key_groups.h
  *      every member reads a higher feature level ─► the view has that level
  */
 #ifndef TORC_RING_MEMBERSHIP_H
@@ -50,10 +51,11 @@ struct membership_input {
     const struct member_state *states; /* one for each of view->nodes */
     const struct member_fact *facts;   /* sorted by id */
     size_t fact_count;
-    uint64_t replace_after_ms;    /* a node that is down for so long is given up; 0 = never */
-    const struct node_id *prefer; /* wish: make it primary of all slots it owns; NULL = none */
-    const struct node_id *forget; /* wish: remove it, if it is down; NULL = none */
-    const struct ring_wish *ring; /* NULL = none */
+    uint64_t replace_after_ms;       /* a node that is down for so long is given up; 0 = never */
+    const struct node_id *prefer;    /* wish: make it primary of all slots it owns; NULL = none */
+    const struct node_id *forget;    /* wish: remove it, if it is down; NULL = none */
+    const struct ring_wish *ring;    /* NULL = none */
+    const struct key_groups *groups; /* wish: their next version; NULL = none */
     bool *looked; /* set once no slot of the view moves by itself; then only those that primaries
                      tell of are looked at. For each view anew; NULL = look always */
     struct shortage *shortage; /* see capacity_allows; NULL = changes begin whatever they need */

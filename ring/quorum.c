@@ -5,6 +5,7 @@
 #include "ring/feature_level.h"
 #include "ring/quorum_internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -436,6 +437,11 @@ static int handle_wish(struct quorum *quorum, const struct quorum_wire *wire)
     if (!node_id_is_zero(&wire->forget)) {
         quorum->asked_forget = wire->forget;
     }
+    if (key_groups_version(wire->groups) == key_groups_version(quorum->view->groups) + 1) {
+        key_groups_release(quorum->asked_groups);
+        quorum->asked_groups = key_groups_retain(wire->groups);
+        quorum->asked_groups_ms = quorum->now_ms;
+    }
     if (wire->ring.tag == 0) {
         return TORC_OK;
     }
@@ -459,6 +465,17 @@ int quorum_wish(struct quorum *quorum, const struct quorum_wish *wish, uint64_t 
     int result = wish->ring == NULL ? TORC_OK : ring_wish_copy(&quorum->ring, wish->ring);
     drop_granted_wish(quorum);
     return result;
+}
+
+void quorum_wish_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms)
+{
+    assert(quorum->view->level >= GROUPS_LEVEL);
+    quorum->now_ms = now_ms;
+    struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_WISH);
+    wire.groups = next; /* borrowed */
+    const int result = handle_wish(quorum, &wire);
+    assert(result == TORC_OK); /* only a wish for the ring needs memory */
+    to_voters(quorum, &wire);
 }
 
 static void repeat_wish(struct quorum *quorum)
@@ -716,5 +733,6 @@ void quorum_destroy(struct quorum *quorum)
     view_release(quorum->view);
     ring_wish_deinit(&quorum->ring);
     ring_wish_deinit(&quorum->asked_ring);
+    key_groups_release(quorum->asked_groups);
     free(quorum);
 }

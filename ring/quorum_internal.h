@@ -55,8 +55,10 @@ struct quorum {
     /* Wishes that this node has heard as a voter. The ids count for the present epoch; the ring's
      * wish names the ring that it is for. */
     struct node_id asked_prefer, asked_forget;
-    struct ring_wish asked_ring; /* owned */
-    uint64_t asked_ring_ms;      /* when the ring's wish was last heard */
+    struct ring_wish asked_ring;           /* owned */
+    uint64_t asked_ring_ms;                /* when the ring's wish was last heard */
+    const struct key_groups *asked_groups; /* retained; NULL = none */
+    uint64_t asked_groups_ms;
 
     /* a node that knows a newer view; see quorum_behind */
     struct node_id ahead;

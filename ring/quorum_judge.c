@@ -157,6 +157,11 @@ static const struct ring_wish *asked_ring(const struct quorum *quorum)
     return quorum->asked_ring.tag != 0 && fresh ? &quorum->asked_ring : NULL;
 }
 
+static const struct key_groups *asked_groups(const struct quorum *quorum)
+{
+    return quorum->now_ms < quorum->asked_groups_ms + WISH_FRESH_MS ? quorum->asked_groups : NULL;
+}
+
 static bool all_ready(const struct view *view, const struct member_state *states)
 {
     bool all = true;
@@ -215,6 +220,7 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
                                      .prefer = wish(&quorum->asked_prefer),
                                      .forget = wish(&quorum->asked_forget),
                                      .ring = asked_ring(quorum),
+                                     .groups = asked_groups(quorum),
                                      .looked = &looked,
                                      .shortage = &shortage,
                                      .break_rise_early = quorum->options.break_rise_early};
@@ -287,6 +293,8 @@ uint64_t quorum_calm_until_ms(const struct quorum *quorum)
     bool calm = !view->changing && quorum->complete_epoch == view->epoch && !quorum->leaving &&
                 quorum->slow_count == 0 && quorum->now_ms >= quorum->reports_until_ms &&
                 quorum->wish_until_ms == 0 && quorum->pending_since_ms == 0 &&
+                key_groups_step(view->groups) == GROUPS_STEADY &&
+                key_groups_version(asked_groups(quorum)) <= key_groups_version(view->groups) &&
                 quorum->agreement.accepted_view == NULL &&
                 agreement_is_idle(&quorum->agreement, quorum->now_ms) &&
                 quorum_lease_until_ms(quorum) > quorum->now_ms + view->lease_ms / 2;

@@ -176,6 +176,9 @@ void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out)
         write_id(out, &wire->prefer);
         write_id(out, &wire->forget);
         ring_wish_write(&wire->ring, out);
+        if (wire->groups != NULL) {
+            key_groups_write(wire->groups, out);
+        }
         return;
     }
 }
@@ -199,10 +202,13 @@ static int read_body(struct reader *reader, const struct view *known, struct quo
         wire->slow_count = read_ids(reader, wire->slow, QUORUM_SLOW_MAX);
         return has_ready > 1 ? TORC_ECORRUPT : TORC_OK;
     }
-    case QUORUM_WISH:
+    case QUORUM_WISH: {
         read_id(reader, &wire->prefer);
         read_id(reader, &wire->forget);
-        return ring_wish_read(reader, &wire->ring);
+        const int result = ring_wish_read(reader, &wire->ring);
+        return result == TORC_OK && reader_left(reader) > 0 ? key_groups_read(reader, &wire->groups)
+                                                            : result;
+    }
     }
     return TORC_ECORRUPT;
 }
@@ -243,4 +249,6 @@ void quorum_wire_deinit(struct quorum_wire *wire)
     wire->agreement.view = NULL;
     wire->view = NULL;
     ring_wish_deinit(&wire->ring);
+    key_groups_release(wire->groups);
+    wire->groups = NULL;
 }

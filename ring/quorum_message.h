@@ -64,7 +64,8 @@ struct quorum_wire {
     /* wish; an id of zeros = none */
     struct node_id prefer;
     struct node_id forget;
-    struct ring_wish ring; /* owned by the decoded message; tag 0 = none */
+    struct ring_wish ring;           /* owned by the decoded message; tag 0 = none */
+    const struct key_groups *groups; /* retained by the decoded message; NULL = none */
 };
 
 /* Appends the encoding; out of memory shows in out->failed. */

@@ -194,13 +194,14 @@ uint16_t slot_of_key(struct bytes key)
 
 void slot_make_key(uint16_t slot, char key[SLOT_KEY_SIZE])
 {
-    /* The CRC of two bytes is their product with x^16: divide by x sixteen times. Two bytes are too
-     * few for a hash tag. */
+    /* The CRC of two bytes is their product with x^16: divide by x sixteen times. A zero byte
+     * before them changes nothing, and they are too few for a hash tag. */
     const unsigned polynomial = 0x11021;
     unsigned bits = slot;
     for (int i = 0; i < 16; i++) {
         bits = ((bits & 1) != 0 ? bits ^ polynomial : bits) >> 1;
     }
-    key[0] = (char)(bits >> 8);
-    key[1] = (char)(bits & 0xff);
+    key[0] = '\0';
+    key[1] = (char)(bits >> 8);
+    key[2] = (char)(bits & 0xff);
 }

@@ -17,11 +17,12 @@ uint16_t crc16(struct bytes bytes);
  * empty or not there. Borrowed from the key. */
 struct bytes slot_hash_tag(struct bytes key);
 
-/* Returns the slot of a key, 0 .. SLOT_COUNT - 1. */
+/* Returns the slot of a key that is in no key group, 0 .. SLOT_COUNT - 1: see key_groups_slot. */
 uint16_t slot_of_key(struct bytes key);
 
-#define SLOT_KEY_SIZE 2
-/* Writes a binary key of that slot, by which a command on a whole slot is routed. */
+#define SLOT_KEY_SIZE 3
+/* Writes a binary key of that slot, by which a command on a whole slot is routed. It begins with a
+ * zero byte, so it is in no key group. */
 void slot_make_key(uint16_t slot, char key[SLOT_KEY_SIZE]);
 
 #endif

@@ -103,6 +103,7 @@ struct view *view_clone(const struct view *view)
     memcpy(clone->gaps, view->gaps, sizeof(clone->gaps));
     memcpy(clone->voters, view->voters, sizeof(clone->voters));
     clone->voter_count = view->voter_count;
+    clone->groups = key_groups_retain(view->groups);
     if (is_sealed(view)) {
         view_expect_like(clone, view);
     }
@@ -602,6 +603,7 @@ void view_release(const struct view *view)
         free(mutable_view->owners);
         placement_release(mutable_view->target);
         placement_release(mutable_view->current);
+        key_groups_release(mutable_view->groups);
         free(mutable_view->removed);
         free(mutable_view->nodes);
         free(mutable_view);
@@ -689,4 +691,16 @@ size_t view_learners(const struct view *view, uint16_t slot, uint16_t out[VIEW_L
         count = add_learners(view, owners, nodes, target_count, out, count);
     }
     return count;
+}
+
+bool view_serves_all_slots(const struct view *view)
+{
+    assert(is_sealed(view));
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        const uint16_t primary = view->owners[slot][0];
+        if (primary == PLACEMENT_NONE || view->nodes[primary].status != NODE_UP) {
+            return false;
+        }
+    }
+    return true;
 }

@@ -15,6 +15,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/limits.h"
+#include "ring/key_groups.h"
 #include "ring/node_id.h"
 #include "ring/placement.h"
 
@@ -81,6 +82,8 @@ struct view {
     size_t voter_count;
     struct node_id *removed; /* nodes that were removed and must not come back, oldest first */
     size_t removed_count;    /* at most REMOVED_MAX */
+
+    const struct key_groups *groups; /* retained; NULL = there have never been any */
 
     const struct view *like; /* until sealed: see view_expect_like; retained */
 
@@ -204,6 +207,9 @@ size_t view_owners_target(const struct view *view, uint16_t slot, uint16_t out[C
 /* The nodes where the other ring of a change places the slot: the target ring if the slot has not
  * moved, the current ring if it has; 0 unless changing. */
 size_t view_owners_other(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
+
+/* True if every slot has an owner that is up. */
+bool view_serves_all_slots(const struct view *view);
 
 /* Appends the encoding (docs/internals/protocol.md, "View") in the form of the view's level. Out of
  * memory shows in out->failed. */

@@ -1,0 +1,469 @@
+#include "ring/key_groups.h"
+
+#include "base/error.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static_assert(GROUP_PREFIXES_MAX <= UINT8_MAX, "`first` has indexes of prefixes");
+
+enum prefix_flag { FLAG_KEEP = 1, FLAG_IN_FORCE = 2, FLAG_MOVING = 4, FLAG_RECENT = 8, FLAGS = 15 };
+
+const struct key_groups *key_groups_retain(const struct key_groups *groups)
+{
+    if (groups != NULL) {
+        atomic_fetch_add_explicit(&((struct key_groups *)groups)->references, 1,
+                                  memory_order_relaxed);
+    }
+    return groups;
+}
+
+void key_groups_release(const struct key_groups *groups)
+{
+    struct key_groups *own =
+        (struct key_groups *)groups; /* the count is the one part that changes */
+    if (own != NULL && atomic_fetch_sub_explicit(&own->references, 1, memory_order_acq_rel) == 1) {
+        free(own);
+    }
+}
+
+/* ---- where keys are ---- */
+
+static bool begins_with(struct bytes text, struct bytes start)
+{
+    return text.size >= start.size && memcmp(text.data, start.data, start.size) == 0;
+}
+
+static bool overlap(struct bytes a, struct bytes b)
+{
+    return begins_with(a, b) || begins_with(b, a);
+}
+
+const struct group_prefix *key_groups_find(const struct key_groups *groups, struct bytes key)
+{
+    if (groups == NULL || key.size == 0) {
+        return NULL;
+    }
+    size_t low = groups->first[(uint8_t)*key.data];
+    size_t high = groups->first[(uint8_t)*key.data + 1];
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        const struct group_prefix *prefix = &groups->prefixes[middle];
+        const bool fits = key.size >= prefix->size;
+        const int order = memcmp(key.data, prefix->text, fits ? prefix->size : key.size);
+        if (order == 0 && fits) {
+            return prefix;
+        }
+        if (order <= 0) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return NULL;
+}
+
+bool key_groups_move_key(const struct key_groups *groups, struct bytes key)
+{
+    for (size_t i = 0; key_groups_step(groups) != GROUPS_STEADY && i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if (prefix->moving && begins_with(key, group_prefix_text(prefix))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct group_prefix *key_groups_moving(const struct key_groups *groups)
+{
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        if (groups->prefixes[i].moving) {
+            return &groups->prefixes[i];
+        }
+    }
+    return NULL;
+}
+
+uint16_t key_groups_next_slot(const struct key_groups *groups, struct bytes key)
+{
+    const struct group_prefix *moving = key_groups_moving(groups);
+    assert(moving != NULL && groups->step < GROUPS_SWITCH);
+    return moving->in_force ? slot_of_key(key) : moving->slot;
+}
+
+bool key_groups_protect_key(const struct key_groups *groups, struct bytes key)
+{
+    const struct group_prefix *prefix = key_groups_find(groups, key);
+    return (prefix != NULL && prefix->keep) ||
+           (key_groups_hold_keys(groups) && key_groups_move_key(groups, key));
+}
+
+bool key_groups_use_slot(const struct key_groups *groups, uint16_t slot, bool kept)
+{
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        if (groups->prefixes[i].slot == slot && (groups->prefixes[i].keep || !kept)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key, uint16_t *slot)
+{
+    const uint16_t present = key_groups_slot(groups, key);
+    size_t count = 0;
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if (!prefix->recent || !begins_with(key, group_prefix_text(prefix))) {
+            continue;
+        }
+        const uint16_t ends[] = {prefix->slot, slot_of_key(key)};
+        for (size_t end = 0; end < 2; end++) {
+            if (ends[end] != present && (count == 0 || ends[end] != *slot)) {
+                *slot = ends[end];
+                count++;
+            }
+        }
+    }
+    return count;
+}
+
+/* ---- building ---- */
+
+static struct key_groups *create(size_t room)
+{
+    struct key_groups *groups = calloc(1, sizeof(*groups) + room * sizeof(*groups->prefixes));
+    if (groups != NULL) {
+        atomic_init(&groups->references, 1);
+    }
+    return groups;
+}
+
+/* The next version, with room for `more` prefixes. */
+static struct key_groups *copy_for_next(const struct key_groups *groups, size_t more)
+{
+    struct key_groups *next = create((groups == NULL ? 0 : groups->count) + more);
+    if (next != NULL && groups != NULL) {
+        next->switches = groups->switches;
+        next->step = groups->step;
+        next->failure = groups->failure;
+        next->count = groups->count;
+        memcpy(next->prefixes, groups->prefixes, groups->count * sizeof(*groups->prefixes));
+    }
+    if (next != NULL) {
+        next->version = key_groups_version(groups) + 1;
+    }
+    return next;
+}
+
+static int compare_prefixes(const void *a, const void *b)
+{
+    const struct group_prefix *x = a;
+    const struct group_prefix *y = b;
+    if (x->in_force != y->in_force) {
+        return x->in_force ? -1 : 1;
+    }
+    const int order = strcmp(x->text, y->text);
+    return order != 0 ? order : strcmp(x->name, y->name);
+}
+
+/* Drops prefixes that no longer matter, sorts the others, and computes what follows from them. */
+static const struct key_groups *seal(struct key_groups *groups)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < groups->count; i++) {
+        struct group_prefix prefix = groups->prefixes[i];
+        prefix.size = (uint8_t)strlen(prefix.text);
+        prefix.slot = slot_of_key(bytes_of(prefix.name));
+        if (prefix.in_force || prefix.moving || prefix.recent) {
+            groups->prefixes[count++] = prefix;
+        }
+        groups->in_force += prefix.in_force;
+        groups->keeps_any = groups->keeps_any || (prefix.in_force && prefix.keep);
+    }
+    groups->count = count;
+    qsort(groups->prefixes, count, sizeof(*groups->prefixes), compare_prefixes);
+    size_t at = 0;
+    for (size_t byte = 0; byte < sizeof(groups->first); byte++) {
+        while (at < groups->in_force && (uint8_t)*groups->prefixes[at].text < byte) {
+            at++;
+        }
+        groups->first[byte] = (uint8_t)at;
+    }
+    return groups;
+}
+
+/* ---- wishes ---- */
+
+static bool is_name(struct bytes name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        const char c = name.data[i];
+        const char lower = (char)(c | ('a' - 'A'));
+        if ((c < '0' || c > '9') && (lower < 'a' || lower > 'z') && c != '-' && c != '_' &&
+            c != '.') {
+            return false;
+        }
+    }
+    return name.size > 0 && name.size <= GROUP_NAME_SIZE_MAX && *name.data != '-';
+}
+
+/* Prefixes are printed in logs and in line-oriented replies. */
+static bool is_prefix(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if ((uint8_t)text.data[i] < ' ' || text.data[i] == 0x7f) {
+            return false;
+        }
+    }
+    return text.size > 0 && text.size <= GROUP_PREFIX_SIZE_MAX;
+}
+
+static bool is_of(const struct group_prefix *prefix, struct bytes name)
+{
+    return bytes_equal(bytes_of(prefix->name), name);
+}
+
+/* The index of the group's prefix, whether it is in force or not; groups->count = none. */
+static size_t index_of(const struct key_groups *groups, struct bytes name, struct bytes text)
+{
+    size_t i = 0;
+    while (i < groups->count && !(is_of(&groups->prefixes[i], name) &&
+                                  bytes_equal(group_prefix_text(&groups->prefixes[i]), text))) {
+        i++;
+    }
+    return i;
+}
+
+bool key_groups_grant(const struct key_groups *groups, const struct group_wish *wish)
+{
+    if (groups == NULL) {
+        return wish->prefix_count == 0;
+    }
+    for (size_t i = 0; i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        const bool differs = wish->prefix_count == 0 || (wish->keep && !prefix->keep);
+        if (is_of(prefix, wish->name) && (prefix->moving || (prefix->in_force && differs))) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < wish->prefix_count; i++) {
+        if (index_of(groups, wish->name, wish->prefixes[i]) >= groups->in_force) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* False: `why` says what is wrong. */
+static bool add_prefix(struct key_groups *next, struct bytes name, struct bytes text,
+                       char why[GROUPS_WHY_SIZE])
+{
+    if (!is_prefix(text)) {
+        snprintf(why, GROUPS_WHY_SIZE, "a prefix has 1 to %d bytes, and no control character",
+                 GROUP_PREFIX_SIZE_MAX);
+        return false;
+    }
+    const size_t own = index_of(next, name, text);
+    for (size_t i = 0; i < next->count; i++) {
+        const struct group_prefix *other = &next->prefixes[i];
+        if (i != own && (other->in_force || other->moving) &&
+            overlap(group_prefix_text(other), text)) {
+            snprintf(why, GROUPS_WHY_SIZE, "the prefix '%.*s' overlaps '%s' of the group '%s'",
+                     (int)text.size, text.data, other->text, other->name);
+            return false;
+        }
+    }
+    if (own == GROUP_PREFIXES_MAX) {
+        snprintf(why, GROUPS_WHY_SIZE, "all groups together may have %d prefixes",
+                 GROUP_PREFIXES_MAX);
+        return false;
+    }
+    struct group_prefix *prefix = &next->prefixes[own];
+    if (own == next->count) {
+        memcpy(prefix->name, name.data, name.size);
+        memcpy(prefix->text, text.data, text.size);
+        prefix->size = (uint8_t)text.size;
+        next->count++;
+    }
+    prefix->moving = !prefix->in_force;
+    return true;
+}
+
+int key_groups_begin(const struct key_groups *groups, const struct group_wish *wish,
+                     const struct key_groups **out, char why[GROUPS_WHY_SIZE])
+{
+    if (!is_name(wish->name)) {
+        snprintf(why, GROUPS_WHY_SIZE,
+                 "the name of a group has 1 to %d letters, digits, '_', '.' or '-', and does not "
+                 "begin with '-'",
+                 GROUP_NAME_SIZE_MAX);
+        return TORC_EINVAL;
+    }
+    if (key_groups_grant(groups, wish)) {
+        return TORC_EEXIST;
+    }
+    if (key_groups_step(groups) != GROUPS_STEADY) {
+        return TORC_EAGAIN;
+    }
+    const size_t more = wish->prefix_count;
+    struct key_groups *next =
+        copy_for_next(groups, more < GROUP_PREFIXES_MAX ? more : GROUP_PREFIXES_MAX);
+    if (next == NULL) {
+        return TORC_ENOMEM;
+    }
+    bool keep = wish->keep; /* a later wish without it must not put a queue at risk */
+    for (size_t i = 0; i < next->count; i++) {
+        struct group_prefix *prefix = &next->prefixes[i];
+        if (prefix->in_force && is_of(prefix, wish->name)) {
+            keep = keep || prefix->keep;
+            prefix->moving = wish->prefix_count == 0;
+        }
+    }
+    for (size_t i = 0; i < wish->prefix_count; i++) {
+        if (!add_prefix(next, wish->name, wish->prefixes[i], why)) {
+            free(next);
+            return TORC_EINVAL;
+        }
+    }
+    for (size_t i = 0; i < next->count; i++) {
+        if (is_of(&next->prefixes[i], wish->name)) {
+            next->prefixes[i].keep = keep;
+        }
+    }
+    next->step = key_groups_moving(next) != NULL ? GROUPS_DRAIN : GROUPS_STEADY;
+    next->failure = GROUPS_NO_FAILURE;
+    *out = seal(next);
+    return TORC_OK;
+}
+
+const struct key_groups *key_groups_next(const struct key_groups *groups,
+                                         enum key_groups_failure failure)
+{
+    const enum key_groups_step step = groups->step;
+    assert(failure == GROUPS_NO_FAILURE || step == GROUPS_DRAIN || step == GROUPS_COPY);
+    struct key_groups *next = copy_for_next(groups, 0);
+    if (next == NULL) {
+        return NULL;
+    }
+    if (failure != GROUPS_NO_FAILURE) {
+        next->step = GROUPS_SWITCH;
+        next->failure = failure;
+        return seal(next);
+    }
+    next->step = step == GROUPS_STEADY || step == GROUPS_CLEAN ? GROUPS_STEADY : step + 1;
+    next->switches += step == GROUPS_COPY;
+    for (size_t i = 0; i < next->count; i++) {
+        struct group_prefix *prefix = &next->prefixes[i];
+        if (step == GROUPS_COPY && prefix->moving) {
+            prefix->in_force = !prefix->in_force;
+            prefix->recent = true;
+        }
+        prefix->moving = prefix->moving && step != GROUPS_CLEAN;
+        prefix->recent = prefix->recent && step != GROUPS_STEADY;
+    }
+    return seal(next);
+}
+
+const char *key_groups_step_name(enum key_groups_step step)
+{
+    static const char *const names[] = {"steady", "drain", "copy", "switch", "clean"};
+    return names[step];
+}
+
+const char *key_groups_failure_text(enum key_groups_failure failure)
+{
+    static const char *const texts[] = {
+        [GROUPS_NO_FAILURE] = "another change has come between",
+        [GROUPS_NO_OWNER] = "a slot had no owner that was up",
+        [GROUPS_NO_MEMORY] = "a node had no memory for the keys",
+        [GROUPS_NO_DRAIN] = "requests that were under way did not end in time",
+        [GROUPS_NO_COPY] = "the keys of a slot could not be copied"};
+    return texts[failure];
+}
+
+/* ---- the encoding ---- */
+
+void key_groups_write(const struct key_groups *groups, struct buf *out)
+{
+    write_u64(out, groups->version);
+    write_u32(out, groups->switches);
+    write_u8(out, (uint8_t)groups->step);
+    write_u8(out, (uint8_t)groups->failure);
+    write_u8(out, (uint8_t)groups->count);
+    for (size_t i = 0; i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        write_bytes16(out, bytes_of(prefix->name));
+        write_bytes16(out, group_prefix_text(prefix));
+        write_u8(out,
+                 (uint8_t)((prefix->keep ? FLAG_KEEP : 0) | (prefix->in_force ? FLAG_IN_FORCE : 0) |
+                           (prefix->moving ? FLAG_MOVING : 0) |
+                           (prefix->recent ? FLAG_RECENT : 0)));
+    }
+}
+
+static bool read_prefix(struct reader *reader, struct group_prefix *prefix)
+{
+    read_text16(reader, prefix->name, GROUP_NAME_SIZE_MAX);
+    read_text16(reader, prefix->text, GROUP_PREFIX_SIZE_MAX);
+    const uint8_t flags = read_u8(reader);
+    prefix->keep = (flags & FLAG_KEEP) != 0;
+    prefix->in_force = (flags & FLAG_IN_FORCE) != 0;
+    prefix->moving = (flags & FLAG_MOVING) != 0;
+    prefix->recent = (flags & FLAG_RECENT) != 0;
+    return !reader->failed && (flags & ~FLAGS) == 0 && (flags & ~FLAG_KEEP) != 0 &&
+           is_name(bytes_of(prefix->name)) && is_prefix(bytes_of(prefix->text));
+}
+
+/* True if the prefix goes with those before it. */
+static bool fits(const struct key_groups *groups, size_t index)
+{
+    const struct group_prefix *own = &groups->prefixes[index];
+    for (const struct group_prefix *other = groups->prefixes; other < own; other++) {
+        const bool both_count =
+            (own->in_force || own->moving) && (other->in_force || other->moving);
+        const bool move_apart =
+            own->moving && other->moving &&
+            (own->in_force != other->in_force || strcmp(own->name, other->name) != 0);
+        if (compare_prefixes(other, own) >= 0 || move_apart ||
+            (both_count && overlap(bytes_of(own->text), bytes_of(other->text)))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+int key_groups_read(struct reader *reader, const struct key_groups **out)
+{
+    const uint64_t version = read_u64(reader);
+    const uint32_t switches = read_u32(reader);
+    const uint8_t step = read_u8(reader);
+    const uint8_t failure = read_u8(reader);
+    const size_t count = read_u8(reader);
+    if (reader->failed || version == 0 || step > GROUPS_CLEAN || failure > GROUPS_NO_COPY ||
+        count > GROUP_PREFIXES_MAX) {
+        return TORC_ECORRUPT;
+    }
+    struct key_groups *groups = create(count);
+    if (groups == NULL) {
+        return TORC_ENOMEM;
+    }
+    groups->version = version;
+    groups->switches = switches;
+    groups->step = (enum key_groups_step)step;
+    groups->failure = (enum key_groups_failure)failure;
+    groups->count = count;
+    bool lawful = true;
+    for (size_t i = 0; i < count && lawful; i++) {
+        lawful = read_prefix(reader, &groups->prefixes[i]) && fits(groups, i);
+    }
+    if (!lawful || (key_groups_moving(groups) == NULL) != (step == GROUPS_STEADY)) {
+        free(groups);
+        return TORC_ECORRUPT;
+    }
+    *out = seal(groups);
+    return TORC_OK;
+}

@@ -1,0 +1,152 @@
+/*
+ * Key groups: keys that begin with one of a group's prefixes are in the slot of the group's name,
+ * whatever their hash tag. The view has them. Pure. A `struct key_groups` never changes, so threads
+ * share it; NULL stands for a cluster that has never had any.
+ *
+ * A change moves the keys of some prefixes into one group, or out of it. Each step is a view:
+ *
+ *      STEADY ─► DRAIN ─► COPY ─► SWITCH ─► CLEAN ─► STEADY
+ *                  └────────┴──────► (the same without the switch, if the change is undone)
+ */
+#ifndef TORC_RING_KEY_GROUPS_H
+#define TORC_RING_KEY_GROUPS_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "base/bytes.h"
+#include "base/codec.h"
+#include "ring/slot.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define GROUPS_LEVEL 2 /* feature level */
+#define GROUP_NAME_SIZE_MAX 32
+#define GROUP_PREFIX_SIZE_MAX 64
+#define GROUP_PREFIXES_MAX 250 /* of all groups together */
+
+enum key_groups_step {
+    GROUPS_STEADY,
+    GROUPS_DRAIN,  /* nodes hold new requests for the moving keys, and finish those under way */
+    GROUPS_COPY,   /* slots refuse these keys, which are copied to their next slots */
+    GROUPS_SWITCH, /* they are in their next slots; requests are held until all nodes know that */
+    GROUPS_CLEAN,  /* they are served again, and deleted where they no longer belong */
+};
+
+/* Why the last change was undone. */
+enum key_groups_failure {
+    GROUPS_NO_FAILURE,
+    GROUPS_NO_OWNER,  /* a slot had no owner that was up */
+    GROUPS_NO_MEMORY, /* a node had no room for the keys */
+    GROUPS_NO_DRAIN,  /* requests under way did not end */
+    GROUPS_NO_COPY,   /* a slot did not answer, or refused a key */
+};
+
+struct group_prefix {
+    char name[GROUP_NAME_SIZE_MAX + 1];   /* of its group */
+    char text[GROUP_PREFIX_SIZE_MAX + 1]; /* has no zero byte, so no key of slot_make_key matches */
+    uint8_t size;                         /* of the text */
+    bool keep;                            /* its keys are never evicted */
+    bool in_force;                        /* else its keys are yet to move in, or have moved out */
+    bool moving;                          /* the change under way is about it */
+    bool recent;   /* its keys have moved lately: a write to them may still be repeated */
+    uint16_t slot; /* of its group */
+};
+
+struct key_groups {
+    _Atomic unsigned references;
+    uint64_t version;  /* grows by one with each step; 1 is the first */
+    uint32_t switches; /* how often keys have changed their slots */
+    enum key_groups_step step;
+    enum key_groups_failure failure;
+    bool keeps_any;
+    size_t count;
+    size_t in_force;              /* these come first, sorted; none of them begins with another */
+    uint8_t first[UINT8_MAX + 2]; /* [b]: the first one in force that begins with b or more */
+    struct group_prefix prefixes[];
+};
+
+const struct key_groups *key_groups_retain(const struct key_groups *groups); /* NULL is allowed */
+void key_groups_release(const struct key_groups *groups);                    /* likewise */
+
+/* ---- where keys are. `groups` may be NULL ---- */
+
+static inline uint64_t key_groups_version(const struct key_groups *groups)
+{
+    return groups == NULL ? 0 : groups->version;
+}
+static inline enum key_groups_step key_groups_step(const struct key_groups *groups)
+{
+    return groups == NULL ? GROUPS_STEADY : groups->step;
+}
+static inline bool key_groups_exist(const struct key_groups *groups)
+{
+    return groups != NULL && (groups->in_force > 0 || groups->step != GROUPS_STEADY);
+}
+static inline struct bytes group_prefix_text(const struct group_prefix *prefix)
+{
+    return (struct bytes){prefix->text, prefix->size};
+}
+
+/* The prefix in force with which the key begins; NULL = none. */
+const struct group_prefix *key_groups_find(const struct key_groups *groups, struct bytes key);
+
+/* The slot of a key. */
+static inline uint16_t key_groups_slot(const struct key_groups *groups, struct bytes key)
+{
+    const struct group_prefix *prefix =
+        TORC_LIKELY(groups == NULL) ? NULL : key_groups_find(groups, key);
+    return prefix != NULL ? prefix->slot : slot_of_key(key);
+}
+
+/* True from GROUPS_DRAIN until GROUPS_SWITCH, while requests for the moving keys wait. */
+static inline bool key_groups_hold_keys(const struct key_groups *groups)
+{
+    return key_groups_step(groups) != GROUPS_STEADY && groups->step != GROUPS_CLEAN;
+}
+/* True if the change under way is about this key. */
+bool key_groups_move_key(const struct key_groups *groups, struct bytes key);
+/* One of the prefixes that the change under way is about; NULL = there is none. */
+const struct group_prefix *key_groups_moving(const struct key_groups *groups);
+/* Before GROUPS_SWITCH: where a moving key goes. */
+uint16_t key_groups_next_slot(const struct key_groups *groups, struct bytes key);
+/* True if the key must not be evicted: its group keeps it, or it is being copied. */
+bool key_groups_protect_key(const struct key_groups *groups, struct bytes key);
+/* True if it is the slot of a group; with `kept`, of one that keeps its keys. */
+bool key_groups_use_slot(const struct key_groups *groups, uint16_t slot, bool kept);
+
+/* In how many other slots than its present one the key has been lately. Sets *slot to one. */
+size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key, uint16_t *slot);
+
+/* ---- changes. Each result has one reference, and the next version ---- */
+
+/* What an operator asks for. Borrows its texts. */
+struct group_wish {
+    struct bytes name;
+    const struct bytes *prefixes; /* that the group is to have, beside those that it has */
+    size_t prefix_count;          /* 0 = remove the group */
+    bool keep;
+};
+#define GROUPS_WHY_SIZE 256
+
+/* True if nothing is left to do for the wish. */
+bool key_groups_grant(const struct key_groups *groups, const struct group_wish *wish);
+/* Begins the change. 0, TORC_ENOMEM, TORC_EAGAIN (another is under way), TORC_EEXIST (the wish is
+ * granted already), or TORC_EINVAL: then `why` has a sentence for the operator. */
+int key_groups_begin(const struct key_groups *groups, const struct group_wish *wish,
+                     const struct key_groups **out, char why[GROUPS_WHY_SIZE]) TORC_MUST_USE;
+/* The next step; after GROUPS_STEADY, the same groups without their recent past. With a failure,
+ * before GROUPS_SWITCH: undoes the change. NULL without memory. */
+const struct key_groups *key_groups_next(const struct key_groups *groups,
+                                         enum key_groups_failure failure);
+
+const char *key_groups_step_name(enum key_groups_step step);
+const char *key_groups_failure_text(enum key_groups_failure failure);
+
+/* docs/internals/protocol.md, "Key groups". Out of memory shows in out->failed. */
+void key_groups_write(const struct key_groups *groups, struct buf *out);
+/* 0, TORC_ECORRUPT or TORC_ENOMEM. */
+int key_groups_read(struct reader *reader, const struct key_groups **out) TORC_MUST_USE;
+
+#endif
