@@ -1,0 +1,70 @@
+/* Key groups for tests, from words: "jobs bull: rq:" adds prefixes, "jobs" removes the group, and
+ * "+jobs bull:" keeps its keys. Each function takes over the reference that it is given. */
+#ifndef TORC_TESTS_GROUPS_RIG_H
+#define TORC_TESTS_GROUPS_RIG_H
+
+#include "base/error.h"
+#include "ring/key_groups.h"
+
+#include <check.h>
+#include <string.h>
+
+#define WISH_WORDS_MAX 8
+
+struct worded_wish {
+    struct group_wish wish;
+    struct bytes words[WISH_WORDS_MAX];
+};
+
+static inline const struct group_wish *wish_of(struct worded_wish *out, const char *text)
+{
+    const bool keep = *text == '+';
+    size_t count = 0;
+    for (text += keep; count == 0 || *text != '\0'; count++) {
+        ck_assert_uint_lt(count, WISH_WORDS_MAX);
+        out->words[count] = (struct bytes){text, strcspn(text, " ")};
+        text += out->words[count].size;
+        text += *text == ' ';
+    }
+    out->wish = (struct group_wish){out->words[0], out->words + 1, count - 1, keep};
+    return &out->wish;
+}
+
+static inline const struct key_groups *groups_begun(const struct key_groups *groups,
+                                                    const char *text)
+{
+    struct worded_wish wish;
+    const struct key_groups *next = NULL;
+    char why[GROUPS_WHY_SIZE] = "";
+    ck_assert_msg(key_groups_begin(groups, wish_of(&wish, text), &next, why) == TORC_OK, "%s: %s",
+                  text, why);
+    key_groups_release(groups);
+    return next;
+}
+
+static inline const struct key_groups *groups_stepped(const struct key_groups *groups,
+                                                      enum key_groups_failure failure)
+{
+    const struct key_groups *next = key_groups_next(groups, failure);
+    ck_assert_ptr_nonnull(next);
+    ck_assert_uint_eq(next->version, groups->version + 1);
+    key_groups_release(groups);
+    return next;
+}
+
+static inline const struct key_groups *groups_at(const struct key_groups *groups,
+                                                 enum key_groups_step step)
+{
+    while (groups->step != step) {
+        groups = groups_stepped(groups, GROUPS_NO_FAILURE);
+    }
+    return groups;
+}
+
+static inline const struct key_groups *groups_changed(const struct key_groups *groups,
+                                                      const char *text)
+{
+    return groups_at(groups_begun(groups, text), GROUPS_STEADY);
+}
+
+#endif

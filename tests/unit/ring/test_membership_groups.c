@@ -1,0 +1,167 @@
+/* Key groups in views: their encoding, the view that follows, and a wish at a voter. */
+#include "ring/quorum.h"
+#include "tests/unit/ring/support/groups_rig.h"
+#include "tests/unit/ring/support/membership_rig.h"
+
+#define STEP_MS 10
+
+/* Takes the groups over. */
+static void begin(struct rig *rig, size_t count, const struct key_groups *groups)
+{
+    rig_init(rig, count);
+    CHANGE_VIEW(rig, {
+        view->level = GROUPS_LEVEL;
+        view->groups = groups;
+    });
+}
+
+/* The view that grants the wish, which is taken over. */
+static const struct view *grant(struct rig *rig, const struct key_groups *wish)
+{
+    rig->input.groups = wish;
+    const struct view *view = next_of(rig);
+    ck_assert_ptr_eq(view->groups, wish);
+    rig->input.groups = NULL;
+    key_groups_release(wish);
+    return view;
+}
+
+START_TEST(only_readers_of_their_level_get_the_groups)
+{
+    struct rig rig;
+    struct buf bytes = {0};
+    struct view *read = NULL;
+    begin(&rig, 3, groups_changed(NULL, "+jobs q:"));
+    view_encode_for(rig.view, (uint16_t)_i, &bytes);
+    ck_assert_int_eq(view_decode(&read, buf_bytes(&bytes), NULL), TORC_OK);
+    ck_assert((read->groups != NULL) == (_i >= GROUPS_LEVEL));
+    ck_assert(key_groups_protect_key(read->groups, BYTES_LITERAL("q:1")) == (_i >= GROUPS_LEVEL));
+    view_release(read);
+    for (size_t size = 0; size < buf_size(&bytes); size++) {
+        ck_assert_int_ne(view_decode(&read, (struct bytes){buf_head(&bytes), size}, NULL), TORC_OK);
+    }
+    buf_deinit(&bytes);
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(steps_end_when_all_have_carried_them_out_or_on_a_wish)
+{
+    struct rig rig;
+    begin(&rig, 3, NULL);
+    ck_assert(grant(&rig, groups_begun(NULL, "jobs q:"))->groups->step == GROUPS_DRAIN);
+    for (enum key_groups_step step = GROUPS_COPY; step <= GROUPS_CLEAN; step += 2) {
+        rig.states[2].complete_epoch--;
+        expect_nothing(&rig);
+        rig.states[2].complete_epoch++;
+        ck_assert(next_of(&rig)->groups->step == step);
+        expect_nothing(&rig);
+        (void)grant(&rig, key_groups_next(rig.view->groups, GROUPS_NO_FAILURE));
+    }
+    ck_assert(rig.view->groups->step == GROUPS_STEADY);
+    ck_assert_uint_eq(rig.view->groups->in_force, 1);
+    expect_nothing(&rig);
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(a_wish_waits_for_the_level_and_for_all_nodes_and_counts_once)
+{
+    struct rig rig;
+    const struct key_groups *wish = groups_begun(NULL, "jobs q:");
+    rig_init(&rig, 3);
+    rig.input.groups = wish;
+    expect_nothing(&rig);
+    CHANGE_VIEW(&rig, view->level = GROUPS_LEVEL);
+    rig.states[1].complete_epoch--;
+    expect_nothing(&rig);
+    CHANGE_VIEW(&rig, view->groups = groups_changed(NULL, "mail m:"));
+    expect_nothing(&rig); /* it was made for other groups */
+    key_groups_release(wish);
+    rig_deinit(&rig);
+}
+END_TEST
+
+START_TEST(a_slot_without_an_owner_undoes_a_change_until_the_switch)
+{
+    struct rig rig;
+    const enum key_groups_step step = (enum key_groups_step)_i;
+    begin(&rig, 5, groups_at(groups_begun(NULL, "jobs q:"), step));
+    CHANGE_VIEW(&rig, {
+        view->nodes[3].status = view->nodes[4].status = NODE_DOWN;
+        view->nodes[3].last_up = view->nodes[4].last_up = view->epoch - 1;
+    });
+    ck_assert(!view_serves_all_slots(rig.view));
+    const struct key_groups *groups = next_of(&rig)->groups;
+    ck_assert(groups->step == (step == GROUPS_SWITCH ? GROUPS_CLEAN : GROUPS_SWITCH));
+    ck_assert(groups->failure == (step == GROUPS_SWITCH ? GROUPS_NO_FAILURE : GROUPS_NO_OWNER));
+    ck_assert_uint_eq(groups->in_force, step == GROUPS_SWITCH);
+    rig_deinit(&rig);
+}
+END_TEST
+
+/* Node 1 is the only voter. What the nodes send arrives at once. */
+static void run(struct quorum *nodes[2], uint64_t *now_ms, uint64_t length_ms)
+{
+    for (const uint64_t end_ms = *now_ms + length_ms; *now_ms < end_ms; *now_ms += STEP_MS) {
+        for (size_t i = 0; i < 2; i++) {
+            const struct quorum_report report = {.complete_epoch = quorum_view(nodes[i])->epoch};
+            ck_assert_int_eq(quorum_set_report(nodes[i], &report), TORC_OK);
+            quorum_tick(nodes[i], *now_ms);
+            quorum_consider(nodes[i], NULL, 0, *now_ms);
+            quorum_written(nodes[i]);
+            for (struct quorum_message message; quorum_take(nodes[i], &message);) {
+                ck_assert_int_eq(quorum_receive(nodes[message.to.bytes[0] - 1],
+                                                buf_bytes(&message.bytes), *now_ms),
+                                 TORC_OK);
+                buf_deinit(&message.bytes);
+            }
+        }
+    }
+}
+
+START_TEST(the_voters_hear_a_wish_of_any_node)
+{
+    struct rig rig;
+    struct quorum *nodes[2];
+    uint64_t now_ms = 100000;
+    begin(&rig, 2, NULL);
+    CHANGE_VIEW(&rig, view->lease_ms = 1000);
+    for (size_t i = 0; i < 2; i++) {
+        const struct quorum_options options = {
+            .self = id_of(i + 1), .incarnation = 10, .seed = 1, .level = GROUPS_LEVEL};
+        nodes[i] = quorum_create(&options, rig.view, (struct bytes){NULL, 0}, now_ms);
+    }
+    run(nodes, &now_ms, 2000);
+    const struct key_groups *wish = groups_begun(NULL, "jobs q:");
+    for (size_t repeat = 0; repeat < 2; repeat++) {
+        quorum_wish_groups(nodes[_i], wish, now_ms);
+        run(nodes, &now_ms, 2000);
+        ck_assert(key_groups_step(quorum_view(nodes[1])->groups) == GROUPS_COPY);
+        ck_assert_uint_eq(quorum_view(nodes[1])->epoch, rig.view->epoch + 2);
+    }
+    key_groups_release(wish);
+    quorum_destroy(nodes[0]);
+    quorum_destroy(nodes[1]);
+    rig_deinit(&rig);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("ring/membership_groups");
+    TCase *tests = tcase_create("all");
+    tcase_set_timeout(tests, 60);
+    tcase_add_loop_test(tests, only_readers_of_their_level_get_the_groups, 0, GROUPS_LEVEL + 1);
+    tcase_add_test(tests, steps_end_when_all_have_carried_them_out_or_on_a_wish);
+    tcase_add_test(tests, a_wish_waits_for_the_level_and_for_all_nodes_and_counts_once);
+    tcase_add_loop_test(tests, a_slot_without_an_owner_undoes_a_change_until_the_switch,
+                        GROUPS_DRAIN, GROUPS_CLEAN);
+    tcase_add_loop_test(tests, the_voters_hear_a_wish_of_any_node, 0, 2);
+    suite_add_tcase(suite, tests);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? 0 : 1;
+}
