@@ -64,7 +64,7 @@ static int build(struct torc *handle, struct call **out, const struct torc_call_
     const struct command_table *table =
         atomic_load_explicit(&handle->commands, memory_order_acquire);
     if (table != NULL) {
-        route = request_route(table, argv, argc);
+        route = request_route(table, NULL, argv, argc); /* engine_submit looks at key groups */
     }
     const size_t room = route.readonly ? 0 : NAME_PREFIX_SIZE_MAX;
     struct call *call =

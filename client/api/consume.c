@@ -88,8 +88,11 @@ static struct call *build_step(struct torc_consumer *consumer, uint64_t now_ms)
 {
     struct arguments argv = {0};
     struct consumer_texts texts;
-    const struct consumer_plan *plan = &consumer->plan;
+    struct consumer_plan *plan = &consumer->plan;
     struct call *call = NULL;
+    const struct key_groups *groups = submit_key_groups(consumer->handle);
+    consumer_plan_route(plan, groups);
+    key_groups_release(groups);
     if (consumer_plan_command(plan, now_ms, &texts, &argv) == TORC_OK) {
         call = build(consumer, &argv, consumer_plan_slot(plan));
     }

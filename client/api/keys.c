@@ -140,8 +140,11 @@ static int multi_key_run(struct multi_key *command)
         }
     }
     command->calls = calloc(command->count + 1, sizeof(struct call *));
-    if (command->calls == NULL || split_by_slot(&command->split, command->first_key,
-                                                command->stride, command->count) != TORC_OK) {
+    const struct key_groups *groups = submit_key_groups(command->handle);
+    const int split =
+        split_by_slot(&command->split, groups, command->first_key, command->stride, command->count);
+    key_groups_release(groups);
+    if (command->calls == NULL || split != TORC_OK) {
         return last_error_plain(command->handle, TORC_ENOMEM);
     }
     for (size_t first = 0, end; first < command->count; first = end) {

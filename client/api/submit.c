@@ -43,6 +43,14 @@ void submit_ask_fallback(struct torc *handle, struct call *call)
     }
 }
 
+const struct key_groups *submit_key_groups(struct torc *handle)
+{
+    handle_lock(handle);
+    const struct key_groups *groups = key_groups_retain(topology_groups(handle->routing.topology));
+    handle_unlock(handle);
+    return groups;
+}
+
 int submit_and_wait(struct torc *handle, struct call *call)
 {
     struct waiter waiter = {.remaining = 1, .asks_again = true};

@@ -17,5 +17,7 @@ int submit_bytes(struct torc *handle, const struct bytes *argv, size_t argc, red
 void submit_long_lived(struct torc *handle, struct call *call);
 /* For a completed call with an error: asks the program's `fallback` for a reply instead. */
 void submit_ask_fallback(struct torc *handle, struct call *call);
+/* The key groups that the handle knows, or NULL; the caller releases them. Takes the lock. */
+const struct key_groups *submit_key_groups(struct torc *handle);
 
 #endif

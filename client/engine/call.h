@@ -35,6 +35,7 @@ enum call_place {
     CALL_DELAYED,     /* to be retried at due_ms */
     CALL_HELD,        /* waits in order behind a call of its slot that is retried */
     CALL_BEHIND_READ, /* waits until an earlier read is answered */
+    CALL_BEHIND_MOVE, /* waits for earlier calls whose keys have moved to its slot */
 };
 
 /* Says that a read is not answered yet: see read_order.h. */
@@ -75,6 +76,9 @@ struct call {
     bool name_refused;   /* the node has no room for its name */
     bool maybe_executed; /* by an attempt that was not answered */
     bool has_passed;     /* it waits for no earlier read; if it is a read, its marks are set */
+    bool keys_moved;     /* by a view that came after it was routed: see group_order.h */
+    bool misrouted;      /* a node has said that its keys are not in route.slot, */
+    uint16_t true_slot;  /* but in this one; REQUEST_NO_SLOT: in several */
     struct read_mark marks[READ_MARKS];
 
     /* A name is a prefix, which is sent before the request, and replaces its first bytes. */
@@ -149,6 +153,12 @@ static inline void call_make_optional(struct call *call, uint64_t until_ms)
 static inline bool call_is_ordered(const struct call *call)
 {
     return call->origin != NULL && call->route.slot != REQUEST_NO_SLOT && call->target == NULL;
+}
+
+/* The slot whose owner gets it. Its place in the order of calls stays that of route.slot. */
+static inline uint16_t call_slot(const struct call *call)
+{
+    return call->misrouted ? call->true_slot : call->route.slot;
 }
 
 /* Where its prefix is written. */

@@ -117,6 +117,14 @@ static int read_topology(const struct torc *handle, struct call *call, struct to
     return result;
 }
 
+static void schedule_check(struct torc *handle, uint64_t now_ms)
+{
+    handle->discovery.check_ms =
+        handle->routing.topology->kind == TOPOLOGY_TORC
+            ? now_ms + VIEW_CHECK_MS + prng_below(&handle->prng, VIEW_CHECK_MS)
+            : UINT64_MAX;
+}
+
 /* ------------------------------------------------------------------------------------- joining */
 
 /* All seeds have failed: asks them again later if their cluster is forming, else fails the unrouted
@@ -168,6 +176,7 @@ static void finish_joining(struct torc *handle)
     }
     discovery->found = NULL;
     discovery->state = DISCOVERY_IDLE;
+    schedule_check(handle, clock_now_ms());
     handle->next_any = (size_t)prng_next(&handle->prng);
     handle->unrouted = (struct call_list){0};
     for (struct call *call; (call = call_list_take(&unrouted)) != NULL;) {
@@ -303,6 +312,7 @@ static void finish_refresh(struct torc *handle, bool answered)
     discovery->foreign = NULL;
     discovery->answered = answered;
     discovery->refreshes++;
+    schedule_check(handle, clock_now_ms());
     discovery->state = DISCOVERY_IDLE;
     refresh_done(&handle->refresh, clock_now_ms(), &handle->prng);
     engine_schedule(handle, refresh_due(&handle->refresh));
@@ -379,6 +389,41 @@ static void ask_candidate(struct torc *handle)
         }
     }
     finish_refresh(handle, false);
+}
+
+static void got_epoch(struct torc *handle, struct call *call)
+{
+    const struct view *view = handle->routing.topology->view;
+    if (call->error != TORC_OK || view == NULL) {
+        return;
+    }
+    if (call->reply->type != REDIS_REPLY_INTEGER) {
+        handle->discovery.check_ms = clock_now_ms() + VIEW_CHECK_REFUSED_MS;
+    } else if ((uint64_t)call->reply->integer > view->epoch) {
+        refresh_want(&handle->refresh, false, clock_now_ms(), &handle->prng);
+        engine_schedule(handle, refresh_due(&handle->refresh));
+    }
+}
+
+void discovery_check(struct torc *handle, struct connection *connection, const struct call *call,
+                     uint64_t now_ms)
+{
+    if (call->target != NULL || call->subscription != NULL ||
+        connection->state != CONNECTION_OPEN || connection->failed) {
+        return;
+    }
+    schedule_check(handle, now_ms);
+    const struct bytes argv[] = {BYTES_LITERAL(VIEW_COMMAND), BYTES_LITERAL("EPOCH")};
+    struct call *check = call_create(argv, 2, 0);
+    if (check != NULL) {
+        check->target = connection->node;
+        check->target_connection = connection;
+        check->on_complete = got_epoch;
+        check->deadline_ms = call->deadline_ms;
+        const int result = engine_submit(handle, check);
+        assert(result == TORC_OK); /* calls with a target node have no limit */
+        call_release(check);
+    }
 }
 
 void discovery_run(struct torc *handle, uint64_t now_ms)

@@ -15,6 +15,7 @@
 
 struct torc;
 struct call;
+struct connection;
 struct topology;
 
 enum discovery_state {
@@ -31,6 +32,7 @@ struct discovery {
     size_t asked;               /* REFRESHING: how many nodes were asked */
     uint64_t deadline_ms;       /* JOINING: for all seeds together */
     uint64_t due_ms;            /* PAUSING */
+    uint64_t check_ms;          /* see discovery_check */
     unsigned pauses;            /* so far */
     bool forming;               /* a seed said that its cluster has no view yet */
     bool answered;              /* a node of this cluster answered the last refresh */
@@ -46,6 +48,11 @@ struct discovery {
 void discovery_start(struct torc *handle);
 /* Timers: asks the seeds again, or asks for a newer topology if one is wanted and due. */
 void discovery_run(struct torc *handle, uint64_t now_ms);
+/* Nodes forward the keys of a new key group, and send no MOVED. So from check_ms on, this asks
+ * for the node's epoch, just before the call and on its connection: an idle handle sends nothing,
+ * and the thread that waits for the call reads both replies. */
+void discovery_check(struct torc *handle, struct connection *connection, const struct call *call,
+                     uint64_t now_ms);
 /* Sets the error of an unrouted call that has timed out. */
 void discovery_explain(struct torc *handle, struct call *call);
 void discovery_deinit(struct discovery *discovery);

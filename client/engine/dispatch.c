@@ -9,6 +9,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
+static uint32_t switches_of(const struct topology *topology)
+{
+    const struct view *view = topology == NULL ? NULL : topology->view;
+    return view == NULL || view->groups == NULL ? 0 : view->groups->switches;
+}
+
 int dispatch_use_topology(struct torc *handle, struct topology *topology)
 {
     struct node **direct = calloc(topology->node_count + 1, sizeof(struct node *));
@@ -28,7 +34,11 @@ int dispatch_use_topology(struct torc *handle, struct topology *topology)
     handle->any_nodes = any;
     handle->replica_nodes = replicas;
     handle->trim_nodes = true;
+    const bool keys_moved = switches_of(handle->routing.topology) != switches_of(topology);
     routing_adopt(&handle->routing, topology);
+    if (keys_moved) {
+        group_order_fence(handle);
+    }
     near_cache_owners_changed(handle);
     return TORC_OK;
 }
@@ -76,8 +86,7 @@ static struct node *any_node(struct torc *handle, int *error)
     return cached_node(handle, &handle->any_nodes[index], &topology->nodes[index].any, error);
 }
 
-/* Finds the route of a call that was built before the table of commands was known. */
-static int find_route(struct torc *handle, struct call *call)
+int dispatch_route(struct torc *handle, const struct call *call, struct request_route *out)
 {
     const struct command_table *table =
         atomic_load_explicit(&handle->commands, memory_order_relaxed);
@@ -87,9 +96,17 @@ static int find_route(struct torc *handle, struct call *call)
         assert(result == TORC_ENOMEM); /* libtorc encoded it, so it is valid */
         return result;
     }
-    call->route = request_route(table, handle->scratch.items, handle->scratch.count);
-    call->routed = true;
+    *out = request_route(table, topology_groups(handle->routing.topology), handle->scratch.items,
+                         handle->scratch.count);
     return TORC_OK;
+}
+
+/* For a call that was built before the table of commands was known, or without the key groups. */
+static int find_route(struct torc *handle, struct call *call)
+{
+    const int result = dispatch_route(handle, call, &call->route);
+    call->routed = result == TORC_OK;
+    return result;
 }
 
 static struct node *shared_node(struct torc *handle, struct call *call, int *error)
@@ -107,8 +124,8 @@ static struct node *shared_node(struct torc *handle, struct call *call, int *err
             return node;
         }
     }
-    return call->route.slot == REQUEST_NO_SLOT ? any_node(handle, error)
-                                               : dispatch_owner(handle, call->route.slot, error);
+    const uint16_t slot = call_slot(call);
+    return slot == REQUEST_NO_SLOT ? any_node(handle, error) : dispatch_owner(handle, slot, error);
 }
 
 static struct node *find_node(struct torc *handle, struct call *call, int *error)
@@ -204,6 +221,9 @@ static void enqueue(struct torc *handle, struct node *node, struct call *call)
         return;
     }
     prepare(handle, connection, now_ms);
+    if (TORC_UNLIKELY(now_ms >= handle->discovery.check_ms)) {
+        discovery_check(handle, connection, call, now_ms);
+    }
     call->named = named_write_wanted(handle, call);
     call->prefix_size = 0;
     call->prefix_replaces = 0;
@@ -270,7 +290,8 @@ void dispatch_in_order(struct torc *handle, struct call *call)
     if (is_routable && !call->routed && find_route(handle, call) != TORC_OK) {
         engine_fail(handle, call, TORC_ENOMEM, NULL, torc_strerror(TORC_ENOMEM));
     } else if (!is_routable ||
-               !(read_order_defer(handle, call) || slot_order_defer(handle, call))) {
+               !(group_order_defer(handle, call) || read_order_defer(handle, call) ||
+                 slot_order_defer(handle, call))) {
         dispatch(handle, call);
     }
 }

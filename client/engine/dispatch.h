@@ -17,5 +17,8 @@ struct node *dispatch_owner(struct torc *handle, uint16_t slot, int *error);
 void dispatch_schedule_flush(struct torc *handle, struct connection *connection);
 /* Takes the topology over, and replaces the old one. 0, or TORC_ENOMEM with nothing changed. */
 int dispatch_use_topology(struct torc *handle, struct topology *topology) TORC_MUST_USE;
+/* The route that the call has by the newest view. 0 or TORC_ENOMEM. */
+int dispatch_route(struct torc *handle, const struct call *call,
+                   struct request_route *out) TORC_MUST_USE;
 
 #endif

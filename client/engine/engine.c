@@ -52,9 +52,9 @@ void engine_schedule(struct torc *handle, uint64_t due_ms)
 
 int engine_submit(struct torc *handle, struct call *call)
 {
-    const bool limited = call->target == NULL && !call->long_lived;
-    if (limited && (handle->outstanding >= handle->options.outstanding_max ||
-                    handle->outstanding_bytes > OUTSTANDING_SIZE_MAX)) {
+    const bool of_program = call->target == NULL && !call->long_lived;
+    if (of_program && (handle->outstanding >= handle->options.outstanding_max ||
+                       handle->outstanding_bytes > OUTSTANDING_SIZE_MAX)) {
         call_set_error(call, TORC_EOVERLOAD, NULL, "too many commands are waiting for an answer");
         return TORC_EOVERLOAD;
     }
@@ -68,6 +68,9 @@ int engine_submit(struct torc *handle, struct call *call)
     handle->callbacks.awaited += call->callback != NULL;
     handle->callbacks.long_lived += call->long_lived;
     engine_schedule(handle, call->deadline_ms);
+    if (TORC_UNLIKELY(topology_groups(handle->routing.topology) != NULL) && of_program) {
+        call->routed = false; /* it was routed without the lock, and so without the key groups */
+    }
     if (call->due_ms == 0) {
         dispatch_in_order(handle, call);
         return TORC_OK;
@@ -83,6 +86,7 @@ void engine_complete(struct torc *handle, struct call *call)
     assert(!call->completed);
     call->completed = true;
     named_write_end(handle, call);
+    group_order_completed(handle, call);
     read_order_completed(handle, call);
     if (TORC_UNLIKELY(call->optional) && !handle->closing) {
         outage_note(handle, call);
@@ -137,6 +141,7 @@ static void flush_one(struct torc *handle, struct connection *connection)
 
 void engine_flush(struct torc *handle)
 {
+    group_order_release(handle);
     read_order_release(handle);
     while (handle->flush_first != NULL && !handle->gather.active) {
         struct connection *connection = handle->flush_first;

@@ -18,6 +18,7 @@
  *      replica_reads   chooses the copy of a slot that answers a read
  *      slot_order      keeps the order of one slot's calls while some are retried
  *      read_order      keeps a write behind the unanswered reads of its key
+ *      group_order     keeps the order of calls on keys that change their slot
  *      named_writes    names writes, so that a retried write is executed once
  *      outage          spares calls that have another source the wait for a dead node
  *      discovery       finds the cluster's topology and its table of commands
@@ -39,6 +40,7 @@
 #include "client/engine/callbacks.h"
 #include "client/engine/connection.h"
 #include "client/engine/discovery.h"
+#include "client/engine/group_order.h"
 #include "client/engine/log.h"
 #include "client/engine/named_writes.h"
 #include "client/engine/near_cache.h"
@@ -104,6 +106,7 @@ struct torc {
     struct outage no_node; /* of calls for which no node is known */
 
     /* calls */
+    struct group_order group_order;
     struct read_order read_order;
     struct slot_order slot_order;
     struct named_writes named_writes;

@@ -33,7 +33,7 @@ int named_writes_init(struct named_writes *names)
 bool named_write_wanted(const struct torc *handle, const struct call *call)
 {
     return handle->table.once && !handle->options.unnamed_writes && call->prefix_room > 0 &&
-           call->target == NULL && call->route.slot != REQUEST_NO_SLOT && !call->route.readonly &&
+           call->target == NULL && call_slot(call) != REQUEST_NO_SLOT && !call->route.readonly &&
            !call->route.blocking && !call->repeatable && !call->name_refused;
 }
 
@@ -75,7 +75,9 @@ void named_write_encode_prefix(struct torc *handle, struct call *call)
     if (call->name_id == 0) {
         begin(names, call);
     } else {
-        age_ms = clock_now_ms() - call->first_sent_ms;
+        const uint64_t now_ms = clock_now_ms();
+        /* The node takes age 0 for a first attempt, which it need not look for in former slots. */
+        age_ms = now_ms > call->first_sent_ms ? now_ms - call->first_sent_ms : 1;
     }
     /* The prefix replaces the command's "*<count>\r\n" by a count that is five higher. */
     const char *count_end = memchr(call->request, '\n', call->size);

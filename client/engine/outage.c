@@ -80,7 +80,7 @@ static struct call *create_probe(struct torc *handle, const struct call *call)
     const struct bytes exists[] = {BYTES_LITERAL("EXISTS"), arguments->items[1]};
     struct call *probe = call_create(exists, 2, 0);
     if (probe != NULL) {
-        probe->route = (struct request_route){.slot = call->route.slot, .readonly = true};
+        probe->route = (struct request_route){.slot = call_slot(call), .readonly = true};
         probe->routed = true;
         probe->read_from = TORC_READ_PRIMARY;
     }
@@ -102,7 +102,7 @@ static void start_probe(struct torc *handle, const struct call *call, const stru
         return;
     }
     if (node != NULL) {
-        *about = (struct probe){true, node->endpoint, call->route.slot};
+        *about = (struct probe){true, node->endpoint, call_slot(call)};
     }
     probe->context = about;
     probe->on_complete = probe_ended;
@@ -138,7 +138,7 @@ void outage_note(struct torc *handle, const struct call *call)
     const bool failed = error == TORC_ETIMEOUT || error == TORC_ECONNECT ||
                         error == TORC_ERESOLVE || error == TORC_EUNAVAILABLE ||
                         (error == TORC_ECLOSED && call->route.readonly) || is_refusal(call->reply);
-    const struct node *node = failed ? owner_of(handle, call->route.slot) : NULL;
+    const struct node *node = failed ? owner_of(handle, call_slot(call)) : NULL;
     struct outage *outage = failed ? outage_of(handle, node) : NULL;
     if (outage != NULL && !outage->known) {
         outage->known = true;

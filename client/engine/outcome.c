@@ -64,7 +64,11 @@ static void redirect(struct torc *handle, struct call *call, const struct reply_
             nodes_get(&handle->nodes, &answer->owner, handle->options.connections_per_node);
         return;
     }
-    want_view(handle, false);
+    /* After a change of the key groups, each call of those keys is redirected until a view comes.
+     */
+    call->misrouted = call->route.slot != REQUEST_NO_SLOT && answer->slot != call->route.slot;
+    call->true_slot = answer->slot;
+    want_view(handle, call->misrouted);
     /* Without memory the old owner is asked again, and answers MOVED again. */
     if (slot_order_fence(handle, connection, answer->slot)) {
         routing_moved(&handle->routing, answer->slot, &answer->owner);
@@ -99,6 +103,27 @@ static bool drop_name(struct torc *handle, struct call *call, const struct conne
     return true;
 }
 
+/* The keys were in one slot by the handle's key groups, and are not by the node's. Any node serves
+ * them at its client port, without a name. False: the call has ended. */
+static bool drop_slot(struct torc *handle, struct call *call, const struct connection *connection)
+{
+    if (call_slot(call) == REQUEST_NO_SLOT || handle->routing.topology->kind != TOPOLOGY_TORC) {
+        finish(handle, call, SLOT_ORDER_EXECUTED);
+        return false;
+    }
+    want_view(handle, true);
+    if (call->maybe_executed && call->named) {
+        call_set_error(call, TORC_ECLOSED, &connection->node->endpoint,
+                       "its keys have moved apart; it may or may not have been executed");
+        finish(handle, call, SLOT_ORDER_MAYBE_EXECUTED);
+        return false;
+    }
+    call->misrouted = true;
+    call->true_slot = REQUEST_NO_SLOT;
+    call->redirected = true; /* retry without a delay */
+    return true;
+}
+
 /* Acts on the reply to a call that is not completed. */
 static void handle_reply(struct torc *handle, const struct connection *connection,
                          struct call *call, redisReply *reply)
@@ -126,6 +151,11 @@ static void handle_reply(struct torc *handle, const struct connection *connectio
     case REPLY_RETRY: want_view(handle, true); break;
     case REPLY_NAME_REFUSED:
         if (!drop_name(handle, call, connection)) {
+            return;
+        }
+        break;
+    case REPLY_CROSS_SLOT:
+        if (!drop_slot(handle, call, connection)) {
             return;
         }
         break;
@@ -292,8 +322,8 @@ void outcome_no_owner(struct torc *handle, struct call *call)
 {
     want_view(handle, true);
     call_set_error(call, TORC_ECONNECT, NULL,
-                   call->route.slot == REQUEST_NO_SLOT ? "no node is up"
-                                                       : "no owner of the slot is up");
+                   call_slot(call) == REQUEST_NO_SLOT ? "no node is up"
+                                                      : "no owner of the slot is up");
     call->redirected = false;
     retry_or_finish(handle, call);
 }
@@ -301,7 +331,7 @@ void outcome_no_owner(struct torc *handle, struct call *call)
 void outcome_breaker_open(struct torc *handle, struct call *call, const struct node *node)
 {
     want_view(handle, true);
-    handle->next_any += call->route.slot == REQUEST_NO_SLOT ? 1 : 0;
+    handle->next_any += call_slot(call) == REQUEST_NO_SLOT ? 1 : 0;
     /* The error of the last attempt says more. */
     if (call->error == TORC_OK && call->reply == NULL) {
         call_set_error(call, TORC_EUNAVAILABLE, &node->endpoint,
@@ -386,6 +416,14 @@ void outcome_timed_out(struct torc *handle, struct call *call, uint64_t now_ms)
         call_list_remove(&handle->delayed, call);
         call->place = CALL_NOWHERE;
         finish(handle, call, SLOT_ORDER_NOT_EXECUTED);
+        break;
+    case CALL_BEHIND_MOVE:
+        call_list_remove(&handle->group_order.waiting, call);
+        call->place = CALL_NOWHERE;
+        call_set_error(
+            call, TORC_ETIMEOUT, NULL,
+            "not executed: an earlier command on a key that has moved was not answered yet");
+        engine_complete(handle, call);
         break;
     case CALL_BEHIND_READ:
         read_order_remove(handle, call);

@@ -15,8 +15,8 @@ bool replica_reads_allowed(const struct torc *handle, const struct call *call)
 {
     const enum torc_read_from from =
         call->read_from == TORC_READ_DEFAULT ? handle->options.read_from : call->read_from;
-    return from > TORC_READ_PRIMARY && call->route.readonly &&
-           call->route.slot != REQUEST_NO_SLOT && call->target == NULL;
+    return from > TORC_READ_PRIMARY && call->route.readonly && call_slot(call) != REQUEST_NO_SLOT &&
+           call->target == NULL;
 }
 
 /* The node of one copy; a replica's has READONLY connections. NULL without memory. */
@@ -66,12 +66,12 @@ struct node *replica_reads_choose(struct torc *handle, const struct call *call)
 {
     const enum torc_read_from from =
         call->read_from == TORC_READ_DEFAULT ? handle->options.read_from : call->read_from;
-    const struct topology_set *set = topology_owners(handle->routing.topology, call->route.slot);
+    const struct topology_set *set = topology_owners(handle->routing.topology, call_slot(call));
     /* After a failed or redirected attempt the primary is asked. So it is where MOVED has named an
      * owner, because its replicas are not known. */
     if (set == NULL || set->count < 2 || call->retried || call->maybe_executed ||
         (handle->routing.exception_count > 0 &&
-         routing_exception(&handle->routing, call->route.slot) != NULL)) {
+         routing_exception(&handle->routing, call_slot(call)) != NULL)) {
         return NULL;
     }
     const struct candidates candidates = collect(handle, from, set);

@@ -127,13 +127,20 @@ bool slot_order_defer(struct torc *handle, struct call *call)
     return true;
 }
 
+/* True if their slots differ, although the handle's key groups have put them into one. */
+static bool are_apart(const struct call *a, const struct call *b)
+{
+    return call_slot(a) != call_slot(b) && a->route.key_hash != b->route.key_hash &&
+           a->route.key_hash != 0 && b->route.key_hash != 0;
+}
+
 /* A call was executed. Fails earlier calls of the same origin whose retry would come after it. */
 static void fail_overtaken(struct torc *handle, struct held_slot *held, const struct call *executed)
 {
     for (struct call *call = held->calls.first, *next; call != NULL; call = next) {
         next = call->next;
         if (call->sequence < executed->sequence && call->origin == executed->origin &&
-            !(call->route.readonly && executed->route.readonly)) {
+            !(call->route.readonly && executed->route.readonly) && !are_apart(call, executed)) {
             call_list_remove(&held->calls, call);
             call->place = CALL_NOWHERE;
             call_set_error(call, TORC_EAGAIN, NULL,

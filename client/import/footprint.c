@@ -1,7 +1,5 @@
 #include "client/import/footprint.h"
 
-#include "ring/slot.h"
-
 static void add_slot(struct footprint *footprint, uint16_t slot)
 {
     for (size_t i = 0; i < footprint->count; i++) {
@@ -16,8 +14,8 @@ static void add_slot(struct footprint *footprint, uint16_t slot)
     }
 }
 
-void footprint_add(struct footprint *footprint, const struct command_keys *keys,
-                   const struct bytes *argv, size_t argc)
+void footprint_add(struct footprint *footprint, const struct key_groups *groups,
+                   const struct command_keys *keys, const struct bytes *argv, size_t argc)
 {
     /* SORT reads keys by patterns. */
     if (keys == NULL || keys->movable || keys->first_key == 0 ||
@@ -28,6 +26,6 @@ void footprint_add(struct footprint *footprint, const struct command_keys *keys,
     const int64_t last = keys->last_key >= 0 ? keys->last_key : (int64_t)argc + keys->last_key;
     for (int64_t i = keys->first_key; i <= last && (size_t)i < argc && !footprint->is_everything;
          i += keys->key_step) {
-        add_slot(footprint, slot_of_key(argv[i]));
+        add_slot(footprint, key_groups_slot(groups, argv[i]));
     }
 }

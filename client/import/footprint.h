@@ -6,6 +6,7 @@
 #define TORC_CLIENT_IMPORT_FOOTPRINT_H
 
 #include "client/rules/command_table.h"
+#include "ring/key_groups.h"
 
 #define FOOTPRINT_SLOTS_MAX 64
 
@@ -16,8 +17,8 @@ struct footprint {
     uint16_t slots[FOOTPRINT_SLOTS_MAX];
 };
 
-/* `keys` is the command's row; NULL = it is unknown. */
-void footprint_add(struct footprint *footprint, const struct command_keys *keys,
-                   const struct bytes *argv, size_t argc);
+/* `keys` is the command's row; NULL = it is unknown. `groups` may be NULL. */
+void footprint_add(struct footprint *footprint, const struct key_groups *groups,
+                   const struct command_keys *keys, const struct bytes *argv, size_t argc);
 
 #endif

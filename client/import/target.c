@@ -152,7 +152,8 @@ bool target_has_command(const struct target *target, const struct bytes *argv, s
 void target_add_footprint(const struct target *target, struct footprint *footprint,
                           const struct bytes *argv, size_t argc)
 {
-    footprint_add(footprint, command_table_find(target->options.commands, argv, argc), argv, argc);
+    footprint_add(footprint, topology_groups(target->topology),
+                  command_table_find(target->options.commands, argv, argc), argv, argc);
 }
 
 int target_check_database(struct target *target, uint64_t database)
@@ -444,16 +445,17 @@ static int put_key(void *context, const struct dumped_key *key)
 int target_restore(struct target *target, uint64_t database, const struct rdb_record *key,
                    uint16_t version)
 {
-    const struct dumped_key dumped = {.name = key->name,
-                                      .value = key->value,
-                                      .expire_at_ms = key->expire_at_ms,
-                                      .idle_s = key->idle_s,
-                                      .frequency = (int16_t)key->frequency,
-                                      .slot = slot_of_key(key->name),
-                                      .database = (uint16_t)database,
-                                      .version = version,
-                                      .type = key->type,
-                                      .kind = (uint8_t)key->value_kind};
+    const struct dumped_key dumped = {
+        .name = key->name,
+        .value = key->value,
+        .expire_at_ms = key->expire_at_ms,
+        .idle_s = key->idle_s,
+        .frequency = (int16_t)key->frequency,
+        .slot = key_groups_slot(topology_groups(target->topology), key->name),
+        .database = (uint16_t)database,
+        .version = version,
+        .type = key->type,
+        .kind = (uint8_t)key->value_kind};
     const int result = target_check_database(target, database);
     return result == TORC_OK ? slot_batches_add(&target->batches, &dumped) : result;
 }

@@ -1,7 +1,6 @@
 #include "client/ring/render_json.h"
 
 #include "client/ring/json_parts.h"
-#include "ring/slot.h"
 
 static json_t *node_json(const struct summary *summary, size_t index)
 {
@@ -87,7 +86,7 @@ json_t *render_status_json(const struct summary *summary)
 static json_t *key_json(const struct view *view, const char *key)
 {
     uint16_t owners[COPIES_MAX];
-    const uint16_t slot = slot_of_key(bytes_of(key));
+    const uint16_t slot = key_groups_slot(view->groups, bytes_of(key));
     size_t count = view_owners(view, slot, owners);
     json_t *replicas = json_array();
     for (size_t rank = 1; rank < count; rank++) {

@@ -1,5 +1,4 @@
 #include "client/ring/render.h"
-#include "ring/slot.h"
 
 #define KEY_WIDTH_MAX 28
 
@@ -38,7 +37,7 @@ void render_slots(struct buf *out, const struct view *view, char *const *keys, i
                       "primary", "replicas");
     for (int i = 0; i < count; i++) {
         struct bytes key = bytes_of(keys[i]);
-        uint16_t slot = slot_of_key(key);
+        uint16_t slot = key_groups_slot(view->groups, key);
         uint16_t owners[COPIES_MAX];
         char address[CELL_SIZE] = "-";
         size_t owner_count = view_owners(view, slot, owners);

@@ -2,7 +2,6 @@
 #include "client/ring/render.h"
 #include "client/ring/render_json.h"
 #include "client/ring/verb.h"
-#include "ring/slot.h"
 
 enum exit_code verb_slots(struct session *session)
 {
@@ -21,7 +20,8 @@ enum exit_code verb_slots(struct session *session)
     }
     for (int i = 0; i < options->key_count; i++) {
         uint16_t owners[COPIES_MAX];
-        if (view_owners(view, slot_of_key(bytes_of(options->keys[i])), owners) == 0) {
+        if (view_owners(view, key_groups_slot(view->groups, bytes_of(options->keys[i])), owners) ==
+            0) {
             problem = true;
         }
     }

@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "client/rules/limits.h"
 #include "client/rules/reply.h"
-#include "ring/slot.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,9 +26,16 @@ void consumer_plan_init(struct consumer_plan *plan)
 {
     plan->recovers = true;
     for (size_t i = 0; i < plan->count; i++) {
-        plan->streams[i].slot = slot_of_key(plan->streams[i].name);
         plan->streams[i].missing = true;
         begin_again(&plan->streams[i]);
+    }
+    consumer_plan_route(plan, NULL);
+}
+
+void consumer_plan_route(struct consumer_plan *plan, const struct key_groups *groups)
+{
+    for (size_t i = 0; i < plan->count; i++) {
+        plan->streams[i].slot = key_groups_slot(groups, plan->streams[i].name);
     }
 }
 

@@ -50,6 +50,8 @@ struct consumer_batch {
 
 /* To be called when the owner has set its fields, and the names of the streams. */
 void consumer_plan_init(struct consumer_plan *plan);
+/* Finds the slots of the streams, by the key groups of the cluster. `groups` may be NULL. */
+void consumer_plan_route(struct consumer_plan *plan, const struct key_groups *groups);
 /* Chooses the next step. */
 void consumer_plan_choose(struct consumer_plan *plan, uint64_t now_ms);
 /* Writes its command; the arguments borrow from the plan and from `texts`. 0 or TORC_ENOMEM. */

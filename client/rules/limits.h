@@ -26,7 +26,9 @@
 #define REFRESH_INTERVAL_MS 500 /* between requests for a view; a failover takes some of these */
 #define REFRESH_URGENT_MS 100   /* longest random delay of the first request ... */
 #define REFRESH_SPREAD_MS 1000  /* ... and if MOVED has named the new owner already */
-#define REFRESH_NODES_MAX 8     /* nodes asked in one refresh, besides the seeds */
+#define VIEW_CHECK_MS 2000      /* a busy handle asks for the epoch after one to two of these */
+#define VIEW_CHECK_REFUSED_MS 60000 /* ... and of an older release, which has no key groups */
+#define REFRESH_NODES_MAX 8         /* nodes asked in one refresh, besides the seeds */
 #define CONNECTIONS_PER_NODE_MAX 16
 #define DEDICATED_CONNECTIONS_MAX 64 /* to one node, for commands that may wait at the server */
 #define NEAR_BYTES_MIN (64u * 1024)

@@ -50,6 +50,8 @@ void reply_action_read(struct reply_action *out, const redisReply *reply, const 
                begins(text, BYTES_LITERAL("CLUSTERDOWN")) ||
                begins(text, BYTES_LITERAL("LOADING "))) {
         out->kind = REPLY_RETRY;
+    } else if (begins(text, BYTES_LITERAL("CROSSSLOT Keys "))) {
+        out->kind = REPLY_CROSS_SLOT;
     } else if (begins(text, BYTES_LITERAL("UNCERTAIN the write "))) {
         /* The node has looked for the write's name: a retry would get the same answer. */
     } else if (begins(text, BYTES_LITERAL("UNCERTAIN"))) {

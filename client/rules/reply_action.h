@@ -14,6 +14,7 @@ enum reply_action_kind {
     REPLY_RETURN,         /* it is the program's, errors included */
     REPLY_MOVED,          /* another node owns the slot; the command was not executed */
     REPLY_ASK,            /* send this command, once, to another node; it was not executed */
+    REPLY_CROSS_SLOT,     /* not executed: its keys are in several slots */
     REPLY_RETRY,          /* retry in a moment; the command was not executed */
     REPLY_MAYBE_EXECUTED, /* the same, but a write may have been executed */
     REPLY_NAME_REFUSED,   /* the node takes no name for the write, and has not executed it */

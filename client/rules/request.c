@@ -2,7 +2,6 @@
 
 #include "base/error.h"
 #include "client/rules/blocking.h"
-#include "ring/slot.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -162,7 +161,8 @@ int request_split(struct arguments *out, struct bytes encoded)
     return encoded.size == 0 ? TORC_OK : TORC_ECORRUPT;
 }
 
-struct request_route request_route(const struct command_table *table, const struct bytes *argv,
+struct request_route request_route(const struct command_table *table,
+                                   const struct key_groups *groups, const struct bytes *argv,
                                    size_t argc)
 {
     struct request_route route = {.slot = REQUEST_NO_SLOT};
@@ -183,9 +183,12 @@ struct request_route request_route(const struct command_table *table, const stru
         size_t from_end = (size_t)(-(int64_t)keys->last_key);
         last = from_end <= argc ? argc - from_end : 0;
     }
-    uint16_t slot = slot_of_key(argv[first]);
+    if (groups != NULL && strcmp(keys->name, "spublish") == 0) {
+        groups = NULL; /* a channel has a slot, but is no key */
+    }
+    uint16_t slot = key_groups_slot(groups, argv[first]);
     for (size_t i = first + (size_t)keys->key_step; i <= last; i += (size_t)keys->key_step) {
-        if (slot_of_key(argv[i]) != slot) {
+        if (key_groups_slot(groups, argv[i]) != slot) {
             return route;
         }
     }

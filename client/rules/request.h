@@ -6,6 +6,7 @@
 
 #include "base/attributes.h"
 #include "client/rules/command_table.h"
+#include "ring/key_groups.h"
 
 #define REQUEST_NO_SLOT UINT16_MAX
 
@@ -39,8 +40,9 @@ void request_write(char *out, const struct bytes *argv, size_t argc);
 /* Decodes one request; the arguments borrow from it. 0, TORC_ECORRUPT (not exactly one array of
  * bulk strings), TORC_ETOOBIG (too many arguments), TORC_ENOMEM. */
 int request_split(struct arguments *out, struct bytes encoded) TORC_MUST_USE;
-/* The route by the slots of its keys. An unknown command goes to any node. */
-struct request_route request_route(const struct command_table *table, const struct bytes *argv,
+/* The route by the slots of its keys. An unknown command goes to any node. `groups` may be NULL. */
+struct request_route request_route(const struct command_table *table,
+                                   const struct key_groups *groups, const struct bytes *argv,
                                    size_t argc);
 
 #endif

@@ -1,7 +1,6 @@
 #include "client/rules/split.h"
 
 #include "base/error.h"
-#include "ring/slot.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -16,7 +15,8 @@ static int compare_items(const void *a, const void *b)
     return left->index < right->index ? -1 : 1;
 }
 
-int split_by_slot(struct split *out, const struct torc_bytes *first, size_t stride, size_t count)
+int split_by_slot(struct split *out, const struct key_groups *groups,
+                  const struct torc_bytes *first, size_t stride, size_t count)
 {
     *out = (struct split){0};
     if (count == 0) {
@@ -31,7 +31,7 @@ int split_by_slot(struct split *out, const struct torc_bytes *first, size_t stri
         struct torc_bytes key;
         memcpy(&key, (const char *)first + i * stride, sizeof(key));
         out->items[i] = (struct split_item){
-            .index = i, .slot = slot_of_key((struct bytes){key.data, key.size})};
+            .index = i, .slot = key_groups_slot(groups, (struct bytes){key.data, key.size})};
     }
     qsort(out->items, count, sizeof(*out->items), compare_items);
     return TORC_OK;

@@ -9,6 +9,7 @@
 #define TORC_CLIENT_RULES_SPLIT_H
 
 #include "base/attributes.h"
+#include "ring/key_groups.h"
 #include "torc/torc.h"
 
 #include <stddef.h>
@@ -26,8 +27,8 @@ struct split {
 
 /* Key i is `stride` * i bytes after the first: keys may lie inside pairs. The caller deinits *out.
  * 0 or TORC_ENOMEM. */
-int split_by_slot(struct split *out, const struct torc_bytes *first, size_t stride,
-                  size_t count) TORC_MUST_USE;
+int split_by_slot(struct split *out, const struct key_groups *groups,
+                  const struct torc_bytes *first, size_t stride, size_t count) TORC_MUST_USE;
 void split_deinit(struct split *split);
 
 /* The end (one past the last item) of the group that begins at `first`. */

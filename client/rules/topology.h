@@ -58,6 +58,12 @@ int topology_of_slots(struct topology **out, const redisReply *reply,
 int topology_of_single(struct topology **out, const struct endpoint *server) TORC_MUST_USE;
 void topology_destroy(struct topology *topology); /* NULL is allowed */
 
+/* The cluster's key groups; borrowed. NULL if none is in force, and if the topology is NULL. */
+static inline const struct key_groups *topology_groups(const struct topology *topology)
+{
+    const struct view *view = topology == NULL ? NULL : topology->view;
+    return view != NULL && view->groups != NULL && view->groups->in_force > 0 ? view->groups : NULL;
+}
 /* The nodes that have the slot; NULL = none. */
 const struct topology_set *topology_owners(const struct topology *topology, uint16_t slot);
 /* The index of a node for commands without keys, round robin by `turn`. node_count = none. */

@@ -13,12 +13,14 @@
 
 /* TORC.VIEW [LEVEL reader's]: replies with the view's bytes. Without a level, clients get the form
  * that every client can read, and nodes get the view itself. A node that cannot read that takes no
- * part in it. */
+ * part in it. TORC.VIEW EPOCH: replies with its number alone. */
 void torc_view_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);
     int64_t reader_level = call->session->access == ACCESS_BUS ? FEATURE_LEVEL : 0;
-    if (call->argc != 1 && (call->argc != 3 || !call_argument_is(call, 1, "level"))) {
+    const bool only_epoch = call->argc == 2 && call_argument_is(call, 1, "epoch");
+    if (call->argc != 1 && !only_epoch &&
+        (call->argc != 3 || !call_argument_is(call, 1, "level"))) {
         call_reply_syntax_error(call);
         return;
     }
@@ -38,6 +40,11 @@ void torc_view_command(struct call *call)
                     lone->state == LONE_WAITS          ? lone->reply
                     : node->control->remembers_cluster ? "CLUSTERDOWN the node is starting"
                                                        : CALL_NOT_JOINED);
+        return;
+    }
+    if (only_epoch) {
+        reply_integer(call->reply, (int64_t)view->epoch);
+        view_release(view);
         return;
     }
     struct buf encoded = {0};

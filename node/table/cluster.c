@@ -252,6 +252,6 @@ const struct command cluster_rows[] = {
     {"torc.unlock", 3, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, torc_unlock_command,
      "Gives a lock back.", "7.0.0", "O(1)", .syntax = "key owner"},
     {"torc.view", -1, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_view_command,
-     "Returns the view of the cluster.", "7.0.0", O_N_NODES, .syntax = "[LEVEL level:int]"},
+     "Returns the view of the cluster.", "7.0.0", O_N_NODES, .syntax = "[LEVEL level:int | EPOCH]"},
     {0},
 };

@@ -208,6 +208,7 @@ START_TEST(a_write_without_an_answer_is_sent_again_under_its_name)
     ck_assert_uint_eq(server.seen[1].id, 2);
     ck_assert_uint_eq(server.seen[2].id, 2);
     ck_assert_uint_eq(server.seen[2].settled, 2);
+    ck_assert_uint_ge(server.seen[2].age, 1);
     ck_assert_uint_eq(server.seen[3].id, 3);
     ck_assert_uint_eq(server.seen[3].settled, 3);
     end(torc, &fake);

@@ -34,7 +34,7 @@ static struct request_route route_of(const char *line)
         size_t size = argv[argc].size + (blank == NULL ? 0 : 1);
         rest = (struct bytes){rest.data + size, rest.size - size};
     }
-    return request_route(&table, argv, argc);
+    return request_route(&table, NULL, argv, argc);
 }
 
 START_TEST(one_key)

@@ -8,7 +8,7 @@
 START_TEST(nothing)
 {
     struct split split;
-    ck_assert_int_eq(split_by_slot(&split, NULL, sizeof(struct torc_bytes), 0), 0);
+    ck_assert_int_eq(split_by_slot(&split, NULL, NULL, sizeof(struct torc_bytes), 0), 0);
     ck_assert_uint_eq(split.count, 0);
     split_deinit(&split);
 }
@@ -28,7 +28,7 @@ START_TEST(every_key_once_by_slot_and_in_order)
                        (unsigned long long)prng_below(&prng, 40), i);
         keys[i] = torc_text(names[i]);
     }
-    ck_assert_int_eq(split_by_slot(&split, keys, sizeof(keys[0]), COUNT), 0);
+    ck_assert_int_eq(split_by_slot(&split, NULL, keys, sizeof(keys[0]), COUNT), 0);
     ck_assert_uint_eq(split.count, COUNT);
     size_t groups = 0;
     for (size_t first = 0, end; first < COUNT; first = end, groups++) {
@@ -55,7 +55,7 @@ START_TEST(keys_inside_of_pairs)
     const struct torc_pair pairs[] = {{torc_text("foo"), torc_text("bar")},
                                       {torc_text("bar"), torc_text("foo")}};
     struct split split;
-    ck_assert_int_eq(split_by_slot(&split, &pairs[0].key, sizeof(pairs[0]), 2), 0);
+    ck_assert_int_eq(split_by_slot(&split, NULL, &pairs[0].key, sizeof(pairs[0]), 2), 0);
     ck_assert_uint_eq(split.items[0].index, 1);
     ck_assert_uint_eq(split.items[0].slot, 5061);
     ck_assert_uint_eq(split.items[1].slot, 12182);
