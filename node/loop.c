@@ -6,6 +6,8 @@
 #include "node/core/peers.h"
 #include "node/core/rest.h"
 #include "node/export/export.h"
+#include "node/groups/group_steps.h"
+#include "node/groups/mover.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/maintenance.h"
 #include "node/memory/memory.h"
@@ -193,6 +195,7 @@ static void retry_held(struct worker *worker)
     if (atomic_load(&worker->view_came) && atomic_exchange(&worker->view_came, false)) {
         worker_begin(worker);
         worker_follow_view(worker);
+        group_steps_tick(worker, clock_monotonic_ms());
         requests_tick(worker, clock_monotonic_ms());
         bus_connections_tick(worker, clock_monotonic_ms());
         large_requests_tick(worker);
@@ -466,6 +469,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     if (worker->index == 0) {
         blocking_tick(worker, now_ms);
     }
+    group_steps_tick(worker, now_ms);
     requests_tick(worker, now_ms);
     coordinators_tick(worker, now_ms);
     script_worker_tick(worker, now_ms);
@@ -622,6 +626,7 @@ static void close_everything(struct worker *worker)
     async_replies_collect(worker);
     helpers_collect(worker);
     requests_abandon(worker); /* among them are those of the coordinators */
+    mover_destroy(worker);
     coordinators_destroy(worker);
     pubsub_end_worker(worker); /* all of these may have left messages */
     remote_reads_deinit(worker->tracking.remote_reads);

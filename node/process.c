@@ -104,6 +104,7 @@ static void destroy_parts(struct node *node)
     admission_stop(node);
     if (node->control != NULL) {
         settings_driver_stop(node->control);
+        groups_driver_stop(node->control);
     }
     for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
         worker_destroy(node->workers[i]);
@@ -112,6 +113,7 @@ static void destroy_parts(struct node *node)
     control_destroy(node->control);
     credentials_destroy(node->credentials);
     view_release(node->view);
+    node_release_groups(node);
     settings_release(node->settings);
     peers_destroy(node->peers);
     cluster_text_destroy(node->cluster_text);

@@ -182,7 +182,6 @@ static const struct key_groups *seal(struct key_groups *groups)
             groups->prefixes[count++] = prefix;
         }
         groups->in_force += prefix.in_force;
-        groups->keeps_any = groups->keeps_any || (prefix.in_force && prefix.keep);
     }
     groups->count = count;
     qsort(groups->prefixes, count, sizeof(*groups->prefixes), compare_prefixes);

@@ -60,7 +60,6 @@ struct key_groups {
     uint32_t switches; /* how often keys have changed their slots */
     enum key_groups_step step;
     enum key_groups_failure failure;
-    bool keeps_any;
     size_t count;
     size_t in_force;              /* these come first, sorted; none of them begins with another */
     uint8_t first[UINT8_MAX + 2]; /* [b]: the first one in force that begins with b or more */

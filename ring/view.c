@@ -704,3 +704,11 @@ bool view_serves_all_slots(const struct view *view)
     }
     return true;
 }
+
+bool view_is_primary(const struct view *view, uint16_t slot, const struct node_id *id)
+{
+    assert(is_sealed(view));
+    const uint16_t primary = view->owners[slot][0];
+    return primary != PLACEMENT_NONE && view->nodes[primary].status == NODE_UP &&
+           node_id_equal(&view->nodes[primary].id, id);
+}

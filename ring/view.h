@@ -208,6 +208,8 @@ size_t view_owners_target(const struct view *view, uint16_t slot, uint16_t out[C
  * moved, the current ring if it has; 0 unless changing. */
 size_t view_owners_other(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
 
+/* True if that node is the primary of the slot, and is up. */
+bool view_is_primary(const struct view *view, uint16_t slot, const struct node_id *id);
 /* True if every slot has an owner that is up. */
 bool view_serves_all_slots(const struct view *view);
 

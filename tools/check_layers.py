@@ -13,7 +13,7 @@ NODE = ("node/os node/resp node/store node/rdb node/config node/security "
         "node/commands node/core node/bus node/replicas "
         "node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
-        "+node/observe node/export node/control node/sentinel node/admin node/table node")
+        "+node/observe+node/groups node/export node/control node/sentinel node/admin node/table node")
 
 # From the ground up: a folder may use what stands before it in the first line that names it. Those
 # joined by + may not use each other.

@@ -82,7 +82,7 @@ static void write_hot_keys(struct buf *out, struct node *node)
 static void write_big_keys(struct buf *out, struct node *node)
 {
     struct big_key_list big;
-    big_keys_report(&node->key_stats->big, node->slots, &big);
+    big_keys_report(&node->key_stats->big, node->slots, node_groups(node), &big);
     buf_append_format(out, "biggest_key_bytes:%" PRIu64 "\r\n",
                       big.count == 0 ? 0 : big.keys[0].bytes);
     for (size_t i = 0; i < big.count; i++) {

@@ -44,7 +44,8 @@ void debug_sleep_command(struct call *call)
 void debug_damage_command(struct call *call)
 {
     struct bytes key = call->argv[2];
-    struct slot *slot = &worker_node(call->worker)->slots[slot_of_key(key)];
+    struct slot *slot = &worker_node(call->worker)
+                             ->slots[key_groups_slot(node_groups(worker_node(call->worker)), key)];
     if (!slot_lock_or_defer(call, slot)) {
         return;
     }

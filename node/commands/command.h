@@ -7,6 +7,7 @@
 #define TORC_NODE_COMMANDS_COMMAND_H
 
 #include "base/bytes.h"
+#include "ring/key_groups.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -43,6 +44,8 @@ enum command_flag {
     COMMAND_ECHOES = 1 << 22,      /* without a slot: a helper executes it if it is large */
     COMMAND_LEVEL_TWO = 1 << 26,   /* nodes of feature levels 0 and 1 do not know it */
     COMMAND_SPREADS = 1 << 27,     /* changes no key, but a pause holds it like a write: PUBLISH */
+
+    COMMAND_ALL_ACKS = 1 << 28, /* its reply waits for the replicas also with --acks primary */
 
     /* See key_options.h. */
     COMMAND_KEY_STORE = 1 << 23,    /* a second key may follow the word STORE */
@@ -161,6 +164,13 @@ static inline bool command_is_node_wide(const struct command *command)
 {
     return (command->flags & COMMAND_NODE_PART) != 0 ||
            (command->route >= ROUTE_ALL_SUM && command->route <= ROUTE_ALL_SCAN);
+}
+/* True if commands with these flags may use keys of any slot. With key groups, the hash tag of a
+ * pattern no longer tells. */
+static inline bool command_leaves_slot(unsigned flags, const struct key_groups *groups)
+{
+    return (flags & COMMAND_ANY_SLOT) != 0 ||
+           ((flags & COMMAND_KEY_PATTERNS) != 0 && key_groups_exist(groups));
 }
 /* The feature level from which on the command may be sent to other nodes. */
 static inline unsigned command_level(const struct command *command)

@@ -433,6 +433,13 @@
     X(torc_quorum)                                                                                 \
     X(torc_crashed)                                                                                \
     X(torc_room)                                                                                   \
+    X(torc_group_add)                                                                              \
+    X(torc_group_drop)                                                                             \
+    X(torc_group_find)                                                                             \
+    X(torc_group_list)                                                                             \
+    X(torc_group_put)                                                                              \
+    X(torc_group_remove)                                                                           \
+    X(torc_keysslot)                                                                               \
     X(torc_ring_cancel)                                                                            \
     X(torc_ring_change)                                                                            \
     X(torc_settings)                                                                               \

@@ -220,7 +220,8 @@ void cluster_info_command(struct call *call)
 
 void cluster_keyslot_command(struct call *call)
 {
-    reply_integer(call->reply, slot_of_key(call->argv[2]));
+    reply_integer(call->reply,
+                  key_groups_slot(node_groups(worker_node(call->worker)), call->argv[2]));
 }
 
 bool cluster_read_slot(const struct call *call, size_t index, uint16_t *slot)

@@ -152,6 +152,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     }
     quorum_driver_tick(control);
     settings_driver_tick(control);
+    groups_driver_tick(control);
     takeover_driver_tick(control->takeover, clock_monotonic_ms());
 }
 
@@ -356,6 +357,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     gossip_driver_tick(control, now_ms);
     quorum_driver_tick(control);
     settings_driver_tick(control);
+    groups_driver_tick(control);
     view_install_late(control->node, &control->adapter, control->peers_of_view);
     takeover_driver_tick(control->takeover, now_ms);
     leave_tick(control, now_ms);

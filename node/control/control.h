@@ -11,6 +11,7 @@
 #include "node/bus/links.h"
 #include "node/control/clock_watch.h"
 #include "node/control/crash_notice.h"
+#include "node/control/groups_driver.h"
 #include "node/control/lone_node.h"
 #include "node/control/old_members.h"
 #include "node/control/peer_figures.h"
@@ -57,6 +58,7 @@ struct control {
     struct resolver *resolver;
 
     struct twins twins; /* see there */
+    struct groups_driver groups;
     struct lone_node lone;
     struct peer_figures figures;
     struct watchdog watchdog;

@@ -211,6 +211,11 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
     assign_slots(node, adapter, &installed);
     peers_note_owned(node->peers, view, self);
     renew_streams(node, view);
+    /* After the slots have the epoch, so that a moved lock's next token is higher. */
+    if (!node_set_groups(node, view->groups)) {
+        log_error(&node->log, "out of memory for the key groups: stopping");
+        abort();
+    }
     pthread_mutex_lock(&node->view_lock);
     const struct view *before = node->view;
     node->view = view_retain(view);

@@ -36,6 +36,17 @@ static uint64_t rest_after(uint64_t began_us)
 
 /* ---- has the view been carried out? ---- */
 
+/* True once all workers route by the key groups of the view, and have drained what they must. */
+static bool follow_groups(const struct node *node)
+{
+    const struct key_groups *groups = node_groups(node);
+    bool all = true;
+    for (unsigned i = 0; i < node->worker_count && key_groups_step(groups) != GROUPS_STEADY; i++) {
+        all = all && atomic_load(&node->workers[i]->groups.carried_out) == groups->version;
+    }
+    return all;
+}
+
 static void look(struct control *control, uint64_t now_ms)
 {
     struct node *node = control->node;
@@ -54,7 +65,7 @@ static void look(struct control *control, uint64_t now_ms)
         for (unsigned i = 0; i < node->worker_count; i++) {
             atomic_store(&node->workers[i]->refills->due, true);
         }
-    } else if (!complete && state.unready + state.busy == 0 &&
+    } else if (!complete && state.unready + state.busy == 0 && follow_groups(node) &&
                atomic_load(&node->forwarding) != FORWARD_LATER) {
         report->complete_epoch = epoch;
         log_info(&node->log, "view %llu is carried out", (unsigned long long)epoch);

@@ -1,6 +1,7 @@
 #include "node/core/filter.h"
 
 #include "node/core/node.h"
+#include "node/core/worker.h"
 
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command)
@@ -32,11 +33,12 @@ enum filtered filters_before(const struct node *node, struct connection *connect
     return result;
 }
 
-bool filters_place(const struct node *node, const struct session *session,
+bool filters_place(const struct worker *worker, const struct session *session,
                    const struct command *command, struct place *place)
 {
+    const struct node *node = worker->node;
     for (const struct session_filter *const *at = node->filters; *at != NULL; at++) {
-        if ((*at)->place != NULL && (*at)->place(session, command, place)) {
+        if ((*at)->place != NULL && (*at)->place(worker, session, command, place)) {
             return true;
         }
     }

@@ -32,6 +32,7 @@ struct place {
     uint8_t rank;    /* enum command_rank */
     bool only_reads; /* a transaction without writes */
     bool spreads;    /* a transaction that publishes */
+    bool moves;      /* a transaction that may use keys which move to or from a key group */
     uint16_t slot;   /* of all its keys; FRAME_NO_SLOT = several, or any */
 };
 
@@ -42,8 +43,8 @@ struct session_filter {
     enum filtered (*before)(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer);
     /* Before `before`. True if it has set the place of the command. */
-    bool (*place)(const struct session *session, const struct command *command,
-                  struct place *place);
+    bool (*place)(const struct worker *worker, const struct session *session,
+                  const struct command *command, struct place *place);
     /* After FILTER_REWRITE. NULL: there is no memory, and it has replied. */
     struct rewrite *(*rewrite)(struct connection *connection, const struct prepared *prepared,
                                struct reply_writer *writer);
@@ -59,7 +60,7 @@ struct session_filter {
 enum filtered filters_before(const struct node *node, struct connection *connection,
                              const struct prepared *prepared, struct reply_writer *writer,
                              struct rewrite **rewrite);
-bool filters_place(const struct node *node, const struct session *session,
+bool filters_place(const struct worker *worker, const struct session *session,
                    const struct command *command, struct place *place);
 void filters_refused(const struct node *node, struct session *session,
                      const struct command *command);

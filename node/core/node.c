@@ -83,3 +83,44 @@ void node_follow_trim_step(struct node *node)
     store_set_trim_step_max(node->store, count);
     store_set_trim_step_max(node->incoming_store, count);
 }
+
+bool node_set_groups(struct node *node, const struct key_groups *groups)
+{
+    if (key_groups_version(groups) == key_groups_version(node_groups(node))) {
+        return true;
+    }
+    const void *kept = key_groups_retain(groups);
+    buf_append(&node->groups_kept, (const void *)&kept, sizeof(kept));
+    atomic_store_explicit(&node->groups, groups, memory_order_release);
+    return !node->groups_kept.failed;
+}
+
+void node_release_groups(struct node *node)
+{
+    const void *kept;
+    for (size_t at = 0; at < buf_size(&node->groups_kept); at += sizeof(kept)) {
+        memcpy((void *)&kept, buf_head(&node->groups_kept) + at, sizeof(kept));
+        key_groups_release(kept);
+    }
+    buf_deinit(&node->groups_kept);
+}
+
+#define FAILURE_BITS 8
+
+void node_end_group_step(struct node *node, const struct key_groups *groups,
+                         enum key_groups_failure failure)
+{
+    atomic_store(&node->group_step_end, groups->version << FAILURE_BITS | failure);
+    node_wake_control(node);
+}
+
+bool node_has_ended_group_step(const struct node *node, const struct key_groups *groups,
+                               enum key_groups_failure *failure)
+{
+    const uint64_t end = atomic_load(&node->group_step_end);
+    if (end >> FAILURE_BITS != groups->version) {
+        return false;
+    }
+    *failure = (enum key_groups_failure)(end % (1u << FAILURE_BITS));
+    return true;
+}

@@ -158,6 +158,12 @@ struct node {
     const struct settings *settings; /* of the cluster, in force here; NULL = none yet */
     _Atomic uint64_t settings_count; /* how many there were; grows with each */
 
+    /* The key groups of the view. Every version stays until the node stops, so that requests and
+     * threads borrow them without a count; an operator's change leaves five small ones. */
+    _Atomic(const struct key_groups *) groups;
+    struct buf groups_kept;          /* of pointers, each retained; control thread */
+    _Atomic uint64_t group_step_end; /* see node_end_group_step */
+
     /* gossip_lock: the control thread runs gossip, workers read its members */
     pthread_mutex_t gossip_lock;
     struct gossip *gossip; /* NULL until the node has joined or founded a cluster */
@@ -317,6 +323,21 @@ static inline void node_note_transaction(struct node *node, const struct slot *s
 /* The present view, retained: the caller releases it. NULL before the node has joined. Any
  * thread. */
 const struct view *node_view(struct node *node);
+
+/* The key groups of the present view, valid until the node stops; NULL = there have never been any.
+ * Any thread. */
+static inline const struct key_groups *node_groups(const struct node *node)
+{
+    return atomic_load_explicit(&node->groups, memory_order_acquire);
+}
+/* Makes them the node's. False: there is no memory. Control thread. */
+bool node_set_groups(struct node *node, const struct key_groups *groups) TORC_MUST_USE;
+void node_release_groups(struct node *node);
+/* Has the control thread ask for the version after `groups`. Any thread. */
+void node_end_group_step(struct node *node, const struct key_groups *groups,
+                         enum key_groups_failure failure);
+bool node_has_ended_group_step(const struct node *node, const struct key_groups *groups,
+                               enum key_groups_failure *failure);
 
 /* The settings of the cluster that are in force at this node, retained: the caller releases them.
  * NULL while there are none. Any thread. */

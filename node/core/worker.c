@@ -103,6 +103,13 @@ bool worker_take_view(struct worker *worker)
     const struct view *view = node_view(worker->node);
     view_release(worker->view);
     worker->view = view;
+    const struct key_groups *groups = node_groups(worker->node);
+    if (groups != worker->groups.now) {
+        worker->groups.now = groups;
+        worker->groups.is_changing = key_groups_step(groups) != GROUPS_STEADY;
+        worker->groups.steady = worker->groups.is_changing ? NULL : groups;
+        worker->groups.last_sequence = worker->last_sequence;
+    }
     if (worker->knows_leaders) {
         worker->knows_leaders = false;
         for (size_t i = 0; i < SLOT_COUNT; i++) {

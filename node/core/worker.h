@@ -42,6 +42,7 @@ struct remote_reads;
 struct replica_stream;
 struct script_worker;
 struct links;
+struct mover;
 struct request;
 struct refills;
 struct histories;
@@ -116,6 +117,19 @@ struct worker_tracking {
     bool is_over_limit;                    /* more keys are tracked than allowed */
 };
 
+/* The key groups, as a worker routes by them: see requests/moving_keys.h and groups/. */
+struct worker_groups {
+    const struct key_groups *now;    /* they change with the worker's view, so never in a batch */
+    const struct key_groups *steady; /* the same; NULL while a change is under way */
+    bool is_changing;
+    bool is_cut_off;          /* it has long been without a lease, so it holds no client for them */
+    uint64_t last_sequence;   /* of the requests that began before `now` */
+    uint64_t begun, begun_ms; /* the version that it has begun to carry out, and when */
+    uint64_t leased_ms;
+    _Atomic uint64_t carried_out; /* version; the control thread reads it */
+    struct mover *mover;          /* of worker 0; usually NULL */
+};
+
 struct worker {
     /* constant */
     struct node *node;
@@ -152,6 +166,7 @@ struct worker {
     ev_timer tick;
     const struct view *view; /* the view it works with; NULL before it has one */
     uint64_t view_epoch;
+    struct worker_groups groups;
     struct prng prng;
     struct transports transports;
     struct argument_list arguments; /* of the batch under way */

@@ -276,6 +276,9 @@ static const char *find_sources(struct export *export)
     if (has_option(export, EXPORT_FUNCTIONS_ONLY)) {
         return NULL;
     }
+    if (key_groups_step(view->groups) != GROUPS_STEADY) {
+        return "keys are moving to or from a key group";
+    }
     if (!coverage_is_whole(view)) {
         return "some slots have no node that is up";
     }

@@ -72,10 +72,11 @@ static void unlist(struct big_keys *big, const struct big_key *gone)
 }
 
 /* A key whose slot a long command holds keeps its last size. */
-static void measure_again(struct big_keys *big, struct slot *slots, const struct big_key *key)
+static void measure_again(struct big_keys *big, struct slot *slots, const struct key_groups *groups,
+                          const struct big_key *key)
 {
     const struct bytes name = name_of(key);
-    struct slot *slot = &slots[slot_of_key(name)];
+    struct slot *slot = &slots[key_groups_slot(groups, name)];
     if (!slot_try_lock(slot)) {
         return;
     }
@@ -151,12 +152,13 @@ static int bigger_first(const void *left, const void *right)
                                  : 1;
 }
 
-void big_keys_report(struct big_keys *big, struct slot *slots, struct big_key_list *out)
+void big_keys_report(struct big_keys *big, struct slot *slots, const struct key_groups *groups,
+                     struct big_key_list *out)
 {
     /* Work on a copy, since a slot's lock must not be taken under the list's lock. */
     copy_list(big, out);
     for (size_t i = 0; i < out->count; i++) {
-        measure_again(big, slots, &out->keys[i]);
+        measure_again(big, slots, groups, &out->keys[i]);
     }
     if (!atomic_exchange(&big->scanning, true)) {
         scan_some(big, slots);

@@ -37,6 +37,7 @@ struct big_keys {
 void big_keys_offer(struct big_keys *big, const struct keyspace *keys, const struct object *object);
 /* Measures the listed keys again, scans one more step, and returns the list, the biggest key first.
  * `slots` has SLOT_COUNT elements, and the caller holds none of their locks. */
-void big_keys_report(struct big_keys *big, struct slot *slots, struct big_key_list *out);
+void big_keys_report(struct big_keys *big, struct slot *slots, const struct key_groups *groups,
+                     struct big_key_list *out);
 
 #endif

@@ -22,6 +22,11 @@ static bool is_in_scope(struct slot *slot, const struct evict_scope *scope)
            databases_memory(slot_keys(slot)) <= scope->slot_bytes_max;
 }
 
+static bool is_protected(const void *groups, struct bytes key)
+{
+    return key_groups_protect_key(groups, key);
+}
+
 /* Lets the evictor look at some keys. If the node does not serve the slot, it is skipped. */
 static enum evict_progress look(struct worker *worker, struct evictor *evictor,
                                 const struct evict_scope *scope)
@@ -43,6 +48,11 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
         return EVICT_MORE;
     }
     if (maintenance_may_delete(worker, slot) && (scope == NULL || is_in_scope(slot, scope))) {
+        const struct key_groups *groups = node_groups(node);
+        const bool protects =
+            key_groups_hold_keys(groups) || key_groups_use_slot(groups, (uint16_t)index, true);
+        evictor->spares = protects ? is_protected : NULL;
+        evictor->context = groups;
         evictor_look(evictor, slot_keys(slot), worker->now_wall_ms);
     } else {
         evictor_skip(evictor);
@@ -65,7 +75,7 @@ static void note_if_queue(struct worker *worker, struct keyspace *keys, const st
                             QUEUE_WARNING_PAUSE_MS)) {
         log_warning(&worker->node->log,
                     "evicting lists or streams that have no expiry. If they are queues, jobs are "
-                    "lost: set --eviction none or a volatile policy");
+                    "lost: keep them with `torc-ring group add --keep`, or set --eviction none");
     }
 }
 
@@ -83,7 +93,8 @@ static enum evict_progress take(struct worker *worker, struct evictor *evictor,
     const struct object *victim = maintenance_may_delete(worker, slot)
                                       ? evictor_claim(evictor, &keys, worker->now_wall_ms)
                                       : NULL;
-    if (victim != NULL && scope != NULL && object_memory(victim) > scope->value_bytes_max) {
+    if (victim != NULL && ((scope != NULL && object_memory(victim) > scope->value_bytes_max) ||
+                           key_groups_protect_key(node_groups(node), object_key(victim)))) {
         victim = NULL;
     }
     if (victim != NULL) {

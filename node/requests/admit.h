@@ -48,10 +48,13 @@ static inline bool is_behind(const struct request *request)
              may_pass_others(request) && node_feature_level(worker->node) >= LEVEL_CLIENT_IN_ID);
 }
 
-/* True if this node's part of a command for all nodes would lack slots that it is taking over. */
+/* True if this node's part of a command for all nodes would lack slots that it is taking over,
+ * or would meet keys that are in two slots. */
 static inline bool lacks_slots(const struct worker *worker, const struct command *command)
 {
-    return command_is_node_wide(command) && atomic_load(&worker->node->unserved_slots) > 0;
+    return command_is_node_wide(command) &&
+           (atomic_load(&worker->node->unserved_slots) > 0 ||
+            key_groups_step(node_groups(worker->node)) >= GROUPS_COPY);
 }
 
 /* Executes a request that has just come, if nothing stands before it. Unless that returns EXECUTED,

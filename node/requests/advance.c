@@ -4,6 +4,7 @@
  */
 #include "node/requests/advance.h"
 #include "node/requests/coverage.h"
+#include "node/requests/moving_keys.h"
 
 #include "base/error.h"
 #include "node/bus/links.h"
@@ -76,10 +77,31 @@ static bool wait_for(struct request *request, enum wait_reason reason)
     return false;
 }
 
+/* True if the former slot of its key has not made the write, which now goes to the present one. */
+static bool ends_detour(struct request *request)
+{
+    struct buf *reply = &request->answer.bytes;
+    request->detours = false;
+    if (!bytes_equal(buf_bytes(reply), BYTES_LITERAL("-" KEYS_MOVED_ERROR "\r\n"))) {
+        return false;
+    }
+    if (!moving_keys_route_anew(request)) {
+        request->uncertain = true; /* an attempt may have been made as a transaction */
+        return false;
+    }
+    answer_reset(&request->answer, 0);
+    request->answer.count = 1;
+    return true;
+}
+
 /* It has its reply: `state` is STATE_EXECUTED or STATE_COMMITTED. */
 static inline bool replied(struct request *request, enum request_state state)
 {
     struct buf *reply = &request->answer.bytes;
+    if (TORC_UNLIKELY(request->detours) && request->state < STATE_EXECUTED &&
+        ends_detour(request)) {
+        return wait_for(request, WAIT_LEADER);
+    }
     /* Whoever gave such an error has perhaps not looked for the outcome of an earlier attempt. */
     if (TORC_UNLIKELY(request->uncertain) && reply_says_unexecuted(buf_bytes(reply))) {
         buf_reset(reply, 0);
@@ -398,7 +420,7 @@ static bool route(struct request *request)
 static bool redirect_blocked(struct request *request)
 {
     const struct connection *client = request->connection;
-    if (client == NULL || client->session.access != ACCESS_DIRECT || request->uncertain) {
+    if (client == NULL || !request->is_direct || request->uncertain) {
         return false;
     }
     struct slot *slot = &request->worker->node->slots[request->slot];
@@ -423,6 +445,27 @@ static bool hold(struct request *request, enum wait_reason reason)
     return wait_for(request, reason);
 }
 
+/* For a client's blocking command, whose keys may have changed their slots, or be about to. True if
+ * it has to wait for that. One that may have been executed asks its old slot first. */
+static bool follow_groups(struct request *request)
+{
+    request->blocked->recalled = false;
+    if (request->uncertain) {
+        return false;
+    }
+    if (moving_keys_hold_request(request)) {
+        request_renew_deadline(request);
+        return true;
+    }
+    const struct key_groups *groups = request->worker->groups.now;
+    if (request->groups != groups) {
+        request->crosses = !moving_keys_route_anew(request) || request->crosses;
+        request->is_direct =
+            request->is_direct && !key_groups_use_slot(groups, request->slot, false);
+    }
+    return false;
+}
+
 static inline bool step_ready(struct request *request)
 {
     struct worker *worker = request->worker;
@@ -436,6 +479,11 @@ static inline bool step_ready(struct request *request)
     if (TORC_UNLIKELY(blocked != NULL)) {
         if (!blocked->gone && blocked->reason != UNBLOCK_NONE) {
             return end_empty(request);
+        }
+        if (request->connection != NULL && !blocked->gone && follow_groups(request)) {
+            const bool is_over =
+                blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms();
+            return is_over ? end_empty(request) : wait_for(request, WAIT_GROUPS);
         }
         blocked->outdated = blocked->slots != NULL && blocking_has_moved_slot(request);
         if (blocked->gone || blocked->outdated || redirect_blocked(request)) {
@@ -690,7 +738,9 @@ static void take_back(struct request *request)
     } else if (taken == TAKEN_BACK) {
         end_wait_for_value(request);
         blocked_forget_call(blocked);
-        blocked->gone ? request_destroy(request) : advance_if(request, end_empty(request));
+        blocked->gone       ? request_destroy(request)
+        : blocked->recalled ? request_start(request)
+                            : advance_if(request, end_empty(request));
     }
 }
 
@@ -724,6 +774,14 @@ void blocking_end_early(struct request *request, enum unblock_reason reason)
 {
     if (request->state < STATE_EXECUTED && request->blocked->reason == UNBLOCK_NONE) {
         request->blocked->reason = reason;
+        interrupt(request);
+    }
+}
+
+void blocking_recall(struct request *request)
+{
+    if (request->state < STATE_EXECUTED && !request->blocked->recalled) {
+        request->blocked->recalled = true;
         interrupt(request);
     }
 }

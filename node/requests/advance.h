@@ -30,6 +30,8 @@ void request_returned(struct request *request, bool executed);
 /* Ends the wait early, unless it is already over. If the command waits at another node, asks that
  * node to return it. */
 void blocking_end_early(struct request *request, enum unblock_reason reason);
+/* Makes a client's blocking command leave its slots and begin again, at its place in the queues. */
+void blocking_recall(struct request *request);
 /* A node request (blocking.h) was executed in the slots of this node. If it waits in any of them,
  * it may be delivered while it still does. Its asker must then call blocking_abandon. */
 void blocking_executed_in_slots(struct request *request);

@@ -84,6 +84,19 @@ static bool keys_of_slot(struct slot_visit *visit, struct keys_search *search, s
     return true;
 }
 
+/* Frees what it has found. */
+static void reply_keys(struct call *call, struct keys_search *search)
+{
+    struct buf *found = search->writer.out;
+    if (found->failed) {
+        call_reply_no_memory(call);
+    } else {
+        reply_array(call->reply, search->found);
+        buf_append(call->reply->out, buf_head(found), buf_size(found));
+    }
+    buf_deinit(found);
+}
+
 void keys_command(struct call *call)
 {
     if (call->may_defer && call_defer(call, node_key_count(worker_node(call->worker)))) {
@@ -103,13 +116,30 @@ void keys_command(struct call *call)
         buf_deinit(&found);
         return;
     }
-    if (found.failed) {
-        call_reply_no_memory(call);
-    } else {
-        reply_array(call->reply, search.found);
-        buf_append(call->reply->out, buf_head(&found), buf_size(&found));
+    reply_keys(call, &search);
+}
+
+/* torc.keysslot key pattern: as KEYS, but only in the slot of the key. */
+void torc_keysslot_command(struct call *call)
+{
+    if (call->must_wait != NULL) { /* a transaction has the slot, and may change any key */
+        *call->must_wait = true;
+        return;
     }
-    buf_deinit(&found);
+    if (call_defer(call, keyspace_count(call->keys))) {
+        return;
+    }
+    struct buf found = {0};
+    struct keys_search search = {.pattern = call->argv[2],
+                                 .now_ms = call->now_ms,
+                                 .writer = {.out = &found, .protocol = call->reply->protocol}};
+    struct key_view keys;
+    key_view_init(&keys, call->keys);
+    uint64_t place = 0;
+    do {
+        place = key_view_scan(&keys, place, KEYS_BATCH, keys_visit, &search);
+    } while (place != 0);
+    reply_keys(call, &search);
 }
 
 /* Chooses a slot, weighted by its number of keys, so that all keys are equally likely. NULL if

@@ -69,6 +69,7 @@ struct blocked {
     bool waiting;   /* queued or posted */
     bool collected; /* its mail has come */
     void (*recall)(struct request *request); /* ends a wait in several slots */
+    bool recalled;                           /* it is to begin again: see blocking_recall */
     bool gone;                               /* nobody wants the reply any more */
     enum unblock_reason reason;
     ev_timer timer;

@@ -147,7 +147,7 @@ bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, u
     }
     struct frame frame = {.kind = FRAME_INVALIDATE, .slot = FRAME_NO_SLOT, .payload = {NULL, 0}};
     if (key != NULL) {
-        frame.slot = slot_of_key(*key);
+        frame.slot = key_groups_slot(worker->groups.now, *key);
         frame.payload = *key;
         frame.id = writer;
     }
@@ -504,6 +504,12 @@ static bool take_head(struct frame *frame, struct request_head *out)
             frame_number_decode(payload, &out->epoch) == TORC_OK);
 }
 
+/* The peer may have other key groups. Then the slot refuses: see moving_keys.h. */
+static bool may_be_in_slot(const struct node *node, struct bytes key, uint16_t slot)
+{
+    return node_groups(node) != NULL ? slot < SLOT_COUNT : slot_of_key(key) == slot;
+}
+
 /* False: the peer has sent something invalid. */
 static bool serve_request(struct bus_connection *bus, const struct frame *received)
 {
@@ -528,7 +534,7 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
     const bool has_slots = keyed || (command->flags & COMMAND_INTERNAL) != 0;
     if (waits != (has_slots && (command->flags & COMMAND_BLOCKING) != 0) ||
         keyed != (frame->slot != FRAME_NO_SLOT) ||
-        (keyed && slot_of_key(argv[command->first_key]) != frame->slot)) {
+        (keyed && !may_be_in_slot(worker->node, argv[command->first_key], frame->slot))) {
         return false;
     }
     bus->session.protocol = (frame->flags & FRAME_FLAG_RESP3) != 0 ? 3 : 2;

@@ -10,7 +10,6 @@
 
 #include <limits.h>
 #include <stdlib.h>
-#include <string.h>
 
 void select_command(struct call *call)
 {
@@ -43,22 +42,13 @@ static bool read_both(struct call *call, unsigned numbers[2])
 
 struct swap {
     struct rewrite rewrite;
-    char keys[SLOT_COUNT][2];              /* one in each slot */
+    char keys[SLOT_COUNT][SLOT_KEY_SIZE];  /* one in each slot */
     struct bytes argv[1 + 3 * SLOT_COUNT]; /* torc.swapslot key a b key a b ... */
 };
 
 static void release(struct rewrite *rewrite)
 {
     free(rewrite);
-}
-
-/* The slot of a key of two bytes is 14 bits of a CRC that is different for each of them. */
-static void find_keys(char keys[SLOT_COUNT][2])
-{
-    for (unsigned i = 0; i <= UINT16_MAX; i++) {
-        const char key[2] = {(char)(i >> 8), (char)i};
-        memcpy(keys[slot_of_key((struct bytes){key, sizeof(key)})], key, sizeof(key));
-    }
 }
 
 /* Each slot gets the command as it gets any write: once, whatever fails or moves meanwhile. */
@@ -81,10 +71,10 @@ void swapdb_command(struct call *call)
         reply_error(call->reply, "ERR out of memory");
         return;
     }
-    find_keys(swap->keys);
     size_t argc = 0;
     swap->argv[argc++] = BYTES_LITERAL("torc.swapslot");
-    for (size_t i = 0; i < SLOT_COUNT; i++) {
+    for (uint16_t i = 0; i < SLOT_COUNT; i++) {
+        slot_make_key(i, swap->keys[i]);
         swap->argv[argc++] = (struct bytes){swap->keys[i], sizeof(swap->keys[i])};
         swap->argv[argc++] = call->argv[1];
         swap->argv[argc++] = call->argv[2];

@@ -1,4 +1,6 @@
 #include "node/requests/dispatch.h"
+#include "node/requests/group_search.h"
+#include "node/requests/moving_keys.h"
 #include "node/requests/rewrite.h"
 
 #include "base/error.h"
@@ -58,7 +60,7 @@ void dispatch_prepare(struct worker *worker, struct prepared *prepared)
     size_t first_key = (size_t)prepared->command->first_key; /* never negative */
     if (first_key > 0 && first_key < prepared->request.count) {
         struct bytes key = prepared->argv[first_key];
-        prepared->slot = slot_of_key(key);
+        prepared->slot = key_groups_slot(worker->groups.now, key);
         prepared->hash = key_hash(key);
     }
 }
@@ -76,6 +78,14 @@ static const struct command *rewritten_script(const struct execution *execution)
     return execution->is_rewritten && (sent->flags & COMMAND_SCRIPT) != 0 ? sent : NULL;
 }
 
+/* True if the client is to route the command itself. A cluster client cannot know key groups, so
+ * for their keys it is served as on the client port. */
+static bool is_direct(const struct connection *connection, const struct execution *execution)
+{
+    return connection->session.access == ACCESS_DIRECT &&
+           !moving_keys_any_grouped(connection->worker->groups.now, execution);
+}
+
 /* Creates a request, still without its text. NULL if there is no memory. */
 static struct request *make_empty_request(struct connection *connection,
                                           const struct execution *execution)
@@ -88,7 +98,7 @@ static struct request *make_empty_request(struct connection *connection,
         request->database = execution->database;
         request->protocol = execution->protocol;
         request->silent = connection->session.reply_mode != REPLY_ON;
-        request->is_direct = connection->session.access == ACCESS_DIRECT;
+        request->is_direct = is_direct(connection, execution);
         request->tracked = execution->tracked;
         request->rank = execution->rank;
         request->deferred = execution->deferred;
@@ -162,7 +172,7 @@ static void begin_request(struct connection *connection, const struct execution 
 {
     struct worker *worker = connection->worker;
     struct reply_writer writer = early_reply_writer(connection);
-    if (why == EXECUTE_ELSEWHERE && connection->session.access == ACCESS_DIRECT &&
+    if (why == EXECUTE_ELSEWHERE && is_direct(connection, execution) &&
         redirect_moved(worker, execution->slot, connection->session.tls, &writer)) {
         refuse(connection, execution->command, &worker->chunk.bytes);
         return;
@@ -275,9 +285,14 @@ static inline bool is_forwarded(const struct connection *connection, uint16_t sl
 }
 
 /* True if the client's commands may have keys in several slots. */
-static bool may_cross(const struct connection *connection)
+static bool may_cross(const struct connection *connection, const struct execution *execution)
 {
-    return connection->session.access == ACCESS_ANY &&
+    const bool has_tagged_patterns =
+        (execution->command->flags & (COMMAND_KEY_PATTERNS | COMMAND_ANY_SLOT)) ==
+        COMMAND_KEY_PATTERNS;
+    return (connection->session.access == ACCESS_ANY ||
+            moving_keys_any_grouped(connection->worker->groups.now, execution) ||
+            (has_tagged_patterns && key_groups_exist(connection->worker->groups.now))) &&
            node_feature_level(connection->worker->node) >= LEVEL_TOGETHER;
 }
 
@@ -305,8 +320,9 @@ static void wait_for_keys(struct connection *connection, const struct execution 
         command_keys_end(command, execution->argv, execution->argc) - (size_t)command->first_key;
     const bool too_long = execution->argc > REQUEST_ARGUMENTS_LEVEL_0;
     const bool crosses =
-        !too_long && !keys_in_one_slot(command, execution->argv, execution->argc, execution->slot);
-    if (crosses && !may_cross(connection)) {
+        !too_long && !keys_in_one_slot(connection->worker->groups.now, command, execution->argv,
+                                       execution->argc, execution->slot);
+    if (crosses && !may_cross(connection, execution)) {
         refuse_execution(connection, execution, CROSSSLOT_ERROR);
     } else if (too_long || (crosses && keys > WAITED_KEYS_MAX)) {
         refuse_execution(
@@ -384,6 +400,17 @@ static void carry_out_here(struct connection *connection, struct execution *exec
     }
 }
 
+static void carry_out_on_all_keys(struct connection *connection, const struct execution *execution)
+{
+    struct rewrite *in_group = group_search_rewrite(connection->worker, execution);
+    if (in_group == NULL) {
+        carry_out_in_parts(connection, execution);
+        return;
+    }
+    command_stats_called(&connection->worker->command_stats, execution->command);
+    carry_out_rewrite(connection, execution, in_group);
+}
+
 /* Handles what is long from the start, WAIT, and the commands that wait for values. */
 static void carry_out_blocking(struct connection *connection, struct execution *execution)
 {
@@ -404,10 +431,15 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     struct worker *worker = connection->worker;
     enum command_route route = execution->command->route;
     const unsigned flags = execution->command->flags;
-    if (TORC_UNLIKELY((flags & (COMMAND_BLOCKING | COMMAND_LONG | COMMAND_ANY_SLOT)) != 0)) {
-        (flags & COMMAND_ANY_SLOT) != 0 ? carry_out_together(connection, execution)
-                                        : carry_out_blocking(connection, execution);
-        return;
+    if (TORC_UNLIKELY((flags & (COMMAND_BLOCKING | COMMAND_LONG | COMMAND_KEY_PATTERNS)) != 0)) {
+        if ((flags & COMMAND_KEY_PATTERNS) == 0) {
+            carry_out_blocking(connection, execution);
+            return;
+        }
+        if (command_leaves_slot(flags, worker->groups.now)) {
+            carry_out_together(connection, execution);
+            return;
+        }
     }
     if (route == ROUTE_LOCAL ||
         (is_node_wide(route) && means_this_node(&connection->session, execution))) {
@@ -420,7 +452,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     if (is_node_wide(route)) {
-        carry_out_in_parts(connection, execution);
+        carry_out_on_all_keys(connection, execution);
         return;
     }
     bool single_key = execution->command->last_key == execution->command->first_key;
@@ -429,7 +461,8 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     if (!single_key && (route_is_split(route) || route == ROUTE_SLOT) &&
-        !keys_in_one_slot(execution->command, execution->argv, execution->argc, execution->slot)) {
+        !keys_in_one_slot(connection->worker->groups.now, execution->command, execution->argv,
+                          execution->argc, execution->slot)) {
         if (route_is_split(route) && connection->session.access == ACCESS_ANY &&
             execution->write_name == NULL) {
             carry_out_in_parts(connection, execution);
@@ -464,7 +497,7 @@ static void carry_out_together(struct connection *connection, const struct execu
 {
     struct worker *worker = connection->worker;
     const struct command *command = execution->command;
-    if (!may_cross(connection)) {
+    if (!may_cross(connection, execution)) {
         refuse_execution(connection, execution, CROSSSLOT_ERROR);
         return;
     }
@@ -500,7 +533,8 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
         return;
     }
     if (next.command->first_key > 0) {
-        next.slot = slot_of_key(next.argv[next.command->first_key]);
+        next.slot =
+            key_groups_slot(connection->worker->groups.now, next.argv[next.command->first_key]);
         next.hash = key_hash(next.argv[next.command->first_key]);
     }
     if (rewrite->any_slot) {
@@ -519,6 +553,35 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     large_copy_finish(connection, rewrite);
 }
 
+/* The first attempt of a repeated write may have been made before its key moved to or from a key
+ * group. Only the former slot knows, so the write goes there first. False: the key has not moved.
+ */
+static bool carry_out_by_detour(struct connection *connection, struct execution *execution)
+{
+    const size_t count =
+        key_groups_former_slots(connection->worker->groups.now,
+                                execution->argv[execution->command->first_key], &execution->slot);
+    if (count == 0) {
+        return false;
+    }
+    if (count > 1 || connection->large_request.size > 0) {
+        refuse_execution(
+            connection, execution,
+            "UNCERTAIN the key has changed its key group since the write was first sent");
+        return true;
+    }
+    struct request *request = make_request(connection, execution);
+    if (request == NULL) {
+        refuse_without_memory(connection, execution);
+        return true;
+    }
+    request->detours = true;
+    replies_push(connection, request);
+    order_fence(connection, FRAME_NO_SLOT);
+    request_start(request);
+    return true;
+}
+
 /* `plain`: the session has no modes. */
 static inline __attribute__((always_inline)) void carry_out_lawful(struct connection *connection,
                                                                    const struct prepared *prepared,
@@ -535,7 +598,10 @@ static inline __attribute__((always_inline)) void carry_out_lawful(struct connec
         execution->write_name = &write_name;
     }
     atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
-    carry_out(connection, execution);
+    if (TORC_LIKELY(!prepared->named) || execution->write_name_age_ms == 0 ||
+        !carry_out_by_detour(connection, execution)) {
+        carry_out(connection, execution);
+    }
     execution->write_name = NULL;
 }
 
@@ -591,6 +657,7 @@ bool dispatch(struct connection *connection, const struct prepared *prepared)
                                   .argc = prepared->request.count,
                                   .slot = prepared->slot,
                                   .hash = prepared->hash,
+                                  .routed_by = connection->worker->groups.steady,
                                   .session = session,
                                   .protocol = session->protocol,
                                   .answer = chunk,

@@ -17,6 +17,7 @@
 #include "node/requests/fingerprint.h"
 #include "node/requests/locked_read.h"
 #include "node/requests/min_replicas.h"
+#include "node/requests/moving_keys.h"
 #include "node/requests/outcome.h"
 #include "node/requests/read_keys.h"
 #include "node/store/databases.h"
@@ -483,6 +484,11 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
     if (run.mode != RUN_STEP && answer_known(call->worker->node, slot, execution, call->reply)) {
         return false;
     }
+    const struct key_groups *groups = node_groups(call->worker->node);
+    if (TORC_UNLIKELY(groups != execution->routed_by) && !moving_keys_allow(groups, execution)) {
+        reply_error(call->reply, KEYS_MOVED_ERROR);
+        return false;
+    }
     const bool refused = is_new && refuse_write(slot, call, run.no_memory);
     if (TORC_UNLIKELY(refused) && execution->write_name != NULL) {
         outcome_publish_unchanged(slot, execution, call, before);
@@ -529,7 +535,9 @@ static inline __attribute__((always_inline)) void end_call(struct slot *slot,
         report_keys(worker, slot, execution, call);
     }
     if (slot->copy.member_count > 0 && replied) {
-        slot_collect_acks(worker, slot, &execution->answer->acks);
+        TORC_UNLIKELY((execution->command->flags & COMMAND_ALL_ACKS) != 0)
+        ? slot_collect_all_acks(slot, &execution->answer->acks)
+        : slot_collect_acks(worker, slot, &execution->answer->acks);
     }
 }
 

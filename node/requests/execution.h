@@ -11,6 +11,7 @@
 struct answer;
 struct asker;
 struct command;
+struct key_groups;
 struct prepared;
 struct reservation;
 struct read_keys;
@@ -22,10 +23,11 @@ struct execution {
     const struct command *command; /* the subcommand, if there is one */
     const struct bytes *argv;
     size_t argc;
-    uint64_t hash;               /* of the first key */
-    struct session *session;     /* who asks */
-    struct answer *answer;       /* receives the reply, and what the reply must wait for */
-    const struct prepared *sent; /* while a client's request is dispatched; else NULL */
+    uint64_t hash;                      /* of the first key */
+    struct session *session;            /* who asks */
+    struct answer *answer;              /* receives the reply, and what the reply must wait for */
+    const struct prepared *sent;        /* while a client's request is dispatched; else NULL */
+    const struct key_groups *routed_by; /* if they are the node's, no key is checked again */
     int protocol;
     uint16_t slot;     /* of the keys; not used by execute_local */
     bool tracked;      /* the client caches what it reads: see tracking.h */

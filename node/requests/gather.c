@@ -70,6 +70,7 @@ static void merge(struct gather *gather)
 {
     struct request *request = gather->request;
     struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
+    gather->parts.groups = gather->request->groups;
     reply_merge(&gather->parts, &writer);
 }
 
@@ -242,7 +243,7 @@ static void begin_part(struct gather *gather, struct execution part, size_t inde
 static struct gather *begin_split(struct split *split, struct request *request,
                                   const struct bytes *argv, size_t argc)
 {
-    return split_init(split, request->command, argv, argc)
+    return split_init(split, request->groups, request->command, argv, argc)
                ? gather_create(request, split->part_count)
                : NULL;
 }
@@ -438,7 +439,8 @@ void gather_nodes(struct request *request, const struct execution *execution,
     struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
     /* Nodes are asked with torc.scan, whose reply says how far they got. */
     if (execution->command->route == ROUTE_ALL_SCAN &&
-        !scan_request_build(&scan, worker->node->commands, execution, &part, &writer)) {
+        !scan_request_build(&scan, worker->node->commands, request->groups, execution, &part,
+                            &writer)) {
         request_finish(request);
         return;
     }

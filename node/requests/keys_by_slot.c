@@ -42,8 +42,8 @@ static void sort_few(struct placed_key *keys, size_t count)
     }
 }
 
-struct placed_key *keys_by_slot(const struct bytes *argv, size_t count, size_t step,
-                                size_t *slot_count)
+struct placed_key *keys_by_slot(const struct key_groups *groups, const struct bytes *argv,
+                                size_t count, size_t step, size_t *slot_count)
 {
     assert(count > 0 && count <= UINT32_MAX);
     struct placed_key *keys = malloc(2 * count * sizeof(*keys));
@@ -51,7 +51,8 @@ struct placed_key *keys_by_slot(const struct bytes *argv, size_t count, size_t s
         return NULL;
     }
     for (size_t i = 0; i < count; i++) {
-        keys[i] = (struct placed_key){.index = (uint32_t)i, .slot = slot_of_key(argv[i * step])};
+        keys[i] = (struct placed_key){.index = (uint32_t)i,
+                                      .slot = key_groups_slot(groups, argv[i * step])};
     }
     if (count <= FEW) {
         sort_few(keys, count);
@@ -66,21 +67,21 @@ struct placed_key *keys_by_slot(const struct bytes *argv, size_t count, size_t s
     return keys;
 }
 
-bool keys_in_one_slot(const struct command *command, const struct bytes *argv, size_t argc,
-                      uint16_t slot)
+bool keys_in_one_slot(const struct key_groups *groups, const struct command *command,
+                      const struct bytes *argv, size_t argc, uint16_t slot)
 {
     size_t end = command_keys_end(command, argv, argc);
     for (size_t i = command_key_next(command, (size_t)command->first_key); i < end;
          i = command_key_next(command, i)) {
-        if (slot_of_key(argv[i]) != slot) {
+        if (key_groups_slot(groups, argv[i]) != slot) {
             return false;
         }
     }
     return true;
 }
 
-bool split_init(struct split *split, const struct command *command, const struct bytes *argv,
-                size_t argc)
+bool split_init(struct split *split, const struct key_groups *groups, const struct command *command,
+                const struct bytes *argv, size_t argc)
 {
     const size_t step = (size_t)command->key_step;
     const size_t count = (argc - 1) / step;
@@ -90,7 +91,7 @@ bool split_init(struct split *split, const struct command *command, const struct
                             .part_of = malloc(count * sizeof(*split->part_of)),
                             .arguments = argv,
                             .step = step};
-    split->keys = keys_by_slot(argv + 1, count, step, &split->part_count);
+    split->keys = keys_by_slot(groups, argv + 1, count, step, &split->part_count);
     return split->argv != NULL && split->part_of != NULL && split->keys != NULL;
 }
 
@@ -117,21 +118,22 @@ void split_deinit(struct split *split)
     free(split->keys);
 }
 
-size_t keys_in_slot(const struct command *command, const struct bytes *argv, size_t argc,
-                    uint16_t slot, struct bytes *out, char number[NUMBER_INT64_SIZE])
+size_t keys_in_slot(const struct key_groups *groups, const struct command *command,
+                    const struct bytes *argv, size_t argc, uint16_t slot, struct bytes *out,
+                    char number[NUMBER_INT64_SIZE])
 {
     const size_t first = (size_t)command->first_key;
     const size_t keys_end = command_keys_end(command, argv, argc);
     size_t end = first;
     memcpy(out, argv, first * sizeof(*out));
     for (size_t i = first; i < keys_end; i++) {
-        if (slot_of_key(argv[i]) == slot) {
+        if (key_groups_slot(groups, argv[i]) == slot) {
             out[end++] = argv[i];
         }
     }
     if ((command->flags & COMMAND_KEY_STREAMS) != 0) { /* the ids, in the order of the keys */
         for (size_t i = first; i < keys_end; i++) {
-            if (slot_of_key(argv[i]) == slot) {
+            if (key_groups_slot(groups, argv[i]) == slot) {
                 out[end++] = argv[i + keys_end - first];
             }
         }

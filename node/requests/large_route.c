@@ -73,16 +73,18 @@ static const char *route(struct large_route *self, struct worker *helper)
     const struct bytes *argv = rewrite != NULL ? rewrite->argv : self->arguments.items;
     const size_t argc = rewrite != NULL ? rewrite->argc : self->arguments.count;
     const bool has_keys = command->first_key > 0;
-    request->slot = has_keys ? slot_of_key(argv[command->first_key]) : FRAME_NO_SLOT;
-    const bool crosses = has_keys && ((rewrite != NULL && rewrite->any_slot) ||
-                                      !keys_in_one_slot(command, argv, argc, request->slot));
+    request->slot =
+        has_keys ? key_groups_slot(request->groups, argv[command->first_key]) : FRAME_NO_SLOT;
+    const bool crosses =
+        has_keys && ((rewrite != NULL && rewrite->any_slot) ||
+                     !keys_in_one_slot(request->groups, command, argv, argc, request->slot));
     if (!crosses && rewrite == NULL) {
         buf_deinit(&request->text);
         request->text = self->request;
         buf_init(&self->request);
         return NULL;
     }
-    if (crosses && !self->may_cross) {
+    if (crosses && !self->may_cross && !key_groups_exist(request->groups)) {
         return CROSSSLOT_ERROR;
     }
     if (!headroom_await(helper, arguments_size(argv, argc), 0)) {

@@ -72,6 +72,14 @@ void named_write_read(const struct prepared *prepared, struct write_name *out, u
     assert(lawful); /* named_write_unwrap has checked it */
 }
 
+bool named_write_is_repeated(const struct prepared *prepared)
+{
+    struct write_name write_name;
+    uint64_t age_ms = 0;
+    return prepared->named &&
+           read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, &write_name, &age_ms) && age_ms > 0;
+}
+
 /* Called only for what named_write_unwrap has refused: replies what is wrong. The number of
  * arguments was checked before. */
 void torc_once_command(struct call *call)

@@ -27,4 +27,7 @@ void named_write_unwrap(const struct command_table *commands, struct prepared *p
 /* Reads the name and the age. The request must be `named`. */
 void named_write_read(const struct prepared *prepared, struct write_name *out, uint64_t *age_ms);
 
+/* True if it is a named write that its client has sent before. */
+bool named_write_is_repeated(const struct prepared *prepared);
+
 #endif

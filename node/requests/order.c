@@ -39,9 +39,9 @@ static struct place place_of_script(struct worker *worker, const struct prepared
         count > prepared->request.count - SCRIPT_KEYS_AT) {
         return everywhere;
     }
-    const uint16_t slot = slot_of_key(keys[0]);
+    const uint16_t slot = key_groups_slot(worker->groups.now, keys[0]);
     for (size_t i = 1; i < count; i++) {
-        if (slot_of_key(keys[i]) != slot) {
+        if (key_groups_slot(worker->groups.now, keys[i]) != slot) {
             return everywhere;
         }
     }
@@ -64,7 +64,7 @@ static struct place place_of(struct connection *connection, const struct prepare
         if ((command->flags & COMMAND_IN_MULTI) == 0) {
             return nowhere; /* it is only queued */
         }
-        if (filters_place(connection->worker->node, session, command, &place)) {
+        if (filters_place(connection->worker, session, command, &place)) {
             return place;
         }
     }
@@ -82,10 +82,11 @@ static struct place place_of(struct connection *connection, const struct prepare
         command->rank != RANK_FENCE && argc > (size_t)(command->first_key + command->key_step)) {
         return (struct place){.rank = command->rank, .slot = FRAME_NO_SLOT};
     }
-    const bool in_one_slot = (command->flags & COMMAND_ANY_SLOT) == 0 &&
+    const bool in_one_slot = !command_leaves_slot(command->flags, connection->worker->groups.now) &&
                              command->route != ROUTE_LOCAL &&
                              (command->first_key == command->last_key ||
-                              keys_in_one_slot(command, prepared->argv, argc, prepared->slot));
+                              keys_in_one_slot(connection->worker->groups.now, command,
+                                               prepared->argv, argc, prepared->slot));
     return in_one_slot ? (struct place){.rank = command->rank, .slot = prepared->slot} : everywhere;
 }
 
@@ -190,7 +191,8 @@ static uint64_t read_before(struct connection *connection, const struct prepared
     for (size_t i = command_key_next(command, (size_t)command->first_key); i < end;
          i = command_key_next(command, i)) {
         const struct bytes key = prepared->argv[i];
-        last = last_read_of(order, key_hash(key), slot_of_key(key), last);
+        last = last_read_of(order, key_hash(key),
+                            key_groups_slot(connection->worker->groups.now, key), last);
     }
     return last >= oldest ? last : 0;
 }
@@ -198,13 +200,15 @@ static uint64_t read_before(struct connection *connection, const struct prepared
 /* ---- whose turn it is ---- */
 
 /* True if a part of a command that is split by slot would pass a deferred request. */
-static bool passes_deferred(const struct order *order, const struct prepared *prepared)
+static bool passes_deferred(const struct connection *connection, const struct prepared *prepared)
 {
+    const struct order *order = &connection->order;
     const struct command *command = prepared->command;
     const size_t end = command_keys_end(command, prepared->argv, prepared->request.count);
     for (size_t i = (size_t)command->first_key; order->deferred_count > 0 && i < end;
          i = command_key_next(command, i)) {
-        if (has_deferred(order, slot_of_key(prepared->argv[i]))) {
+        if (has_deferred(order,
+                         key_groups_slot(connection->worker->groups.now, prepared->argv[i]))) {
             return true;
         }
     }
@@ -224,7 +228,7 @@ static enum turn turn_of(struct connection *connection, const struct prepared *p
         return TURN_NOW;
     }
     const bool is_split = place.slot == FRAME_NO_SLOT;
-    if (order->fenced || (is_split && passes_deferred(order, prepared))) {
+    if (order->fenced || (is_split && passes_deferred(connection, prepared))) {
         return TURN_STALLED;
     }
     order->awaited_read = read_before(connection, prepared, place);

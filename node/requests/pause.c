@@ -4,6 +4,7 @@
 #include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/requests/connection.h"
+#include "node/requests/moving_keys.h"
 #include "node/requests/prepared.h"
 #include "node/requests/request.h"
 
@@ -46,6 +47,9 @@ static bool is_starting(const struct worker *worker)
 
 bool hold_lasts(const struct worker *worker, enum client_hold hold)
 {
+    if (hold >= HOLD_MOVING_KEYS) {
+        return moving_keys_hold_lasts(worker, hold);
+    }
     return hold == HOLD_START
                ? is_starting(worker)
                : hold != HOLD_NONE && pause_left_ms(worker->node, hold == HOLD_WRITES) > 0;
@@ -77,7 +81,7 @@ static bool waits_for_writes(const struct connection *connection, const struct p
     const struct command *command = prepared->command;
     if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0) {
         struct place exec = {0};
-        return filters_place(connection->worker->node, session, command, &exec) &&
+        return filters_place(connection->worker, session, command, &exec) &&
                (!exec.only_reads || exec.spreads);
     }
     if ((command->flags & COMMAND_SCRIPT) != 0 && prepared_is_lawful(prepared)) {
@@ -105,8 +109,9 @@ enum client_hold hold_of_command(const struct connection *connection,
         waits_for_start(command)) {
         return HOLD_START;
     }
-    return hold_lasts(worker, HOLD_WRITES) && waits_for_writes(connection, prepared) ? HOLD_WRITES
-                                                                                     : HOLD_NONE;
+    return hold_lasts(worker, HOLD_WRITES) && waits_for_writes(connection, prepared)
+               ? HOLD_WRITES
+               : moving_keys_hold(connection, prepared);
 }
 
 static void set_paused(struct node *node, struct session *session, bool paused)

@@ -230,7 +230,7 @@ void reply_merge(const struct part_replies *parts, struct reply_writer *writer)
     case ROUTE_ALL_MAX: merge_largest(parts, writer); break;
     case ROUTE_ALL_UNION: merge_union(parts, writer); break;
     case ROUTE_ALL_COUNTS: merge_counts(parts, writer); break;
-    case ROUTE_ALL_SCAN: scan_merge(parts->items, parts->count, writer); break;
+    case ROUTE_ALL_SCAN: scan_merge(parts->groups, parts->items, parts->count, writer); break;
     case ROUTE_LOCAL:
     case ROUTE_SLOT: assert(false); /* such a command has no parts */
     }

@@ -21,6 +21,7 @@ struct part_replies {
     size_t key_count;
     uint64_t *weights; /* ROUTE_ALL_PICK: by part, the number of its node's keys; NULL: the same */
     struct prng *prng; /* ROUTE_ALL_PICK */
+    const struct key_groups *groups; /* ROUTE_ALL_SCAN */
 };
 
 static inline bool part_is_error(const struct buf *reply)

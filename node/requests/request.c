@@ -105,6 +105,7 @@ struct request *request_create(struct worker *worker, const struct asker *asker)
     if (request != NULL) {
         request->worker = worker;
         request->asker = asker;
+        request->groups = worker->groups.now;
         request->origin = worker->activity.origin;
         request->sequence = ++worker->last_sequence;
         request->missed_user_changes = worker->missed_user_changes;
@@ -163,10 +164,10 @@ const char *request_state_name(enum request_state state)
 
 const char *wait_reason_name(enum wait_reason reason)
 {
-    static const char *const names[] = {"nothing", "arguments",  "order", "pause",  "earlier",
-                                        "slot",    "leader",     "peer",  "helper", "transaction",
-                                        "value",   "children",   "merge", "node",   "replicas",
-                                        "publish", "subscribers"};
+    static const char *const names[] = {
+        "nothing",  "arguments", "order", "groups",   "pause",       "earlier",
+        "slot",     "leader",    "peer",  "helper",   "transaction", "value",
+        "children", "merge",     "node",  "replicas", "publish",     "subscribers"};
     static_assert(sizeof(names) / sizeof(*names) == WAIT_REASONS, "a name for each");
     return names[reason];
 }

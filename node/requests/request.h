@@ -50,13 +50,14 @@ enum request_state {
 /*
  * What a request waits for. To add a reason: put it among those of its state, and name it in
  * request.c. Call request_wait where the request cannot go on, and an event of advance.h when
- * it can. Those from WAIT_PAUSE to WAIT_LEADER need no event: the worker tries them again.
+ * it can. Those from WAIT_GROUPS to WAIT_LEADER need no event: the worker tries them again.
  */
 enum wait_reason {
     WAIT_NOTHING,
     /* STATE_READY */
     WAIT_ARGUMENTS, /* a helper routes or copies its large arguments */
     WAIT_ORDER,     /* an earlier request of its connection: see order.h */
+    WAIT_GROUPS,    /* its keys move to or from a key group; it holds up no other request */
     WAIT_PAUSE,     /* CLIENT PAUSE WRITE */
     WAIT_EARLIER,   /* an earlier request for its slot, which is held or may come back */
     WAIT_SLOT,      /* a long command has the slot, or transactions have locked it */
@@ -100,14 +101,15 @@ struct request {
     struct request_origin origin; /* what a crash is blamed on while it is executed */
 
     /* what is asked */
-    const struct command *command; /* NULL for a chunk of replies */
-    const struct command *script;  /* EVAL or its kin, if a client has sent that; else NULL */
-    struct reservation intake;     /* if its text is large: its room in the ledger */
-    uint32_t gaps;                 /* in `text`, which a helper has yet to fill: large_copy.h */
-    uint32_t missed_user_changes;  /* of the node, when the client was permitted to ask */
-    uint64_t writer;               /* id of a client that is not told of its own changes; or 0 */
-    union {                        /* see order.h */
-        uint64_t read_hash;        /* a client's read: of its only key; or 0 */
+    const struct command *command;   /* NULL for a chunk of replies */
+    const struct command *script;    /* EVAL or its kin, if a client has sent that; else NULL */
+    const struct key_groups *groups; /* by which it and its parts are routed */
+    struct reservation intake;       /* if its text is large: its room in the ledger */
+    uint32_t gaps;                   /* in `text`, which a helper has yet to fill: large_copy.h */
+    uint32_t missed_user_changes;    /* of the node, when the client was permitted to ask */
+    uint64_t writer;                 /* id of a client that is not told of its own changes; or 0 */
+    union {                          /* see order.h */
+        uint64_t read_hash;          /* a client's read: of its only key; or 0 */
         uint64_t awaited_read; /* a deferred write: the sequence of the last read before it; or 0 */
     };
     int protocol;
@@ -135,8 +137,9 @@ struct request {
     struct request *named_next, *named_previous; /* in the worker's list, by id */
     uint32_t invalidation_stamp;                 /* remote_reads_stamp when it was sent */
     uint16_t target_sent;                        /* the peer to which it was last sent */
-    bool listed;                                 /* the name was given by this worker */
-    bool uncertain;                              /* it may have been executed */
+    bool detours;   /* a repeated write asks the former slot of its key first */
+    bool listed;    /* the name was given by this worker */
+    bool uncertain; /* it may have been executed */
     uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
 
     /* These stand last: the next request takes their memory over. */
@@ -208,7 +211,7 @@ static inline enum request_state state_of_wait(enum wait_reason reason)
 /* True if the worker tries the request again, and holds later ones for its slot behind it. */
 static inline bool wait_is_held(enum wait_reason reason)
 {
-    return reason >= WAIT_PAUSE && reason <= WAIT_LEADER;
+    return reason >= WAIT_GROUPS && reason <= WAIT_LEADER;
 }
 
 static inline struct request **list_of_wait(struct wait_lists *waits, enum wait_reason reason)
@@ -228,7 +231,7 @@ static inline void request_count_wait(const struct request *request, enum wait_r
     if (reason == WAIT_REPLICAS) {
         atomic_fetch_add_explicit(&worker->waiting_count, (size_t)change, memory_order_relaxed);
         worker->lazy_count += (size_t)(change * request->answer.lazy);
-    } else if (wait_is_held(reason) && slot != FRAME_NO_SLOT) {
+    } else if (wait_is_held(reason) && reason != WAIT_GROUPS && slot != FRAME_NO_SLOT) {
         worker->held_count[slot] += (uint32_t)change;
         worker->client_waits[request->client] += (uint32_t)change;
         if (reason == WAIT_SLOT) {

@@ -107,6 +107,11 @@ static void scan_collect(void *context, struct scan_walk *walk, uint32_t slot)
     result->elements += walk->returned;
 }
 
+static const struct key_groups *groups_of(const struct call *call)
+{
+    return node_groups(worker_node(call->worker));
+}
+
 static void reply_page(struct call *call, struct scan_position next, const struct buf *keys,
                        size_t count)
 {
@@ -116,7 +121,8 @@ static void reply_page(struct call *call, struct scan_position next, const struc
         return;
     }
     reply_array(call->reply, 2);
-    reply_bulk(call->reply, (struct bytes){text, format_uint64(text, scan_cursor_encode(next))});
+    reply_bulk(call->reply,
+               (struct bytes){text, format_uint64(text, scan_cursor_give(next, groups_of(call)))});
     reply_array(call->reply, count);
     buf_append(call->reply->out, buf_head(keys), buf_size(keys));
 }
@@ -132,7 +138,7 @@ void scan_command(struct call *call)
     struct scan_walk walk = {.options = &options,
                              .keys = {.out = &result.out, .protocol = call->reply->protocol}};
     struct scan_position next =
-        scan_walk(call, &walk, scan_cursor_decode(cursor), scan_collect, &result);
+        scan_walk(call, &walk, scan_cursor_resume(cursor, groups_of(call)), scan_collect, &result);
     if (!walk.failed) {
         reply_page(call, next, &result.out, result.elements);
     }
@@ -154,8 +160,9 @@ void torc_scanslot_command(struct call *call)
                              .visit = {.now_ms = call->now_ms},
                              .keys = {.out = &keys, .protocol = call->reply->protocol}};
     key_view_init(&walk.visit.keys, call->keys);
-    const struct scan_position next = {scan_keys(&walk, scan_cursor_decode(cursor).place),
-                                       call->copy->index};
+    const struct scan_position from = scan_cursor_resume(cursor, groups_of(call));
+    const uint16_t slot = call->copy->index;
+    const struct scan_position next = {scan_keys(&walk, from.slot == slot ? from.place : 0), slot};
     reply_page(call, next.place == 0 ? SCAN_END : next, &keys, walk.returned);
     buf_deinit(&keys);
 }

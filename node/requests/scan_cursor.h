@@ -14,6 +14,7 @@
 #define TORC_NODE_REQUESTS_SCAN_CURSOR_H
 
 #include "base/limits.h"
+#include "ring/key_groups.h"
 
 #include <assert.h>
 #include <stdbool.h>
@@ -73,6 +74,40 @@ static inline struct scan_position scan_cursor_decode(uint64_t cursor)
         position.slot++;
     }
     return position;
+}
+
+/*
+ * A key that moves to or from a key group may get to a slot that a scan has passed. So a cursor
+ * says how often keys had moved when it was given, and a scan begins anew if they have moved since.
+ * That number takes the lowest bits of the place, which only a slot of 2^34 keys would use.
+ */
+#define SCAN_STAMPS 16u
+#define SCAN_STAMP_SHIFT (SLOT_BITS + 1)
+#define SCAN_STAMP_MASK ((uint64_t)(SCAN_STAMPS - 1) << SCAN_STAMP_SHIFT)
+
+static inline uint64_t scan_stamp(const struct key_groups *groups)
+{
+    return (uint64_t)(groups->switches % SCAN_STAMPS) << SCAN_STAMP_SHIFT;
+}
+
+/* The cursor for a client. */
+static inline uint64_t scan_cursor_give(struct scan_position position,
+                                        const struct key_groups *groups)
+{
+    const uint64_t cursor = scan_cursor_encode(position);
+    return groups == NULL || position.slot == SLOT_COUNT
+               ? cursor
+               : (cursor & ~SCAN_STAMP_MASK) | SCAN_WITHIN_SLOT | scan_stamp(groups);
+}
+
+/* Where the client's scan goes on. */
+static inline struct scan_position scan_cursor_resume(uint64_t cursor,
+                                                      const struct key_groups *groups)
+{
+    return scan_cursor_decode(groups == NULL ? cursor
+                              : (cursor & SCAN_STAMP_MASK) == scan_stamp(groups)
+                                  ? cursor & ~SCAN_STAMP_MASK
+                                  : 0);
 }
 
 /* < 0, 0, > 0 */

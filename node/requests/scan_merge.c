@@ -12,8 +12,8 @@ static struct bytes int64_text(char out[NUMBER_INT64_SIZE], int64_t value)
 }
 
 bool scan_request_build(struct scan_request *request, const struct command_table *commands,
-                        const struct execution *scan, struct execution *out,
-                        struct reply_writer *writer)
+                        const struct key_groups *groups, const struct execution *scan,
+                        struct execution *out, struct reply_writer *writer)
 {
     struct call call = {.argv = scan->argv, .argc = scan->argc, .reply = writer};
     struct scan_options options;
@@ -21,7 +21,7 @@ bool scan_request_build(struct scan_request *request, const struct command_table
     if (!scan_cursor_parse(&call, 1, &cursor) || !scan_options_parse(&call, 2, &options)) {
         return false;
     }
-    struct scan_position from = scan_cursor_decode(cursor);
+    struct scan_position from = scan_cursor_resume(cursor, groups);
     if (from.slot == SLOT_COUNT) {
         from = (struct scan_position){0, SLOT_COUNT - 1};
     }
@@ -109,7 +109,8 @@ static bool slot_counts(const redisReply *part, size_t index, struct scan_positi
            part->element[index]->integer < (int64_t)least.slot;
 }
 
-static void write_merged(redisReply *const *parts, size_t part_count, struct reply_writer *writer)
+static void write_merged(const struct key_groups *groups, redisReply *const *parts,
+                         size_t part_count, struct reply_writer *writer)
 {
     struct scan_position least = SCAN_END;
     size_t keys = 0;
@@ -124,7 +125,7 @@ static void write_merged(redisReply *const *parts, size_t part_count, struct rep
     }
     char cursor[NUMBER_INT64_SIZE];
     reply_array(writer, 2);
-    reply_bulk(writer, int64_text(cursor, (int64_t)scan_cursor_encode(least)));
+    reply_bulk(writer, int64_text(cursor, (int64_t)scan_cursor_give(least, groups)));
     reply_array(writer, keys);
     for (size_t i = 0; i < part_count; i++) {
         for (size_t j = 2; j < parts[i]->elements; j += 2) {
@@ -136,7 +137,8 @@ static void write_merged(redisReply *const *parts, size_t part_count, struct rep
     }
 }
 
-void scan_merge(const struct buf *parts, size_t part_count, struct reply_writer *writer)
+void scan_merge(const struct key_groups *groups, const struct buf *parts, size_t part_count,
+                struct reply_writer *writer)
 {
     if (part_count == 0) {
         reply_error(writer, "CLUSTERDOWN no node is up");
@@ -149,7 +151,7 @@ void scan_merge(const struct buf *parts, size_t part_count, struct reply_writer 
         lawful = part_lawful(replies[i]);
     }
     if (lawful) {
-        write_merged(replies, part_count, writer);
+        write_merged(groups, replies, part_count, writer);
     } else {
         reply_error(writer, replies == NULL
                                 ? "ERR out of memory"

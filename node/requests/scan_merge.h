@@ -27,10 +27,11 @@ struct scan_request {
  * other arguments, which borrow from *request and from the client's arguments. False after it has
  * replied with an error. */
 bool scan_request_build(struct scan_request *request, const struct command_table *commands,
-                        const struct execution *scan, struct execution *out,
-                        struct reply_writer *writer) TORC_MUST_USE;
+                        const struct key_groups *groups, const struct execution *scan,
+                        struct execution *out, struct reply_writer *writer) TORC_MUST_USE;
 
 /* Merges the nodes' answers. The new cursor is the lowest position that any node reached. */
-void scan_merge(const struct buf *parts, size_t part_count, struct reply_writer *writer);
+void scan_merge(const struct key_groups *groups, const struct buf *parts, size_t part_count,
+                struct reply_writer *writer);
 
 #endif

@@ -220,7 +220,8 @@ static void call_command(void *context, const struct bytes *argv, size_t argc,
                                      .need = needs[engine_reply_use(self->own->engine)]};
     const bool splits = self->script->splits_moves && call.writes &&
                         (command->flags & COMMAND_BLOCKING) == 0 && command_moves_value(command) &&
-                        slot_of_key(argv[1]) != slot_of_key(argv[2]);
+                        key_groups_slot(node_groups(self->called.call->worker->node), argv[1]) !=
+                            key_groups_slot(node_groups(self->called.call->worker->node), argv[2]);
     if (!splits || !move_value(self, &call, reply->out)) {
         (void)call_in_round(self, &call, reply->out);
     }

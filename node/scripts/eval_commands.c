@@ -147,8 +147,9 @@ static void become(struct request *request, size_t argc, const struct bytes *arg
         request_append(&text, argc, argv);
         failed = text.failed;
         request->command = command_find(request->worker->node->commands, argv[0]);
-        request->slot =
-            request->command->first_key == 0 ? FRAME_NO_SLOT : slot_of_key(argv[KEYS_AT]);
+        request->slot = request->command->first_key == 0
+                            ? FRAME_NO_SLOT
+                            : key_groups_slot(request->groups, argv[KEYS_AT]);
     }
     buf_deinit(&request->text);
     request->text = text;

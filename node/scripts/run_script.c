@@ -7,6 +7,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/inner_command.h"
+#include "node/requests/moving_keys.h"
 #include "node/requests/outcome.h"
 #include "node/scripts/called_script.h"
 #include "node/scripts/script_worker.h"
@@ -33,7 +34,9 @@ struct execution_of_script {
     struct called_script called; /* first: it is the context of the engine's host too */
     struct call *call;           /* the same as there */
     struct script_worker *own;
-    struct script_run *run;  /* of a helper; else NULL */
+    struct script_run *run;          /* of a helper; else NULL */
+    const struct key_groups *groups; /* when it began */
+    bool wants_group;        /* it wants a key of a key group, which a cluster client cannot know */
     uint16_t slot;           /* SLOT_COUNT = none */
     uint64_t ends_us;        /* monotonic clock; 0 = whenever it does */
     bool journaled;          /* there is a way back, to `before` */
@@ -59,7 +62,9 @@ static bool may_begin_again(const struct call *call)
 static const char *leave_slot(struct execution_of_script *execution)
 {
     const struct call *call = execution->call;
-    execution->crosses = may_begin_again(call) && call->session->access != ACCESS_DIRECT;
+    execution->crosses = may_begin_again(call) &&
+                         (call->session->access != ACCESS_DIRECT || execution->wants_group ||
+                          key_groups_use_slot(execution->groups, execution->slot, false));
     return "CROSSSLOT Script attempted to access keys that do not hash to the same slot";
 }
 
@@ -99,13 +104,14 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
         want_key(execution, argv[command->first_key]);
         return false;
     }
-    if ((command->flags & COMMAND_ANY_SLOT) != 0) {
+    if (command_leaves_slot(command->flags, execution->groups)) {
         reply_error(reply, "%s", leave_slot(execution));
         return false;
     }
     const size_t end = command_keys_end(command, argv, argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        if (slot_of_key(argv[i]) != execution->slot) {
+        if (!moving_keys_allow_key(execution->groups, argv[i], execution->slot)) {
+            execution->wants_group = key_groups_find(execution->groups, argv[i]) != NULL;
             reply_error(reply, "%s", leave_slot(execution));
             return false;
         }
@@ -359,7 +365,8 @@ static enum script_result run(struct execution_of_script *execution, struct byte
 enum script_result script_run(struct call *call, const struct script_request *request,
                               struct bytes *key)
 {
-    struct execution_of_script execution = {.call = call, .slot = slot_of(call)};
+    struct execution_of_script execution = {
+        .call = call, .groups = node_groups(call->worker->node), .slot = slot_of(call)};
     struct headroom *room = &call->worker->headroom;
     const bool could_undo = room->can_undo;
     room->can_undo = true;

@@ -10,6 +10,7 @@
 #define LOOKED_MAX 32u
 #define PASSED_MAX                                                                                 \
     256u /* slots with keys; where few of them may go, what was found is good enough */
+#define SPARED_MAX 256u       /* keys of one slot, in one round */
 #define SMALL_WINDOW_MAX 1024 /* keys over which the small queue's share is counted */
 #define SHARE_ONE ((int64_t)1 << 32)
 
@@ -75,6 +76,7 @@ void evictor_skip(struct evictor *evictor)
 {
     evictor->slot = (evictor->slot + 1) % SLOT_COUNT;
     evictor->cursor = 0;
+    evictor->spared = 0;
     evictor->fruitless++;
     evictor->passed++;
 }
@@ -151,6 +153,10 @@ static void look_at_object(void *context, const struct object *object)
     if (eviction_only_volatile(evictor->policy) && !object_expires(object)) {
         return;
     }
+    if (evictor->spares != NULL && evictor->spares(evictor->context, object_key(object))) {
+        evictor->spared++;
+        return;
+    }
     evictor->fruitless = 0;
     struct evictor_candidate candidate = {
         .hash = key_hash(object_key(object)),
@@ -195,8 +201,12 @@ void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms
         next = keyspace_scan(keys, place, EVICTOR_LOOK, look_at_object, &look);
     }
     evictor->cursor = databases_cursor(keys, next);
-    if (evictor->cursor == 0) {
+    /* A slot may have millions of keys that are spared. So the walk looks at a few of them, from a
+     * random place on: over the rounds it finds the others among them. */
+    if (evictor->cursor == 0 || evictor->spared >= SPARED_MAX) {
         evictor_skip(evictor);
+    } else if (place == 0 && evictor->spared > 0 && keyspace_count(keys) > SPARED_MAX) {
+        evictor->cursor = databases_cursor(keys, table_cursor(prng_next(&evictor->prng)));
     }
 }
 

@@ -44,6 +44,10 @@ struct evictor {
     unsigned best_count[2];
     struct evictor_candidate best[2][EVICTOR_BEST]; /* small queue, or all; main queue */
     struct evictor_candidate chosen;
+    /* True for a key that is no candidate; NULL = none is. Set by the caller. */
+    bool (*spares)(const void *context, struct bytes key);
+    const void *context;
+    size_t spared; /* in the present slot */
 };
 
 /* True for policies that evict only keys with an expiry. */

@@ -11,6 +11,19 @@ static const struct command torc_check_subcommands[] = {
     {0},
 };
 
+static const struct command torc_group_subcommands[] = {
+    {"torc.group|add", -5, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_group_add_command,
+     "Puts all keys with these prefixes into one slot.", "7.0.0", O_N_KEYS,
+     .syntax = "name [KEEP] (PREFIXES prefix ...)"},
+    {"torc.group|list", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_group_list_command,
+     "Returns the key groups.", "7.0.0", "O(N) where N is the number of prefixes.", NULL},
+    {"torc.group|remove", 3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_group_remove_command,
+     "Spreads the keys of a key group over the slots again.", "7.0.0", O_N_KEYS, .syntax = "name"},
+    {0},
+};
+
+#define MOVES_KEYS (COMMAND_INTERNAL | COMMAND_LEVEL_TWO | COMMAND_ALL_ACKS)
+
 static const struct command torc_ring_subcommands[] = {
     {"torc.ring|cancel", 3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_ring_cancel_command,
      "Turns the ring change under way back.", "7.0.0", "O(1)", .syntax = "tag"},
@@ -233,6 +246,14 @@ const struct command cluster_rows[] = {
      .syntax = "origin id:int settled:int age:int command [arg ...]"},
     {"torc.quorum", -1, LOADING | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
      torc_quorum_command, "Carries a message between voters.", "7.0.0", "O(1)", NULL},
+    {"torc.group", -2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, NULL,
+     "Commands about key groups.", "7.0.0", O_SUBCOMMAND, torc_group_subcommands},
+    {"torc.group.drop", -4, WRITE | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
+     torc_group_drop_command, "Deletes keys that have moved.", "7.0.0", O_N_ARGUMENTS, NULL},
+    {"torc.group.find", 4, READ | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
+     torc_group_find_command, "Returns some keys of a slot that move.", "7.0.0", "O(1)", NULL},
+    {"torc.group.put", -6, WRITE | COMMAND_DENYOOM | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
+     torc_group_put_command, "Takes keys that move to a slot.", "7.0.0", O_N_ARGUMENTS, NULL},
     {"torc.ring", -2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, NULL,
      "Commands about changes of the ring.", "7.0.0", O_SUBCOMMAND, torc_ring_subcommands},
     {"torc.scan", -4, READ | COMMAND_INTERNAL | COMMAND_NODE_PART, ROUTE_LOCAL, NO_KEY,

@@ -87,6 +87,9 @@ const struct command key_rows[] = {
      "7.0.0", "O(N*log(M)) where N is the number of elements and M the end of the range returned.",
      .syntax =
          "key [BY pattern] [LIMIT offset:int count:int] [(GET pattern) ...] [ASC | DESC] [ALPHA]"},
+    {"torc.keysslot", 3, READ | COMMAND_INTERNAL | COMMAND_LEVEL_TWO, ROUTE_SLOT, ONE_KEY,
+     GROUP_GENERIC, torc_keysslot_command, "Returns the keys of one slot that match a pattern.",
+     "7.0.0", O_N_KEYS, NULL},
     {"torc.scanslot", -3, READ | COMMAND_INTERNAL | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY,
      GROUP_GENERIC, torc_scanslot_command, "Goes through the keys of one slot.", "9.1.0",
      "O(N) where N is the number of keys asked for.", NULL},

@@ -156,7 +156,7 @@ static bool is_misplaced(void *context, const struct tracked_key *key)
     const struct misplacing *misplacing = context;
     const struct worker *worker = misplacing->worker;
     uint16_t owners[COPIES_MAX];
-    uint16_t slot = slot_of_key(tracked_key_bytes(key));
+    uint16_t slot = key_groups_slot(worker->groups.now, tracked_key_bytes(key));
     const struct peer *peer = peers_at(worker->node->peers, misplacing->peer);
     return view_owners(worker->view, slot, owners) == 0 ||
            !node_id_equal(&worker->view->nodes[owners[0]].id, &peer->id);

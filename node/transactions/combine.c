@@ -249,8 +249,8 @@ static enum plan_state next_of_move(struct combine *combine, struct plan *plan, 
         return steps_or_failure(result, reply);
     }
     if (combine->round == 2) {
-        const struct bytes found = plan_take(plan, slot_of_key(from));
-        const struct bytes type = plan_take(plan, slot_of_key(to));
+        const struct bytes found = plan_take(plan, plan_slot(plan, from));
+        const struct bytes type = plan_take(plan, plan_slot(plan, to));
         const struct bytes value = text_of(found);
         if (is_error(found)) {
             return finish(reply, found);
@@ -291,7 +291,7 @@ static int add_copy(const struct combine *combine, struct plan *plan, int64_t ex
                                     .dump = buf_bytes(&combine->value),
                                     .expire_at_ms = expire_at_ms,
                                     .only_if_missing = !options->replace};
-    const int result = plan_add_at(plan, slot_of_key(to), find(combine, "select"), select, 2);
+    const int result = plan_add_at(plan, plan_slot(plan, to), find(combine, "select"), select, 2);
     return result != TORC_OK ? result : write_back_add(plan, combine->worker->node, &copy);
 }
 
@@ -314,8 +314,8 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
     }
     if (combine->round == 2) {
         struct bytes body;
-        const struct bytes dump = plan_take(plan, slot_of_key(from));
-        const struct bytes expiry = plan_take(plan, slot_of_key(from));
+        const struct bytes dump = plan_take(plan, plan_slot(plan, from));
+        const struct bytes expiry = plan_take(plan, plan_slot(plan, from));
         const struct bytes value = text_of(dump);
         if (value.data == NULL) {
             return finish(reply, is_error(dump) ? dump : BYTES_LITERAL(":0\r\n"));
@@ -326,8 +326,8 @@ static enum plan_state next_of_copy(struct combine *combine, struct plan *plan, 
         return steps_or_failure(
             combine->value.failed ? TORC_ENOMEM : add_copy(combine, plan, expire_at_ms), reply);
     }
-    (void)plan_take(plan, slot_of_key(to)); /* of SELECT */
-    const struct bytes restored = plan_take(plan, slot_of_key(to));
+    (void)plan_take(plan, plan_slot(plan, to)); /* of SELECT */
+    const struct bytes restored = plan_take(plan, plan_slot(plan, to));
     const struct bytes taken = BYTES_LITERAL("-BUSYKEY");
     if (restored.size > taken.size && memcmp(restored.data, taken.data, taken.size) == 0) {
         return finish(reply, BYTES_LITERAL(":0\r\n"));
@@ -369,9 +369,9 @@ static enum plan_state next_of_move_member(struct combine *combine, struct plan 
     }
     if (combine->round == 2) {
         struct bytes body;
-        const bool exists = element_number(plan_take(plan, slot_of_key(from)), &body) != 0;
-        const struct bytes found = plan_take(plan, slot_of_key(from));
-        const struct bytes type = plan_take(plan, slot_of_key(to));
+        const bool exists = element_number(plan_take(plan, plan_slot(plan, from)), &body) != 0;
+        const struct bytes found = plan_take(plan, plan_slot(plan, from));
+        const struct bytes type = plan_take(plan, plan_slot(plan, to));
         if (exists && !is_error(found) && is_wrong(type, "set")) {
             return finish_wrong_type(combine, reply);
         }
@@ -404,9 +404,9 @@ static int add_chosen(const struct combine *combine, struct plan *plan)
     if (argv == NULL) {
         return TORC_ENOMEM;
     }
-    const uint16_t slot = slot_of_key(combine->argv[combine->chosen]);
-    const size_t argc =
-        keys_in_slot(combine->command, combine->argv, combine->argc, slot, argv, number);
+    const uint16_t slot = plan_slot(plan, combine->argv[combine->chosen]);
+    const size_t argc = keys_in_slot(plan_groups(plan), combine->command, combine->argv,
+                                     combine->argc, slot, argv, number);
     int result = plan_add(plan, combine->command, argv, argc);
     free(argv);
     return result;
@@ -434,7 +434,7 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
         for (size_t i = next_key(combine, NO_KEY); i != NO_KEY && combine->chosen == NO_KEY;
              i = next_key(combine, i)) {
             struct bytes body;
-            const struct bytes size = plan_take(plan, slot_of_key(combine->argv[i]));
+            const struct bytes size = plan_take(plan, plan_slot(plan, combine->argv[i]));
             /* The command itself says what is wrong. */
             const bool chosen = is_error(size) || element_number(size, &body) > 0;
             combine->chosen = chosen ? i : NO_KEY;
@@ -445,7 +445,7 @@ static enum plan_state next_of_first(struct combine *combine, struct plan *plan,
         plan_clear_steps(plan);
         return steps_or_failure(add_chosen(combine, plan), reply);
     }
-    return finish(reply, plan_take(plan, slot_of_key(combine->argv[combine->chosen])));
+    return finish(reply, plan_take(plan, plan_slot(plan, combine->argv[combine->chosen])));
 }
 
 /* ---- SORT ---- */
@@ -539,8 +539,8 @@ static bool execute_here(struct combine *combine, struct plan *plan, struct buf 
     for (size_t i = 0; i < combine->key_count && came; i++) {
         struct brought *brought = &combine->keys[i];
         struct bytes body;
-        const struct bytes dump = plan_take(plan, slot_of_key(brought->key));
-        const struct bytes expiry = plan_take(plan, slot_of_key(brought->key));
+        const struct bytes dump = plan_take(plan, plan_slot(plan, brought->key));
+        const struct bytes expiry = plan_take(plan, plan_slot(plan, brought->key));
         const struct bytes value = text_of(dump);
         if (is_error(dump) || is_error(expiry)) {
             buf_append(&combine->answer, dump.data, dump.size);

@@ -44,7 +44,7 @@ static bool all_replied(const struct call *call, size_t end, struct plan *plan, 
 {
     bool all = true;
     for (size_t i = MSETEX_FIRST_KEY; i < end && all; i += 2) {
-        all = bytes_equal(plan_take(plan, slot_of_key(call->argv[i])), bytes_of(reply));
+        all = bytes_equal(plan_take(plan, plan_slot(plan, call->argv[i])), bytes_of(reply));
     }
     plan_clear_steps(plan);
     return all;

@@ -48,7 +48,7 @@ static struct bytes take_value(void *context, struct bytes key, struct bytes fie
     const struct round *round = context;
     struct bytes value;
     (void)field;
-    return reply_read_bulk(plan_take(round->plan, slot_of_key(key)), &value)
+    return reply_read_bulk(plan_take(round->plan, plan_slot(round->plan, key)), &value)
                ? value
                : (struct bytes){NULL, 0};
 }
@@ -106,7 +106,7 @@ static bool lookups_ok(const struct round *round, const struct bytes *patterns, 
 static bool ask_weights(struct round *round)
 {
     struct buf *elements = &round->sort->elements;
-    struct bytes rest = plan_take(round->plan, slot_of_key(round->call->argv[1]));
+    struct bytes rest = plan_take(round->plan, plan_slot(round->plan, round->call->argv[1]));
     if (!succeeded(round, rest)) {
         return false;
     }
@@ -179,7 +179,7 @@ static bool advance(struct round *round)
     case SORT_STORED: break;
     }
     const struct bytes key = round->call->argv[round->sorting->store];
-    if (succeeded(round, plan_take(round->plan, slot_of_key(key)))) {
+    if (succeeded(round, plan_take(round->plan, plan_slot(round->plan, key)))) {
         reply_integer(round->call->reply, (int64_t)round->sorting->value_count);
     }
     return false;

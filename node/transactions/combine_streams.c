@@ -64,7 +64,7 @@ static bool join(const struct streams_request *request, struct plan *plan, struc
     bool good = true;
     *count = 0;
     for (size_t i = first; i < end; i++) {
-        const struct bytes reply = plan_take(plan, slot_of_key(request->argv[i]));
+        const struct bytes reply = plan_take(plan, plan_slot(plan, request->argv[i]));
         struct bytes body;
         if (has_passed_probe(request->argv[i + end - first], reply)) {
             continue;

@@ -118,6 +118,7 @@ static void make_plan(struct coordinator *self)
     const size_t first = first_argument(request);
     const struct plan_origin origin = {
         .worker = self->worker,
+        .groups = request->groups,
         .home = request->slot,
         .reads = request_reads(request),
         .database = request->database,

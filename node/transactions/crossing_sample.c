@@ -21,6 +21,7 @@ struct crossing_sample {
     struct worker *worker;
     uint64_t weight;
     bool is_for_all_nodes; /* the keys of its steps only route them */
+    bool has_group;        /* an operator has seen to these keys */
     struct crossing crossing;
 };
 
@@ -60,10 +61,13 @@ static void add_command(struct crossing_sample *self, const struct bytes *argv, 
     if (command == NULL || !command_arity_ok(command, argc) || !has_client_keys(command, argv)) {
         return;
     }
+    const struct key_groups *groups = self->worker->groups.now;
     const size_t end = command_keys_end(command, argv, argc);
     for (size_t at = (size_t)command->first_key; at < end && !is_full(self);
          at = command_key_next(command, at)) {
-        crossing_add_key(&self->crossing, argv[at], slot_of_key(argv[at]), use_of(command));
+        self->has_group = self->has_group || key_groups_find(groups, argv[at]) != NULL;
+        crossing_add_key(&self->crossing, argv[at], key_groups_slot(groups, argv[at]),
+                         use_of(command));
         if ((command->flags & COMMAND_SCRIPT) != 0) {
             break;
         }
@@ -125,7 +129,7 @@ void crossing_sample_steps(struct crossing_sample *sample, const struct step *st
 
 void crossing_sample_end(struct crossing_sample *sample)
 {
-    if (sample != NULL && !sample->is_for_all_nodes) {
+    if (sample != NULL && !sample->is_for_all_nodes && !sample->has_group) {
         group_advice_add(&sample->worker->node->key_stats->advice, &sample->crossing,
                          sample->weight, clock_monotonic_ms());
     }

@@ -300,13 +300,13 @@ int plan_add_at(struct plan *plan, uint16_t slot, const struct command *command,
 int plan_add(struct plan *plan, const struct command *command, const struct bytes *argv,
              size_t argc)
 {
-    return plan_add_at(plan, slot_of_key(argv[command->first_key]), command, argv, argc);
+    return plan_add_at(plan, plan_slot(plan, argv[command->first_key]), command, argv, argc);
 }
 
 int plan_add_borrowing(struct plan *plan, const struct command *command, const struct bytes *argv,
                        size_t argc)
 {
-    struct step *step = step_for(plan, slot_of_key(argv[command->first_key]));
+    struct step *step = step_for(plan, plan_slot(plan, argv[command->first_key]));
     return step == NULL ? TORC_ENOMEM
                         : transaction_queue_borrowing(step->batch, command, argv, argc);
 }
@@ -326,10 +326,12 @@ static bool finish_steps(struct plan *plan)
 
 /* ---- commands on several slots that are simply divided ---- */
 
-static bool is_in_one_slot(const struct command *command, const struct bytes *argv, size_t argc)
+static bool is_in_one_slot(const struct plan *plan, const struct command *command,
+                           const struct bytes *argv, size_t argc)
 {
-    return (command->flags & COMMAND_ANY_SLOT) == 0 &&
-           keys_in_one_slot(command, argv, argc, slot_of_key(argv[command->first_key]));
+    return !command_leaves_slot(command->flags, plan->origin.groups) &&
+           keys_in_one_slot(plan->origin.groups, command, argv, argc,
+                            plan_slot(plan, argv[command->first_key]));
 }
 
 /* Each key with what belongs to it is a command of its own. */
@@ -369,7 +371,7 @@ static void join(struct plan *plan, const struct item *item)
     int64_t sum = 0;
     size_t count = 0;
     for (size_t i = 1; i + each <= item->argc; i += each) {
-        const struct bytes reply = plan_take(plan, slot_of_key(item->argv[i]));
+        const struct bytes reply = plan_take(plan, plan_slot(plan, item->argv[i]));
         struct bytes body;
         const int64_t number = element_number(reply, &body);
         error = *reply.data == '-' ? reply : error;
@@ -420,9 +422,9 @@ static void take_replies(struct plan *plan)
         if (item->command->first_key == 0) {
             const struct bytes reply = plan_take(plan, any);
             buf_append_consuming(&plan->reply, reply.data, reply.size);
-        } else if (is_in_one_slot(item->command, item->argv, item->argc)) {
+        } else if (is_in_one_slot(plan, item->command, item->argv, item->argc)) {
             const struct bytes reply =
-                plan_take(plan, slot_of_key(item->argv[item->command->first_key]));
+                plan_take(plan, plan_slot(plan, item->argv[item->command->first_key]));
             buf_append_consuming(&plan->reply, reply.data, reply.size);
         } else {
             join(plan, item);
@@ -523,7 +525,7 @@ static int add_item(struct plan *plan, const struct item *item)
     buf_append(&plan->items, item, sizeof(*item));
     if (item->command->first_key == 0) { /* PING and the like join a step that exists */
         result = plan_add_at(plan, plan->steps->slot, item->command, item->argv, item->argc);
-    } else if (is_in_one_slot(item->command, item->argv, item->argc)) {
+    } else if (is_in_one_slot(plan, item->command, item->argv, item->argc)) {
         result = plan_add_borrowing(plan, item->command, item->argv, item->argc);
     } else {
         result = divide(plan, item);
@@ -539,7 +541,7 @@ static int add_watches(struct plan *plan)
     int result = TORC_OK;
     while (result == TORC_OK && batch_next_watch(&plan->reader, &key, &state)) {
         struct buf encoded = {0};
-        struct step *step = step_for(plan, slot_of_key(key));
+        struct step *step = step_for(plan, plan_slot(plan, key));
         key_state_write(&encoded, &state);
         result = step == NULL || encoded.failed
                      ? TORC_ENOMEM
@@ -728,7 +730,7 @@ static enum plan_state make_round(struct plan *plan)
         /* A script is never a step: it may use keys of other slots, declared or not. */
         if (!is_script && !is_for_all && !is_done_here(item.command) &&
             (keyless || route_is_split(item.command->route) ||
-             is_in_one_slot(item.command, item.argv, item.argc))) {
+             is_in_one_slot(plan, item.command, item.argv, item.argc))) {
             result = add_item(plan, &item);
             continue;
         }
@@ -790,4 +792,14 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
                              : "ERR Script attempted to access a non local key in a cluster node");
     }
     return state;
+}
+
+uint16_t plan_slot(const struct plan *plan, struct bytes key)
+{
+    return key_groups_slot(plan->origin.groups, key);
+}
+
+const struct key_groups *plan_groups(const struct plan *plan)
+{
+    return plan->origin.groups;
 }

@@ -21,6 +21,7 @@
 
 struct call_tally;
 struct command;
+struct key_groups;
 struct transaction_clock;
 struct read_keys;
 struct session;
@@ -53,6 +54,7 @@ enum script_caution {
 /* Of a transaction. */
 struct plan_origin {
     struct worker *worker;
+    const struct key_groups *groups; /* by which it finds the slots */
     uint16_t home;                   /* its home slot */
     uint16_t database;               /* in which it begins */
     int protocol;                    /* of the replies */
@@ -121,5 +123,7 @@ int plan_add_borrowing(struct plan *plan, const struct command *command, const s
                        size_t argc) TORC_MUST_USE;
 void plan_clear_steps(struct plan *plan);
 struct bytes plan_take(struct plan *plan, uint16_t slot);
+uint16_t plan_slot(const struct plan *plan, struct bytes key);
+const struct key_groups *plan_groups(const struct plan *plan);
 
 #endif

@@ -55,7 +55,8 @@ static bool foresee_pop(void *context, const struct script_call *command, struct
     if (command->argc != 2 || !(from_head || bytes_equal_nocase(command->argv[0], "rpop"))) {
         return false;
     }
-    struct slot *slot = &script->origin.worker->node->slots[slot_of_key(key)];
+    struct slot *slot =
+        &script->origin.worker->node->slots[key_groups_slot(script->origin.groups, key)];
     if (!slot_try_lock(slot)) {
         return false;
     }

@@ -150,16 +150,18 @@ static void end_guarded(struct call *call, struct slot *slot)
     slot_leave(call->worker, slot);
 }
 
-/* The command that follows the head. NULL: it is none for this slot. */
+/* The command that follows the head. NULL: it is none for this slot. With key groups the slot
+ * checks that itself: see requests/moving_keys.h. */
 static const struct command *find_command(const struct call *call, uint16_t slot)
 {
     const struct bytes *argv = call->argv + 2;
     const size_t argc = call->argc - 2;
     const struct command *command = command_find(worker_node(call->worker)->commands, *argv);
     command = command == NULL ? NULL : command_resolve(command, argv, argc);
-    const bool lawful = command != NULL && command->handler != NULL && command->first_key > 0 &&
-                        (size_t)command->first_key < argc && command_arity_ok(command, argc) &&
-                        slot_of_key(argv[command->first_key]) == slot;
+    const bool lawful =
+        command != NULL && command->handler != NULL && command->first_key > 0 &&
+        (size_t)command->first_key < argc && command_arity_ok(command, argc) &&
+        (node_groups(call->worker->node) != NULL || slot_of_key(argv[command->first_key]) == slot);
     return lawful ? command : NULL;
 }
 

@@ -369,7 +369,8 @@ static struct slot_list prepare(struct slot_query *query, const struct bytes *ar
     query->command = command;
     query->argc = argc;
     query->argv = malloc((2 * argc + 1) * sizeof(*argv));
-    query->keys = keys_by_slot(argv + command->first_key, count, 1, &slot_count);
+    query->keys = keys_by_slot(query->parent->request->groups, argv + command->first_key, count, 1,
+                               &slot_count);
     if (query->argv == NULL || query->keys == NULL) {
         return list;
     }

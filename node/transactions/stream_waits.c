@@ -8,6 +8,7 @@
 #include "node/requests/request.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
+#include "node/resp/request_text.h"
 #include "node/transactions/slot_query.h"
 #include "node/transactions/wait_parent.h"
 #include "ring/slot.h"
@@ -44,9 +45,24 @@ struct stream_waits {
     struct bytes *words; /* of a child's request */
 };
 
+/* A command that begins again must not ask anew what "$" stands for: it would miss entries. */
+static void keep_ids(struct stream_waits *waits)
+{
+    struct request *request = waits->parent.request;
+    struct buf text = {0};
+    memcpy(waits->argv + waits->keys + waits->count, waits->ids,
+           waits->count * sizeof(*waits->ids));
+    request_append(&text, waits->keys + 2 * waits->count, waits->argv);
+    buf_deinit(&request->text);
+    request->text = text;
+}
+
 static void destroy(void *owner)
 {
     struct stream_waits *waits = owner;
+    if (waits->parent.request != NULL && waits->parent.request->blocked->recalled) {
+        keep_ids(waits);
+    }
     slot_query_deinit(&waits->query);
     free(waits->words);
     free(waits->last_ids);
@@ -93,12 +109,13 @@ static void begin_phase(struct stream_waits *waits, enum phase phase)
         return;
     }
     parent->blocks = phase == PHASE_BLOCK;
-    const struct wait_child child = {.argv = waits->words,
-                                     .argc = argc,
-                                     .slot = slot_of_key(waits->argv[waits->keys]),
-                                     .protocol = parent->request->protocol,
-                                     .blocks = parent->blocks,
-                                     .until_ms = parent->request->blocked->until_ms};
+    const struct wait_child child = {
+        .argv = waits->words,
+        .argc = argc,
+        .slot = key_groups_slot(parent->request->groups, waits->argv[waits->keys]),
+        .protocol = parent->request->protocol,
+        .blocks = parent->blocks,
+        .until_ms = parent->request->blocked->until_ms};
     wait_parent_start(parent, &child) ? join_wait(&parent->join)
                                       : request_fail(wait_parent_end(parent), "ERR out of memory");
 }
@@ -208,10 +225,10 @@ static void read_options(struct stream_waits *waits, size_t argc)
     }
 }
 
-static bool place_keys(struct stream_waits *waits)
+static bool place_keys(struct stream_waits *waits, const struct key_groups *groups)
 {
     struct placed_key *placed =
-        keys_by_slot(waits->argv + waits->keys, waits->count, 1, &waits->slot_count);
+        keys_by_slot(groups, waits->argv + waits->keys, waits->count, 1, &waits->slot_count);
     const bool has_slots = placed != NULL;
     free(placed);
     waits->ids = malloc(waits->count * sizeof(*waits->ids));
@@ -238,7 +255,7 @@ bool stream_waits_begin(struct request *request)
         memcpy(waits->argv, argv, argc * sizeof(*argv));
         read_options(waits, argc);
     }
-    if (waits->argv == NULL || !place_keys(waits)) {
+    if (waits->argv == NULL || !place_keys(waits, request->groups)) {
         destroy(waits);
         return false;
     }

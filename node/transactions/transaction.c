@@ -266,12 +266,12 @@ static size_t take(const struct transaction *transaction, const struct buf *list
 }
 
 /* Looks at every `step`th span of the list. False: a key is in another slot than *slot. */
-static bool share_slot(const struct transaction *transaction, const struct buf *list, size_t step,
-                       uint16_t *slot)
+static bool share_slot(const struct transaction *transaction, const struct key_groups *groups,
+                       const struct buf *list, size_t step, uint16_t *slot)
 {
     const struct span *spans = (const struct span *)(const void *)buf_head(list);
     for (size_t i = 0; i < buf_size(list) / sizeof(*spans); i += step) {
-        const uint16_t own = slot_of_key(bytes_of_span(transaction, &spans[i]));
+        const uint16_t own = key_groups_slot(groups, bytes_of_span(transaction, &spans[i]));
         if (*slot != FRAME_NO_SLOT && *slot != own) {
             return false;
         }
@@ -280,7 +280,7 @@ static bool share_slot(const struct transaction *transaction, const struct buf *
     return true;
 }
 
-uint16_t transaction_slot(const struct transaction *transaction)
+uint16_t transaction_slot(const struct transaction *transaction, const struct key_groups *groups)
 {
     if (result_of(transaction) != TORC_OK) {
         return FRAME_NO_SLOT; /* the bytes of its keys may be missing */
@@ -288,10 +288,31 @@ uint16_t transaction_slot(const struct transaction *transaction)
     uint16_t slot = FRAME_NO_SLOT;
     const bool is_small =
         transaction->kept_size == 0 && buf_size(&transaction->bytes) < REQUEST_LARGE;
-    return is_small && share_slot(transaction, &transaction->keys, 1, &slot) &&
-                   share_slot(transaction, &transaction->watched, 2, &slot)
+    return is_small && share_slot(transaction, groups, &transaction->keys, 1, &slot) &&
+                   share_slot(transaction, groups, &transaction->watched, 2, &slot)
                ? slot
                : FRAME_NO_SLOT;
+}
+
+static bool has_moving_key(const struct transaction *transaction, const struct key_groups *groups,
+                           const struct buf *list, size_t step)
+{
+    const struct span *spans = (const struct span *)(const void *)buf_head(list);
+    for (size_t i = 0; i < buf_size(list) / sizeof(*spans); i += step) {
+        if (key_groups_move_key(groups, bytes_of_span(transaction, &spans[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool transaction_may_use_moving_key(const struct transaction *transaction,
+                                    const struct key_groups *groups)
+{
+    return result_of(transaction) != TORC_OK || transaction->needs_home || transaction->is_fence ||
+           transaction->kept_size > 0 || (transaction->flags & COMMAND_KEY_PATTERNS) != 0 ||
+           has_moving_key(transaction, groups, &transaction->keys, 1) ||
+           has_moving_key(transaction, groups, &transaction->watched, 2);
 }
 
 int transaction_place(struct transaction *transaction, struct bytes key)

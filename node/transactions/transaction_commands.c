@@ -295,16 +295,19 @@ static enum filtered before(struct connection *connection, const struct prepared
     return FILTER_ANSWERED;
 }
 
-static bool place_exec(const struct session *session, const struct command *command,
-                       struct place *place)
+static bool place_exec(const struct worker *worker, const struct session *session,
+                       const struct command *command, struct place *place)
 {
     if (!in_multi(session) || !is_exec(command)) {
         return false;
     }
     const struct transaction *transaction = session->transaction;
+    const struct key_groups *groups = worker->groups.now;
     const bool anywhere = transaction->selects || transaction->needs_home ||
-                          (transaction->flags & COMMAND_ANY_SLOT) != 0;
-    place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction);
+                          command_leaves_slot(transaction->flags, groups);
+    place->moves =
+        key_groups_hold_keys(groups) && transaction_may_use_moving_key(transaction, groups);
+    place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction, groups);
     place->rank =
         transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;
     const unsigned flags = transaction->flags | transaction->local_flags;
@@ -503,7 +506,7 @@ void exec_command(struct call *call)
     const struct bytes name = bytes_of(transaction_batch_name(transaction));
     *exec = (struct exec){
         .rewrite = {.command = command_find(call->worker->node->commands, name),
-                    .any_slot = (transaction->flags & COMMAND_ANY_SLOT) != 0,
+                    .any_slot = command_leaves_slot(transaction->flags, call->worker->groups.now),
                     .owns_arguments = true,
                     .complete = transaction_has_postponed(transaction) ? complete : NULL,
                     .release = release},

@@ -30,7 +30,7 @@ static void end_empty(struct wait_parent *parent)
 bool wait_parent_end_if_unblocked(struct wait_parent *parent)
 {
     const struct blocked *blocked = parent->request->blocked;
-    const bool ends = blocked->gone || blocked->reason != UNBLOCK_NONE;
+    const bool ends = blocked->gone || blocked->recalled || blocked->reason != UNBLOCK_NONE;
     if (ends) {
         end_empty(parent);
     }

@@ -185,7 +185,8 @@ static bool is_first_alone(const struct request *request, const struct bytes *ar
     const size_t first = (size_t)request->command->first_key;
     const size_t end = first + keys_to_wait_for(request->command, argv, argc);
     size_t i = first + 1;
-    while (i < end && slot_of_key(argv[i]) != slot_of_key(argv[first])) {
+    while (i < end && key_groups_slot(request->groups, argv[i]) !=
+                          key_groups_slot(request->groups, argv[first])) {
         i++;
     }
     return i == end;
@@ -218,9 +219,11 @@ static void pop(struct waits *waits)
     if (words != NULL) {
         const struct wait_child child = {
             .argv = words,
-            .argc = in_one_slot ? keys_in_slot(command, argv, argc, waits->chosen, words, number)
+            .argc = in_one_slot ? keys_in_slot(request->groups, command, argv, argc, waits->chosen,
+                                               words, number)
                                 : write_whole(command, argv, argc, words),
-            .slot = in_one_slot ? waits->chosen : slot_of_key(argv[command->first_key]),
+            .slot = in_one_slot ? waits->chosen
+                                : key_groups_slot(request->groups, argv[command->first_key]),
             .protocol = request->protocol,
             .blocks = in_one_slot,
             .until_ms = clock_monotonic_ms() + POP_MS};
@@ -374,7 +377,7 @@ static void begin(struct waits *waits, const struct bytes *argv, size_t argc)
         ask_slots(waits, PHASE_WAIT);
     } else if (worker->transactions.pops_first && is_first_alone(request, argv, argc)) {
         waits->first = (size_t)command->first_key; /* a queue that others fill */
-        waits->chosen = slot_of_key(argv[waits->first]);
+        waits->chosen = key_groups_slot(request->groups, argv[waits->first]);
         pop(waits);
     } else {
         ask_slots(waits, PHASE_LOOK);

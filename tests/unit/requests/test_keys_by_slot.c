@@ -21,7 +21,7 @@ static void check_keys(size_t count, uint64_t names)
         argv[2 * i] = (struct bytes){texts[i], (size_t)size};
     }
     size_t slot_count = 0;
-    struct placed_key *keys = keys_by_slot(argv, count, 2, &slot_count);
+    struct placed_key *keys = keys_by_slot(NULL, argv, count, 2, &slot_count);
     ck_assert_ptr_nonnull(keys);
     size_t sum = keys[0].index;
     size_t changes = 0;
@@ -48,7 +48,7 @@ START_TEST(one_key)
 {
     const struct bytes argv[] = {BYTES_LITERAL("key")};
     size_t slot_count = 0;
-    struct placed_key *keys = keys_by_slot(argv, 1, 1, &slot_count);
+    struct placed_key *keys = keys_by_slot(NULL, argv, 1, 1, &slot_count);
     ck_assert_ptr_nonnull(keys);
     ck_assert_uint_eq(slot_count, 1);
     ck_assert_uint_eq(keys[0].index, 0);

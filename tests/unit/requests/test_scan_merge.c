@@ -19,7 +19,7 @@ static void expect_merged(const char *const *answers, size_t count, const char *
     for (size_t i = 0; i < count; i++) {
         buf_append_text(&parts[i], answers[i]);
     }
-    scan_merge(parts, count, &writer);
+    scan_merge(NULL, parts, count, &writer);
     buf_append(&out, "", 1);
     ck_assert_str_eq(buf_head(&out), wanted);
     for (size_t i = 0; i < count; i++) {
@@ -146,7 +146,7 @@ static void build(size_t argc, const char *const *words, char *text, size_t size
     struct execution scan = {.argv = argv, .argc = argc, .protocol = 3};
     size_t used = 0;
     text[0] = '\0';
-    if (scan_request_build(&request, commands, &scan, &built, &writer)) {
+    if (scan_request_build(&request, commands, NULL, &scan, &built, &writer)) {
         ck_assert_ptr_eq(built.command, command_find(commands, BYTES_LITERAL("torc.scan")));
         ck_assert_int_eq(built.protocol, 3);
         for (size_t i = 0; i < built.argc; i++) {

@@ -226,11 +226,11 @@ END_TEST
 START_TEST(keep_moves_nothing_and_lasts_as_long_as_the_group)
 {
     const struct key_groups *groups = groups_changed(groups_changed(NULL, "jobs q:"), "cache c:");
-    ck_assert(!groups->keeps_any);
+    ck_assert(!key_groups_use_slot(groups, own_slot("jobs"), true));
     groups = groups_begun(groups, "+jobs q:");
     ck_assert(groups->step == GROUPS_STEADY);
     groups = groups_changed(groups, "jobs r:");
-    ck_assert(groups->keeps_any);
+    ck_assert(key_groups_use_slot(groups, own_slot("jobs"), true));
     ck_assert(key_groups_protect_key(groups, BYTES_LITERAL("q:1")));
     ck_assert(key_groups_protect_key(groups, BYTES_LITERAL("r:1")));
     ck_assert(!key_groups_protect_key(groups, BYTES_LITERAL("c:1")));
@@ -238,7 +238,7 @@ START_TEST(keep_moves_nothing_and_lasts_as_long_as_the_group)
     ck_assert(key_groups_use_slot(groups, own_slot("cache"), false));
     ck_assert(!key_groups_use_slot(groups, own_slot("cache"), true));
     groups = groups_changed(groups_changed(groups, "jobs"), "jobs q:");
-    ck_assert(!groups->keeps_any);
+    ck_assert(!key_groups_use_slot(groups, own_slot("jobs"), true));
     key_groups_release(groups);
 }
 END_TEST

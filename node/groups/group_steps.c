@@ -1,0 +1,70 @@
+#include "node/groups/group_steps.h"
+
+#include "node/core/rest.h"
+#include "node/core/worker.h"
+#include "node/groups/mover.h"
+#include "node/requests/advance.h"
+#include "node/requests/blocked.h"
+#include "node/requests/connection.h"
+#include "node/requests/moving_keys.h"
+
+#define DRAIN_TIMEOUTS 2 /* of a request; only a long command or a pause lasts longer */
+
+/* True if it began before the change, and may still get to a slot. */
+static bool has_older_request(const struct connection *connection, uint64_t sequence)
+{
+    for (const struct request *at = connection->unfinished; at != NULL; at = at->next) {
+        if (at->sequence <= sequence && at->state < STATE_EXECUTED && at->blocked == NULL &&
+            at->wait != WAIT_NODE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True once no request of the worker's clients is under way for a moving key. */
+static bool drain(struct worker *worker)
+{
+    bool is_drained = true;
+    for (struct connection *at = worker->connections; at != NULL; at = at->next) {
+        struct request *blocked = at->blocked;
+        if (blocked != NULL && blocked->wait != WAIT_GROUPS && blocked->gaps == 0 &&
+            moving_keys_hold_request(blocked)) {
+            is_drained = false;
+            blocking_recall(blocked);
+        }
+        is_drained = is_drained && !has_older_request(at, worker->groups.last_sequence);
+    }
+    return is_drained;
+}
+
+void group_steps_tick(struct worker *worker, uint64_t now_ms)
+{
+    struct worker_groups *own = &worker->groups;
+    const struct key_groups *groups = own->now;
+    if (groups == NULL) {
+        return;
+    }
+    const bool is_new = own->begun != groups->version;
+    if (is_new) {
+        own->begun = groups->version;
+        own->begun_ms = now_ms;
+    }
+    if (is_new || worker->has_lease || groups->step == GROUPS_STEADY) {
+        own->leased_ms = now_ms;
+    }
+    own->is_cut_off = now_ms > own->leased_ms + request_timeout_ms(worker);
+    if (groups->step != GROUPS_STEADY) {
+        rest_interrupt(worker->node);
+    }
+    if (atomic_load(&own->carried_out) != groups->version) {
+        if (groups->step != GROUPS_DRAIN || drain(worker)) {
+            atomic_store(&own->carried_out, groups->version);
+        } else if (now_ms > own->begun_ms + DRAIN_TIMEOUTS * request_timeout_ms(worker)) {
+            node_end_group_step(worker->node, groups, GROUPS_NO_DRAIN);
+        }
+    }
+    if (worker->index == 0) {
+        mover_tick(worker, now_ms);
+    }
+}

@@ -1,0 +1,286 @@
+#include "node/groups/mover.h"
+
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/advance.h"
+#include "node/requests/join.h"
+#include "node/requests/request.h"
+#include "node/resp/element.h"
+#include "node/resp/number.h"
+#include "node/resp/request_text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define LANES 64          /* slots that are worked on at a time */
+#define TURN_REQUESTS 128 /* begun in one round of the worker, which has clients too */
+#define STALLED_TIMEOUTS 3
+#define HEAD_WORDS 3 /* the command, a key of the slot, the version */
+#define BATCH_KEYS 64
+
+enum lane_state {
+    LANE_FREE,
+    LANE_DUE,     /* to ask its slot for the keys from `cursor` on */
+    LANE_FINDING, /* it has asked */
+    LANE_FOUND,   /* `found` has the reply */
+    LANE_SENDING, /* the keys are being put into their next slots, or dropped */
+    LANE_FAILED,  /* due again at the next tick */
+};
+
+struct lane {
+    enum lane_state state;
+    uint16_t slot;
+    bool failed;
+    size_t awaited; /* replies */
+    uint64_t cursor, next_cursor;
+    struct buf found;
+};
+
+struct mover {
+    struct join join;
+    const struct key_groups *groups;
+    uint32_t next_slot, end_slot;
+    uint64_t progress_ms;
+    bool lacks_memory;
+    bool is_over;
+    ev_timer soon;
+    struct lane lanes[LANES];
+};
+
+static void go_on_soon(struct mover *self)
+{
+    if (!ev_is_active(&self->soon)) {
+        ev_timer_set(&self->soon, 0, 0);
+        ev_timer_start(self->join.worker->loop, &self->soon);
+    }
+}
+
+/* ---- requests ---- */
+
+/* Fills in the head of `words`, except for the command. */
+static void ask(struct mover *self, struct lane *lane, uint16_t slot, uint16_t database,
+                struct bytes *words, size_t count)
+{
+    char key[SLOT_KEY_SIZE];
+    char version[NUMBER_INT64_SIZE];
+    struct request *child = join_add(&self->join, (size_t)(lane - self->lanes));
+    if (child == NULL) {
+        lane->failed = true;
+        return;
+    }
+    slot_make_key(slot, key);
+    words[1] = (struct bytes){key, sizeof(key)};
+    words[2] = (struct bytes){version, format_uint64(version, self->groups->version)};
+    child->command = command_find(self->join.worker->node->commands, words[0]);
+    child->slot = slot;
+    child->database = database;
+    child->protocol = 2;
+    request_append(&child->text, count, words);
+    lane->awaited++;
+    request_start(child);
+}
+
+static void note_answered(struct mover *self, struct lane *lane)
+{
+    if (--lane->awaited > 0) {
+        return;
+    }
+    if (lane->failed) {
+        lane->state = LANE_FAILED;
+        return;
+    }
+    if (lane->state == LANE_FINDING) {
+        lane->state = LANE_FOUND;
+    } else {
+        lane->cursor = lane->next_cursor;
+        lane->state = lane->cursor == 0 ? LANE_FREE : LANE_DUE;
+        self->progress_ms = clock_coarse_ms();
+    }
+    go_on_soon(self);
+}
+
+static void take_reply(void *owner, struct request *child)
+{
+    struct mover *self = owner;
+    struct lane *lane = &self->lanes[child->part];
+    const struct bytes reply = buf_bytes(&child->answer.bytes);
+    const struct bytes no_memory = BYTES_LITERAL("-OOM ");
+    if (reply.size == 0 || *reply.data == '-') {
+        lane->failed = true;
+        self->lacks_memory =
+            self->lacks_memory || (reply.size > no_memory.size &&
+                                   memcmp(reply.data, no_memory.data, no_memory.size) == 0);
+    } else if (lane->state == LANE_FINDING) {
+        lane->found = child->answer.bytes;
+        buf_init(&child->answer.bytes);
+    }
+    note_answered(self, lane);
+}
+
+static void find(struct mover *self, struct lane *lane)
+{
+    char cursor[NUMBER_INT64_SIZE];
+    struct bytes words[HEAD_WORDS + 1] = {
+        BYTES_LITERAL("torc.group.find"), [HEAD_WORDS] = {cursor,
+                                                          format_uint64(cursor, lane->cursor)}};
+    lane->state = LANE_FINDING;
+    lane->failed = false;
+    lane->awaited = 1; /* a reply may come at once */
+    ask(self, lane, lane->slot, 0, words, HEAD_WORDS + 1);
+    note_answered(self, lane);
+}
+
+static struct bytes take_bulk(struct lane *lane, struct bytes *left)
+{
+    struct bytes text = {0};
+    const size_t size = element_size(*left);
+    lane->failed = lane->failed || !reply_read_bulk((struct bytes){left->data, size}, &text);
+    *left = (struct bytes){left->data + size, left->size - size};
+    return text;
+}
+
+/* Sends the keys that were found; those for one slot that follow each other go together. */
+static void send_keys(struct mover *self, struct lane *lane)
+{
+    const bool copies = self->groups->step == GROUPS_COPY;
+    struct bytes words[HEAD_WORDS + 3 * BATCH_KEYS] = {
+        bytes_of(copies ? "torc.group.put" : "torc.group.drop")};
+    struct bytes left = buf_bytes(&lane->found);
+    (void)element_number(left, &left);
+    lane->next_cursor = (uint64_t)element_number(left, &left);
+    const uint16_t database = (uint16_t)element_number(left, &left);
+    size_t count = HEAD_WORDS;
+    uint16_t slot = lane->slot;
+    lane->state = LANE_SENDING;
+    lane->awaited = 1;
+    while (left.size > 0 && !lane->failed) {
+        const struct bytes key = take_bulk(lane, &left);
+        const uint16_t its = copies ? key_groups_next_slot(self->groups, key) : lane->slot;
+        if (count > HEAD_WORDS && (its != slot || count == sizeof(words) / sizeof(*words))) {
+            ask(self, lane, slot, database, words, count);
+            count = HEAD_WORDS;
+        }
+        slot = its;
+        words[count++] = key;
+        if (copies) {
+            words[count++] = take_bulk(lane, &left); /* its expiry */
+            words[count++] = take_bulk(lane, &left); /* its dump */
+        }
+    }
+    if (count > HEAD_WORDS && !lane->failed) {
+        ask(self, lane, slot, database, words, count);
+    }
+    buf_deinit(&lane->found);
+    note_answered(self, lane);
+}
+
+/* ---- from slot to slot ---- */
+
+static void end(struct mover *self, enum key_groups_failure failure)
+{
+    self->is_over = true;
+    node_end_group_step(self->join.worker->node, self->groups, failure);
+}
+
+static void go_on(struct mover *self)
+{
+    const struct worker *worker = self->join.worker;
+    const uint64_t until = worker->last_sequence + TURN_REQUESTS;
+    bool is_busy = false;
+    for (struct lane *lane = self->lanes; lane < self->lanes + LANES && !self->is_over; lane++) {
+        if (worker->last_sequence >= until) {
+            go_on_soon(self);
+            return;
+        }
+        if (lane->state == LANE_FOUND) {
+            send_keys(self, lane);
+        }
+        if (lane->state == LANE_FREE && self->next_slot < self->end_slot) {
+            *lane = (struct lane){.state = LANE_DUE, .slot = (uint16_t)self->next_slot++};
+        }
+        if (lane->state == LANE_DUE) {
+            find(self, lane);
+        }
+        is_busy = is_busy || lane->state != LANE_FREE;
+    }
+    if (!is_busy && !self->is_over) {
+        end(self, GROUPS_NO_FAILURE);
+    }
+}
+
+static void on_soon(struct ev_loop *loop, ev_timer *timer, int events)
+{
+    (void)loop;
+    (void)events;
+    struct mover *self = timer->data;
+    worker_begin(self->join.worker);
+    go_on(self);
+}
+
+/* NULL without memory. */
+static struct mover *create(struct worker *worker, uint64_t now_ms)
+{
+    struct mover *self = calloc(1, sizeof(*self));
+    if (self == NULL) {
+        return NULL;
+    }
+    self->join = (struct join){.worker = worker, .owner = self, .take_reply = take_reply};
+    self->groups = worker->groups.now;
+    self->progress_ms = now_ms;
+    const struct group_prefix *moving = key_groups_moving(self->groups);
+    /* Keys that leave the group, or have left it, lie in its slot. Others may lie anywhere. */
+    const bool in_one_slot = moving->in_force == (self->groups->step == GROUPS_COPY);
+    self->next_slot = in_one_slot ? moving->slot : 0;
+    self->end_slot = in_one_slot ? moving->slot + 1u : SLOT_COUNT;
+    ev_timer_init(&self->soon, on_soon, 0, 0);
+    self->soon.data = self;
+    return self;
+}
+
+void mover_destroy(struct worker *worker)
+{
+    struct mover *self = worker->groups.mover;
+    if (self == NULL) {
+        return;
+    }
+    join_cancel(&self->join);
+    ev_timer_stop(worker->loop, &self->soon);
+    for (size_t i = 0; i < LANES; i++) {
+        buf_deinit(&self->lanes[i].found);
+    }
+    free(self);
+    worker->groups.mover = NULL;
+}
+
+static bool is_needed(const struct worker *worker)
+{
+    const struct key_groups *groups = worker->groups.now;
+    return (groups->step == GROUPS_COPY || groups->step == GROUPS_CLEAN) &&
+           view_is_primary(worker->view, key_groups_moving(groups)->slot, &worker->node->id);
+}
+
+void mover_tick(struct worker *worker, uint64_t now_ms)
+{
+    struct mover *self = worker->groups.mover;
+    const bool needed = is_needed(worker);
+    if (self != NULL && (!needed || self->groups != worker->groups.now)) {
+        mover_destroy(worker);
+    }
+    if (needed && worker->groups.mover == NULL) {
+        worker->groups.mover = create(worker, now_ms);
+    }
+    self = worker->groups.mover;
+    if (self == NULL || self->is_over) {
+        return;
+    }
+    /* Only copying is given up: requests wait for it. */
+    const bool stalls = now_ms > self->progress_ms + STALLED_TIMEOUTS * request_timeout_ms(worker);
+    if (self->groups->step == GROUPS_COPY && (self->lacks_memory || stalls)) {
+        end(self, self->lacks_memory ? GROUPS_NO_MEMORY : GROUPS_NO_COPY);
+        return;
+    }
+    for (struct lane *lane = self->lanes; lane < self->lanes + LANES; lane++) {
+        lane->state = lane->state == LANE_FAILED ? LANE_DUE : lane->state;
+    }
+    go_on(self);
+}

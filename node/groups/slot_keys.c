@@ -1,0 +1,166 @@
+/*
+ * A slot's part in moving the keys of a key group: the commands of mover.h. Each begins with a key
+ * of the slot and the version of the groups, so one that was delayed changes nothing.
+ *
+ *      torc.group.find KEY VERSION CURSOR                  next cursor, database, and the keys;
+ *                                                          while they are copied, with their values
+ *      torc.group.put  KEY VERSION key expiry dump ...
+ *      torc.group.drop KEY VERSION key ...
+ *
+ * No client has changed these keys, so there are no keyspace events.
+ */
+#include "node/commands/handlers.h"
+#include "node/core/listener.h"
+#include "node/core/worker.h"
+#include "node/requests/inner_command.h"
+#include "node/resp/number.h"
+#include "node/resp/request_text.h"
+#include "node/store/databases.h"
+
+#define FIRST 3                  /* argument after the version */
+#define FIND_BYTES (128u * 1024) /* of the keys that are looked at; the last one may exceed it */
+
+/* NULL after an error reply. */
+static const struct key_groups *groups_of(struct call *call)
+{
+    const struct key_groups *groups = node_groups(call->worker->node);
+    uint64_t version = 0;
+    if (!parse_uint64(call->argv[2], &version) || version != key_groups_version(groups) ||
+        (key_groups_step(groups) != GROUPS_COPY && key_groups_step(groups) != GROUPS_CLEAN)) {
+        reply_error(call->reply, "TRYAGAIN this node has another version of the key groups");
+        return NULL;
+    }
+    call->events = NULL;
+    return groups;
+}
+
+struct search {
+    const struct key_groups *groups;
+    struct call *call;
+    struct keyspace *keys;
+    struct reply_writer *writer; /* NULL: it only counts */
+    size_t count, bytes;
+};
+
+static void write_value(struct search *search, const struct object *object)
+{
+    char text[NUMBER_INT64_SIZE];
+    struct buf dump = {0};
+    const uint64_t expire_at_ms = keyspace_expire_at_ms(search->keys, object);
+    reply_bulk(search->writer, (struct bytes){text, format_uint64(text, expire_at_ms)});
+    object_dump(object, &dump);
+    if (dump.failed) {
+        search->writer->out->failed = true;
+    } else {
+        reply_bulk_consuming(search->writer, buf_bytes(&dump));
+    }
+    buf_deinit(&dump);
+}
+
+static void visit(void *context, const struct object *object)
+{
+    struct search *search = context;
+    const struct key_groups *groups = search->groups;
+    const struct bytes key = object_key(object);
+    const bool copies = groups->step == GROUPS_COPY;
+    if (!key_groups_move_key(groups, key) ||
+        (copies ? key_groups_next_slot(groups, key) : key_groups_slot(groups, key)) ==
+            search->call->copy->index) {
+        return;
+    }
+    if (search->writer == NULL) {
+        search->count += copies ? 3 : 1;
+        search->bytes += copies ? object_memory(object) : key.size;
+        return;
+    }
+    reply_bulk(search->writer, key);
+    if (copies) {
+        write_value(search, object);
+    }
+}
+
+/* The first keyspace with keys, from the cursor on. */
+static struct keyspace *filled_at(struct keyspace *all, uint64_t cursor, uint64_t *place)
+{
+    struct keyspace *keys = databases_at(all, cursor, place);
+    while (keys != NULL && keyspace_count(keys) == 0) {
+        keys = keyspace_next(keys);
+        *place = 0;
+    }
+    return keys;
+}
+
+void torc_group_find_command(struct call *call)
+{
+    if (call->must_wait != NULL) { /* a transaction has the slot, and may change these keys */
+        *call->must_wait = true;
+        return;
+    }
+    int64_t cursor = 0;
+    struct search search = {.groups = groups_of(call), .call = call};
+    if (search.groups == NULL || !call_argument_int64(call, FIRST, &cursor)) {
+        return;
+    }
+    if (cursor == 0 && search.groups->step == GROUPS_COPY) {
+        /* Those who watch or cache a key here would not hear of its next change. */
+        slot_stopped(call->worker->node, &call->worker->node->slots[call->copy->index]);
+    }
+    uint64_t place = 0;
+    struct keyspace *keys = filled_at(call->keys, (uint64_t)cursor, &place);
+    search.keys = keys;
+    const uint64_t next =
+        keys == NULL ? 0 : keyspace_scan_bytes(keys, place, FIND_BYTES, visit, &search);
+    if (call_defer_copy(call, search.bytes)) {
+        return;
+    }
+    reply_array(call->reply, 2 + search.count);
+    reply_integer(call->reply, keys == NULL ? 0 : (int64_t)databases_cursor(keys, next));
+    reply_integer(call->reply, keys == NULL ? 0 : keyspace_number(keys));
+    if (search.count > 0) {
+        search.writer = call->reply;
+        (void)keyspace_scan_bytes(keys, place, FIND_BYTES, visit, &search);
+    }
+}
+
+/* Executes the command for each `step` arguments, which follow its name in `words`. */
+static void run_for_each(struct call *call, struct bytes *words, size_t count, size_t step)
+{
+    const struct command *command = command_find(call->worker->node->commands, words[0]);
+    struct buf reply = {0};
+    struct reply_writer writer = {.out = &reply, .protocol = 2};
+    call->may_consume = false;
+    for (size_t at = FIRST; at + step <= call->argc && writer.errors == 0; at += step) {
+        for (size_t i = 0; i < step; i++) {
+            words[1 + i] = call->argv[at + i];
+        }
+        buf_reset(&reply, SIZE_MAX);
+        inner_command_run(call, command, words, count, &writer, false);
+    }
+    if (writer.errors > 0 && !reply.failed) {
+        buf_append(call->reply->out, buf_head(&reply), buf_size(&reply));
+    } else if (reply.failed || call_is_deferred(call)) {
+        call->outcome = CALL_REPLIED; /* it has waited for room in vain */
+        call_reply_no_memory(call);
+    } else {
+        reply_ok(call->reply);
+    }
+    buf_deinit(&reply);
+}
+
+void torc_group_put_command(struct call *call)
+{
+    struct bytes words[] = {BYTES_LITERAL("restore"), [4] = BYTES_LITERAL("replace"),
+                            BYTES_LITERAL("absttl")};
+    if (groups_of(call) != NULL &&
+        !call_defer_bytes(call, arguments_size(call->argv, call->argc))) {
+        run_for_each(call, words, sizeof(words) / sizeof(*words), 3);
+    }
+}
+
+void torc_group_drop_command(struct call *call)
+{
+    struct bytes words[2] = {BYTES_LITERAL("unlink")};
+    if (groups_of(call) != NULL) {
+        run_for_each(call, words, 2, 1);
+    }
+}

@@ -1,0 +1,13 @@
+/* KEYS and SCAN with a pattern inside a key group, which need only the slot of that group. */
+#ifndef TORC_NODE_REQUESTS_GROUP_SEARCH_H
+#define TORC_NODE_REQUESTS_GROUP_SEARCH_H
+
+#include "node/requests/execution.h"
+
+struct rewrite;
+struct worker;
+
+/* The command for that slot; it borrows the arguments. NULL: all nodes have to be asked. */
+struct rewrite *group_search_rewrite(struct worker *worker, const struct execution *execution);
+
+#endif

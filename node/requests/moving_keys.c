@@ -1,0 +1,149 @@
+#include "node/requests/moving_keys.h"
+
+#include "node/commands/handlers.h"
+#include "node/core/filter.h"
+#include "node/core/worker.h"
+#include "node/requests/connection.h"
+#include "node/requests/keys_by_slot.h"
+#include "node/requests/named_write.h"
+#include "node/requests/prepared.h"
+#include "node/requests/request.h"
+#include "node/resp/number.h"
+
+#define SCRIPT_KEYS_AT 3 /* EVAL script count key ... */
+
+/* ---- in the slot ---- */
+
+bool moving_keys_allow_key(const struct key_groups *groups, struct bytes key, uint16_t slot)
+{
+    return key_groups_slot(groups, key) == slot &&
+           (key_groups_step(groups) != GROUPS_COPY || !key_groups_move_key(groups, key));
+}
+
+bool moving_keys_allow(const struct key_groups *groups, const struct execution *execution)
+{
+    const struct command *command = execution->command;
+    if ((command->flags & COMMAND_TOGETHER) != 0) {
+        return true; /* each of its steps asks */
+    }
+    if (((command->flags & COMMAND_ANY_KEY) != 0 && key_groups_step(groups) >= GROUPS_COPY) ||
+        command_leaves_slot(command->flags, groups)) {
+        return false;
+    }
+    const size_t end = command_keys_end(command, execution->argv, execution->argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        if (!moving_keys_allow_key(groups, execution->argv[i], execution->slot)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- at the client's node ---- */
+
+bool moving_keys_any_grouped(const struct key_groups *groups, const struct execution *execution)
+{
+    const struct command *command = execution->command;
+    const size_t end =
+        groups == NULL ? 0 : command_keys_end(command, execution->argv, execution->argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        if (key_groups_find(groups, execution->argv[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_moving_key(const struct key_groups *groups, const struct command *command,
+                           const struct bytes *argv, size_t argc)
+{
+    const size_t end = command_keys_end(command, argv, argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        if (key_groups_move_key(groups, argv[i])) {
+            return true;
+        }
+    }
+    return (command->flags & COMMAND_KEY_PATTERNS) != 0;
+}
+
+static bool script_may_use_moving_key(struct worker *worker, const struct prepared *prepared)
+{
+    const size_t argc = prepared->request.count;
+    uint64_t count = 0;
+    if (!parse_uint64(prepared->argv[SCRIPT_KEYS_AT - 1], &count) ||
+        count > argc - SCRIPT_KEYS_AT) {
+        return false; /* it gets an error */
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (key_groups_move_key(worker->groups.now, prepared->argv[SCRIPT_KEYS_AT + i])) {
+            return true;
+        }
+    }
+    return !worker->node->script_is_confined(worker, prepared->command, prepared->argv, argc);
+}
+
+static bool is_on_all_keys(const struct command *command)
+{
+    return command_is_node_wide(command) || command->handler == swapdb_command ||
+           command->handler == clusterscan_command;
+}
+
+/* A repeated write does not wait: its slot would forget what has become of the first attempt. */
+static bool may_use_moving_key(const struct connection *connection, const struct prepared *prepared)
+{
+    const struct command *command = prepared->command;
+    if ((command->flags & COMMAND_SCRIPT) != 0) {
+        return script_may_use_moving_key(connection->worker, prepared);
+    }
+    return !named_write_is_repeated(prepared) &&
+           has_moving_key(connection->worker->groups.now, command, prepared->argv,
+                          prepared->request.count);
+}
+
+enum client_hold moving_keys_hold(const struct connection *connection,
+                                  const struct prepared *prepared)
+{
+    const struct worker *worker = connection->worker;
+    const struct session *session = &connection->session;
+    if (!moving_keys_hold_lasts(worker, HOLD_ALL_KEYS) || !prepared_is_lawful(prepared)) {
+        return HOLD_NONE;
+    }
+    const bool holds_keys = moving_keys_hold_lasts(worker, HOLD_MOVING_KEYS);
+    if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0) {
+        struct place exec = {0};
+        return holds_keys && filters_place(worker, session, prepared->command, &exec) && exec.moves
+                   ? HOLD_MOVING_KEYS
+                   : HOLD_NONE;
+    }
+    return is_on_all_keys(prepared->command)                        ? HOLD_ALL_KEYS
+           : holds_keys && may_use_moving_key(connection, prepared) ? HOLD_MOVING_KEYS
+                                                                    : HOLD_NONE;
+}
+
+bool moving_keys_hold_lasts(const struct worker *worker, enum client_hold hold)
+{
+    const struct key_groups *groups = worker->groups.now;
+    return !worker->groups.is_cut_off &&
+           (hold == HOLD_ALL_KEYS ? key_groups_step(groups) != GROUPS_STEADY
+                                  : key_groups_hold_keys(groups));
+}
+
+bool moving_keys_hold_request(struct request *request)
+{
+    struct worker *worker = request->worker;
+    if (!moving_keys_hold_lasts(worker, HOLD_MOVING_KEYS)) {
+        return false;
+    }
+    size_t argc = 0;
+    const struct bytes *argv = request_arguments(request, worker, &argc);
+    return has_moving_key(worker->groups.now, request->command, argv, argc);
+}
+
+bool moving_keys_route_anew(struct request *request)
+{
+    size_t argc = 0;
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
+    request->groups = request->worker->groups.now;
+    request->slot = key_groups_slot(request->groups, argv[request->command->first_key]);
+    return keys_in_one_slot(request->groups, request->command, argv, argc, request->slot);
+}
