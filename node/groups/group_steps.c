@@ -22,14 +22,21 @@ static bool has_older_request(const struct connection *connection, uint64_t sequ
     return false;
 }
 
+/* A client may also be blocked by a command without keys. */
+static bool waits_for_moving_key(struct request *request)
+{
+    return request->blocked != NULL && request->slot != FRAME_NO_SLOT && request->gaps == 0 &&
+           request->state < STATE_EXECUTED && request->wait != WAIT_GROUPS &&
+           moving_keys_hold_request(request);
+}
+
 /* True once no request of the worker's clients is under way for a moving key. */
 static bool drain(struct worker *worker)
 {
     bool is_drained = true;
     for (struct connection *at = worker->connections; at != NULL; at = at->next) {
         struct request *blocked = at->blocked;
-        if (blocked != NULL && blocked->wait != WAIT_GROUPS && blocked->gaps == 0 &&
-            moving_keys_hold_request(blocked)) {
+        if (blocked != NULL && waits_for_moving_key(blocked)) {
             is_drained = false;
             blocking_recall(blocked);
         }
