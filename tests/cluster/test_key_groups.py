@@ -1,0 +1,200 @@
+"""Key groups: keys with a prefix live in one slot, and move there and back while they are used."""
+
+import concurrent.futures
+import itertools
+import os
+import threading
+
+import pytest
+import redis
+
+from torc_cluster import PATIENCE, encode, key_for, parse_info, slot_of, wait_until
+
+SLOT = slot_of("jobs")
+LIMIT = 60 * PATIENCE
+ORIGIN = "0123456789abcdef" * 2
+
+
+def change(node, *words):
+    with node.raw(limit=LIMIT) as raw:
+        return raw.command("TORC.GROUP", *words)
+
+
+def wait_steady(cluster):
+    """Commands on all keys wait until each node has seen the last step."""
+    for node in cluster.running():
+        assert isinstance(node.ask("DBSIZE"), int)
+
+
+def add(cluster, *options):
+    assert change(cluster[0], "ADD", "jobs", *options, "PREFIXES", "q:", "rq:") == b"OK"
+    wait_steady(cluster)
+
+
+def remove(cluster):
+    assert change(cluster[0], "REMOVE", "jobs") == b"OK"
+    wait_steady(cluster)
+
+
+def wait_blocked(node, count):
+    wait_until(lambda: parse_info(node.ask("INFO", "clients"))["blocked_clients"] == str(count))
+
+
+def contents(client):
+    readers = {b"string": client.get, b"hash": client.hgetall, b"set": client.smembers, b"stream": client.xrange,
+               b"list": lambda key: client.lrange(key, 0, -1), b"zset": lambda key: client.zrange(key, 0, -1)}
+    keys = client.keys()
+    assert len(keys) == len(set(keys)) == client.dbsize()
+    return {key: (readers[client.type(key)](key), client.execute_command("PEXPIRETIME", key)) for key in keys}
+
+
+def test_keys_of_all_types_and_databases_move_in_and_out(new_cluster):
+    cluster = new_cluster(3)
+    clients = [cluster[1].client(), cluster[2].client(db=7)]
+    for client in clients:
+        client.mset({f"{prefix}{i}": i for prefix in ("q:", "rq:{tag}", "other:") for i in range(40)})
+        client.set("q:large", os.urandom(3 << 20), ex=1000)
+        client.rpush("q:list", *range(20000))
+        client.hset("q:hash", mapping={"a": 1, "b": 2})
+        client.execute_command("HPEXPIREAT", "q:hash", 1 << 44, "FIELDS", 1, "a")
+        client.sadd("q:set", 1, "x")
+        client.zadd("q:zset", {"a": 2, "b": 1})
+        client.xadd("q:stream", {"f": "v"})
+        client.xgroup_create("q:stream", "group", 0)
+        client.xreadgroup("group", "one", {"q:stream": ">"})
+    before = [contents(client) for client in clients]
+    token = cluster[0].ask("TORC.LOCK", "q:lock", "me", 100000)
+    for move, slot in ((add, lambda key: SLOT), (remove, slot_of)):
+        move(cluster)
+        assert cluster[2].ask("TORC.UNLOCK", "q:lock", "me") == 1
+        assert [contents(client) for client in clients] == before
+        for key in ("q:1", "rq:{tag}1"):
+            assert cluster[2].ask("CLUSTER", "KEYSLOT", key) == slot(key)
+        assert cluster[2].ask("CLUSTER", "KEYSLOT", "other:1") == slot_of("other:1")
+        assert cluster.copies(slot_of("tag")) == ([] if move is add else [40, 40])
+        assert clients[1].execute_command("HPEXPIRETIME", "q:hash", "FIELDS", 1, "a") == [1 << 44]
+        assert clients[1].xpending("q:stream", "group")["pending"] == 1
+        assert sorted(clients[1].keys("rq:*")) == sorted(clients[1].scan_iter("rq:*", 7))
+        assert len(clients[1].keys("rq:*")) == 40
+        token, last = cluster[0].ask("TORC.LOCK", "q:lock", "me", 100000), token
+        assert token > last
+
+
+def test_clients_notice_nothing_while_their_keys_move(new_cluster):
+    cluster = new_cluster(3)
+    stop = threading.Event()
+
+    def count(client, name):
+        for i in itertools.takewhile(lambda _: not stop.is_set(), itertools.count(1)):
+            pipeline = client.pipeline(transaction=i % 2 == 0)
+            pipeline.incr(f"q:{name}").incr(f"other:{name}").mset({f"q:a{name}": i, f"rq:b{name}": i})
+            pipeline.eval("return redis.call('incr', ARGV[1])", 0, f"rq:undeclared{name}")
+            pipeline.mget(f"q:a{name}", f"rq:b{name}").rpush("q:in", f"{name} {i}")
+            assert pipeline.execute()[:5] == [i, i, True, i, [b"%d" % i] * 2]
+        return [b"%d %d" % (name, n) for n in range(1, i + 1)]
+
+    def consume(client):
+        got = []
+        while (job := client.blmove("q:in", "rq:out", 0)) != b"end":
+            got.append(job)
+        return got
+
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        counters = [pool.submit(count, node.client(socket_timeout=LIMIT), i) for i, node in enumerate(cluster.nodes)]
+        consumer = pool.submit(consume, cluster[1].client(socket_timeout=LIMIT))
+        try:
+            wait_until(lambda: cluster[0].ask("EXISTS", "q:0", "q:1", "q:2") == 3)
+            for move in (add, remove, add):
+                move(cluster)
+        finally:
+            stop.set()
+            concurrent.futures.wait(counters)
+            cluster[0].ask("RPUSH", "q:in", "end")
+        assert sorted(consumer.result()) == sorted(job for counter in counters for job in counter.result())
+
+
+def test_waiters_follow_watchers_abort_and_a_repeated_write_counts_once(new_cluster):
+    cluster = new_cluster(3)
+    node = cluster[1]
+    for number, move in enumerate((add, remove), 1):
+        last_id = node.ask("XADD", "q:stream", "*", "old", 1)
+        with node.raw(limit=LIMIT) as one, node.raw(limit=LIMIT) as many, node.raw(limit=LIMIT) as reader, \
+                node.raw(limit=LIMIT) as watcher:
+            one.send(encode("BLPOP", "q:one", 0))
+            many.send(encode("BLPOP", "other", "q:a", "rq:b", 0))
+            reader.send(encode("XREAD", "BLOCK", 0, "STREAMS", "q:stream", "$"))
+            wait_blocked(node, 3)
+            assert watcher.command("WATCH", "q:watched") == b"OK"
+            assert node.ask("TORC.ONCE", ORIGIN, 2 * number, 1, 0, "INCR", "q:once") == 2 * number - 1
+            cursor, seen = node.ask("SCAN", 0, "COUNT", 1)
+            move(cluster)
+            for other in cluster.nodes:
+                assert other.ask("TORC.ONCE", ORIGIN, 2 * number, 1, 5, "INCR", "q:once") == 2 * number - 1
+            assert node.ask("TORC.ONCE", ORIGIN, 2 * number + 1, 1, 5, "INCR", "q:once") == 2 * number
+            assert cluster[2].ask("RPUSH", "q:one", "x") == cluster[2].ask("RPUSH", "rq:b", "y") == 1
+            new_id = cluster[0].ask("XADD", "q:stream", "*", "new", 2)
+            assert (one.reply(), many.reply()) == ([b"q:one", b"x"], [b"rq:b", b"y"])
+            assert reader.reply() == [[b"q:stream", [[new_id, [b"new", b"2"]]]]] and new_id != last_id
+            assert cluster[2].ask("SET", "q:watched", number) == b"OK"
+            assert [watcher.command("MULTI"), watcher.command("PING"), watcher.command("EXEC")][2] is None
+            while cursor != b"0":
+                cursor, more = node.ask("SCAN", cursor)
+                seen += more
+            assert {b"q:stream", b"q:once"} <= set(seen)
+
+
+def test_a_cluster_client_is_served_at_any_node(new_cluster):
+    cluster = new_cluster(3)
+    add(cluster)
+    for i, node in enumerate(cluster.nodes, 1):
+        assert node.ask("INCR", "q:{tag}n", direct=True) == i
+        assert node.ask("MSET", "q:{tag}a", i, "{tag}b", i, direct=True) == b"OK"
+        assert node.ask("EVAL", "return redis.call('get', '{tag}b')", 1, "q:{tag}a", direct=True) == b"%d" % i
+        assert node.ask("RPUSH", "q:list", "a", direct=True) == 1
+        assert node.ask("SORT", "q:list", "BY", "nosort", "GET", "q:{tag}*", direct=True) == [b"%d" % i]
+        assert node.ask("BLPOP", "q:list", 0, direct=True) == [b"q:list", b"a"]
+    elsewhere = key_for(lambda slot, primaries=cluster.primaries(): primaries[slot] is not cluster[0])
+    assert str(cluster[0].ask("GET", elsewhere, direct=True)).startswith("MOVED ")
+    assert cluster[1].ask("TORC.GROUP", "LIST") == [
+        [b"name", b"jobs", b"slot", SLOT, b"keep", 0, b"prefixes", [b"q:", b"rq:"]]]
+    assert "'q:x' overlaps 'q:' of the group 'jobs'" in str(change(cluster[1], "ADD", "more", "PREFIXES", "q:x"))
+    assert "syntax" in str(change(cluster[1], "ADD", "more", "KEEP", "PREFIXES"))
+
+
+def test_kept_keys_stay_and_others_make_room(new_cluster):
+    cluster = new_cluster(1, ["--memory", 64 << 20, "--threads", 1, "--copies", 1])
+    add(cluster, "KEEP")
+    client = cluster[0].client()
+    value = "x" * 10_000
+
+    def write(prefix, first, count):
+        pipeline = client.pipeline(transaction=False)
+        for i in range(first, first + count):
+            pipeline.set(f"{prefix}{i}", value)
+        return sum(reply is True for reply in pipeline.execute(raise_on_error=False))
+
+    assert write("q:", 0, 500) == 500
+    for first in range(0, 8000, 100):
+        write("cache:" if first % 1000 else "{jobs}cache:", first, 100)
+    assert len(client.keys("q:*")) == 500 < client.dbsize() < 8000
+    accepted = 500 + sum(write("q:", first, 100) for first in range(500, 8000, 100))
+    assert 3000 < accepted == len(client.keys("q:*")) < 8000
+    with pytest.raises(redis.ResponseError, match="maxmemory"):
+        client.set("q:more", value * 800)
+
+
+@pytest.mark.parametrize("is_mover", [False, True])
+def test_a_node_that_dies_while_keys_are_copied_loses_none(new_cluster, is_mover):
+    cluster = new_cluster(3)
+    mover = cluster.primary("jobs")
+    asker, other = (node for node in cluster.nodes if node is not mover)
+    values = {f"q:{i}": b"%d" % i for i in range(20_000)}
+    asker.client().mset(values)
+    with asker.raw(limit=LIMIT) as raw:
+        raw.send(encode("TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:"))
+        wait_until(lambda: "step copy" in mover.log())
+        (mover if is_mover else other).kill()
+        assert raw.reply() == b"OK"
+    wait_until(lambda: asker.client().dbsize() == len(values))
+    assert asker.client().mget(values) == list(values.values())
+    assert max(cluster.copies(SLOT)) == len(values)
