@@ -69,3 +69,16 @@ json_t *json_parts_count(uint64_t number)
 {
     return number == INFO_UNKNOWN ? json_null() : json_integer((json_int_t)number);
 }
+
+json_t *json_parts_place(const struct view *view, uint16_t slot)
+{
+    uint16_t owners[COPIES_MAX];
+    const size_t count = view_owners(view, slot, owners);
+    json_t *replicas = json_array();
+    for (size_t rank = 1; rank < count; rank++) {
+        replicas = json_parts_append(replicas, json_parts_identity(&view->nodes[owners[rank]]));
+    }
+    return json_pack("{s:i, s:o, s:o}", "slot", slot, "primary",
+                     count == 0 ? json_null() : json_parts_identity(&view->nodes[owners[0]]),
+                     "replicas", replicas);
+}

@@ -35,6 +35,8 @@ static enum exit_code run(struct session *session)
     case RING_CANCEL: return verb_cancel(session);
     case RING_WATCH: return verb_watch(session);
     case RING_CHECK: return verb_check(session);
+    case RING_GROUP_LIST: return verb_group_list(session);
+    case RING_GROUP_CHANGE: return verb_group_change(session);
     case RING_IMPORT: return verb_import(session);
     case RING_COMPARE: return verb_compare(session);
     case RING_EXPORT: return verb_export(session);

@@ -3,19 +3,23 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "client/secure/url.h"
+#include "ring/key_groups.h"
 
 #include <getopt.h>
 #include <stdio.h>
 #include <string.h>
 
 #define ACCEPTED_OPTIONS                                                                           \
-    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --replace, --flush, --dry-run, --follow, "   \
+    "-s HOST:PORT, --by WHAT, --json, --yes, --watch, --keep, --replace, --flush, --dry-run, "     \
+    "--follow, "                                                                                   \
     "--switch, --for WHOM, --source-*, --user, --password[-file], "                                \
     "--tls[-ca|-cert|-key|-name], --help, --version"
 #define ACCEPTED_VERBS                                                                             \
-    "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check, import, "   \
+    "status, slots, plan, add, drain, weight, remove, rebalance, cancel, watch, check, group, "    \
+    "import, "                                                                                     \
     "compare, export"
 #define ACCEPTED_CHANGES "add, drain, weight, remove, rebalance"
+#define ACCEPTED_GROUP "group add NAME PREFIX..., group list, group remove NAME"
 #define ACCEPTED_READERS "redis, valkey"
 #define ACCEPTED_BALANCES "bytes, ops, slots"
 
@@ -76,6 +80,9 @@ const char *ring_options_help(void)
            "  watch                follow the change under way until it ends\n"
            "  check                verify views, leaders and that all copies are equal,\n"
            "                       while the cluster is used\n"
+           "  group add NAME PREFIX...  keep all keys with these prefixes in one slot\n"
+           "  group list           the key groups, and where they are\n"
+           "  group remove NAME    move the keys of a group back to their own slots\n"
            "  import SOURCE        copy the keys and functions of Redis or Valkey\n"
            "  compare URL          verify that such a server has the same keys and values\n"
            "  export FILE          write the cluster at one moment to an RDB file\n"
@@ -91,6 +98,7 @@ const char *ring_options_help(void)
            "      --json           JSON instead of text\n"
            "      --yes            change without asking\n"
            "      --watch          after a change has begun, go on as watch\n"
+           "      --keep           group add: never evict the keys of the group\n"
            "  -h, --help           print this and exit\n"
            "      --version        print the version and exit\n"
            "\n"
@@ -284,6 +292,39 @@ static int parse_export(struct ring_options *out, const struct words *words,
     return TORC_OK;
 }
 
+/* `words` are those behind "group". */
+static int parse_group(struct ring_options *out, const struct words *words,
+                       char error[RING_ERROR_SIZE])
+{
+    const char *action = words->count > 0 ? words->words[0] : "";
+    const bool adds = strcmp(action, "add") == 0;
+    const bool removes = strcmp(action, "remove") == 0;
+    const bool lists = strcmp(action, "list") == 0;
+    const int needed = adds ? 3 : removes ? 2 : 1;
+    if (words->count > 0 && !adds && !removes && !lists) {
+        (void)snprintf(error, RING_ERROR_SIZE,
+                       "group: unknown action '%.100s'; accepted: " ACCEPTED_GROUP, action);
+        return TORC_EINVAL;
+    }
+    if (words->count < needed || (words->count > needed && !adds)) {
+        (void)snprintf(error, RING_ERROR_SIZE, "group: too %s arguments; accepted: " ACCEPTED_GROUP,
+                       words->count < needed ? "few" : "many");
+        return TORC_EINVAL;
+    }
+    if (words->count - 2 > GROUP_PREFIXES_MAX) {
+        (void)snprintf(error, RING_ERROR_SIZE, "group: too many prefixes; accepted: up to %d",
+                       GROUP_PREFIXES_MAX);
+        return TORC_EINVAL;
+    }
+    out->verb = lists ? RING_GROUP_LIST : RING_GROUP_CHANGE;
+    if (!lists) {
+        out->group.name = words->words[1];
+        out->group.prefixes = words->words + 2;
+        out->group.prefix_count = (size_t)words->count - 2;
+    }
+    return TORC_OK;
+}
+
 static int parse_verb(struct ring_options *out, struct words words, char error[RING_ERROR_SIZE])
 {
     if (words.count == 0) {
@@ -303,6 +344,9 @@ static int parse_verb(struct ring_options *out, struct words words, char error[R
     }
     if (strcmp(verb, "check") == 0) {
         return parse_bare(out, RING_CHECK, &words, error);
+    }
+    if (strcmp(verb, "group") == 0) {
+        return parse_group(out, &rest, error);
     }
     if (strcmp(verb, "import") == 0) {
         return parse_source(out, RING_IMPORT, &words, error);
@@ -365,10 +409,16 @@ static int check(const struct ring_options *options, const struct words *words,
                        "-s is missing; accepted: -s HOST:PORT[,HOST:PORT...]");
         return TORC_EINVAL;
     }
-    const bool idle_yes = options->yes && options->verb != RING_IMPORT;
+    const bool idle_yes =
+        options->yes && options->verb != RING_IMPORT && options->verb != RING_GROUP_CHANGE;
     if ((idle_yes || options->watch) && !changing) {
         (void)snprintf(error, RING_ERROR_SIZE, "%s: only with " ACCEPTED_CHANGES ", cancel%s",
-                       idle_yes ? "--yes" : "--watch", idle_yes ? ", import" : "");
+                       idle_yes ? "--yes" : "--watch",
+                       idle_yes ? ", group add, group remove, import" : "");
+        return TORC_EINVAL;
+    }
+    if (options->group.keep && options->group.prefix_count == 0) {
+        (void)snprintf(error, RING_ERROR_SIZE, "--keep: only with group add");
         return TORC_EINVAL;
     }
     if (check_import(options) != NULL) {
@@ -414,6 +464,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         {"json", no_argument, NULL, 'j'},
         {"yes", no_argument, NULL, 'y'},
         {"watch", no_argument, NULL, 'w'},
+        {"keep", no_argument, NULL, 'k'},
         {"help", no_argument, NULL, 'h'},
         {"version", no_argument, NULL, 'v'},
         {"replace", no_argument, NULL, 'R'},
@@ -448,6 +499,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         case 'j': out->json = true; break;
         case 'y': out->yes = true; break;
         case 'w': out->watch = true; break;
+        case 'k': out->group.keep = true; break;
         case 'h': out->help = true; return TORC_OK;
         case 'v': out->version = true; return TORC_OK;
         case ':':

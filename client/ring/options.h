@@ -9,6 +9,7 @@
 #include "ring/node_id.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define RING_ERROR_SIZE 400
@@ -21,6 +22,8 @@ enum ring_verb {
     RING_CANCEL,
     RING_WATCH,
     RING_CHECK,
+    RING_GROUP_LIST,
+    RING_GROUP_CHANGE,
     RING_IMPORT,
     RING_COMPARE,
     RING_EXPORT
@@ -39,6 +42,14 @@ struct change_request {
     bool has_weight;
     uint32_t weight; /* thousandths; of CHANGE_WEIGHT, and of CHANGE_ADD if has_weight */
     enum balance by; /* of CHANGE_REBALANCE */
+};
+
+/* A change of a key group. The texts are borrowed from argv. */
+struct group_request {
+    const char *name;
+    char **prefixes;
+    size_t prefix_count; /* at most GROUP_PREFIXES_MAX; 0 = remove the group */
+    bool keep;
 };
 
 /* What is imported or compared. The texts are borrowed from argv. */
@@ -71,6 +82,7 @@ struct ring_options {
     char **keys; /* of RING_SLOTS; borrowed from argv */
     int key_count;
     struct change_request change; /* of RING_PLAN and RING_CHANGE */
+    struct group_request group;   /* of RING_GROUP_CHANGE */
     struct import_request import; /* of RING_IMPORT and RING_COMPARE */
     struct export_request export; /* of RING_EXPORT */
 };

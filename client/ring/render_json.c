@@ -1,6 +1,7 @@
 #include "client/ring/render_json.h"
 
 #include "client/ring/json_parts.h"
+#include "client/ring/render_groups.h"
 
 static json_t *node_json(const struct summary *summary, size_t index)
 {
@@ -80,21 +81,14 @@ json_t *render_status_json(const struct summary *summary)
                              imbalance_json(&summary->imbalance), "nodes", nodes, "warnings",
                              json_parts_lines(buf_bytes(&summary->warnings)));
     more = json_parts_join(more, json_pack("{s:o}", "advice", advice_json(summary)));
+    more = json_parts_join(more, render_groups_json(view));
     return json_parts_join(out, more);
 }
 
 static json_t *key_json(const struct view *view, const char *key)
 {
-    uint16_t owners[COPIES_MAX];
-    const uint16_t slot = key_groups_slot(view->groups, bytes_of(key));
-    size_t count = view_owners(view, slot, owners);
-    json_t *replicas = json_array();
-    for (size_t rank = 1; rank < count; rank++) {
-        replicas = json_parts_append(replicas, json_parts_identity(&view->nodes[owners[rank]]));
-    }
-    return json_pack("{s:o, s:i, s:o, s:o}", "key", json_parts_text(key), "slot", slot, "primary",
-                     count == 0 ? json_null() : json_parts_identity(&view->nodes[owners[0]]),
-                     "replicas", replicas);
+    return json_parts_join(json_pack("{s:o}", "key", json_parts_text(key)),
+                           json_parts_place(view, key_groups_slot(view->groups, bytes_of(key))));
 }
 
 json_t *render_slots_json(const struct view *view, char *const *keys, int count)

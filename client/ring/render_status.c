@@ -1,5 +1,6 @@
 #include "client/ring/node_order.h"
 #include "client/ring/render.h"
+#include "client/ring/render_groups.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -251,6 +252,7 @@ void render_status(struct buf *out, const struct summary *summary, struct look l
         most = summary->nodes[i].primaries > most ? summary->nodes[i].primaries : most;
     }
     render_head(out, summary, look);
+    render_group_names(out, view, look);
     buf_append_format(out, "\n%s%-*s %-*s", cells_colour(look, COLOUR_BOLD), ID_WIDTH, "id",
                       columns.address, "address");
     append_zone(out, "zone", columns.zone);

@@ -14,8 +14,7 @@
 #define VIEW_TIMEOUT_MS 3000
 #define INFO_TIMEOUT_MS 1500  /* so that one node that hangs does not make people wait */
 #define SLOTS_TIMEOUT_MS 3000 /* up to 16 384 rows */
-#define TELL_TIMEOUT_MS 2000
-#define JOIN_TIMEOUT_MS 3000 /* for a node that has just started to be in the view */
+#define JOIN_TIMEOUT_MS 3000  /* for a node that has just started to be in the view */
 #define JOIN_POLL_MS 50
 
 const struct view *session_view(const struct session *session)
@@ -270,7 +269,7 @@ int session_ask_slots(struct session *session, struct measure *out, unsigned ops
 }
 
 int session_tell(struct session *session, const struct bytes *argv, size_t argc,
-                 char answer[SESSION_ANSWER_SIZE])
+                 unsigned timeout_ms, char answer[SESSION_ANSWER_SIZE])
 {
     const struct view *view = session_view(session);
     const size_t start = (size_t)prng_below(&session->handle->prng, view->node_count + 1);
@@ -284,7 +283,7 @@ int session_tell(struct session *session, const struct bytes *argv, size_t argc,
         }
         endpoint_set(&endpoint, node->host,
                      view_node_client_port(node, session->handle->tls != NULL));
-        result = query_node(session->handle, &endpoint, argv, argc, TELL_TIMEOUT_MS, &reply);
+        result = query_node(session->handle, &endpoint, argv, argc, timeout_ms, &reply);
         if (result == TORC_OK) {
             const bool refused = reply->type == REDIS_REPLY_ERROR;
             (void)snprintf(answer, SESSION_ANSWER_SIZE, "%.*s", refused ? (int)reply->len : 0,
@@ -294,4 +293,9 @@ int session_tell(struct session *session, const struct bytes *argv, size_t argc,
         }
     }
     return result;
+}
+
+const char *session_without_code(const char *answer)
+{
+    return strncmp(answer, "ERR ", 4) == 0 ? answer + 4 : answer;
 }

@@ -24,7 +24,7 @@ enum exit_code {
     EXIT_NOT_BEGUN = 6,   /* proposed, and nothing has come of it in time */
     EXIT_WAITS = 7,       /* begun, and cannot proceed until a node is back */
     EXIT_BAD_SOURCE = 8,  /* of an import; nothing is changed */
-    EXIT_UNFINISHED = 9,  /* an import, export or comparison has stopped on its way */
+    EXIT_UNFINISHED = 9,  /* an import, export, comparison or change of a group has not ended */
 };
 
 struct session {
@@ -84,10 +84,13 @@ int session_ask_slots(struct session *session, struct measure *out, unsigned ops
 
 /*
  * Sends a command to one node after the other until one of them answers, and says what it said: ""
- * for +OK, else its error. 0, TORC_ENOMEM, or why nobody answered.
+ * for +OK, else its error. Each node has `timeout_ms`. 0, TORC_ENOMEM, or why nobody answered.
  */
 #define SESSION_ANSWER_SIZE 200
+#define TELL_TIMEOUT_MS 2000 /* for a command that is answered at once */
 int session_tell(struct session *session, const struct bytes *argv, size_t argc,
-                 char answer[SESSION_ANSWER_SIZE]) TORC_MUST_USE;
+                 unsigned timeout_ms, char answer[SESSION_ANSWER_SIZE]) TORC_MUST_USE;
+/* "ERR", the code of errors that have none of their own, tells people nothing. */
+const char *session_without_code(const char *answer);
 
 #endif

@@ -15,8 +15,8 @@ _torc_ring_nodes() {
 
 _torc_ring() {
     local changes='add drain weight remove rebalance'
-    local verbs="status slots plan $changes cancel watch check import compare export"
-    local word servers='' verb='' change='' node='' skip='' login=() i
+    local verbs="status slots plan $changes cancel watch check group import compare export"
+    local word servers='' verb='' change='' action='' node='' skip='' login=() i
     COMPREPLY=()
 
     # A host and its port are one word here, whatever COMP_WORDBREAKS says.
@@ -48,6 +48,8 @@ _torc_ring() {
                 [[ " $changes " != *" $word "* ]] || change=$word
             elif [ "$verb" = plan ] && [ -z "$change" ]; then
                 change=$word
+            elif [ "$verb" = group ] && [ -z "$action" ]; then
+                action=$word
             else
                 node=$word
             fi
@@ -72,6 +74,8 @@ _torc_ring() {
         [ "$change" != rebalance ] || choices+=' --by'
         [ "$verb" != import ] || choices+=' --dry-run --replace --flush --follow --switch --yes'
         [ "$verb" != export ] || choices+=' --for --replace'
+        [ "$verb $action" != 'group add' ] || choices+=' --keep --yes'
+        [ "$verb $action" != 'group remove' ] || choices+=' --yes'
         if [[ $verb == import || $verb == compare ]]; then
             choices+=' --source-password-file --source-ca --source-cert --source-key'
         fi
@@ -82,6 +86,8 @@ _torc_ring() {
         choices=$verbs
     elif [ "$verb" = plan ] && [ -z "$change" ]; then
         choices=$changes
+    elif [ "$verb" = group ] && [ -z "$action" ]; then
+        choices='add list remove'
     elif [ "$change" = rebalance ]; then
         choices='--by'
     elif [ -n "$change" ] && [ -z "$node" ] && [ -n "$servers" ]; then

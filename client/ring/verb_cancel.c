@@ -17,14 +17,14 @@ static enum exit_code send_wish(struct session *session, const struct view *view
     (void)snprintf(tag, sizeof(tag), "%016" PRIx64, view_ring_tag(view));
     const struct bytes command[] = {BYTES_LITERAL("TORC.RING"), BYTES_LITERAL("CANCEL"),
                                     bytes_of(tag)};
-    int result = session_tell(session, command, sizeof(command) / sizeof(command[0]), answer);
+    int result = session_tell(session, command, sizeof(command) / sizeof(command[0]),
+                              TELL_TIMEOUT_MS, answer);
     if (result != TORC_OK) {
         return session_refuse(result == TORC_ENOMEM ? EXIT_PROBLEM : EXIT_UNREACHABLE,
                               "no node accepts the request: %s", torc_strerror(result));
     }
     return answer[0] == '\0' ? EXIT_WELL
-                             : session_refuse(EXIT_REFUSED, "%s",
-                                              answer + (strncmp(answer, "ERR ", 4) == 0 ? 4 : 0));
+                             : session_refuse(EXIT_REFUSED, "%s", session_without_code(answer));
 }
 
 /* Until the change is on its way back, or over. */

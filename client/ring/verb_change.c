@@ -43,7 +43,7 @@ static int send_proposal(struct session *session, const struct proposal *proposa
             argv[i] = bytes_of(word);
             word += argv[i].size + 1;
         }
-        result = session_tell(session, argv, count + 1, answer);
+        result = session_tell(session, argv, count + 1, TELL_TIMEOUT_MS, answer);
     }
     free(argv);
     buf_deinit(&words);
@@ -88,12 +88,6 @@ static struct outcome await_beginning(struct session *session, const struct prop
     }
 }
 
-/* "ERR", the code of errors that have none of their own, tells people nothing. */
-static const char *without_code(const char *answer)
-{
-    return strncmp(answer, "ERR ", 4) == 0 ? answer + 4 : answer;
-}
-
 static struct outcome carry_out(struct session *session, const struct proposal *proposal)
 {
     char answer[SESSION_ANSWER_SIZE];
@@ -118,7 +112,7 @@ static struct outcome carry_out(struct session *session, const struct proposal *
                           "the ring has changed since this was planned: plan it again");
     }
     return answer[0] == '\0' ? await_beginning(session, proposal)
-                             : outcome_of(EXIT_REFUSED, "refused", without_code(answer));
+                             : outcome_of(EXIT_REFUSED, "refused", session_without_code(answer));
 }
 
 static enum exit_code tell(struct session *session, const struct proposal *proposal,

@@ -199,8 +199,10 @@ OPTIONS = ("--server --json --help --version "
 
 
 @pytest.mark.parametrize("line, offered", [
-    ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check import compare "
-                   "export"),
+    ("torc-ring ", "status slots plan add drain weight remove rebalance cancel watch check group import "
+                   "compare export"),
+    ("torc-ring group ", "add list remove"),
+    ("torc-ring group add jobs rq: --", OPTIONS + " --keep --yes"),
     ("torc-ring import /dev/nul", "/dev/null"),
     ("torc-ring import x --sw", "--switch"),
     ("torc-ring compare --source-ca /dev/nul", "/dev/null"),

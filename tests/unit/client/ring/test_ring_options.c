@@ -189,6 +189,27 @@ START_TEST(changes_that_are_incomplete)
 }
 END_TEST
 
+START_TEST(groups)
+{
+    ck_assert_int_eq(PARSE("-s", "a:1", "group", "add", "jobs", "a:", "--keep", "b:", "--yes"),
+                     TORC_OK);
+    ck_assert_int_eq(options.verb, RING_GROUP_CHANGE);
+    ck_assert_str_eq(options.group.name, "jobs");
+    ck_assert_uint_eq(options.group.prefix_count, 2);
+    ck_assert_str_eq(options.group.prefixes[1], "b:");
+    ck_assert(options.group.keep);
+    ck_assert_int_eq(PARSE("-s", "a:1", "group", "remove", "jobs"), TORC_OK);
+    ck_assert_uint_eq(options.group.prefix_count, 0);
+    REFUSE("group: too few arguments; accepted: group add", "-s", "a:1", "group");
+    REFUSE("group: too few", "-s", "a:1", "group", "add", "jobs");
+    REFUSE("group: too many", "-s", "a:1", "group", "remove", "jobs", "a:");
+    REFUSE("group: unknown action 'drop'", "-s", "a:1", "group", "drop", "jobs");
+    REFUSE("--keep: only with group add", "-s", "a:1", "group", "remove", "jobs", "--keep");
+    REFUSE("--yes: only with", "-s", "a:1", "group", "list", "--yes");
+    REFUSE("--watch: only with", "-s", "a:1", "group", "add", "jobs", "a:", "--watch");
+}
+END_TEST
+
 START_TEST(help_fits_a_terminal)
 {
     size_t column = 0;
@@ -212,6 +233,7 @@ int main(void)
     tcase_add_test(tests, plan_takes_the_words_of_a_change);
     tcase_add_test(tests, weights);
     tcase_add_test(tests, changes_that_are_incomplete);
+    tcase_add_test(tests, groups);
     tcase_add_test(tests, help_fits_a_terminal);
     Suite *suite = suite_create("client/ring_options");
     suite_add_tcase(suite, tests);

@@ -1,0 +1,241 @@
+#include "client/ring/render_groups.h"
+
+#include "client/ring/json_parts.h"
+
+#include <string.h>
+
+#define VIEWS_SECONDS 0.3
+#define SCANNED_KEYS_PER_SECOND 3e6 /* by each node; they scan at the same time */
+#define COPIED_KEYS_PER_SECOND 2e5
+#define COPIED_BYTES_PER_SECOND 1e8
+
+double group_wait_bound(const struct summary *summary)
+{
+    double scan = 0;
+    double copy_keys = 0;
+    double copy_bytes = 0;
+    for (size_t i = 0; i < summary->view->node_count; i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        if (info->answers) {
+            const double own_scan = (double)info->keys / SCANNED_KEYS_PER_SECOND;
+            scan = own_scan > scan ? own_scan : scan;
+            copy_keys += (double)info->keys / COPIED_KEYS_PER_SECOND;
+            copy_bytes += (double)info->memory_bytes / COPIED_BYTES_PER_SECOND;
+        } else if (summary->view->nodes[i].status == NODE_UP) {
+            return -1;
+        }
+    }
+    return VIEWS_SECONDS + scan + (copy_keys > copy_bytes ? copy_keys : copy_bytes);
+}
+
+static bool is_member(const struct group_prefix *prefix, const char *name)
+{
+    return prefix->in_force && strcmp(prefix->name, name) == 0;
+}
+
+/* A prefix of the group whose name sorts next after that of `previous`, which may be NULL. */
+static const struct group_prefix *next_group(const struct key_groups *groups,
+                                             const struct group_prefix *previous)
+{
+    const struct group_prefix *next = NULL;
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if ((previous == NULL || strcmp(prefix->name, previous->name) > 0) &&
+            (next == NULL || strcmp(prefix->name, next->name) < 0)) {
+            next = prefix;
+        }
+    }
+    return next;
+}
+
+/* Appends a blank and the word, on a new, indented line if it does not fit on the last one. */
+static void append_word(struct buf *out, const char *word)
+{
+    struct buf shown = {0};
+    const char *quote = strchr(word, ' ') != NULL ? "'" : "";
+    buf_append_text(&shown, quote);
+    cells_key(&shown, bytes_of(word));
+    buf_append_text(&shown, quote);
+    size_t column = 0;
+    while (column < buf_size(out) && buf_head(out)[buf_size(out) - 1 - column] != '\n') {
+        column++;
+    }
+    const size_t size = buf_size(&shown);
+    const size_t room = RENDER_WIDTH - 2;
+    buf_append_text(out, column + 1 + size > RENDER_WIDTH ? "\n  " : " ");
+    out->failed = out->failed || shown.failed;
+    if (!shown.failed) {
+        buf_append_format(out, "%.*s%s", (int)(size > room ? room - 1 : size), buf_head(&shown),
+                          size > room ? "~" : "");
+    }
+    buf_deinit(&shown);
+}
+
+static void render_change(struct buf *out, const struct key_groups *groups, struct look look)
+{
+    if (key_groups_step(groups) != GROUPS_STEADY) {
+        buf_append_format(out, "%sthe key group %s is %s (step: %s)%s\n",
+                          cells_colour(look, COLOUR_YELLOW), key_groups_moving(groups)->name,
+                          groups->failure == GROUPS_NO_FAILURE ? "changing" : "changing back",
+                          key_groups_step_name(groups->step), cells_colour(look, COLOUR_NONE));
+    }
+}
+
+void render_groups(struct buf *out, const struct view *view, struct look look)
+{
+    const struct key_groups *groups = view->groups;
+    const struct group_prefix *group = next_group(groups, NULL);
+    int width = (int)strlen("name");
+    for (const struct group_prefix *g = group; g != NULL; g = next_group(groups, g)) {
+        width = (int)strlen(g->name) > width ? (int)strlen(g->name) : width;
+    }
+    if (group == NULL) {
+        buf_append_text(out, "There are no key groups.\n");
+    } else {
+        buf_append_format(out, "%-*s %5s %-*s keep prefixes\n", width, "name", "slot",
+                          ADDRESS_WIDTH_MAX, "primary");
+    }
+    for (; group != NULL; group = next_group(groups, group)) {
+        uint16_t owners[COPIES_MAX];
+        char address[CELL_SIZE] = "-";
+        if (view_owners(view, group->slot, owners) > 0) {
+            cells_address(address, &view->nodes[owners[0]], ADDRESS_WIDTH_MAX);
+        }
+        buf_append_format(out, "%-*s %5u %-*s %-4s", width, group->name, group->slot,
+                          ADDRESS_WIDTH_MAX, address, group->keep ? "yes" : "no");
+        for (size_t i = 0; i < groups->count; i++) {
+            if (is_member(&groups->prefixes[i], group->name)) {
+                append_word(out, groups->prefixes[i].text);
+            }
+        }
+        buf_append_text(out, "\n");
+    }
+    render_change(out, groups, look);
+}
+
+void render_group_names(struct buf *out, const struct view *view, struct look look)
+{
+    const struct group_prefix *group = next_group(view->groups, NULL);
+    if (group != NULL) {
+        buf_append_text(out, "key groups:");
+        for (; group != NULL; group = next_group(view->groups, group)) {
+            append_word(out, group->name);
+        }
+        buf_append_text(out, "\n");
+    }
+    render_change(out, view->groups, look);
+}
+
+static void render_moves(struct buf *out, const struct group_plan *plan)
+{
+    const uint16_t slot = key_groups_moving(plan->next)->slot;
+    buf_append_text(out, "Keys move that begin with:");
+    for (size_t i = 0; i < plan->next->count; i++) {
+        if (plan->next->prefixes[i].moving) {
+            append_word(out, plan->next->prefixes[i].text);
+        }
+    }
+    if (plan->wish->prefix_count == 0) {
+        buf_append_format(out, "\nThey leave slot %u for their own slots, on all nodes.\n", slot);
+        return;
+    }
+    uint16_t owners[COPIES_MAX];
+    const size_t count = view_owners(plan->view, slot, owners);
+    buf_append_format(out, "\nThey go to slot %u, on%s", slot, count == 0 ? " no node yet" : "");
+    for (size_t rank = 0; rank < count; rank++) {
+        char address[CELL_SIZE];
+        cells_address(address, &plan->view->nodes[owners[rank]], ADDRESS_WIDTH_MAX);
+        append_word(out, address);
+        append_word(out, rank == 0 ? "(primary)" : "(replica)");
+    }
+    buf_append_text(out, "\n");
+}
+
+static void render_wait(struct buf *out, double seconds)
+{
+    buf_append_text(out, "Requests for them wait meanwhile, like scripts that may use undeclared "
+                         "keys.\n");
+    if (seconds < 0) {
+        buf_append_text(out, "For how long is not known: a node does not say what it holds.\n");
+    } else {
+        char duration[CELL_SIZE];
+        cells_duration(duration, seconds);
+        buf_append_format(out, "That takes up to about %s: an upper bound, as if all keys moved.\n",
+                          duration);
+    }
+    buf_append_text(out, "KEYS, SCAN, DBSIZE, FLUSHDB and FLUSHALL wait about twice as long.\n");
+}
+
+/* A prefix of the group as it is once the change has begun. */
+static const struct group_prefix *planned_group(const struct group_plan *plan)
+{
+    const struct key_groups *groups = plan->next != NULL ? plan->next : plan->view->groups;
+    const struct group_prefix *prefix = groups->prefixes;
+    while (!bytes_equal(bytes_of(prefix->name), plan->wish->name)) {
+        prefix++;
+    }
+    return prefix;
+}
+
+void render_group_plan(struct buf *out, const struct group_plan *plan)
+{
+    const struct group_prefix *group = planned_group(plan);
+    const bool removes = plan->wish->prefix_count == 0;
+    if (plan->next == NULL) {
+        buf_append_format(out, "Nothing to do: the key group %s is as asked.\n", group->name);
+        return;
+    }
+    buf_append_format(out, "%s the key group %s.\n", removes ? "Remove" : "Add", group->name);
+    if (key_groups_moving(plan->next) == NULL) {
+        buf_append_text(out, "No key moves, and no request waits.\n");
+    } else {
+        render_moves(out, plan);
+        render_wait(out, plan->wait_seconds);
+    }
+    if (group->keep) {
+        buf_append_text(out, removes ? "Its keys are no longer kept: they may be evicted.\n"
+                                     : "Its keys are kept: they are never evicted.\n");
+    }
+}
+
+/* With the prefixes in force, or with the moving ones. `groups` may be NULL. */
+static json_t *group_json(const struct view *view, const struct key_groups *groups,
+                          const struct group_prefix *group, bool moving)
+{
+    json_t *prefixes = json_array();
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        if (moving ? prefix->moving : is_member(prefix, group->name)) {
+            prefixes = json_parts_append(prefixes, json_parts_text(prefix->text));
+        }
+    }
+    return json_parts_join(json_pack("{s:s, s:b, s:o}", "name", group->name, "keep", group->keep,
+                                     "prefixes", prefixes),
+                           json_parts_place(view, group->slot));
+}
+
+json_t *render_groups_json(const struct view *view)
+{
+    const struct key_groups *groups = view->groups;
+    json_t *all = json_array();
+    for (const struct group_prefix *group = next_group(groups, NULL); group != NULL;
+         group = next_group(groups, group)) {
+        all = json_parts_append(all, group_json(view, groups, group, false));
+    }
+    json_t *change = json_null();
+    if (key_groups_step(groups) != GROUPS_STEADY) {
+        change = json_parts_join(group_json(view, groups, key_groups_moving(groups), true),
+                                 json_pack("{s:s, s:b}", "step", key_groups_step_name(groups->step),
+                                           "turned_back", groups->failure != GROUPS_NO_FAILURE));
+    }
+    return json_pack("{s:o, s:o}", "groups", all, "group_change", change);
+}
+
+json_t *render_group_plan_json(const struct group_plan *plan, const char *outcome)
+{
+    json_t *out = json_pack("{s:s, s:s, s:o}", "change",
+                            plan->wish->prefix_count == 0 ? "group remove" : "group add", "outcome",
+                            outcome, "wait_seconds_max",
+                            plan->wait_seconds < 0 ? json_null() : json_real(plan->wait_seconds));
+    return json_parts_join(out, group_json(plan->view, plan->next, planned_group(plan), true));
+}

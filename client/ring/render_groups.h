@@ -1,0 +1,33 @@
+/*
+ * Key groups, and plans to change them, as text of at most 80 columns and as JSON. Pure.
+ */
+#ifndef TORC_CLIENT_RING_RENDER_GROUPS_H
+#define TORC_CLIENT_RING_RENDER_GROUPS_H
+
+#include "client/ring/cells.h"
+#include "client/ring/summary.h"
+
+#include <jansson.h>
+
+struct group_plan {
+    const struct view *view;       /* borrowed, like the next two */
+    const struct group_wish *wish; /* not the removal of a group that does not exist */
+    const struct key_groups *next; /* from key_groups_begin; NULL = nothing to do */
+    double wait_seconds;           /* of requests for the moving keys; negative = unknown */
+};
+
+/* How long requests would wait if all keys of the cluster moved; negative if a node that is up has
+ * not said what it holds. */
+double group_wait_bound(const struct summary *summary);
+
+/* These append; no memory shows in out->failed. */
+void render_groups(struct buf *out, const struct view *view, struct look look);
+/* For `status`: only the names and the change under way; nothing if there is neither. */
+void render_group_names(struct buf *out, const struct view *view, struct look look);
+void render_group_plan(struct buf *out, const struct group_plan *plan);
+
+/* These return a new reference, or NULL without memory. */
+json_t *render_groups_json(const struct view *view);
+json_t *render_group_plan_json(const struct group_plan *plan, const char *outcome);
+
+#endif

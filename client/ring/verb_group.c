@@ -1,0 +1,158 @@
+/* group add, list and remove. The node that is asked answers when the keys have moved. */
+#include "base/error.h"
+#include "client/ring/render_groups.h"
+#include "client/ring/verb.h"
+
+#include <string.h>
+
+#define MOVE_TIMEOUT_MS (3600 * 1000) /* then the next node is asked: the command may be repeated  \
+                                       */
+#define WORDS_BEFORE_PREFIXES 5       /* TORC.GROUP ADD name KEEP PREFIXES */
+
+/* Prints and frees the text. */
+static enum exit_code print(struct buf *text)
+{
+    const int result = session_print(text);
+    buf_deinit(text);
+    return result == TORC_OK ? EXIT_WELL : session_fail(result);
+}
+
+static enum exit_code print_json(json_t *json)
+{
+    const int result = session_print_json(json, false);
+    return result == TORC_OK ? EXIT_WELL : session_fail(result);
+}
+
+enum exit_code verb_group_list(struct session *session)
+{
+    struct buf text = {0};
+    if (session->options->json) {
+        return print_json(render_groups_json(session_view(session)));
+    }
+    render_groups(&text, session_view(session), session->look);
+    return print(&text);
+}
+
+static enum exit_code send_wish(struct session *session, const struct group_wish *wish)
+{
+    struct bytes argv[WORDS_BEFORE_PREFIXES + GROUP_PREFIXES_MAX] = {
+        BYTES_LITERAL("TORC.GROUP"), bytes_of(wish->prefix_count > 0 ? "ADD" : "REMOVE"),
+        wish->name};
+    size_t argc = 3;
+    if (wish->keep) {
+        argv[argc++] = BYTES_LITERAL("KEEP");
+    }
+    if (wish->prefix_count > 0) {
+        argv[argc++] = BYTES_LITERAL("PREFIXES");
+    }
+    for (size_t i = 0; i < wish->prefix_count; i++) {
+        argv[argc++] = wish->prefixes[i];
+    }
+    char answer[SESSION_ANSWER_SIZE];
+    const int result = session_tell(session, argv, argc, MOVE_TIMEOUT_MS, answer);
+    if (result != TORC_OK) {
+        return session_refuse(result == TORC_ENOMEM ? EXIT_PROBLEM : EXIT_UNREACHABLE,
+                              "no node answers (%s); `group list` shows whether the change is made",
+                              torc_strerror(result));
+    }
+    if (strncmp(answer, "UNCERTAIN ", strlen("UNCERTAIN ")) == 0) {
+        return session_refuse(EXIT_UNFINISHED, "%s; `group list` shows how far it is",
+                              answer + strlen("UNCERTAIN "));
+    }
+    return answer[0] == '\0' ? EXIT_WELL
+                             : session_refuse(EXIT_REFUSED, "%s", session_without_code(answer));
+}
+
+static const char *outcome_name(enum exit_code code)
+{
+    return code == EXIT_WELL ? "done" : code == EXIT_REFUSED ? "refused" : "unknown";
+}
+
+static enum exit_code carry_out(struct session *session, const struct group_plan *plan)
+{
+    if (session->options->json) {
+        const enum exit_code code = plan->next == NULL ? EXIT_WELL : send_wish(session, plan->wish);
+        const enum exit_code printed = print_json(render_group_plan_json(
+            plan, plan->next == NULL ? "nothing to do" : outcome_name(code)));
+        return code == EXIT_WELL ? printed : code;
+    }
+    struct buf text = {0};
+    render_group_plan(&text, plan);
+    buf_append_text(&text, plan->next == NULL ? "" : "\n");
+    enum exit_code code = print(&text);
+    if (code != EXIT_WELL || plan->next == NULL) {
+        return code;
+    }
+    code = confirm(session, "Make this change?");
+    code = code == EXIT_WELL ? send_wish(session, plan->wish) : code;
+    if (code != EXIT_WELL) {
+        return code;
+    }
+    struct buf done = {0};
+    buf_append_text(&done, "The change is made.\n");
+    return print(&done);
+}
+
+static enum exit_code estimate_wait(struct session *session, struct group_plan *plan)
+{
+    struct summary summary;
+    int result = summary_init(&summary, plan->view);
+    if (result == TORC_OK) {
+        result = session_ask_info(session, &summary);
+        plan->wait_seconds = group_wait_bound(&summary);
+        summary_deinit(&summary);
+    }
+    return result == TORC_OK ? EXIT_WELL : session_fail(result);
+}
+
+/* Sets plan->next, which the caller releases whatever the result. */
+static enum exit_code make_plan(struct session *session, struct group_plan *plan)
+{
+    const struct view *view = plan->view;
+    char why[GROUPS_WHY_SIZE];
+    if (view->level < GROUPS_LEVEL) {
+        return session_refuse(EXIT_REFUSED,
+                              "key groups need feature level %d, and the cluster has %u: upgrade "
+                              "all nodes first",
+                              GROUPS_LEVEL, view->level);
+    }
+    const int result = key_groups_begin(view->groups, plan->wish, &plan->next, why);
+    switch (result) {
+    case TORC_OK: break;
+    case TORC_EINVAL: return session_refuse(EXIT_USAGE, "%s", why);
+    case TORC_EEXIST:
+        return plan->wish->prefix_count > 0
+                   ? EXIT_WELL
+                   : session_refuse(EXIT_USAGE, "there is no key group '%s': see `group list`",
+                                    session->options->group.name);
+    case TORC_EAGAIN:
+        return session_refuse(EXIT_REFUSED,
+                              "the key group '%s' is changing; one at a time: see `group list`",
+                              key_groups_moving(view->groups)->name);
+    default: return session_fail(result);
+    }
+    if (view->changing) {
+        return session_refuse(EXIT_REFUSED,
+                              "a ring change is under way; one at a time: `watch` follows it");
+    }
+    return key_groups_moving(plan->next) == NULL ? EXIT_WELL : estimate_wait(session, plan);
+}
+
+enum exit_code verb_group_change(struct session *session)
+{
+    const struct group_request *request = &session->options->group;
+    struct bytes prefixes[GROUP_PREFIXES_MAX];
+    for (size_t i = 0; i < request->prefix_count; i++) {
+        prefixes[i] = bytes_of(request->prefixes[i]);
+    }
+    const struct group_wish wish = {.name = bytes_of(request->name),
+                                    .prefixes = prefixes,
+                                    .prefix_count = request->prefix_count,
+                                    .keep = request->keep};
+    struct group_plan plan = {.view = session_view(session), .wish = &wish};
+    enum exit_code code = refuse_if_mute(session);
+    code = code == EXIT_WELL ? make_plan(session, &plan) : code;
+    code = code == EXIT_WELL ? carry_out(session, &plan) : code;
+    key_groups_release(plan.next);
+    return code;
+}
