@@ -83,6 +83,19 @@ static void write_runs(struct buf *out, const struct view *view)
     }
 }
 
+/* As numbers, because a prefix need not be UTF-8. */
+static void write_prefixes(struct buf *out, const struct key_groups *groups)
+{
+    for (size_t i = 0; groups != NULL && i < groups->in_force; i++) {
+        const struct group_prefix *prefix = &groups->prefixes[i];
+        write_number(out, i == 0 ? "[" : ",[", prefix->slot);
+        for (size_t at = 0; at < prefix->size; at++) {
+            write_number(out, ",", (uint8_t)prefix->text[at]);
+        }
+        buf_append_text(out, "]");
+    }
+}
+
 void dashboard_write_ring(struct dashboard *dashboard, const struct view *view, struct buf *out)
 {
     struct buf *ring = &dashboard->ring;
@@ -93,6 +106,8 @@ void dashboard_write_ring(struct dashboard *dashboard, const struct view *view, 
         view_json_write(view, ring);
         buf_append_text(ring, ",\"runs\":[");
         write_runs(ring, view);
+        buf_append_text(ring, "],\"prefixes\":[");
+        write_prefixes(ring, view->groups);
         buf_append_text(ring, "]}");
     }
     append_cached(out, ring);

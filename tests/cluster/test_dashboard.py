@@ -6,7 +6,7 @@ from selenium.webdriver import ActionChains, Keys
 from browser import Browser
 from http_port import repeat, scrape
 from released import COMMITS, NEW, released
-from ring_tool import address
+from ring_tool import address, well
 from torc_cluster import slot_of, wait_until
 
 MARKUP = "<img/src=x/onerror=alert(1)>"
@@ -58,6 +58,14 @@ def test_a_healthy_cluster(cluster, browser):
     assert all(url.startswith(browser.current_url) for url in loaded)
     assert sum(size for url, size in loaded.items() if not url.endswith("/figures")) < 100_000
     assert browser.get_log("browser") == []
+
+
+def test_a_key_of_a_group_is_found_in_the_slot_of_the_group(new_cluster, browser):
+    cluster = new_cluster(1)
+    well(cluster, "group", "add", "jobs", "größe:", "--yes")
+    browser.show(cluster[0])
+    browser.one("#key").send_keys("größe:{tag}")
+    browser.wait_for("#owners p", f"leads slot {slot_of('jobs')}")
 
 
 def test_the_keyboard_reaches_every_control(cluster, browser):

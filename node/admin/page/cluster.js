@@ -8,7 +8,7 @@ const COLORS = 8;
 export const countSlots = (runs) => sum(runs, (run) => run.length);
 
 // Nodes keep their figures and their color from the `previous` cluster, which may be null.
-export function buildCluster({ view, runs: encodedRuns }, previous) {
+export function buildCluster({ view, runs: encodedRuns, prefixes = [] }, previous) {
   const known = new Map(previous?.nodes.map((node) => [node.id, node]));
   const indexed = view.nodes.map((node) => ({
     ...node,
@@ -35,14 +35,19 @@ export function buildCluster({ view, runs: encodedRuns }, previous) {
     nodes,
     colorsUsed,
     runs,
+    prefixes,
     moving: runs.filter((run) => run.targets.length > 0),
     unowned: countSlots(runs.filter((run) => run.owners.length === 0)),
     belowCopies: countSlots(runs.filter((run) => run.owners.length > 0 && run.owners.length < view.copies)),
   };
 }
 
-// CRC-16 of the key or of its {hash tag}, by the Redis Cluster specification.
-export function slotOfKey(key) {
+// The slot of the key's group; else CRC-16 of the key or of its {hash tag}, by the Redis Cluster specification.
+export function slotOfKey(cluster, key) {
+  const bytes = new TextEncoder().encode(key);
+  for (const [slot, ...prefix] of cluster.prefixes) {
+    if (prefix.every((byte, i) => byte === bytes[i])) return slot;
+  }
   let crc = 0;
   for (const byte of new TextEncoder().encode(key.match(/\{([^}]*)\}/)?.[1] || key)) {
     crc ^= byte << 8;

@@ -85,7 +85,7 @@ export function nodeTable(cluster, selected) {
 }
 
 export function ownersOfKey(cluster, key) {
-  const slot = slotOfKey(key);
+  const slot = slotOfKey(cluster, key);
   const [primary, ...replicas] = cluster.runs.findLast((run) => run.first <= slot).owners;
   return [
     html('p', {}, nodeName(primary), ` leads slot ${slot}`),
