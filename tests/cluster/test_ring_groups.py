@@ -22,7 +22,7 @@ def await_groups(cluster, expected):
 
 
 def test_a_group_is_added_extended_and_removed(new_cluster):
-    cluster = new_cluster(2)
+    cluster = new_cluster(2, ["--copies", "2"])
     client = cluster[0].client()
     keys = {f"{prefix}{i}": b"x" for prefix in ("bull:", "rq:", "other:") for i in range(20)}
     client.mset(keys)
@@ -31,6 +31,7 @@ def test_a_group_is_added_extended_and_removed(new_cluster):
 
     out = well(cluster, "group", "add", "jobs", "bull:", "--yes")
     assert f"They go to slot {slot}, on 127.0.0.1:" in out and out.endswith("The change is made.\n")
+    assert "(primary)" in out and "(replica)" in out
     assert all(len(line) <= 80 for line in out.splitlines()), out
     await_groups(cluster, [("jobs", False, ["bull:"])])
     assert well(cluster, "group", "add", "jobs", "bull:", "--yes").startswith("Nothing to do")
