@@ -5,8 +5,7 @@
 
 #include <string.h>
 
-#define MOVE_TIMEOUT_MS (3600 * 1000) /* then the next node is asked: the command may be repeated  \
-                                       */
+#define MOVE_TIMEOUT_MS (3600 * 1000) /* then the next node is asked: repeating is safe */
 #define WORDS_BEFORE_PREFIXES 5       /* TORC.GROUP ADD name KEEP PREFIXES */
 
 /* Prints and frees the text. */
