@@ -4,6 +4,7 @@
  */
 #include "node/requests/advance.h"
 #include "node/requests/coverage.h"
+#include "node/requests/key_check.h"
 #include "node/requests/moving_keys.h"
 
 #include "base/error.h"

@@ -1,4 +1,5 @@
 #include "node/requests/bus_server.h"
+#include "node/requests/request_head.h"
 
 #include "base/error.h"
 #include "base/list.h"
@@ -479,32 +480,7 @@ static void count_request(struct worker *worker, const struct command *command)
     }
 }
 
-/* What stands before the command, as far as the frame's flags say. */
-struct request_head {
-    struct write_name write_name;
-    struct wait_terms terms;
-    uint64_t writer;
-    uint64_t epoch;
-    struct key_terms keys;
-};
-
-/* Takes it out of the payload. False: it is cut short or invalid. */
-static bool take_head(struct frame *frame, struct request_head *out)
-{
-    struct bytes *payload = &frame->payload;
-    const unsigned flags = frame->flags;
-    return ((flags & FRAME_FLAG_NAMED) == 0 ||
-            write_name_decode(payload, &out->write_name) == TORC_OK) &&
-           ((flags & FRAME_FLAG_WAIT) == 0 || wait_terms_decode(payload, &out->terms) == TORC_OK) &&
-           ((flags & FRAME_FLAG_WRITER) == 0 ||
-            frame_number_decode(payload, &out->writer) == TORC_OK) &&
-           ((flags & FRAME_FLAG_DATABASE) == 0 ||
-            key_terms_decode(payload, &out->keys) == TORC_OK) &&
-           ((flags & FRAME_FLAG_EPOCH) == 0 || frame->slot != FRAME_NO_SLOT ||
-            frame_number_decode(payload, &out->epoch) == TORC_OK);
-}
-
-/* The peer may have other key groups. Then the slot refuses: see moving_keys.h. */
+/* The peer may have other key groups. Then the slot refuses: see key_check.h. */
 static bool may_be_in_slot(const struct node *node, struct bytes key, uint16_t slot)
 {
     return node_groups(node) != NULL ? slot < SLOT_COUNT : slot_of_key(key) == slot;
@@ -521,7 +497,7 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
     const struct frame *frame = &bare;
     struct request_head fields = {0};
     const bool waits = (bare.flags & FRAME_FLAG_WAIT) != 0;
-    if (!take_head(&bare, &fields)) {
+    if (!request_head_take(&bare, &fields)) {
         return false;
     }
     const struct command *command =

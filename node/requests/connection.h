@@ -75,7 +75,7 @@ struct connection {
     bool gone;           /* it gets no replies either, but what it has sent is executed */
     bool refused;        /* after a protocol error: see refused_client.h */
     bool stalled;     /* `in` may hold requests that were left because too much was outstanding */
-    uint8_t hold;     /* the same, because it is held: enum client_hold of pause.h */
+    uint8_t hold;     /* the same, because it is held: enum client_hold */
     bool turn_wanted; /* it is in the worker's turns */
     bool
         has_pushes; /* it is in the worker's list of clients with messages to send: see replies.h */

@@ -1,4 +1,5 @@
 #include "node/requests/execute.h"
+#include "node/requests/call_counts.h"
 
 #include "base/error.h"
 #include "node/commands/messages.h"
@@ -15,9 +16,9 @@
 #include "node/replicas/publish.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/fingerprint.h"
+#include "node/requests/key_check.h"
 #include "node/requests/locked_read.h"
 #include "node/requests/min_replicas.h"
-#include "node/requests/moving_keys.h"
 #include "node/requests/outcome.h"
 #include "node/requests/read_keys.h"
 #include "node/store/databases.h"
@@ -28,38 +29,6 @@
 #include <string.h>
 
 #define UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
-
-static void count_failure(struct worker *worker, const struct call *call, size_t before)
-{
-    worker_count_errors(worker, call_reply_from(call, before), call->reply->errors);
-    command_stats_failed(&worker->command_stats, call->command);
-}
-
-/* What became of keys. */
-static inline void count_keys(struct worker *worker, const struct call *call)
-{
-    struct worker_stats *stats = &worker->stats;
-    if (call->hits != 0) {
-        stat_add(&stats->hits, call->hits);
-    }
-    if (call->misses != 0) {
-        stat_add(&stats->misses, call->misses);
-    }
-    if (call->expired != 0 || call->expired_fields != 0) {
-        stat_add(&stats->expired, call->expired);
-        stat_add(&stats->expired_fields, call->expired_fields);
-    }
-}
-
-/* Counts a command that was executed. `before`: where its reply begins. */
-static inline void count_call(struct worker *worker, const struct call *call, size_t before)
-{
-    command_stats_called(&worker->command_stats, call->command);
-    count_keys(worker, call);
-    if (TORC_UNLIKELY(call->reply->errors != 0)) {
-        count_failure(worker, call, before);
-    }
-}
 
 /* True if any call of the command may reach `slow_us`, so that a sample would miss slow ones. A
  * worker hands long commands on keys to a helper: see call_defer. */
@@ -204,15 +173,6 @@ static inline __attribute__((always_inline)) bool refuse_write(const struct slot
     }
     return TORC_UNLIKELY(slot_lacks_replicas(call->worker->node, slot)) &&
            refuse_without_replicas(call);
-}
-
-/* The handler was not called. */
-static void count_refusal(struct worker *worker, const struct call *call, size_t before)
-{
-    if (call->reply->errors > 0) {
-        worker_count_errors(worker, call_reply_from(call, before), call->reply->errors);
-        command_stats_refused(&worker->command_stats, call->command);
-    }
 }
 
 static void stop_without_memory(struct worker *worker)
@@ -485,7 +445,7 @@ static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
         return false;
     }
     const struct key_groups *groups = node_groups(call->worker->node);
-    if (TORC_UNLIKELY(groups != execution->routed_by) && !moving_keys_allow(groups, execution)) {
+    if (TORC_UNLIKELY(groups != execution->routed_by) && !key_check_command(groups, execution)) {
         reply_error(call->reply, KEYS_MOVED_ERROR);
         return false;
     }

@@ -12,35 +12,6 @@
 
 #define SCRIPT_KEYS_AT 3 /* EVAL script count key ... */
 
-/* ---- in the slot ---- */
-
-bool moving_keys_allow_key(const struct key_groups *groups, struct bytes key, uint16_t slot)
-{
-    return key_groups_slot(groups, key) == slot &&
-           (key_groups_step(groups) != GROUPS_COPY || !key_groups_move_key(groups, key));
-}
-
-bool moving_keys_allow(const struct key_groups *groups, const struct execution *execution)
-{
-    const struct command *command = execution->command;
-    if ((command->flags & COMMAND_TOGETHER) != 0) {
-        return true; /* each of its steps asks */
-    }
-    if (((command->flags & COMMAND_ANY_KEY) != 0 && key_groups_step(groups) >= GROUPS_COPY) ||
-        command_leaves_slot(command->flags, groups)) {
-        return false;
-    }
-    const size_t end = command_keys_end(command, execution->argv, execution->argc);
-    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        if (!moving_keys_allow_key(groups, execution->argv[i], execution->slot)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* ---- at the client's node ---- */
-
 bool moving_keys_any_grouped(const struct key_groups *groups, const struct execution *execution)
 {
     const struct command *command = execution->command;

@@ -1,32 +1,21 @@
 /*
- * Requests while keys move to or from a key group (ring/key_groups.h). Two rules:
- *
- * - The client's node holds a request for such keys in the client's input, and finishes those that
- *   are under way before the keys are frozen. So no request sees a key in two slots, and the order
- *   on a connection needs no rule of its own. A blocking command is recalled, and begins again.
- * - The slot has the last word. Under its lock it refuses a key that is frozen or belongs
- * elsewhere. Only a node that the cluster has gone on without, or a repeated write, gets so far.
- *
- * One thread: the worker, unless a function says otherwise.
+ * Clients' requests while keys move to or from a key group (ring/key_groups.h). The client's node
+ * holds a request for such keys in the client's input, and finishes those that are under way before
+ * the keys are frozen. So no request sees a key in two slots, and the order on a connection needs
+ * no rule of its own. A blocking command is recalled, and begins again. One thread: the worker.
  */
 #ifndef TORC_NODE_REQUESTS_MOVING_KEYS_H
 #define TORC_NODE_REQUESTS_MOVING_KEYS_H
 
+#include "node/requests/client_hold.h"
 #include "node/requests/execution.h"
-#include "node/requests/pause.h"
 #include "ring/key_groups.h"
 
 #include <stdbool.h>
 
-#define KEYS_MOVED_ERROR "TRYAGAIN keys are moving to or from a key group; nothing was executed"
-
+struct connection;
 struct request;
-
-/* True if the slot may execute the command. Any thread; `groups` are the node's, read under the
- * slot's lock. */
-bool moving_keys_allow(const struct key_groups *groups, const struct execution *execution);
-/* The same for one key of a script. */
-bool moving_keys_allow_key(const struct key_groups *groups, struct bytes key, uint16_t slot);
+struct worker;
 
 /* True if a key of the command is in a group. */
 bool moving_keys_any_grouped(const struct key_groups *groups, const struct execution *execution);

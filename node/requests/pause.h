@@ -9,22 +9,13 @@
 #include "base/attributes.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
+#include "node/requests/client_hold.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
 struct connection;
 struct prepared;
-
-/* Why a client's next command stays in its input. */
-enum client_hold {
-    HOLD_NONE,
-    HOLD_ALL,         /* CLIENT PAUSE ALL */
-    HOLD_WRITES,      /* CLIENT PAUSE WRITE */
-    HOLD_START,       /* the node is about to get its first view */
-    HOLD_MOVING_KEYS, /* keys that it may use move to or from a key group: see moving_keys.h */
-    HOLD_ALL_KEYS,    /* the same, until their old copies are deleted */
-};
 
 /* For how many milliseconds the pause goes on. `writes`: ask whether writes are held, as they are
  * by either kind of pause; else whether all commands are. Any thread. */

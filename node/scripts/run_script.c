@@ -7,7 +7,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/inner_command.h"
-#include "node/requests/moving_keys.h"
+#include "node/requests/key_check.h"
 #include "node/requests/outcome.h"
 #include "node/scripts/called_script.h"
 #include "node/scripts/script_worker.h"
@@ -110,7 +110,7 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
     }
     const size_t end = command_keys_end(command, argv, argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        if (!moving_keys_allow_key(execution->groups, argv[i], execution->slot)) {
+        if (!key_check_one(execution->groups, argv[i], execution->slot)) {
             execution->wants_group = key_groups_find(execution->groups, argv[i]) != NULL;
             reply_error(reply, "%s", leave_slot(execution));
             return false;

@@ -794,11 +794,6 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
     return state;
 }
 
-uint16_t plan_slot(const struct plan *plan, struct bytes key)
-{
-    return key_groups_slot(plan->origin.groups, key);
-}
-
 const struct key_groups *plan_groups(const struct plan *plan)
 {
     return plan->origin.groups;

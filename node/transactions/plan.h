@@ -14,6 +14,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "ring/key_groups.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,7 +22,6 @@
 
 struct call_tally;
 struct command;
-struct key_groups;
 struct transaction_clock;
 struct read_keys;
 struct session;
@@ -123,7 +123,10 @@ int plan_add_borrowing(struct plan *plan, const struct command *command, const s
                        size_t argc) TORC_MUST_USE;
 void plan_clear_steps(struct plan *plan);
 struct bytes plan_take(struct plan *plan, uint16_t slot);
-uint16_t plan_slot(const struct plan *plan, struct bytes key);
 const struct key_groups *plan_groups(const struct plan *plan);
+static inline uint16_t plan_slot(const struct plan *plan, struct bytes key)
+{
+    return key_groups_slot(plan_groups(plan), key);
+}
 
 #endif

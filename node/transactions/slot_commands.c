@@ -151,7 +151,7 @@ static void end_guarded(struct call *call, struct slot *slot)
 }
 
 /* The command that follows the head. NULL: it is none for this slot. With key groups the slot
- * checks that itself: see requests/moving_keys.h. */
+ * checks that itself: see requests/key_check.h. */
 static const struct command *find_command(const struct call *call, uint16_t slot)
 {
     const struct bytes *argv = call->argv + 2;

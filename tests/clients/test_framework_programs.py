@@ -19,7 +19,9 @@ def do_jobs(queues, numbers):
 def test_queues_survive_their_node(new_cluster):
     cluster = new_cluster(3, ["--sentinel-port", SENTINEL_PORT])
     for name in NAMES:
-        assert cluster[0].ask("TORC.GROUP", "ADD", name, "KEEP", "PREFIXES", *frameworks.PREFIXES[name]) == b"OK"
+        with cluster[0].raw(limit=60) as raw:
+            assert raw.command("TORC.GROUP", "ADD", name, "KEEP", "PREFIXES",
+                               *frameworks.PREFIXES[name]) == b"OK"
     sentinels = [node.sentinel_port for node in cluster.nodes]
     with Raw(sentinels[0]) as raw:
         port = int(raw.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])

@@ -41,7 +41,8 @@ def wait_blocked(node, count):
 
 
 def contents(client):
-    readers = {b"string": client.get, b"hash": client.hgetall, b"set": client.smembers, b"stream": client.xrange,
+    readers = {b"string": client.get, b"hash": client.hgetall, b"set": client.smembers,
+               b"stream": client.xrange,
                b"list": lambda key: client.lrange(key, 0, -1), b"zset": lambda key: client.zrange(key, 0, -1)}
     keys = client.keys()
     assert len(keys) == len(set(keys)) == client.dbsize()
@@ -100,7 +101,8 @@ def test_clients_notice_nothing_while_their_keys_move(new_cluster):
         return got
 
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        counters = [pool.submit(count, node.client(socket_timeout=LIMIT), i) for i, node in enumerate(cluster.nodes)]
+        counters = [pool.submit(count, node.client(socket_timeout=LIMIT), i)
+                    for i, node in enumerate(cluster.nodes)]
         consumer = pool.submit(consume, cluster[1].client(socket_timeout=LIMIT))
         try:
             wait_until(lambda: cluster[0].ask("EXISTS", "q:0", "q:1", "q:2") == 3)
@@ -157,7 +159,8 @@ def test_a_cluster_client_is_served_at_any_node(new_cluster):
     assert str(cluster[0].ask("GET", elsewhere, direct=True)).startswith("MOVED ")
     assert cluster[1].ask("TORC.GROUP", "LIST") == [
         [b"name", b"jobs", b"slot", SLOT, b"keep", 0, b"prefixes", [b"q:", b"rq:"]]]
-    assert "'q:x' overlaps 'q:' of the group 'jobs'" in str(change(cluster[1], "ADD", "more", "PREFIXES", "q:x"))
+    refusal = change(cluster[1], "ADD", "more", "PREFIXES", "q:x")
+    assert "'q:x' overlaps 'q:' of the group 'jobs'" in str(refusal)
     assert "syntax" in str(change(cluster[1], "ADD", "more", "KEEP", "PREFIXES"))
 
 
@@ -198,3 +201,16 @@ def test_a_node_that_dies_while_keys_are_copied_loses_none(new_cluster, is_mover
     wait_until(lambda: asker.client().dbsize() == len(values))
     assert asker.client().mget(values) == list(values.values())
     assert max(cluster.copies(SLOT)) == len(values)
+
+
+def test_a_group_without_room_is_undone(new_cluster):
+    cluster = new_cluster(1, ["--memory", 64 << 20, "--threads", 1, "--copies", 1, "--eviction", "none"])
+    client = cluster[0].client()
+    values = {f"q:{i}": b"%010d" % i * 1000 for i in range(3400)}
+    for key, value in values.items():
+        client.set(key, value)
+    assert "undone, and no key has moved: a node had no memory" in str(
+        change(cluster[0], "ADD", "jobs", "PREFIXES", "q:"))
+    assert cluster[0].ask("TORC.GROUP", "LIST") == []
+    assert client.dbsize() == len(values)
+    assert [key for key, value in values.items() if client.get(key) != value] == []

@@ -30,7 +30,7 @@ const NODE_CHECKS = [
   ['warning', ({ figures }) => figures.itemRates('errorstat_OOM').count > 0, 'refuses writes for lack of memory',
     'Raise --memory, add a node, or allow eviction.'],
   ['warning', ({ figures }) => figures.rate('evicted_queues') > 0, 'evicts lists or streams that have no expiry',
-    'If they are queues, jobs are lost. Set --eviction none, or a volatile policy.'],
+    'If they are queues, jobs are lost. Keep them with torc-ring group add --keep, or set --eviction none.'],
   ['warning', ({ figures }) => figures.value('connected_clients') > 0.9 * figures.value('maxclients'),
     'is near its limit of clients', 'Look for leaked connections in CLIENT LIST, or raise --clients-max.'],
   ['warning', (node) => summarize([node]).lag > LAG_BYTES_MAX, 'has replicas that lag behind',
