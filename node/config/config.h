@@ -21,6 +21,7 @@
 #define CONFIG_PATH_SIZE_MAX 1023
 #define CONFIG_JOIN_SIZE_MAX 4095
 #define CONFIG_USER_LINES_SIZE_MAX 16384 /* about a hundred users */
+#define CONFIG_GROUP_LINES_SIZE_MAX 4096
 #define CONFIG_HOSTS_SIZE_MAX 1023
 #define CONFIG_SENTINEL_NAME_SIZE_MAX 127
 
@@ -104,7 +105,8 @@ struct config {
     char requirepass[PASSWORD_SIZE_MAX + 1];
     char requirepass_file[CONFIG_PATH_SIZE_MAX + 1];
     char aclfile[CONFIG_PATH_SIZE_MAX + 1];
-    char user_lines[CONFIG_USER_LINES_SIZE_MAX + 1]; /* of the config file, as in an ACL file */
+    char user_lines[CONFIG_USER_LINES_SIZE_MAX + 1];   /* of the config file, as in an ACL file */
+    char group_lines[CONFIG_GROUP_LINES_SIZE_MAX + 1]; /* likewise: see group_line.h */
 
     char http_hosts[CONFIG_HOSTS_SIZE_MAX + 1]; /* NAME[,NAME...]: see admin/http_hosts.h */
 

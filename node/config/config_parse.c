@@ -4,6 +4,7 @@
 #include "node/config/config_file.h"
 #include "node/config/config_options.h"
 #include "node/config/config_ports.h"
+#include "node/config/group_line.h"
 #include "node/config/redis_names.h"
 #include "node/config/version.h"
 
@@ -208,6 +209,22 @@ static bool keep_user_line(struct config *config, const struct file *file,
     return wrong == NULL;
 }
 
+static bool keep_group_line(struct config *config, const struct file *file,
+                            const struct config_line *line, struct buf *out)
+{
+    const size_t used = strlen(config->group_lines);
+    const size_t room = sizeof(config->group_lines) - used;
+    struct group_line group;
+    char why[GROUPS_WHY_SIZE] = "these lines are too long together";
+    if (group_line_read(&group, line->rest, why) &&
+        (size_t)snprintf(config->group_lines + used, room, "%.*s\n", (int)line->rest.size,
+                         line->rest.data) < room) {
+        return true;
+    }
+    buf_append_format(out, PROGRAM ": %s:%u: group: %s\n", file->path, line->number, why);
+    return false;
+}
+
 /* Under Redis's name of an option, the port 0 and the TLS file "" stand for the default. */
 static bool asks_for_default(const struct config_line *line, const struct config_option *option)
 {
@@ -229,6 +246,9 @@ static bool apply_line(struct config *config, struct file *file, const struct co
     }
     if (bytes_equal_nocase(line->name, "user")) {
         return keep_user_line(config, file, line, out);
+    }
+    if (bytes_equal_nocase(line->name, "group")) {
+        return keep_group_line(config, file, line, out);
     }
     if (option == NULL) {
         return leave_out(file, line, out);

@@ -1,4 +1,5 @@
 #include "node/control/groups_driver.h"
+#include "node/config/group_line.h"
 
 #include "base/error.h"
 #include "node/commands/call.h"
@@ -9,6 +10,7 @@
 #include "node/requests/forward.h"
 #include "ring/quorum.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,9 +21,9 @@
 struct group_request {
     struct mail mail;
     struct group_request *next;
-    struct async_reply *reply;
-    uint64_t version;  /* with which it has asked to begin; 0 = none yet */
-    uint64_t until_ms; /* unless a change is under way */
+    struct async_reply *reply; /* NULL for a line of the config file */
+    uint64_t version;          /* with which it has asked to begin; 0 = none yet */
+    uint64_t until_ms;         /* unless a change is under way */
     struct group_wish wish;
     struct bytes prefixes[]; /* their texts and the name follow */
 };
@@ -33,29 +35,57 @@ static struct bytes copy_to(char **at, struct bytes text)
     return (struct bytes){*at - text.size, text.size};
 }
 
-void groups_driver_post(struct control *control, struct call *call, const struct group_wish *wish)
+/* NULL without memory. */
+static struct group_request *create(const struct group_wish *wish)
 {
     size_t size = sizeof(struct group_request) + wish->name.size;
     for (size_t i = 0; i < wish->prefix_count; i++) {
         size += sizeof(struct bytes) + wish->prefixes[i].size;
     }
     struct group_request *request = calloc(1, size);
-    struct async_reply *reply = request == NULL ? NULL : async_reply_begin(call);
-    if (reply == NULL) {
-        free(request);
-        reply_error(call->reply, "ERR out of memory, or not a command of a client itself");
-        return;
+    if (request == NULL) {
+        return NULL;
     }
     char *texts = (char *)(request->prefixes + wish->prefix_count);
-    request->reply = reply;
     request->wish = *wish;
     request->wish.name = copy_to(&texts, wish->name);
     request->wish.prefixes = request->prefixes;
     for (size_t i = 0; i < wish->prefix_count; i++) {
         request->prefixes[i] = copy_to(&texts, wish->prefixes[i]);
     }
+    return request;
+}
+
+void groups_driver_post(struct control *control, struct call *call, const struct group_wish *wish)
+{
+    struct group_request *request = create(wish);
+    struct async_reply *reply = request == NULL ? NULL : async_reply_begin(call);
+    if (reply == NULL) {
+        free(request);
+        reply_error(call->reply, "ERR out of memory, or not a command of a client itself");
+        return;
+    }
+    request->reply = reply;
     mailbox_post(&control->groups.posted, &request->mail);
     node_wake_control(control->node);
+}
+
+/* Asks for the next group of the config file, once the cluster can have it. */
+static void take_config_line(struct control *control)
+{
+    struct groups_driver *driver = &control->groups;
+    const char *text = control->node->config.group_lines + driver->lines_read;
+    if (*text == '\0' || !atomic_load(&control->ready) ||
+        node_feature_level(control->node) < GROUPS_LEVEL) {
+        return;
+    }
+    const struct bytes rest = {text, strcspn(text, "\n")};
+    struct group_line line;
+    char why[GROUPS_WHY_SIZE];
+    const bool is_lawful = group_line_read(&line, rest, why);
+    assert(is_lawful); /* the node would not have started */
+    driver->first = create(&line.wish);
+    driver->lines_read += driver->first != NULL ? rest.size + 1 : 0;
 }
 
 static void take_posted(struct groups_driver *driver)
@@ -71,12 +101,18 @@ static void take_posted(struct groups_driver *driver)
 }
 
 /* Answers the first request. `error` is NULL for OK. */
-static void answer(struct groups_driver *driver, const char *error, const char *cause)
+static void answer(struct control *control, const char *error, const char *cause)
 {
+    struct groups_driver *driver = &control->groups;
     struct group_request *request = driver->first;
-    struct reply_writer writer = {.out = &request->reply->bytes, .protocol = 2};
-    error == NULL ? reply_ok(&writer) : reply_error(&writer, "%s%s", error, cause);
-    async_reply_give(request->reply);
+    if (request->reply != NULL) {
+        struct reply_writer writer = {.out = &request->reply->bytes, .protocol = 2};
+        error == NULL ? reply_ok(&writer) : reply_error(&writer, "%s%s", error, cause);
+        async_reply_give(request->reply);
+    } else if (error != NULL) {
+        log_warning(&control->node->log, "the key group '%.*s' of the config file is not made: %s",
+                    (int)request->wish.name.size, request->wish.name.data, cause);
+    }
     driver->first = request->next;
     driver->wish_at_ms = 0;
     free(request);
@@ -104,16 +140,20 @@ static void serve_first(struct control *control, const struct key_groups *groups
         request->until_ms = now_ms + BEGIN_LIMIT_MS;
     }
     if (result == TORC_EEXIST) {
-        answer(driver, NULL, NULL);
+        answer(control, NULL, NULL);
     } else if (result == TORC_EINVAL) {
-        answer(driver, "ERR ", why);
+        answer(control, "ERR ", why);
     } else if (result == TORC_OK && request->version != 0 &&
                key_groups_version(groups) > request->version &&
                groups->failure != GROUPS_NO_FAILURE) {
-        answer(driver, "ERR the change was undone, and no key has moved: ",
+        answer(control, "ERR the change was undone, and no key has moved: ",
                key_groups_failure_text(groups->failure));
+    } else if (now_ms > request->until_ms && request->reply == NULL) {
+        driver->lines_read = 0; /* nobody waits, so it asks again, after any client that does */
+        driver->first = request->next;
+        free(request);
     } else if (now_ms > request->until_ms) {
-        answer(driver, "UNCERTAIN the change has not ended in time: ",
+        answer(control, "UNCERTAIN the change has not ended in time: ",
                has_lease ? "the ring is changing, or a node has not carried out the view"
                          : "this node has lost contact with the others");
     } else if (result == TORC_OK) {
@@ -160,6 +200,9 @@ void groups_driver_tick(struct control *control)
     struct groups_driver *driver = &control->groups;
     const struct key_groups *groups = node_groups(control->node);
     take_posted(driver);
+    if (driver->first == NULL) {
+        take_config_line(control);
+    }
     if (control->quorum == NULL || (groups == NULL && driver->first == NULL)) {
         return;
     }
@@ -181,6 +224,6 @@ void groups_driver_stop(struct control *control)
 {
     take_posted(&control->groups);
     while (control->groups.first != NULL) {
-        answer(&control->groups, "UNCERTAIN the change has not ended: ", "the node is stopping");
+        answer(control, "UNCERTAIN the change has not ended: ", "the node is stopping");
     }
 }

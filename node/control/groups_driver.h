@@ -1,7 +1,7 @@
 /*
  * Asks the voters for the next version of the key groups (ring/key_groups.h): to begin what an
- * operator wants, and to end a step that a worker has done. Control thread, unless a function says
- * otherwise.
+ * operator or the config file wants, and to end a step that a worker has done. Control thread,
+ * unless a function says otherwise.
  */
 #ifndef TORC_NODE_CONTROL_GROUPS_DRIVER_H
 #define TORC_NODE_CONTROL_GROUPS_DRIVER_H
@@ -21,6 +21,7 @@ struct groups_driver {
     struct group_request *first; /* they are carried out one after the other */
     uint64_t seen_version, seen_ms;
     uint64_t wish_at_ms;
+    size_t lines_read; /* bytes of config.group_lines */
 };
 
 /* On a worker. The client gets its reply when the change has ended. */

@@ -1,4 +1,5 @@
 #include "node/groups/mover.h"
+#include "node/memory/memory.h"
 
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -41,6 +42,8 @@ struct mover {
     const struct key_groups *groups;
     uint32_t next_slot, end_slot;
     uint64_t progress_ms;
+    bool measures; /* a first pass adds up `bytes`, so that nothing is evicted in vain */
+    uint64_t bytes;
     bool lacks_memory;
     bool is_over;
     ev_timer soon;
@@ -120,13 +123,13 @@ static void take_reply(void *owner, struct request *child)
 static void find(struct mover *self, struct lane *lane)
 {
     char cursor[NUMBER_INT64_SIZE];
-    struct bytes words[HEAD_WORDS + 1] = {
-        BYTES_LITERAL("torc.group.find"), [HEAD_WORDS] = {cursor,
-                                                          format_uint64(cursor, lane->cursor)}};
+    struct bytes words[HEAD_WORDS + 2] = {
+        BYTES_LITERAL("torc.group.find"),
+        [HEAD_WORDS] = {cursor, format_uint64(cursor, lane->cursor)}, BYTES_LITERAL("size")};
     lane->state = LANE_FINDING;
     lane->failed = false;
     lane->awaited = 1; /* a reply may come at once */
-    ask(self, lane, lane->slot, 0, words, HEAD_WORDS + 1);
+    ask(self, lane, lane->slot, 0, words, HEAD_WORDS + 1 + self->measures);
     note_answered(self, lane);
 }
 
@@ -149,6 +152,7 @@ static void send_keys(struct mover *self, struct lane *lane)
     (void)element_number(left, &left);
     lane->next_cursor = (uint64_t)element_number(left, &left);
     const uint16_t database = (uint16_t)element_number(left, &left);
+    self->bytes += self->measures ? (uint64_t)element_number(left, &left) : 0;
     size_t count = HEAD_WORDS;
     uint16_t slot = lane->slot;
     lane->state = LANE_SENDING;
@@ -182,6 +186,21 @@ static void end(struct mover *self, enum key_groups_failure failure)
     node_end_group_step(self->join.worker->node, self->groups, failure);
 }
 
+static void end_pass(struct mover *self)
+{
+    const struct capacity room = memory_capacity(self->join.worker->node);
+    if (!self->measures) {
+        end(self, GROUPS_NO_FAILURE);
+    } else if (room.bytes_max != 0 && self->bytes > 0 &&
+               room.unevictable_bytes + self->bytes > room.bytes_max) {
+        end(self, GROUPS_NO_MEMORY);
+    } else {
+        self->measures = false;
+        self->next_slot = 0;
+        go_on_soon(self);
+    }
+}
+
 static void go_on(struct mover *self)
 {
     const struct worker *worker = self->join.worker;
@@ -204,7 +223,7 @@ static void go_on(struct mover *self)
         is_busy = is_busy || lane->state != LANE_FREE;
     }
     if (!is_busy && !self->is_over) {
-        end(self, GROUPS_NO_FAILURE);
+        end_pass(self);
     }
 }
 
@@ -232,6 +251,8 @@ static struct mover *create(struct worker *worker, uint64_t now_ms)
     const bool in_one_slot = moving->in_force == (self->groups->step == GROUPS_COPY);
     self->next_slot = in_one_slot ? moving->slot : 0;
     self->end_slot = in_one_slot ? moving->slot + 1u : SLOT_COUNT;
+    self->measures = self->groups->step == GROUPS_COPY && !in_one_slot &&
+                     memory_capacity(worker->node).bytes_max != 0;
     ev_timer_init(&self->soon, on_soon, 0, 0);
     self->soon.data = self;
     return self;

@@ -4,8 +4,8 @@
  *
  *      torc.group.find KEY VERSION CURSOR                  next cursor, database, and the keys;
  *                                                          while they are copied, with their values
- *      torc.group.put  KEY VERSION key expiry dump ...
- *      torc.group.drop KEY VERSION key ...
+ *      torc.group.find KEY VERSION CURSOR SIZE             next cursor, database, bytes of these
+ * keys torc.group.put  KEY VERSION key expiry dump ... torc.group.drop KEY VERSION key ...
  *
  * No client has changed these keys, so there are no keyspace events.
  */
@@ -110,13 +110,16 @@ void torc_group_find_command(struct call *call)
     search.keys = keys;
     const uint64_t next =
         keys == NULL ? 0 : keyspace_scan_bytes(keys, place, FIND_BYTES, visit, &search);
-    if (call_defer_copy(call, search.bytes)) {
+    const bool measures = call->argc > FIRST + 1;
+    if (!measures && call_defer_copy(call, search.bytes)) {
         return;
     }
-    reply_array(call->reply, 2 + search.count);
+    reply_array(call->reply, 2 + (measures ? 1 : search.count));
     reply_integer(call->reply, keys == NULL ? 0 : (int64_t)databases_cursor(keys, next));
     reply_integer(call->reply, keys == NULL ? 0 : keyspace_number(keys));
-    if (search.count > 0) {
+    if (measures) {
+        reply_integer(call->reply, (int64_t)search.bytes);
+    } else if (search.count > 0) {
         search.writer = call->reply;
         (void)keyspace_scan_bytes(keys, place, FIND_BYTES, visit, &search);
     }

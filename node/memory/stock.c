@@ -12,6 +12,7 @@ struct stock {
     size_t awaited_slots;
     size_t missing_slots, empty_slots; /* that a syncing node has to get; without an old copy */
     uint64_t led_bytes, leaving_bytes;
+    uint64_t protected_bytes; /* in slots of key groups that keep their keys */
     bool has_moved_slots;
     bool slots_arrive;
 };
@@ -62,18 +63,19 @@ static void count_slot(struct stock *stock, const struct slot *slot)
 }
 
 /* Of a volatile policy it is estimated by the number of keys. */
-static uint64_t unevictable_bytes(const struct node *node, uint64_t bytes)
+static uint64_t unevictable_bytes(const struct node *node, uint64_t bytes, uint64_t protected_bytes)
 {
     const enum eviction_policy policy = (enum eviction_policy)atomic_load(&node->config.eviction);
     if (!node_may_evict(node)) {
         return bytes;
     }
     if (!eviction_only_volatile(policy)) {
-        return 0;
+        return protected_bytes;
     }
     const size_t expiring =
         store_expiry_count(node->store) + store_expiry_count(node->incoming_store);
-    return bytes / 1000 * (1000 - permille(expiring, node_key_count(node)));
+    const uint64_t lasting = bytes / 1000 * (1000 - permille(expiring, node_key_count(node)));
+    return lasting > protected_bytes ? lasting : protected_bytes;
 }
 
 /* A write that exceeds the part of the led slots ends the lenience too. But that may never come:
@@ -97,12 +99,16 @@ void memory_take_stock(struct node *node)
     uint64_t large = atomic_load(&ledger->newest_large);
     const int64_t copied = atomic_load(&ledger->copied);
     const int64_t kept = node_kept_memory(node);
+    const struct key_groups *groups = node_groups(node);
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
         struct slot *slot = &node->slots[i];
         if (!slot_try_lock(slot)) {
             return; /* the last figures are good until the long command ends */
         }
         count_slot(&stock, slot);
+        if (key_groups_use_slot(groups, (uint16_t)i, true)) {
+            stock.protected_bytes += databases_memory(slot_keys(slot));
+        }
         slot_unlock(slot);
     }
     const uint64_t bytes = kept > 0 ? (uint64_t)kept : 0;
@@ -117,7 +123,7 @@ void memory_take_stock(struct node *node)
     atomic_store(&ledger->awaited, stock.awaited_slots * (bytes / (stock.held_slots + 1) + 1));
     atomic_store(&ledger->missing,
                  stock.missing_slots * (bytes / (stock.held_slots - stock.empty_slots + 1) + 1));
-    atomic_store(&ledger->unevictable, unevictable_bytes(node, bytes));
+    atomic_store(&ledger->unevictable, unevictable_bytes(node, bytes, stock.protected_bytes));
     if (stock.led_bytes < large) {
         atomic_compare_exchange_strong(&ledger->newest_large, &large, 0); /* it is gone */
     }

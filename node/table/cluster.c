@@ -250,7 +250,7 @@ const struct command cluster_rows[] = {
      "Commands about key groups.", "7.0.0", O_SUBCOMMAND, torc_group_subcommands},
     {"torc.group.drop", -4, WRITE | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
      torc_group_drop_command, "Deletes keys that have moved.", "7.0.0", O_N_ARGUMENTS, NULL},
-    {"torc.group.find", 4, READ | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
+    {"torc.group.find", -4, READ | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
      torc_group_find_command, "Returns some keys of a slot that move.", "7.0.0", "O(1)", NULL},
     {"torc.group.put", -6, WRITE | COMMAND_DENYOOM | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
      torc_group_put_command, "Takes keys that move to a slot.", "7.0.0", O_N_ARGUMENTS, NULL},

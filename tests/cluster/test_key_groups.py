@@ -8,7 +8,7 @@ import threading
 import pytest
 import redis
 
-from torc_cluster import PATIENCE, encode, key_for, parse_info, slot_of, wait_until
+from torc_cluster import PATIENCE, encode, key_for, parse_info, run_node, slot_of, wait_until
 
 SLOT = slot_of("jobs")
 LIMIT = 60 * PATIENCE
@@ -214,3 +214,26 @@ def test_a_group_without_room_is_undone(new_cluster):
     assert cluster[0].ask("TORC.GROUP", "LIST") == []
     assert client.dbsize() == len(values)
     assert [key for key, value in values.items() if client.get(key) != value] == []
+
+
+def test_a_group_that_would_not_fit_evicts_nothing(new_cluster):
+    cluster = new_cluster(2, ["--memory", 64 << 20, "--threads", 1, "--copies", 1])
+    client = cluster[0].client()
+    for i in range(6800):
+        client.set(f"q:{i}" if i % 50 else f"cache:{i}", "x" * 10_000)
+    before = client.dbsize()
+    assert "a node had no memory" in str(change(cluster[0], "ADD", "jobs", "PREFIXES", "q:"))
+    assert client.dbsize() == before == 6800
+
+
+def test_a_config_file_adds_its_groups(new_cluster, tmp_path):
+    path = tmp_path / "torc.conf"
+    path.write_text("group jobs q: rq: --keep  # of the queues\ngroup mail m:\n")
+    cluster = new_cluster(2, ["--config", path])
+    wait_until(lambda: cluster[1].ask("TORC.GROUP", "LIST") == [
+        [b"name", b"mail", b"slot", slot_of("mail"), b"keep", 0, b"prefixes", [b"m:"]],
+        [b"name", b"jobs", b"slot", SLOT, b"keep", 1, b"prefixes", [b"q:", b"rq:"]]], 60)
+    for line, named in (("group jobs", "write group NAME PREFIX"), ("group jobs a ab", "'ab' overlaps 'a'")):
+        path.write_text(line + "\n")
+        done = run_node("--config", path)
+        assert done.returncode != 0 and f"{path}:1: group: " in done.stderr and named in done.stderr

@@ -1,0 +1,53 @@
+#include "node/config/group_line.h"
+
+#include "base/error.h"
+
+#include <stdio.h>
+
+static bool is_blank(char c)
+{
+    return c == ' ' || c == '\t' || c == '\r';
+}
+
+/* Empty at the end of the text, and at a comment. */
+static struct bytes next_word(struct bytes *text)
+{
+    size_t from = 0;
+    while (from < text->size && is_blank(text->data[from])) {
+        from++;
+    }
+    size_t end = from;
+    while (end < text->size && !is_blank(text->data[end]) && text->data[from] != '#') {
+        end++;
+    }
+    const struct bytes word = {text->data + from, end - from};
+    *text = (struct bytes){text->data + end, text->size - end};
+    return word;
+}
+
+bool group_line_read(struct group_line *out, struct bytes text, char why[GROUPS_WHY_SIZE])
+{
+    struct group_wish *wish = &out->wish;
+    *wish = (struct group_wish){.name = next_word(&text), .prefixes = out->prefixes};
+    bool is_plain = true;
+    for (struct bytes word = next_word(&text); word.size > 0 && is_plain; word = next_word(&text)) {
+        if (bytes_equal(word, BYTES_LITERAL("--keep"))) {
+            wish->keep = true;
+        } else if (*word.data == '-' || *word.data == '"' || *word.data == '\'' ||
+                   wish->prefix_count == GROUP_PREFIXES_MAX) {
+            is_plain = false;
+        } else {
+            out->prefixes[wish->prefix_count++] = word;
+        }
+    }
+    if (!is_plain || wish->prefix_count == 0) {
+        snprintf(why, GROUPS_WHY_SIZE,
+                 "write group NAME PREFIX ... [--keep], without quotes, with up to %d prefixes",
+                 GROUP_PREFIXES_MAX);
+        return false;
+    }
+    const struct key_groups *groups = NULL;
+    const int result = key_groups_begin(NULL, wish, &groups, why);
+    key_groups_release(groups);
+    return result != TORC_EINVAL;
+}
