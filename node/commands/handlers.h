@@ -159,6 +159,7 @@
     X(sunionstore)                                                                                 \
     X(torc_deliver)                                                                                \
     X(torc_flushslot)                                                                              \
+    X(torc_keysslot)                                                                               \
     X(torc_lock)                                                                                   \
     X(torc_scan)                                                                                   \
     X(torc_scanslot)                                                                               \
@@ -439,7 +440,6 @@
     X(torc_group_list)                                                                             \
     X(torc_group_put)                                                                              \
     X(torc_group_remove)                                                                           \
-    X(torc_keysslot)                                                                               \
     X(torc_ring_cancel)                                                                            \
     X(torc_ring_change)                                                                            \
     X(torc_settings)                                                                               \

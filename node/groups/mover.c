@@ -186,13 +186,20 @@ static void end(struct mover *self, enum key_groups_failure failure)
     node_end_group_step(self->join.worker->node, self->groups, failure);
 }
 
+/* The slots that a node leads have only a share of its memory: the rest is for copies. */
+static bool has_room(const struct node *node, uint64_t bytes)
+{
+    const struct capacity room = memory_capacity(node);
+    const uint64_t share = room.bytes_max / 1000 * atomic_load(&node->ledger.led_permille);
+    return room.bytes_max == 0 || bytes == 0 ||
+           (bytes <= share && room.unevictable_bytes + bytes <= room.bytes_max);
+}
+
 static void end_pass(struct mover *self)
 {
-    const struct capacity room = memory_capacity(self->join.worker->node);
     if (!self->measures) {
         end(self, GROUPS_NO_FAILURE);
-    } else if (room.bytes_max != 0 && self->bytes > 0 &&
-               room.unevictable_bytes + self->bytes > room.bytes_max) {
+    } else if (!has_room(self->join.worker->node, self->bytes)) {
         end(self, GROUPS_NO_MEMORY);
     } else {
         self->measures = false;

@@ -39,6 +39,7 @@ static enum evict_progress look(struct worker *worker, struct evictor *evictor,
     /* A whole round found no key that may be evicted. Half of the slots may be copies. */
     if (index == SLOT_COUNT || evictor->fruitless >= 2 * SLOT_COUNT) {
         evictor->fruitless = 0;
+        evictor->is_dry = key_groups_exist(node_groups(node));
         return EVICT_NONE;
     }
     evictor_jump(evictor, index);

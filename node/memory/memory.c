@@ -313,8 +313,8 @@ static bool make_room(struct worker *worker, struct budget budget)
         }
     }
     /* Refuse writes only if nothing can be evicted. Otherwise the node gets back below its
-     * limit. */
-    return true;
+     * limit. A round over kept keys takes the steps of several writes. */
+    return evicted > 0 || !evictor->is_dry;
 }
 
 bool memory_make_room(struct worker *worker)

@@ -212,7 +212,7 @@ static bool evict_for_write(struct worker *worker, uint16_t replica, uint64_t si
         progress = evict_step(worker, &evictor, &scope, &bytes);
     }
     /* Keys that were spared, or are busy, can go later. */
-    return wanted == 0 || bytes > 0 || !eviction_only_volatile(policy) ||
+    return wanted == 0 || bytes > 0 || !(eviction_only_volatile(policy) || evictor.is_dry) ||
            atomic_load(&node->ledger.newest_large) > 0 || node_has_busy_slots(node);
 }
 

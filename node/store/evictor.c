@@ -158,6 +158,7 @@ static void look_at_object(void *context, const struct object *object)
         return;
     }
     evictor->fruitless = 0;
+    evictor->is_dry = false;
     struct evictor_candidate candidate = {
         .hash = key_hash(object_key(object)),
         .expire_at_ms = keyspace_expire_at_ms(look->keys, object),

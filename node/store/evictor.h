@@ -48,6 +48,7 @@ struct evictor {
     bool (*spares)(const void *context, struct bytes key);
     const void *context;
     size_t spared; /* in the present slot */
+    bool is_dry;   /* a whole round has met only keys that must stay, and none since that may go */
 };
 
 /* True for policies that evict only keys with an expiry. */

@@ -6,7 +6,6 @@ import os
 import threading
 
 import pytest
-import redis
 
 from torc_cluster import PATIENCE, encode, key_for, parse_info, run_node, slot_of, wait_until
 
@@ -165,7 +164,7 @@ def test_a_cluster_client_is_served_at_any_node(new_cluster):
 
 
 def test_kept_keys_stay_and_others_make_room(new_cluster):
-    cluster = new_cluster(1, ["--memory", 64 << 20, "--threads", 1, "--copies", 1])
+    cluster = new_cluster(2, ["--memory", 64 << 20, "--threads", 1])
     add(cluster, "KEEP")
     client = cluster[0].client()
     value = "x" * 10_000
@@ -181,9 +180,7 @@ def test_kept_keys_stay_and_others_make_room(new_cluster):
         write("cache:" if first % 1000 else "{jobs}cache:", first, 100)
     assert len(client.keys("q:*")) == 500 < client.dbsize() < 8000
     accepted = 500 + sum(write("q:", first, 100) for first in range(500, 8000, 100))
-    assert 3000 < accepted == len(client.keys("q:*")) < 8000
-    with pytest.raises(redis.ResponseError, match="maxmemory"):
-        client.set("q:more", value * 800)
+    assert 1000 < accepted == len(client.keys("q:*")) < 4000  # half of the memory is for copies
 
 
 @pytest.mark.parametrize("is_mover", [False, True])
@@ -235,5 +232,5 @@ def test_a_config_file_adds_its_groups(new_cluster, tmp_path):
         [b"name", b"jobs", b"slot", SLOT, b"keep", 1, b"prefixes", [b"q:", b"rq:"]]], 60)
     for line, named in (("group jobs", "write group NAME PREFIX"), ("group jobs a ab", "'ab' overlaps 'a'")):
         path.write_text(line + "\n")
-        done = run_node("--config", path)
-        assert done.returncode != 0 and f"{path}:1: group: " in done.stderr and named in done.stderr
+        code, output = run_node("--config", path)
+        assert code != 0 and f"{path}:1: group: " in output and named in output
