@@ -1,5 +1,6 @@
 /* Keys that expire while transactions look at them. A transaction has one clock: whatever it waits
  * for, a key lives through all of it or not at all, as its TIME says. */
+#include "tests/sim/real/groups.h"
 #include "tests/sim/real/lists.h"
 #include "tests/sim/real/locks.h"
 
@@ -79,6 +80,7 @@ static const struct reply *look(struct client *client, const struct timed_key *k
 static void watch(struct client *client, const struct timed_key *key)
 {
     const bool had_expired = key->expires_ms <= true_ms(world_now());
+    const uint64_t began = world_now();
     (void)outcome_of(client, client_call(client, "WATCH timed:%u", key->number));
     const struct reply *before = client_call(client, "EXISTS timed:%u", key->number);
     if (outcome_of(client, before) != OUTCOME_DONE) {
@@ -94,8 +96,9 @@ static void watch(struct client *client, const struct timed_key *key)
     if (outcome_of(client, reply) != OUTCOME_DONE || scenario.wall_skew_max > 0) {
         return; /* with clocks that differ, a key may be gone for one node and not for the next */
     }
-    if (reply->type == REPLY_NIL ? had_expired && scenario.is_calm
-                                 : reply->items[1].number != before->number) {
+    if (reply->type == REPLY_NIL
+            ? had_expired && scenario.is_calm && !groups_have_changed_since(began)
+            : reply->items[1].number != before->number) {
         fail("expiry", "EXEC is wrong about the watched key timed:%u", key->number);
     }
 }

@@ -7,6 +7,7 @@
 #include "rdb/rdb_file.h"
 #include "rdb/rdb_string.h"
 #include "rdb/rdb_sync.h"
+#include "tests/sim/real/groups.h"
 #include "tests/sim/real/scenario.h"
 
 #include <stdio.h>
@@ -203,8 +204,9 @@ static bool export_once(struct client *client, bool may_vanish)
 static void export(struct client *client)
 {
     const bool may_vanish = chance(0.15);
+    const uint64_t began = world_now();
     if (export_count++ < EXPORTS_MAX && !export_once(client, may_vanish) && !may_vanish &&
-        scenario.is_calm && !scenario.memory_is_limited) {
+        scenario.is_calm && !scenario.memory_is_limited && !groups_have_changed_since(began)) {
         fail("exports", "an export fails, with no fault");
     }
 }

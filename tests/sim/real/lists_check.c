@@ -1,6 +1,7 @@
 /* Strict serializability. The lists give the order of the appends, and a read lies between the
  * append that it saw and the next one. Each transaction must find a moment between its request and
  * its reply that agrees with all of that (Adya 1999). */
+#include "tests/sim/real/groups.h"
 #include "tests/sim/real/lists.h"
 
 #include <stdio.h>
@@ -111,9 +112,12 @@ static void check_replies(const struct transaction *transaction)
     }
 }
 
-/* Without a fault, EXEC may reply nil only if a watched list has changed. */
+/* Without a fault, EXEC may reply nil only if a watched list has changed, or keys have moved. */
 static void check_abort(const struct transaction *transaction)
 {
+    if (groups_have_changed_within(transaction->watched_at, transaction->span.ended)) {
+        return;
+    }
     for (size_t i = 0; i < transaction->step_count; i++) {
         const struct step *step = &transaction->steps[i];
         for (size_t length = 1; step->is_watch && length <= lists[step->list].count; length++) {

@@ -2,10 +2,12 @@
 
 #include "node/commands/handlers.h"
 #include "node/core/script_calls.h"
+#include "node/groups/mover.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/blocking.h"
 #include "node/requests/forward.h"
+#include "node/requests/key_check.h"
 #include "node/scripts/engine.h"
 #include "node/transactions/slot_query.h"
 #include "replication/copy_transaction.h"
@@ -32,6 +34,9 @@ enum {
     CHANGE_UNSAVED,
     COMMIT_ACROSS_CUT,
     SETTLE_AFTER_CUT,
+    SWITCH_EARLY,
+    OLD_KEYS_STAY,
+    KEYS_UNCHECKED,
     FAULTS
 };
 
@@ -54,6 +59,9 @@ const struct planted_fault planted_faults[] = {
     [CHANGE_UNSAVED] = {"change-unsaved", "export-under-load"},
     [COMMIT_ACROSS_CUT] = {"commit-across-cut", "export-under-load"},
     [SETTLE_AFTER_CUT] = {"settle-after-cut", "export-under-load"},
+    [SWITCH_EARLY] = {"switch-early", "key-groups"},
+    [OLD_KEYS_STAY] = {"old-keys-stay", "key-groups"},
+    [KEYS_UNCHECKED] = {"keys-unchecked", "key-groups"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -222,4 +230,22 @@ REPLACE(bool, copy_settle, struct copy *copy, const struct copy_host *host,
         snapshot_before_transaction(node, &node->slots[copy->index]);
     }
     return __real_copy_settle(copy, host, name, counts);
+}
+
+void __real_mover_tick(struct worker *worker, uint64_t now_ms);
+REPLACE(void, mover_tick, struct worker *worker, uint64_t now_ms)
+{
+    const struct key_groups *groups = worker->groups.now;
+    if ((is_planted(SWITCH_EARLY) && groups->step == GROUPS_COPY) ||
+        (is_planted(OLD_KEYS_STAY) && groups->step == GROUPS_CLEAN)) {
+        node_end_group_step(worker->node, groups, GROUPS_NO_FAILURE);
+    } else {
+        __real_mover_tick(worker, now_ms);
+    }
+}
+
+bool __real_key_check_command(const struct key_groups *groups, const struct execution *execution);
+REPLACE(bool, key_check_command, const struct key_groups *groups, const struct execution *execution)
+{
+    return is_planted(KEYS_UNCHECKED) || __real_key_check_command(groups, execution);
 }

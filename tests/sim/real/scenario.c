@@ -1,6 +1,7 @@
 #include "tests/sim/real/scenario.h"
 
 #include "tests/sim/real/faults.h"
+#include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scripted.h"
@@ -193,6 +194,9 @@ void scenario_end_load(struct client *client)
     scenario_await_burst();
     join_actors(false);
     healing_await(client);
+    if (scenario.has_groups) {
+        groups_await_steady(client);
+    }
     fiber_sleep(scenario.is_calm ? 100 * MS : LEASE); /* for messages that are under way */
     scenario.phase = PHASE_CHECKING;
     join_actors(true);
@@ -210,8 +214,14 @@ static void work(struct client *client)
             workloads[i]->start(client);
         }
     }
+    if (scenario.has_groups) {
+        groups_start();
+    }
     if (scenario.is_calm) {
         fiber_sleep(scenario.pause_max * 8);
+        if (scenario.has_groups) {
+            groups_await_changes();
+        }
     } else {
         faults_happen();
     }
@@ -237,6 +247,9 @@ static void *direct(void *argument)
     form_cluster(&client);
     scenario.phase = PHASE_LOAD;
     (script != NULL && script->play != NULL ? script->play : work)(&client);
+    if (scenario.has_groups) {
+        groups_check(&client);
+    }
     healing_check(&client);
     stop_nodes(&client);
     return NULL;

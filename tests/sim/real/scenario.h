@@ -29,6 +29,7 @@ struct scenario {
     uint64_t pause_max; /* of a client between two requests */
     bool is_calm;       /* no faults: every error is a failure */
     bool memory_is_limited, allocations_fail, has_large_values, has_events;
+    bool has_groups;  /* see groups.h; only a script sets it */
     double vanishing; /* chance that a client drops its connection in a request */
     char options[512];
 };

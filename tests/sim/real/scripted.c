@@ -346,6 +346,11 @@ static void with_full_memory(void)
     scenario.has_large_values = false;
 }
 
+static void with_key_groups(void)
+{
+    scenario.has_groups = true;
+}
+
 const struct script scripts[] = {
     {"full-memory", with_full_memory, NULL},
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
@@ -365,4 +370,5 @@ const struct script scripts[] = {
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
     {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
     {"failing-allocations", with_failing_allocations, NULL},
+    {"key-groups", with_key_groups, NULL},
     {NULL, NULL, NULL}};

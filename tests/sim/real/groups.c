@@ -1,0 +1,168 @@
+#include "tests/sim/real/groups.h"
+
+#include "ring/slot.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define CHANGES_MAX 64
+#define CALM_CHANGES 3
+#define KEYS_MAX 100000       /* of a slot */
+#define SPREAD_TIME (50 * MS) /* without a fault, all nodes have a view so long after the first */
+
+/* Some take only a part of a workload's keys, so that its commands go on crossing slots. */
+static const struct group {
+    const char *name;
+    const char *prefixes[8];
+} groups[] = {
+    {"first", {"list:{a}", "list:{b}1", "queue:0", "stream:0", "set:0", "account:1", "kept:"}},
+    {"second", {"list:{c}", "list:{d}", "queue:1", "queue:2", "stream:1", "row:", "draft:"}},
+    {"third", {"order:", "mark:", "timed:", "baton:", "new:", "export:", "calm:"}},
+    {"a", {"list:{e}", "list:{f}", "queue:taken", "set:1", "account:2", "padding:", "later:"}},
+};
+
+enum presence { ABSENT, PRESENT, UNKNOWN };
+
+static enum presence presence[COUNT_OF(groups)];
+static struct span changes[CHANGES_MAX];
+static size_t change_count;
+
+/* ---- the operator ---- */
+
+static void queue_addition(struct client *client, const struct group *group)
+{
+    char prefixes[256] = "";
+    for (size_t i = 0; group->prefixes[i] != NULL; i++) {
+        if (i == 0 || chance(0.8)) {
+            APPEND(prefixes, " %s", group->prefixes[i]);
+        }
+    }
+    /* Kept padding would leave no room for the others. */
+    const bool keeps = !scenario.memory_is_limited && chance(0.3);
+    client_queue(client, "TORC.GROUP ADD %s %s PREFIXES%s", group->name, keeps ? "KEEP" : "",
+                 prefixes);
+}
+
+static bool is_undone(const struct reply *reply)
+{
+    return reply != NULL && strstr(reply->text, "the change was undone") != NULL &&
+           (!scenario.is_calm || scenario.memory_is_limited);
+}
+
+static void change(struct client *client)
+{
+    if (change_count == CHANGES_MAX) {
+        return;
+    }
+    const unsigned index = draw_index(COUNT_OF(groups));
+    const bool adds = chance(presence[index] == ABSENT ? 0.95 : 0.2);
+    struct span *span = &changes[change_count++];
+    *span = span_begin();
+    if (adds) {
+        queue_addition(client, &groups[index]);
+    } else {
+        client_queue(client, "TORC.GROUP REMOVE %s", groups[index].name);
+    }
+    const struct reply *reply = client_read(client);
+    if (is_undone(reply)) {
+        span->ended = world_now();
+    } else if (!span_end(span, client, reply)) {
+        presence[index] = UNKNOWN;
+    } else if (presence[index] != UNKNOWN) { /* else an earlier wish may yet be granted */
+        presence[index] = adds ? PRESENT : ABSENT;
+    }
+}
+
+void groups_start(void)
+{
+    scenario_add_client("grouper", change);
+}
+
+void groups_await_changes(void)
+{
+    while (change_count <= CALM_CHANGES) {
+        fiber_sleep(10 * MS);
+    }
+}
+
+bool groups_have_changed_within(uint64_t began, uint64_t ended)
+{
+    for (size_t i = 0; i < change_count; i++) {
+        if (changes[i].began <= ended &&
+            (changes[i].ended == NEVER || changes[i].ended + SPREAD_TIME >= began)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool groups_have_changed_since(uint64_t time)
+{
+    return groups_have_changed_within(time, world_now());
+}
+
+/* ---- on the healed cluster ---- */
+
+void groups_await_steady(struct client *client)
+{
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        client_connect_to(client, host_at(i));
+        must(client, client_call(client, "DBSIZE")); /* it waits while keys move */
+    }
+}
+
+/* Of a group in the reply to TORC.GROUP LIST. */
+enum { NAME = 1, PREFIXES = 7 };
+
+static uint16_t slot_by_list(const struct reply *list, const char *key)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct reply *prefixes = &list->items[i].items[PREFIXES];
+        for (size_t j = 0; j < prefixes->count; j++) {
+            if (strncmp(key, prefixes->items[j].text, strlen(prefixes->items[j].text)) == 0) {
+                return slot_of_key(bytes_of(list->items[i].items[NAME].text));
+            }
+        }
+    }
+    return slot_of_key(bytes_of(key));
+}
+
+static void check_list(const struct client *client, const struct reply *list)
+{
+    for (size_t i = 0; i < COUNT_OF(groups); i++) {
+        bool is_listed = false;
+        for (size_t j = 0; j < list->count; j++) {
+            is_listed = is_listed || strcmp(list->items[j].items[NAME].text, groups[i].name) == 0;
+        }
+        if (presence[i] != UNKNOWN && is_listed != (presence[i] == PRESENT)) {
+            fail("groups", "%s %s the group %s", client->host->name, is_listed ? "has" : "lacks",
+                 groups[i].name);
+        }
+    }
+}
+
+static void check_slots(struct client *client, const struct reply *list)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        client_queue(client, "CLUSTER GETKEYSINSLOT %u %d", slot, KEYS_MAX);
+    }
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        const struct reply *keys = must(client, client_read(client));
+        for (size_t i = 0; i < keys->count; i++) {
+            if (slot_by_list(list, keys->items[i].text) != slot) {
+                fail("groups", "%s has %s in slot %u, where it does not belong", client->host->name,
+                     keys->items[i].text, slot);
+            }
+        }
+    }
+}
+
+void groups_check(struct client *client)
+{
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        client_connect_to(client, host_at(i));
+        const struct reply *list = must(client, client_call(client, "TORC.GROUP LIST"));
+        check_list(client, list);
+        check_slots(client, list);
+    }
+}

@@ -1,0 +1,23 @@
+/* An operator adds and removes key groups for the keys of the workloads, whose checkers judge what
+ * that does to clients. */
+#ifndef TORC_TESTS_SIM_REAL_GROUPS_H
+#define TORC_TESTS_SIM_REAL_GROUPS_H
+
+#include "tests/sim/real/scenario.h"
+
+/* Starts the operator, after the workloads. */
+void groups_start(void);
+/* Lets the load last until the operator has asked for a few changes. */
+void groups_await_changes(void);
+/* On the healed cluster: returns when no node has a change under way. */
+void groups_await_steady(struct client *client);
+/* Then: each node lists the groups that were granted, and no slot has a key that belongs elsewhere.
+ */
+void groups_check(struct client *client);
+
+/* True if keys may have been moving at some moment since `time`. */
+bool groups_have_changed_since(uint64_t time);
+/* The same, from `began` until `ended`. */
+bool groups_have_changed_within(uint64_t began, uint64_t ended);
+
+#endif
