@@ -482,9 +482,7 @@ static inline bool step_ready(struct request *request)
             return end_empty(request);
         }
         if (request->connection != NULL && !blocked->gone && follow_groups(request)) {
-            const bool is_over =
-                blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms();
-            return is_over ? end_empty(request) : wait_for(request, WAIT_GROUPS);
+            return wait_for(request, WAIT_GROUPS); /* beyond its timeout: it may not have looked */
         }
         blocked->outdated = blocked->slots != NULL && blocking_has_moved_slot(request);
         if (blocked->gone || blocked->outdated || redirect_blocked(request)) {
@@ -604,7 +602,8 @@ static bool nothing_came(struct request *request)
     const struct blocked *blocked = request->blocked;
     request->uncertain = false;
     request_forget_name(request);
-    if (blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms() && !blocked->gone) {
+    if (blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms() && !blocked->gone &&
+        !blocked->recalled) {
         return end_empty(request);
     }
     request_enter(request, STATE_READY);
