@@ -48,13 +48,18 @@ static inline bool is_behind(const struct request *request)
              may_pass_others(request) && node_feature_level(worker->node) >= LEVEL_CLIENT_IN_ID);
 }
 
+/* True while keys that move to or from a key group may be in their old and their new slots. */
+static inline bool keys_are_in_two_slots(const struct worker *worker)
+{
+    return key_groups_step(node_groups(worker->node)) >= GROUPS_COPY;
+}
+
 /* True if this node's part of a command for all nodes would lack slots that it is taking over,
  * or would meet keys that are in two slots. */
 static inline bool lacks_slots(const struct worker *worker, const struct command *command)
 {
     return command_is_node_wide(command) &&
-           (atomic_load(&worker->node->unserved_slots) > 0 ||
-            key_groups_step(node_groups(worker->node)) >= GROUPS_COPY);
+           (atomic_load(&worker->node->unserved_slots) > 0 || keys_are_in_two_slots(worker));
 }
 
 /* Executes a request that has just come, if nothing stands before it. Unless that returns EXECUTED,

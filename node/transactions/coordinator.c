@@ -13,6 +13,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
+#include "node/requests/admit.h"
 #include "node/requests/advance.h"
 #include "node/requests/execute.h"
 #include "node/requests/fingerprint.h"
@@ -377,6 +378,10 @@ static void take_reply(void *owner, struct request *child)
 /* `is_last`: the request for the votes may follow. */
 static void ask_step(struct coordinator *self, struct step *step, bool is_last)
 {
+    if (step->command != NULL && keys_are_in_two_slots(self->worker)) {
+        self->lost = self->awaits_groups = true; /* that ends only if it gives its slots back */
+        return;
+    }
     const struct transaction_head head = step_head(self, step);
     step->asked = true;
     const struct rpc rpc = {.command = step->command != NULL ? "torc.txn.visit"
@@ -635,6 +640,19 @@ static const char *find_failure(const struct coordinator *self, uint64_t now_ms)
                : NULL;
 }
 
+/* True until the keys have moved that a step on all keys has met. That time does not count. */
+static bool waits_for_groups(struct coordinator *self, uint64_t now_ms)
+{
+    self->awaits_groups = self->awaits_groups && keys_are_in_two_slots(self->worker);
+    if (self->awaits_groups) {
+        self->next_ms = now_ms + QUEUED_MS;
+        if (!self->worker->groups.is_cut_off) {
+            extend_deadline(self);
+        }
+    }
+    return self->awaits_groups;
+}
+
 static void go_on(struct coordinator *self, uint64_t now_ms)
 {
     self->gives_way = false;
@@ -676,7 +694,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         begin_again(self, now_ms);
         self->answer_ms = now_ms;
     }
-    if (self->stage == STAGE_HOME && !self->lost) {
+    if (self->stage == STAGE_HOME && !self->lost && !waits_for_groups(self, now_ms)) {
         take_home(self, now_ms);
     }
     go_on_with_steps(self, now_ms);
