@@ -1,6 +1,7 @@
 #include "tests/sim/real/groups.h"
 
 #include "ring/slot.h"
+#include "tests/sim/real/network.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -164,5 +165,71 @@ void groups_check(struct client *client)
         const struct reply *list = must(client, client_call(client, "TORC.GROUP LIST"));
         check_list(client, list);
         check_slots(client, list);
+    }
+}
+
+/* ---- scripted ---- */
+
+/* A script on all keys once waited for the end of a change, which waited for the script's slots. */
+void groups_beside_all_keys(struct client *client)
+{
+    scenario.has_groups = true;
+    scenario.pause_max = 10 * MS;
+    all_keys_workload.start(client);
+    groups_start();
+    groups_await_changes();
+    scenario_end_load(client);
+    all_keys_workload.check(client);
+}
+
+/* Node 0 leads all slots, and `other` is a client of node 2. */
+static void connect_apart(struct client *client, struct client *other)
+{
+    scenario.has_groups = true;
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "CLUSTER FAILOVER"));
+    fiber_sleep(LEASE);
+    client_connect_to(other, host_at(2));
+    must(other, client_call(other, "RPUSH late:0 1"));
+}
+
+/* A pop that was recalled before it had looked once timed out beside a value. */
+void groups_during_a_pop(struct client *client)
+{
+    struct client waiter = {.name = "waiter", .is_steady = true};
+    struct route *route = network_route(host_at(2), host_at(0));
+    connect_apart(client, &waiter);
+    route->delay = LEASE / 8;
+    client_queue(client, "TORC.GROUP ADD late PREFIXES late:");
+    client_queue(&waiter, "BLPOP late:1 late:2 late:0 0.001");
+    client_listen(&waiter, MS);
+    must(client, client_read(client));
+    if (must(&waiter, client_read(&waiter))->type == REPLY_NIL) {
+        fail("groups", "a pop finds nothing beside a value");
+    }
+    route->delay = 0;
+    client_close(&waiter);
+    scenario_end_load(client);
+}
+
+/* The others go on without a node whose write is under way. It comes to the key's former slot. */
+void groups_before_a_late_write(struct client *client)
+{
+    struct client writer = {.name = "writer", .is_steady = true};
+    struct route *routes[] = {network_route(host_at(2), host_at(0)),
+                              network_route(host_at(2), host_at(1))};
+    connect_apart(client, &writer);
+    routes[0]->delay = routes[1]->delay = draw(2 * LEASE, PROXY_TIMEOUT);
+    client_queue(&writer, "RPUSH late:0 2");
+    client_listen(&writer, MS);
+    must(client, client_call(client, "TORC.GROUP ADD late PREFIXES late:"));
+    routes[0]->delay = routes[1]->delay = 0;
+    const enum outcome outcome = outcome_of(&writer, client_read(&writer));
+    client_close(&writer);
+    scenario_end_load(client);
+    const int64_t length = must(client, client_call(client, "LLEN late:0"))->number;
+    if (length < (outcome == OUTCOME_DONE ? 2 : 1) ||
+        length > (outcome == OUTCOME_REFUSED ? 1 : 2)) {
+        fail("groups", "after a late write the list has %lld values", (long long)length);
     }
 }

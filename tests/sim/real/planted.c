@@ -61,7 +61,7 @@ const struct planted_fault planted_faults[] = {
     [SETTLE_AFTER_CUT] = {"settle-after-cut", "export-under-load"},
     [SWITCH_EARLY] = {"switch-early", "key-groups"},
     [OLD_KEYS_STAY] = {"old-keys-stay", "key-groups"},
-    [KEYS_UNCHECKED] = {"keys-unchecked", "key-groups"},
+    [KEYS_UNCHECKED] = {"keys-unchecked", "group-before-a-late-write"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;

@@ -2,6 +2,7 @@
 
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
+#include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/locks.h"
 #include "tests/sim/real/network.h"
@@ -371,4 +372,7 @@ const struct script scripts[] = {
     {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
     {"failing-allocations", with_failing_allocations, NULL},
     {"key-groups", with_key_groups, NULL},
+    {"group-beside-all-keys", with_three_nodes_and_no_fault, groups_beside_all_keys},
+    {"group-during-a-pop", with_three_nodes, groups_during_a_pop},
+    {"group-before-a-late-write", with_three_nodes, groups_before_a_late_write},
     {NULL, NULL, NULL}};
