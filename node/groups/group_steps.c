@@ -23,11 +23,20 @@ static bool has_older_request(const struct connection *connection, uint64_t sequ
 }
 
 /* A client may also be blocked by a command without keys. */
-static bool waits_for_moving_key(struct request *request)
+static bool waits_for_keys(const struct request *request)
 {
-    return request->blocked != NULL && request->slot != FRAME_NO_SLOT && request->gaps == 0 &&
-           request->state < STATE_EXECUTED && request->wait != WAIT_GROUPS &&
-           moving_keys_hold_request(request);
+    return request != NULL && request->blocked != NULL && request->slot != FRAME_NO_SLOT &&
+           request->gaps == 0 && request->state < STATE_EXECUTED && request->wait != WAIT_GROUPS;
+}
+
+/* For a worker that has missed steps: any key may have left the slot where a client waits. */
+static void recall_all(struct worker *worker)
+{
+    for (struct connection *at = worker->connections; at != NULL; at = at->next) {
+        if (waits_for_keys(at->blocked)) {
+            blocking_recall(at->blocked);
+        }
+    }
 }
 
 /* True once no request of the worker's clients is under way for a moving key. */
@@ -36,7 +45,7 @@ static bool drain(struct worker *worker)
     bool is_drained = true;
     for (struct connection *at = worker->connections; at != NULL; at = at->next) {
         struct request *blocked = at->blocked;
-        if (blocked != NULL && waits_for_moving_key(blocked)) {
+        if (waits_for_keys(blocked) && moving_keys_hold_request(blocked)) {
             is_drained = false;
             blocking_recall(blocked);
         }
@@ -53,6 +62,7 @@ void group_steps_tick(struct worker *worker, uint64_t now_ms)
         return;
     }
     const bool is_new = own->begun != groups->version;
+    const bool has_missed_steps = groups->version > own->begun + 1;
     if (is_new) {
         own->begun = groups->version;
         own->begun_ms = now_ms;
@@ -61,6 +71,9 @@ void group_steps_tick(struct worker *worker, uint64_t now_ms)
         own->leased_ms = now_ms;
     }
     own->is_cut_off = now_ms > own->leased_ms + request_timeout_ms(worker);
+    if (has_missed_steps) {
+        recall_all(worker);
+    }
     if (groups->step != GROUPS_STEADY) {
         rest_interrupt(worker->node);
     }

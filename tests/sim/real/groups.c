@@ -1,6 +1,7 @@
 #include "tests/sim/real/groups.h"
 
 #include "ring/slot.h"
+#include "tests/sim/real/healing.h"
 #include "tests/sim/real/network.h"
 
 #include <stdio.h>
@@ -208,6 +209,26 @@ void groups_during_a_pop(struct client *client)
         fail("groups", "a pop finds nothing beside a value");
     }
     route->delay = 0;
+    client_close(&waiter);
+    scenario_end_load(client);
+}
+
+/* A node that had missed a change once asked the former slots for ever, without timing out. */
+void groups_behind_a_waiter(struct client *client)
+{
+    struct client waiter = {.name = "waiter", .is_steady = true};
+    scenario.has_groups = true;
+    client_connect_to(client, host_at(0));
+    client_connect_to(&waiter, host_at(2));
+    client_queue(&waiter, "BLPOP late:%u late:%u 3", draw_index(50), 50 + draw_index(50));
+    client_listen(&waiter, 10 * MS);
+    for (struct fiber *at = host_at(2)->process->threads; at != NULL; at = at->next_thread) {
+        fiber_freeze(at, 6 * LEASE);
+    }
+    fiber_sleep(3 * LEASE); /* until it is taken for down, and is sent no more views */
+    must(client, client_call(client, "TORC.GROUP ADD late PREFIXES late:"));
+    healing_await(client);
+    (void)outcome_of(&waiter, client_read(&waiter));
     client_close(&waiter);
     scenario_end_load(client);
 }

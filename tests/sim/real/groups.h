@@ -23,6 +23,7 @@ bool groups_have_changed_within(uint64_t began, uint64_t ended);
 /* Scripted scenarios, for three nodes. */
 void groups_beside_all_keys(struct client *client);
 void groups_during_a_pop(struct client *client);
+void groups_behind_a_waiter(struct client *client);
 void groups_before_a_late_write(struct client *client);
 
 #endif

@@ -374,5 +374,6 @@ const struct script scripts[] = {
     {"key-groups", with_key_groups, NULL},
     {"group-beside-all-keys", with_three_nodes_and_no_fault, groups_beside_all_keys},
     {"group-during-a-pop", with_three_nodes, groups_during_a_pop},
+    {"group-behind-a-waiter", with_three_nodes, groups_behind_a_waiter},
     {"group-before-a-late-write", with_three_nodes, groups_before_a_late_write},
     {NULL, NULL, NULL}};
