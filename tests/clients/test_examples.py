@@ -117,6 +117,13 @@ def knows(port, count):
     return info["cluster_state"] == "ok" and int(info["cluster_known_nodes"]) == count
 
 
+def is_settled(cluster):
+    """Whether all nodes are in one view, and have carried it out."""
+    epoch = cluster.info(cluster[0])["cluster_current_epoch"]
+    return all(f"view {epoch}: {len(cluster.nodes)} nodes\n" in node.log()
+               and f"view {epoch} is carried out" in node.log() for node in cluster.nodes)
+
+
 class Reader:
     """Whoever copies the examples of one page, into a folder of their own."""
 
@@ -140,6 +147,7 @@ class Reader:
         if self.cluster is None:
             self.cluster = self.new_cluster(3, ["--sentinel-port", SENTINEL_PORT])
             self.cluster.add("--auto-rebalance", "no")
+            wait_until(lambda: is_settled(self.cluster), 30)  # a new view would end an export
         return self.cluster[MACHINES[machine]].port + port - 7001
 
     def translate(self, code, own):
