@@ -41,6 +41,13 @@ def stop(queue):
         time.sleep(0.02)
 
 
+def wait_idle(queue):
+    """The worker survives a broken connection only while it waits for a job."""
+    while not any(client["cmd"] == "blpop" and "b" in client["flags"]
+                  for client in queue.connection.client_list()):
+        time.sleep(0.02)
+
+
 def main():
     worker_port, port = sys.argv[1:]
     queue = rq.Queue(connection=redis.Redis(port=int(port)))
@@ -49,6 +56,7 @@ def main():
         try:
             work(queue)
             stop(queue)  # now: when its connection breaks, the worker gives up the thread that listens
+            wait_idle(queue)
             print("ready", flush=True)
             input()
             work(queue)
