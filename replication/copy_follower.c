@@ -1,4 +1,28 @@
-/* The follower's side of a copy: what it does with each operation of a stream. */
+/*
+ * The follower's side of a copy: what it does with each operation of a stream.
+ *
+ * It takes effects from one source: a peer and its stream. A view demotes a node that is not up in
+ * it, unless it is syncing both there and in the view before. The node detaches, and takes the
+ * primary as its source, if it is demoted, if it led the slot and had got beyond ASKING, or if its
+ * source is neither primary nor up. Otherwise it keeps its source until the new primary attaches
+ * it.
+ *
+ * For an effect, the first rule that fits applies:
+ *
+ * - From the source, while attached: a duplicate is ignored, and the next in sequence is applied. A
+ *   gap detaches the copy. A command that fails deletes it.
+ * - A missed effect is treated alike if this sender's catch-up was accepted, and is ignored
+ *   otherwise.
+ * - One of a newer epoch stops the stream until that view is installed.
+ * - One of an older epoch is acknowledged without being applied, if it is from the primary while
+ *   this node is no owner, or for a slot that has moved away.
+ * - Any other is skipped.
+ *
+ * A refill or confirm of a newer view waits too. One from before the last demotion is skipped, and
+ * so is one from any node but the primary or the node that was asked to send. A refill goes into a
+ * second copy, which replaces the first at its end. An end with OP_FLAG_KEEP attaches the copy as
+ * it is, if it is complete at that epoch and sequence.
+ */
 #include "replication/copy.h"
 
 #include "base/codec.h"

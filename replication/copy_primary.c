@@ -1,4 +1,15 @@
-/* The primary's side of a copy: telling its members, attaching them. */
+/*
+ * The primary's side of a copy: sends effects to its members, and attaches them.
+ *
+ * - A member with an equal copy gets an end with OP_FLAG_KEEP. Any other catches up, or is
+ *   refilled.
+ * - An owner is confirmed with that end, a learner after it has acknowledged it. A reply waits for
+ *   every member that was sent a confirm before the command ran.
+ * - A member is attached again if its stream ends, or if it skips its end or its last operation. If
+ *   it was confirmed, it counts as an owner until the next view, which may rely on it.
+ * - With each view, attached members that are syncing get an end with OP_FLAG_KEEP, and a confirm
+ *   if they had one. All members do if this node has missed a view.
+ */
 #include "replication/copy.h"
 
 #include "base/codec.h"

@@ -1,3 +1,9 @@
+/*
+ * A new connection goes on from the position in the replica's welcome, and all before it counts as
+ * acknowledged. But if the welcome names a skip that is new here, all up to that counts as skipped.
+ * A position before `acked` or after `sent` stops the stream until a view ends it: one in which the
+ * peer is absent, down, at another incarnation, or no longer up.
+ */
 #include "replication/stream.h"
 
 #include "base/error.h"

@@ -1,3 +1,15 @@
+/*
+ * 1. When all have answered the query, the new primary sends a stop to those that act. An old
+ *    primary acts only if it served the slot, has missed no view, is not demoted, the new primary
+ *    is up, and all other owners are attached to it.
+ * 2. It takes the best standing among the owners or, if none is up, among the holders. Standings
+ *    are ordered by completeness, epoch and sequence. If it is no holder, its own copy is void.
+ * 3. It waits up to a second for what the old primary has under way. If another copy is still
+ *    ahead, it fetches that. If none is complete, the slot begins empty. If any answer has a later
+ *    effect of this very epoch, its sequence jumps past that.
+ * 4. It attaches the other owners and the learners. It serves once all owners are attached and it
+ *    is up.
+ */
 #include "replication/takeover.h"
 
 #include "base/codec.h"

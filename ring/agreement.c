@@ -1,3 +1,14 @@
+/*
+ * What the quorum adds to Paxos, beside the rules of lease.h:
+ *
+ * - Two processes with copies of one state directory could vote with one identity. So a voter's
+ *   messages are ignored once a later incarnation was heard. A voter that starts with votes on disk
+ *   waits 500 ms to be heard, unless it votes alone.
+ * - A PREPARE or ACCEPT for a decided epoch is answered with the node's view. Other messages for
+ *   another instance, or from or to a non-voter, are ignored.
+ * - The proposer has its own vote on disk before it installs the view. It sends the view to every
+ *   node that is not down, and to those that the view removes.
+ */
 #include "ring/agreement.h"
 
 #include "base/error.h"

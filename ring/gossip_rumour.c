@@ -1,3 +1,14 @@
+/*
+ * What an update changes. Those of one member are ordered by incarnation, then by refutation.
+ *
+ * - Alive replaces an older state, or one learned outside gossip. Address and meta are taken
+ *   whenever their details are newer; after a brief update the receiver asks for them.
+ * - Suspect replaces alive of the same age or older, or adds the accuser.
+ * - Dead and left replace alive and suspect of the same age or older.
+ * - Of an unknown member, only a full alive update counts. Of a removed one, updates and messages
+ *   are ignored up to the incarnation that was removed.
+ * - If an update about this node would win, the node announces itself with that refutation plus 1.
+ */
 #include "base/error.h"
 #include "ring/gossip_internal.h"
 

@@ -1,3 +1,18 @@
+/*
+ * Other nodes rely on these rules:
+ *
+ * - A view changes the status of nodes, moves slots, or begins a ring change: only one of these.
+ * - A node that stops being up gets the present epoch as its last up, or the older epoch of its
+ *   farewell. A syncing node becomes up only when its complete epoch is that of the view.
+ * - Only a settled view lets a ring change begin or end, or the feature level rise.
+ * - A slot moves if both rings place it alike; or if its primary has reported it ready under this
+ *   epoch, all its new nodes are up, and one of them stays; or if it has no owner, and its nodes
+ *   are all down and lost. When all have moved, the target ring becomes the current one.
+ * - Slots with a new node that is lost move last. After three leases a view leaves such nodes out
+ *   (view_places.h), unless that would lose acknowledged writes.
+ * - To turn a change back, a view exchanges the two weights of each node and inverts `moved`. So
+ *   every slot stays where it is.
+ */
 #include "ring/membership.h"
 
 #include "base/error.h"

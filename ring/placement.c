@@ -1,3 +1,40 @@
+/*
+ * The exact placement. Every release must compute the same, so this is part of the view's format.
+ * The input is the n members with a weight above 0, ordered by id. All arithmetic is in integers.
+ *
+ * Tokens lie on a circle of 2^64 places, and slot s at s << 50. A member has
+ * round(512 * weight / 1000) tokens, halves up. If the sum of all weights * 512 / 1000 exceeds
+ * 2^20, it has floor(weight * 2^20 / sum) instead. It has at least one. Tokens are ordered by
+ * place, then by id. Token k = 0, 1, ... lies at
+ *
+ *      (XXH3(id, k as u32) with the low 50 bits cleared)
+ *        + ((XXH3(id) + k * 0x9e3779b97f4a7c15 mod 2^64) >> 14)
+ *
+ * Ranks are filled one after another, up to `copies` or n; rank 0 is the primary. A member has room
+ * at a rank while it has fewer slots there than ceil(1.05 * due): see placement_table.c. It fits a
+ * slot if it does not own the slot at a lower rank. While distinct zones are required, its zone
+ * must also differ from those of the lower ranks; no zone counts as a zone of its own. They are
+ * required at first if there are more zones than the rank's number.
+ *
+ * A walk goes up from the first token at or after the slot's place, to the first member that fits
+ * and has room. After 1024 tokens it takes the first such member by id, from number s mod n on, at
+ * a distance of 2^64 - 1. To fill a rank:
+ *
+ * 1. Rounds. Each slot without an owner continues its walk, and asks the member that it finds. That
+ *    takes the shortest distances first, then the lowest slots. Rounds repeat until one places
+ *    nothing.
+ * 2. Trades. Each slot that is left, from slot 0 up, tries in this order:
+ *    a. For each rank q from rank - 1 down to 1: the slot's owner at q comes to this rank, if it
+ *       has room here, and a new walk finds the member that takes q.
+ *    b. For each member that fits, by id from number s mod n on: it takes this slot, and gives up
+ *       another of this rank. It searches its slots upwards, from where its last search of this
+ *       pass stopped. It gives one to the member that a new walk finds, or else changes places with
+ *       that slot's owner at a rank q, as in (a).
+ *    c. Only while distinct zones are not required: as (a) with q = 0.
+ * 3. If slots remain, steps 1 and 2 run again without distinct zones.
+ * 4. If slots still remain, every bound of the rank grows by a twentieth (rounded down) plus 1, and
+ *    all steps start again.
+ */
 #include "ring/placement.h"
 
 #include "base/error.h"

@@ -1,4 +1,17 @@
-/* Asking for the lease, and answering those who ask. */
+/*
+ * Asking for the lease, and answering those who ask.
+ *
+ * A voter does not answer a farewell, and ignores later requests of that incarnation. It also
+ * ignores outdated incarnations, and nodes outside its view unless they have a newer epoch. A
+ * request without the flag `answered` gets an answer but no grant, and is no sign of life.
+ * Otherwise the voter grants the lease if all of this holds:
+ *
+ * - It is a voter by its own view, and that view has the sender at this incarnation.
+ * - The sender's epoch is not below its own.
+ * - At equal epochs: it has accepted no view for the next one, and the sender is up and not
+ *   accused.
+ * - In the last second it has not had to refuse a view because it supports the sender.
+ */
 #include "base/error.h"
 #include "ring/quorum_internal.h"
 

@@ -1,4 +1,12 @@
-/* The leader's side: finds the newest set, makes new ones, and sends them to every member. */
+/*
+ * The leader's side: finds the newest set, makes new ones, and sends them to every member.
+ *
+ * It relies on this: a member writes an offered set to its file and puts it in force before it
+ * sends its state. It refuses a lower reign than the highest that it has heard of. If it is new or
+ * was down, it applies no view and forwards no request until it has had an offer.
+ *
+ * The first set is empty. After an upgrade it has the options that CONFIG SET had changed here.
+ */
 #include "base/error.h"
 #include "base/limits.h"
 #include "ring/settings_internal.h"

@@ -1,3 +1,11 @@
+/*
+ * The node asks its seeds before it installs its view. If one has another cluster of the same name,
+ * or this one with more members, it restarts as a new node. Otherwise it keeps its cluster:
+ *
+ * - if it answers "is starting": once each seed has answered or failed;
+ * - if it answers "is alone": once it was asked for its view, and each seed is new, waits with that
+ *   view, or has no lower rank, compared as text.
+ */
 #include "node/control/lone_node.h"
 
 #include "base/error.h"

@@ -2,7 +2,7 @@
  * A node that has only ever been alone in its cluster, as after a package's first start, joins the
  * cluster of --join. It decides that at its start, when it has no keys. It keeps its own cluster if
  * the nodes of --join wait for that. Control thread, unless said.
- * docs/internals/protocol.md has the rules.
+ * lone_node.c has the rules.
  */
 #ifndef TORC_NODE_CONTROL_LONE_NODE_H
 #define TORC_NODE_CONTROL_LONE_NODE_H

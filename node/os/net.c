@@ -155,7 +155,8 @@ void net_tune(int fd)
 void net_tune_bus(int fd)
 {
     net_tune(fd);
-    /* So data flows soon after a partition ends. Kernels before 6.15 do not have this option. */
+    /* So data flows soon after a partition ends. Kernels before 6.15 do not have this option. TCP
+     * then gives up after 15 s, which would cost clients their subscriptions; nodes reconnect. */
     int retry_ms_max = NET_RETRY_MS_MAX;
     setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, &retry_ms_max, sizeof(retry_ms_max));
 }

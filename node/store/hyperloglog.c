@@ -1,3 +1,18 @@
+/*
+ * PFADD, PFMERGE and PFDEBUG are replicated as commands, so every release must produce the same
+ * bytes.
+ *
+ * After the header (hyperloglog.h), encoding 0 has 16 384 registers of 6 bits, the least
+ * significant bit first. Encoding 1 has runs: 00llllll and 01llllll llllllll are l + 1 zeros, and
+ * 1vvvvvll is l + 1 times the value v + 1. The cached count is stale if its highest bit is set.
+ *
+ * An element is hashed with MurmurHash64A and the seed 0xadc83b19. The low 14 bits choose the
+ * register. That rises to one more than the number of trailing zeros of the other 50 bits.
+ *
+ * A change splits its run in up to three. Five steps follow, from the run before it: each joins two
+ * runs of one nonzero value if they fit in one, or else advances. A value becomes dense when a
+ * register exceeds 32, or a split would exceed 3000 bytes.
+ */
 #include "node/store/hyperloglog.h"
 
 #include "base/error.h"

@@ -1,5 +1,5 @@
 /*
- * A HyperLogLog as a string, byte for byte as Redis stores it. Source: docs/internals/protocol.md.
+ * A HyperLogLog as a string, byte for byte as Redis stores it. See hyperloglog.c for the bytes.
  * Clients can write any bytes into such a string, so every function checks what it reads. Pure; any
  * thread.
  *

@@ -1,4 +1,15 @@
-/* The votes of a transaction's slots, and the decision in its home slot. */
+/*
+ * The votes of a transaction's slots, and the decision in its home slot.
+ *
+ * The replies to prepare, settle and find wait for the slot's members, even with --acks primary,
+ * and need the lease. A slot with a pending keyspace event votes as if it had written, so that it
+ * learns the decision.
+ *
+ * Early votes follow right behind the last steps. If only one step is under way, its slot gets
+ * torc.txn.prepare. If the steps write, all other slots get torc.txn.prepare.early; otherwise they
+ * vote afterwards. A transaction that has asked must not wait for a slot, because nobody can take a
+ * prepared one from it. It waits only for a finished transaction of its own home slot.
+ */
 #include "base/error.h"
 #include "node/replicas/publish.h"
 #include "node/requests/outcome.h"

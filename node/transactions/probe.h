@@ -1,7 +1,7 @@
 /*
  * Key misses (class m of keyspace events) in transactions over slots. A command on several slots is
  * made of reads that the client has not sent. These *probes* must not report a miss.
- * docs/internals/protocol.md, "Transactions", has the format.
+ * docs/internals/protocol.md, "Transactions over slots", has the format.
  */
 #ifndef TORC_NODE_TRANSACTIONS_PROBE_H
 #define TORC_NODE_TRANSACTIONS_PROBE_H

@@ -1,8 +1,8 @@
 /*
  * How a command on keys of several slots writes its result: with RESTORE or DEL, in a step of its
  * transaction. From feature level 2 on, the step names the command, so that the slot's primary
- * raises that command's keyspace event. docs/internals/protocol.md, "Transactions", has the
- * formats.
+ * raises that command's keyspace event. docs/internals/protocol.md, "Transactions over slots", has
+ * the formats.
  */
 #ifndef TORC_NODE_TRANSACTIONS_WRITE_BACK_H
 #define TORC_NODE_TRANSACTIONS_WRITE_BACK_H
