@@ -93,8 +93,9 @@ static bool drop_name(struct torc *handle, struct call *call, const struct conne
     /* ONCEFULL means that the node has looked for the name and not found it: the write was not
      * executed. A node without TORC.ONCE has not looked. */
     if (call->maybe_executed && strncmp(call->reply->str, "ONCEFULL", 8) != 0) {
-        call_set_error(call, TORC_ECLOSED, &connection->node->endpoint,
-                       "the node knows no names of writes; it may or may not have been executed");
+        call_set_error(
+            call, TORC_ECLOSED, &connection->node->endpoint,
+            "the node does not support request IDs; it may or may not have been executed");
         finish(handle, call, SLOT_ORDER_MAYBE_EXECUTED);
         return false;
     }

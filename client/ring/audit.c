@@ -145,7 +145,7 @@ bool audit_read_status(struct audit *audit, size_t index, const redisReply *repl
         return false;
     }
     if (field_number(reply, "run") != node->run) {
-        audit_give_up(audit, index, "began anew, or another check");
+        audit_give_up(audit, index, "has restarted, or begun another check");
         return true;
     }
     node->running = field_number(reply, "running") != 0;
@@ -245,7 +245,7 @@ int audit_read_received(struct audit *audit, size_t index, const redisReply *rep
 {
     if (!is_map(reply)) {
         if (audit->nodes[index].trouble[0] == '\0') {
-            audit_give_up(audit, index, "does not say what it found");
+            audit_give_up(audit, index, "does not report its results");
         }
         return TORC_OK;
     }

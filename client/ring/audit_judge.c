@@ -75,7 +75,7 @@ static void judge_nodes(struct audit *audit, uint64_t since_epoch)
         } else if (!node->answers) {
             add_node_problem(audit, i, "does not answer");
         } else if (node->epoch == 0) {
-            add_node_problem(audit, i, "does not say what view it has");
+            add_node_problem(audit, i, "does not report its view");
         } else if (!node->same_view &&
                    (since_epoch == audit->view->epoch || node->epoch < since_epoch)) {
             append_node(&audit->problems, audit->view, i);
@@ -164,8 +164,7 @@ int audit_judge_look(struct audit *audit, uint64_t since_epoch)
         result = judge_leaders(audit);
     }
     if (moving) {
-        buf_append_text(&audit->notes, "slots changed hands all the time: who leads which was not "
-                                       "looked at\n");
+        buf_append_text(&audit->notes, "primaries kept changing, and were not checked\n");
     }
     return result == TORC_OK && (audit->problems.failed || audit->notes.failed) ? TORC_ENOMEM
                                                                                 : result;
@@ -281,12 +280,13 @@ static void judge_left_out(struct audit *audit, const struct view *now)
     const uint64_t ranges = totals.ranges_unsent + totals.ranges_passed;
     struct buf *out = quiet ? &audit->problems : &audit->notes;
     if (ranges > 0) {
-        buf_append_format(out, "ranges not compared, for copies were being filled: %llu\n",
+        buf_append_format(out, "ranges not compared, because copies were being filled: %llu\n",
                           (unsigned long long)ranges);
         audit->problem_count += quiet;
     }
     if (totals.slots_gone > 0) {
-        buf_append_format(&audit->notes, "slots not compared, for they changed hands: %llu\n",
+        buf_append_format(&audit->notes,
+                          "slots not compared, because their primary changed: %llu\n",
                           (unsigned long long)totals.slots_gone);
     }
     if (audit->slots_changed > 0) {

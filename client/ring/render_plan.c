@@ -94,7 +94,7 @@ static void render_node(struct buf *out, const struct proposal *proposal, size_t
 
 static int address_width(const struct view *view)
 {
-    size_t width = strlen("most over its due");
+    size_t width = strlen("largest imbalance");
     for (size_t i = 0; i < view->node_count; i++) {
         char address[CELL_SIZE];
         cells_address(address, &view->nodes[i], ADDRESS_WIDTH_MAX);
@@ -121,7 +121,7 @@ static void render_table(struct buf *out, const struct proposal *proposal, struc
     }
     free(order);
     buf_append_format(out, "%s%-*s           ", cells_colour(look, COLOUR_BOLD), width,
-                      "most over its due");
+                      "largest imbalance");
     append_excess(out, forecast->imbalance_before.slots, forecast->imbalance_after.slots, look);
     append_excess(out, forecast->imbalance_before.keys, forecast->imbalance_after.keys, look);
     append_excess(out, forecast->imbalance_before.bytes, forecast->imbalance_after.bytes, look);
@@ -174,8 +174,8 @@ static void render_warnings(struct buf *out, const struct proposal *proposal, st
                           view->copies);
     }
     if (proposal->forecast.slots_unknown > 0) {
-        buf_append_format(out, "%s nobody says what is in %u slots: they count as empty\n", warning,
-                          proposal->forecast.slots_unknown);
+        buf_append_format(out, "%s no node reports the contents of %u slots: they count as empty\n",
+                          warning, proposal->forecast.slots_unknown);
     }
 }
 
@@ -188,14 +188,15 @@ static void render_rebalance_title(struct buf *out, const struct proposal *propo
     cells_excess(now, rebalance->imbalance_now);
     cells_excess(best, rebalance->imbalance_best);
     if (proposal->change.step_count > 0) {
-        buf_append_format(out, "rebalance by %s: the most over its due from %s to %s\n", by, now,
+        buf_append_format(out, "rebalance by %s: the largest imbalance from %s to %s\n", by, now,
                           best);
     } else if (rebalance->imbalance_now < 0.1) {
         buf_append_format(
-            out, "rebalance by %s: already even: no node is more than %s over its due\n", by, now);
+            out, "rebalance by %s: already even: no node is more than %s above its share\n", by,
+            now);
     } else {
-        buf_append_format(out, "rebalance by %s: %s over its due is the best that weights can do\n",
-                          by, now);
+        buf_append_format(
+            out, "rebalance by %s: an imbalance of %s is the best that weights can do\n", by, now);
     }
 }
 

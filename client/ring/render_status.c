@@ -177,7 +177,7 @@ static void render_totals(struct buf *out, const struct summary *summary,
     append_number(out, summary->memory_bytes, 1024);
     append_number(out, summary->ops_per_second, 1000);
     buf_append_text(out, "\n");
-    append_label(out, "most over its due", columns);
+    append_label(out, "largest imbalance", columns);
     append_excess(out, summary->imbalance.slots, true, look);
     append_bar_gap(out, columns);
     append_excess(out, summary->imbalance.keys, true, look);

@@ -47,10 +47,10 @@ void render_end(struct buf *out, const struct progress *progress, double seconds
                       progress->slots.slots_total, duration);
     /* The nodes count from their start on. */
     if (progress->pause_us_max != INFO_UNKNOWN && progress->pause_us_p99 != INFO_UNKNOWN) {
-        buf_append_format(
-            out,
-            "Since the nodes started, writes to slots that changed hands have waited\n"
-            "%.1f ms at most, 99 %% of them %.1f ms.\n",
-            (double)progress->pause_us_max / 1000, (double)progress->pause_us_p99 / 1000);
+        buf_append_format(out,
+                          "Since the nodes started, writes to slots that moved have waited\n"
+                          "%.1f ms at most, 99 %% of them %.1f ms.\n",
+                          (double)progress->pause_us_max / 1000,
+                          (double)progress->pause_us_p99 / 1000);
     }
 }

@@ -82,7 +82,7 @@ static struct outcome await_beginning(struct session *session, const struct prop
         if (clock_now_ms() >= deadline_ms) {
             return answered ? explain_delay(session)
                             : outcome_of(EXIT_UNREACHABLE, "unknown",
-                                         "proposed, but nobody answers any more");
+                                         "proposed, but no node answers any more");
         }
         session_sleep(POLL_MS);
     }

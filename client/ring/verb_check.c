@@ -211,7 +211,7 @@ static void give_up_all(struct audit *audit)
 {
     for (size_t i = 0; i < audit->view->node_count; i++) {
         if (audit->nodes[i].running) {
-            audit_give_up(audit, i, "does not get on comparing");
+            audit_give_up(audit, i, "makes no progress comparing");
         }
     }
 }

@@ -53,9 +53,10 @@ static enum exit_code make(struct session *session, const struct change_request 
     }
     if (result == TORC_OK && request->kind == CHANGE_REBALANCE && request->by != BALANCE_SLOTS &&
         measure_unknown(measure) > 0) {
-        return session_refuse(EXIT_PROBLEM,
-                              "nobody says what is in %u slots: no rebalance by %s without that",
-                              measure_unknown(measure), ring_balance_name(request->by));
+        return session_refuse(
+            EXIT_PROBLEM,
+            "no node reports the contents of %u slots: no rebalance by %s without that",
+            measure_unknown(measure), ring_balance_name(request->by));
     }
     if (result == TORC_OK) {
         result = proposal_create(out, &input, error);

@@ -99,7 +99,7 @@ static enum exit_code follow(struct session *session, struct progress *progress,
             result = show(session, progress);
         }
         if (clock_now_ms() - heard_ms > SILENCE_MS) {
-            return session_refuse(EXIT_UNREACHABLE, "%snobody answers any more",
+            return session_refuse(EXIT_UNREACHABLE, "%sno node answers any more",
                                   session->terminal ? "\n" : "");
         }
         if (result == TORC_OK && stands_still(progress)) {

@@ -186,8 +186,8 @@ int warnings_collect(struct summary *summary)
     warn_of_evicted_queues(summary);
     /* A change under way is there to mend it, or makes it so for a while. */
     if (!summary->view->changing) {
-        warn_of_nodes(summary, leads_much, "lead more slots than due");
-        warn_of_nodes(summary, holds_much, "hold more bytes than due");
+        warn_of_nodes(summary, leads_much, "lead more slots than their share");
+        warn_of_nodes(summary, holds_much, "hold more bytes than their share");
     }
     return summary->warnings.failed ? TORC_ENOMEM : TORC_OK;
 }

@@ -127,7 +127,7 @@ const struct plain_metric plain_metrics[] = {
     /* This node's part in the cluster */
     {"epoch", "torc_view_epoch", GAUGE, "Number of the installed view."},
     {"epoch_carried_out", "torc_view_epoch_carried_out", GAUGE,
-     "Newest view whose take-overs and refills are complete."},
+     "Newest view whose takeovers and refills are complete."},
     {"lease_ms", "torc_lease_duration_seconds", GAUGE, "Length of a lease.", MILLI},
     {"lease_ms_left", "torc_lease_remaining_seconds", GAUGE,
      "Time left of the lease; at 0 the node serves nothing.", MILLI},
@@ -136,7 +136,7 @@ const struct plain_metric plain_metrics[] = {
     {"slots_primary", "torc_slots_primary", GAUGE, "Slots that the node leads."},
     {"slots_replica", "torc_slots_replica", GAUGE, "Slots that the node replicates."},
     {"slots_held", "torc_slots_held", GAUGE,
-     "Slots whose requests wait for a take-over, a transaction or a long command."},
+     "Slots whose requests wait for a takeover, a transaction or a long command."},
     {"effects_sent", "torc_replication_effects_sent_total", COUNTER, "Writes sent to replicas."},
     {"effects_applied", "torc_replication_effects_applied_total", COUNTER,
      "Writes applied as a replica."},

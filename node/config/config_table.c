@@ -235,7 +235,7 @@ static const struct config_option options[] = {
      .min = 1,
      .max = COPIES_MAX,
      .initial = "2",
-     .help = "owners of each key, 1 to 4; what the founding node says counts (default 2)"},
+     .help = "owners of each key, 1 to 4; the founder's value holds (default 2)"},
     {.name = "databases",
      .argument = "N",
      .group = CONFIG_GROUP_CLUSTER,
@@ -245,8 +245,8 @@ static const struct config_option options[] = {
      .min = 1,
      .max = DATABASES_MAX,
      .initial = "16",
-     .help = "numbered databases, 1 to 1024, for SELECT on the client port; what the founding node "
-             "says counts (default 16)"},
+     .help = "numbered databases, 1 to 1024, for SELECT on the client port; the founder's value "
+             "holds (default 16)"},
     {.name = "last-copy-lost",
      .argument = "WHAT",
      .group = CONFIG_GROUP_CLUSTER,
@@ -256,7 +256,7 @@ static const struct config_option options[] = {
      .choices = last_copy_choices,
      .initial = "empty",
      .help = "if all copies with the last writes are lost: a slot begins empty, or goes on with an "
-             "older copy that is left; what the founding node says counts (default empty)"},
+             "older copy that is left; the founder's value holds (default empty)"},
     {.name = "acks",
      .argument = "WHEN",
      .group = CONFIG_GROUP_CLUSTER,
@@ -308,8 +308,8 @@ static const struct config_option options[] = {
      .min = 100,
      .max = 60000,
      .initial = "2000",
-     .help = "silence after which a node has failed and its replicas take over; what the founding "
-             "node says counts (default 2000)"},
+     .help = "silence after which a node has failed and its replicas take over; the founder's "
+             "value holds (default 2000)"},
     {.name = "replace-after",
      .argument = "SECONDS",
      .group = CONFIG_GROUP_CLUSTER,
@@ -318,7 +318,7 @@ static const struct config_option options[] = {
      AT(replace_after_s),
      .max = 31536000,
      .initial = "600",
-     .help = "a node down for so long is given up, and the others make its copies anew; 0 is never "
+     .help = "a node down for so long is replaced: the others rebuild its copies; 0 is never "
              "(default 600)"},
     {.name = "leave-timeout",
      .argument = "SECONDS",

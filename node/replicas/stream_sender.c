@@ -228,7 +228,7 @@ static bool accept_welcome(struct stream_sender *sender, const struct frame *fra
     if (result != TORC_OK) {
         /* The replica was restarted. The view that says so will close this stream. */
         log_debug(&sender->worker->node->log,
-                  "replication: a replica stands where this stream cannot go on");
+                  "replication: the stream cannot resume at the replica's position");
         return false;
     }
     sender->state = SENDER_OPEN;

@@ -89,7 +89,7 @@ void torc_once_command(struct call *call)
     uint64_t age_ms;
     if (!read_name(argv, &write_name, &age_ms)) {
         reply_error(call->reply,
-                    "ERR TORC.ONCE: a name is an origin of 32 hexadecimal digits, an id "
+                    "ERR TORC.ONCE: a request ID is an origin of 32 hexadecimal digits, an id "
                     "above 0, settled up to the id, and an age in milliseconds");
         return;
     }
@@ -106,7 +106,7 @@ void torc_once_command(struct call *call)
         reply_unknown_command(call->reply, argv + NAMED_WRITE_ARGUMENTS,
                               call->argc - NAMED_WRITE_ARGUMENTS);
     } else {
-        reply_error(call->reply, "ERR TORC.ONCE: '%s' is no write with keys, or it may wait",
+        reply_error(call->reply, "ERR TORC.ONCE: '%s' is not a write with keys, or it may block",
                     command->name);
     }
 }

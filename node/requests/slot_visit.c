@@ -95,7 +95,7 @@ static bool lock_when_free(struct slot_visit *visit, struct slot *slot, bool onl
         visit->is_own = in_transaction ? is_primary_in_view(call->worker, slot) : slot_leads(slot);
         if (TORC_UNLIKELY(visit->is_own && !slot_leads(slot))) {
             slot_unlock(slot);
-            reply_error(call->reply, "TRYAGAIN slot %u is changing hands", slot->copy.index);
+            reply_error(call->reply, "TRYAGAIN slot %u is changing its primary", slot->copy.index);
             return false;
         }
         /* The part of the slot's next primary will have it. */

@@ -242,7 +242,7 @@ const struct command cluster_rows[] = {
      .syntax = "key owner milliseconds:int [XX]"},
     {"torc.once", -6, WRITE | FAST | COMMAND_NAMES_WRITE, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
      torc_once_command, "Carries a write out once, however often it is sent.", "7.0.0",
-     "Depends on the command that is carried out.",
+     "Depends on the command that is executed.",
      .syntax = "origin id:int settled:int age:int command [arg ...]"},
     {"torc.quorum", -1, LOADING | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
      torc_quorum_command, "Carries a message between voters.", "7.0.0", "O(1)", NULL},

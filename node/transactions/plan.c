@@ -788,7 +788,7 @@ enum plan_state plan_next(struct plan *plan, struct worker *thread)
     if (state == PLAN_STEPS && plan->origin.direct != NULL && leaves_node(plan)) {
         return plan_fail(plan,
                          plan->flushes
-                             ? "TRYAGAIN slots are changing hands; nothing was executed"
+                             ? "TRYAGAIN slots are changing their primary; nothing was executed"
                              : "ERR Script attempted to access a non local key in a cluster node");
     }
     return state;

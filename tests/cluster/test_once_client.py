@@ -59,7 +59,7 @@ def test_a_name_counts_once_at_any_node_and_port(cluster, writer):
 def test_a_subcommand_may_have_a_name(cluster, writer):
     create = writer.name("XGROUP", "CREATE", "once:stream", "group", "$", "MKSTREAM")
     assert [node.ask(*create) for node in cluster.nodes] == [b"OK"] * len(cluster.nodes)
-    assert "is no write" in text(cluster[0].ask(*writer.name("XGROUP", "HELP")))
+    assert "is not a write" in text(cluster[0].ask(*writer.name("XGROUP", "HELP")))
 
 
 def test_what_is_no_lawful_name_is_refused(cluster, writer):
@@ -67,12 +67,12 @@ def test_what_is_no_lawful_name_is_refused(cluster, writer):
     origin = writer.origin
     for words in (("x" * 32, 1, 1, 0), (origin[:31], 1, 1, 0), (origin, 0, 0, 0), (origin, 1, 2, 0),
                   (origin, 1, 1, -1), (origin, "a", 1, 0)):
-        assert text(node.ask("TORC.ONCE", *words, "INCR", "k")).startswith("ERR TORC.ONCE: a name")
+        assert text(node.ask("TORC.ONCE", *words, "INCR", "k")).startswith("ERR TORC.ONCE: a request ID")
     assert "wrong number of arguments" in text(node.ask("TORC.ONCE", origin, 1, 1, 0))
     assert "wrong number of arguments" in text(node.ask(*writer.name("INCR")))
     assert text(node.ask(*writer.name("NOSUCH", "k"))).startswith("ERR unknown command 'NOSUCH'")
     for command in (("GET", "k"), ("FLUSHALL",), ("PING",), ("TORC.ONCE", "k"), ("torc.flushslot", "1")):
-        assert "is no write with keys" in text(node.ask(*writer.name(*command)))
+        assert "is not a write with keys" in text(node.ask(*writer.name(*command)))
     assert text(node.ask(*writer.name("MSET", "a", 1, "b", 2), direct=True)).startswith("CROSSSLOT")
     late = text(node.ask(*writer.name("INCR", "late", age=AGE_MAX_MS + 1)))
     assert late.startswith("UNCERTAIN the write was first sent more than 60 s ago")

@@ -173,7 +173,7 @@ START_TEST(views_that_differ)
     judge_look(7);
     shown_expect(shown(), "problem: node 01ab0000 (n1:7001) has view 6, others 7\n");
     shown_expect(shown(), "problem: node 02ab0000 (n2:7002) has another view 7\n");
-    shown_expect(shown(), "problem: node 03ab0000 (n3:7003) does not say what view it has\n");
+    shown_expect(shown(), "problem: node 03ab0000 (n3:7003) does not report its view\n");
     ck_assert_uint_eq(audit.problem_count, 3);
     torc_reply_free(error);
     view_release(other);
@@ -191,7 +191,7 @@ START_TEST(while_views_change_only_the_oldest_are_wrong)
     judge_look(5); /* nobody leads anything, by what was said, and that counts for nothing */
     ck_assert_uint_eq(audit.problem_count, 1);
     shown_expect(shown(), "problem: node 03ab0000 (n3:7003) has view 4, others 7\n");
-    shown_expect(shown(), "note: slots changed hands all the time");
+    shown_expect(shown(), "note: primaries kept changing");
     view_release(recent);
     view_release(older);
 }
@@ -272,7 +272,8 @@ START_TEST(runs_are_begun_and_followed)
     ck_assert(!audit_is_running(&audit));
     judge_copies(view);
     shown_expect(shown(), "problem: node 02ab0000 (n2:7002) cannot compare: ERR unknown comma\n");
-    shown_expect(shown(), "problem: node 03ab0000 (n3:7003) began anew, or another check\n");
+    shown_expect(shown(),
+                 "problem: node 03ab0000 (n3:7003) has restarted, or begun another check\n");
     torc_reply_free(older);
     torc_reply_free(busy);
 }
@@ -296,7 +297,7 @@ START_TEST(all_that_was_sent_has_to_be_compared)
     shown_expect(shown(), "problem: node 01ab0000 (n1:7001): ranges not compared: 2\n");
     ck_assert_uint_eq(audit.problem_count, 1);
     shown_expect(shown(), "147 slots, 8 ranges of their copies compared in 1.5 s\n");
-    shown_expect(shown(), "note: slots not compared, for they changed hands: 3\n");
+    shown_expect(shown(), "note: slots not compared, because their primary changed: 3\n");
 }
 END_TEST
 
@@ -320,10 +321,10 @@ START_TEST(what_is_passed_over_is_wrong_only_in_a_quiet_cluster)
     struct view *later = made_view(8, 3, 2, 0);
     judge_copies(later);
     ck_assert_uint_eq(audit.problem_count, 0);
-    shown_expect(shown(), "note: ranges not compared, for copies were being filled: 2");
+    shown_expect(shown(), "note: ranges not compared, because copies were being filled: 2");
     judge_copies(view);
     ck_assert_uint_eq(audit.problem_count, 1);
-    shown_expect(shown(), "problem: ranges not compared, for copies were being filled: 2");
+    shown_expect(shown(), "problem: ranges not compared, because copies were being filled: 2");
     view_release(later);
 }
 END_TEST

@@ -111,7 +111,7 @@ START_TEST(a_drained_node_is_added)
     shown_expect_fits(shown);
     shown_expect(shown, "add 04ab0000 (n4:7004): weight from 0 to 1\n");
     shown_expect(shown, "   0→1 ");
-    shown_expect(shown, "most over its due");
+    shown_expect(shown, "largest imbalance");
     shown_expect(shown, "primaries  ");
     shown_expect(shown, " to be sent (least possible: ");
     end();
@@ -181,7 +181,7 @@ START_TEST(bytes_are_rebalanced)
     ck_assert_double_eq_tol(forecast->imbalance_after.bytes, proposal.rebalance.imbalance_best,
                             1e-9);
     const char *shown = render((struct look){0});
-    shown_expect(shown, "rebalance by bytes: the most over its due from +");
+    shown_expect(shown, "rebalance by bytes: the largest imbalance from +");
     shown_expect_fits(shown);
     proposal_deinit(&proposal);
     buf_reset(&text, 0);
@@ -202,7 +202,7 @@ START_TEST(what_worries_is_said)
                      TORC_OK);
     const char *shown = render((struct look){0});
     shown_expect(shown, "warning: node 03ab0000 is down: what only it has cannot be sent\n");
-    shown_expect(shown, "warning: nobody says what is in 1 slots: they count as empty\n");
+    shown_expect(shown, "warning: no node reports the contents of 1 slots: they count as empty\n");
     shown_expect_fits(shown);
     proposal_deinit(&proposal);
     buf_reset(&text, 0);

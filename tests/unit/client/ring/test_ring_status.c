@@ -216,7 +216,7 @@ START_TEST(shows_what_each_node_has)
     shown_expect(shown, " 1.0k  100M  1.2k     0\n");
     shown_expect(shown, " 1.0k  100M  1.2k     ?\n");
     shown_expect(shown, " 3.0k  300M  3.6k\n");
-    shown_expect(shown, "most over its due ");
+    shown_expect(shown, "largest imbalance ");
     ck_assert_uint_eq(summary.warning_count, 0);
     ck_assert_double_eq_tol(summary.imbalance.bytes, 0, 1e-9);
     end();
