@@ -134,3 +134,19 @@ bool absent_is_superseded(const struct view *view, size_t index)
     return node->status == NODE_DOWN && node->weight_current == 0 && node->weight_target == 0 &&
            !view_is_voter(view, &node->id) && other != NULL && other->status != NODE_DOWN;
 }
+
+bool absent_has_last_files(const struct view *view, size_t index)
+{
+    for (uint32_t slot = 0; slot < SLOT_COUNT && persistence_is_on(&view->persistence); slot++) {
+        uint16_t holders[COPIES_MAX];
+        size_t count = view_slot_last_up(view, (uint16_t)slot) == UINT64_MAX
+                           ? 0
+                           : view_last_holders(view, (uint16_t)slot, holders);
+        for (; count > 0; count--) {
+            if (holders[count - 1] == index) {
+                return true;
+            }
+        }
+    }
+    return false;
+}

@@ -36,6 +36,10 @@ bool absent_holds_up_change(const struct view *view, const struct member_state *
  * the time to come back. */
 bool absent_hold_up_rest(const struct view *view, const struct member_state *states);
 
+/* True if the cluster has persistence, and a slot waits for the files of this node. Only the
+ * operator gives those up. */
+bool absent_has_last_files(const struct view *view, size_t index);
+
 /* The node of the view that has the address of `joiner` and another id; NULL = none. One process
  * has an address at a time, so that node has ended. */
 const struct view_node *absent_at_address(const struct view *view, const struct view_node *joiner);

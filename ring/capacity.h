@@ -18,6 +18,7 @@ struct capacity {
     uint64_t unevictable_bytes; /* of all its copies */
     uint64_t bytes_max;         /* for keys and values; 0 = no limit */
     bool holds_moved_slots;     /* it needs their room, and only another view lets it drop them */
+    bool files_are_needed;      /* it has given slots away, and no durable cut has passed that */
 };
 
 /* Why a ring change does not begin. */

@@ -10,7 +10,7 @@
  *          a clock in the heads of transactions; an epoch in torc.messages;
  *          memory in requests for a lease; credits in torc.room; shares of slots, and queues for
  *          them; the client in a request's id; one request for a node's slots in a wait;
- *          key groups
+ *          key groups; persistence, and a count in each effect
  *
  * To change a format: raise FEATURE_LEVEL with each release that changes any, add a line here and
  * to docs/internals/protocol.md ("Feature levels"), and write the new form from that level of the

@@ -90,6 +90,7 @@ int supports_note(struct supports *supports, const struct node_id *id, uint64_t 
     }
     if (incarnation > support->incarnation) {
         support->incarnation = incarnation;
+        support->first_heard_ms = now_ms;
         support->until_ms = 0;
         support->ended = false;
     }

@@ -41,6 +41,7 @@ struct support {
     uint64_t incarnation;
     uint64_t until_ms;         /* the voter supports the node until then */
     uint64_t heard_ms;         /* when the node last asked */
+    uint64_t first_heard_ms;   /* when this incarnation asked first */
     bool ended;                /* the node has said that this incarnation serves nothing any more */
     uint64_t left_incarnation; /* the last that said so; 0 = none */
     uint64_t left_epoch; /* of the newest view that it knew then: it served under no later one */

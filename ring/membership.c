@@ -104,7 +104,7 @@ static bool reads_view(const struct membership_input *input, const struct view_n
     return input->view->level == 0 || (fact != NULL && fact->level >= input->view->level);
 }
 
-/* A process that started anew has nothing of what it held, whatever it remembers. */
+/* A process that started anew has nothing of what it held, unless it has files. */
 static bool restart(const struct membership_input *input, struct view_node *node,
                     const struct member_state *state)
 {
@@ -115,9 +115,10 @@ static bool restart(const struct membership_input *input, struct view_node *node
     if (!described && state->incarnation <= node->incarnation) {
         return false;
     }
-    bool changed = node->status != NODE_DOWN || !node->lost || described;
+    const bool lost = node->lost || !persistence_is_on(&input->view->persistence);
+    bool changed = node->status != NODE_DOWN || node->lost != lost || described;
     take_down(node, state, epoch);
-    node->lost = true;
+    node->lost = lost;
     if (described) {
         describe(node, fact, input->view->level);
         node->status = node->left_out ? NODE_DOWN : NODE_SYNCING;
@@ -194,7 +195,8 @@ static bool update_wishes(const struct membership_input *input, struct view *nex
         changed = true;
     }
     bool given_up = input->replace_after_ms > 0 && node->status == NODE_DOWN && !node->lost &&
-                    input->states[index].down_ms >= input->replace_after_ms;
+                    input->states[index].down_ms >= input->replace_after_ms &&
+                    !absent_has_last_files(input->view, index);
     if (given_up || absent_holds_up_change(input->view, &input->states[index], index)) {
         changed = changed || !node->lost;
         node->lost = true;
@@ -213,6 +215,41 @@ static bool update_preferred(const struct membership_input *input, struct view *
         next->nodes[i].preferred = (int)i == wanted;
     }
     return true;
+}
+
+/* When a node that is up was first heard to have restarted; 0 = it has not. */
+static uint64_t restart_ms(const struct membership_input *input, size_t index)
+{
+    const struct view_node *node = &input->view->nodes[index];
+    const struct member_fact *fact = fact_of(input, &node->id);
+    if (input->states[index].incarnation > node->incarnation) {
+        return input->states[index].first_heard_ms;
+    }
+    const bool is_told = fact != NULL && fact->node.incarnation > node->incarnation;
+    return is_told && !input->states[index].silent ? UINT64_MAX : 0;
+}
+
+/* True if a node has restarted, and another one may have ended together with it. With persistence
+ * both must go down in one view. Else the second would pass for the only one whose files count. */
+static bool awaits_other_ends(const struct membership_input *input)
+{
+    uint64_t first_restart_ms = UINT64_MAX;
+    uint64_t least_heard_ms = UINT64_MAX;
+    bool any_restart = false;
+    for (size_t i = 0; i < input->view->node_count; i++) {
+        const struct member_state *state = &input->states[i];
+        if (input->view->nodes[i].status != NODE_UP) {
+            continue;
+        }
+        const uint64_t since_ms = restart_ms(input, i);
+        if (since_ms != 0) {
+            any_restart = true;
+            first_restart_ms = since_ms < first_restart_ms ? since_ms : first_restart_ms;
+        } else if (!state->silent && state->heard_ms < least_heard_ms) {
+            least_heard_ms = state->heard_ms;
+        }
+    }
+    return any_restart && least_heard_ms != UINT64_MAX && least_heard_ms <= first_restart_ms;
 }
 
 static bool update_nodes(const struct membership_input *input, struct view *next)
@@ -472,7 +509,9 @@ static bool want_weight(const struct membership_input *input, struct view *next,
 {
     struct view_node *node = &next->nodes[index];
     const struct member_fact *fact = fact_of(input, &node->id);
-    bool alone = node->leaving && node->status == NODE_UP && input->view->nodes[index].leaving &&
+    /* With persistence its files keep such slots, and those who remain may be about to stop too. */
+    bool alone = !persistence_is_on(&next->persistence) && node->leaving &&
+                 node->status == NODE_UP && input->view->nodes[index].leaving &&
                  node->weight_current > 0 && leads_alone(input->view, index);
     node->weight_target = node->weight_current;
     if (node->removing || node->left_out || alone || is_replaced(input, node, index)) {
@@ -529,13 +568,20 @@ static bool anybody_left(const struct view *next)
     return false;
 }
 
+static bool files_are_needed(const struct membership_input *input, const struct node_id *id)
+{
+    const int index = view_find(input->view, id);
+    return index >= 0 && input->view->nodes[index].status == NODE_UP &&
+           input->states[index].capacity.files_are_needed;
+}
+
 static bool remove_nodes(const struct membership_input *input, struct view *next)
 {
     bool removed = false;
     for (size_t i = next->node_count; i > 0; i--) {
         struct node_id id = next->nodes[i - 1].id;
         if (next->nodes[i - 1].removing && next->nodes[i - 1].weight_current == 0 &&
-            !view_is_voter(next, &id)) {
+            !view_is_voter(next, &id) && !files_are_needed(input, &id)) {
             removed = view_note_removed(next, &id) == TORC_OK && view_remove_node(next, &id);
         } else if (absent_is_superseded(next, i - 1) && fact_of(input, &id) == NULL) {
             removed = view_remove_node(next, &id) || removed;
@@ -705,12 +751,17 @@ static bool choose_voters(const struct membership_input *input, struct view *nex
 
 struct view *membership_next(const struct membership_input *input)
 {
+    if (persistence_is_on(&input->view->persistence) && awaits_other_ends(input)) {
+        return NULL;
+    }
     struct view *next = view_clone(input->view);
     if (next == NULL) {
         return NULL;
     }
     bool settled = is_settled(input);
     bool changed = update_nodes(input, next);
+    changed =
+        changed || persistence_grant(&next->persistence, &input->persistence, next->epoch + 1);
     /* Owners change for one reason at a time: who leads is then known to whoever takes over. */
     if (!changed && input->view->changing) {
         changed = turn_back(input, next) || move_slots(input, next);

@@ -29,13 +29,14 @@ struct member_fact {
 
 /* What the voter knows about one node of the view. */
 struct member_state {
-    uint64_t incarnation; /* the newest that it has heard */
-    bool heard;           /* it hears the node now, at that incarnation */
-    bool late;            /* but its last requests for a lease are missing */
-    bool silent;          /* a majority of voters has not heard the view's incarnation of the node
-                             for a lease; or that incarnation is known to be gone */
-    bool accused;         /* the node holds up writes, and the voter no longer supports it */
-    bool leaving;         /* the node wants to leave */
+    uint64_t incarnation;              /* the newest that it has heard */
+    uint64_t first_heard_ms, heard_ms; /* that incarnation: first and last, by its own clock */
+    bool heard;                        /* it hears the node now, at that incarnation */
+    bool late;                         /* but its last requests for a lease are missing */
+    bool silent;  /* a majority of voters has not heard the view's incarnation of the node
+                     for a lease; or that incarnation is known to be gone */
+    bool accused; /* the node holds up writes, and the voter no longer supports it */
+    bool leaving; /* the node wants to leave */
     uint64_t complete_epoch; /* newest view that the node has carried out: it serves the slots that
                                 it leads, and follows the others that it owns */
     uint64_t down_ms;        /* for how long it has been down */
@@ -56,6 +57,7 @@ struct membership_input {
     const struct node_id *forget;    /* wish: remove it, if it is down; NULL = none */
     const struct ring_wish *ring;    /* NULL = none */
     const struct key_groups *groups; /* wish: their next version; NULL = none */
+    struct persistence_wish persistence;
     bool *looked; /* set once no slot of the view moves by itself; then only those that primaries
                      tell of are looked at. For each view anew; NULL = look always */
     struct shortage *shortage; /* see capacity_allows; NULL = changes begin whatever they need */

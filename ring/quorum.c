@@ -210,6 +210,7 @@ static void install(struct quorum *quorum, const struct view *view)
     quorum->withheld_for = NULL;
     quorum->pending_since_ms = 0;
     quorum->asked_prefer = (struct node_id){0};
+    quorum->asked_persistence = (struct persistence_wish){0};
     quorum->asked_forget = (struct node_id){0};
     drop_granted_wish(quorum);
     quorum->has_ready = false; /* that was of the view before */
@@ -467,6 +468,23 @@ int quorum_wish(struct quorum *quorum, const struct quorum_wish *wish, uint64_t 
     return result;
 }
 
+static void handle_persistence_wish(struct quorum *quorum, const struct quorum_wire *wire)
+{
+    if (wire->epoch == quorum->view->epoch && quorum->view->level >= PERSISTENCE_LEVEL) {
+        quorum->asked_persistence = wire->persistence;
+    }
+}
+
+void quorum_wish_persistence(struct quorum *quorum, struct persistence_wish wish, uint64_t now_ms)
+{
+    assert(quorum->view->level >= PERSISTENCE_LEVEL);
+    quorum->now_ms = now_ms;
+    struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_PERSISTENCE_WISH);
+    wire.persistence = wish;
+    handle_persistence_wish(quorum, &wire);
+    to_voters(quorum, &wire);
+}
+
 void quorum_wish_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms)
 {
     assert(quorum->view->level >= GROUPS_LEVEL);
@@ -512,6 +530,7 @@ static int handle(struct quorum *quorum, const struct quorum_wire *wire)
     case QUORUM_VIEW: quorum_offer(quorum, wire->view, quorum->now_ms); return TORC_OK;
     case QUORUM_REPORT: handle_report(quorum, wire); return TORC_OK;
     case QUORUM_WISH: return handle_wish(quorum, wire);
+    case QUORUM_PERSISTENCE_WISH: handle_persistence_wish(quorum, wire); return TORC_OK;
     }
     return TORC_ECORRUPT;
 }

@@ -107,6 +107,8 @@ int quorum_wish(struct quorum *quorum, const struct quorum_wish *wish,
 /* Asks the voters once for the next version of the key groups. The caller repeats it while it wants
  * them, and the view lacks them. */
 void quorum_wish_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms);
+/* The same for a change of view.persistence. */
+void quorum_wish_persistence(struct quorum *quorum, struct persistence_wish wish, uint64_t now_ms);
 /* Tells the voters that this node serves nothing from now on, so that none waits for its lease to
  * end. */
 void quorum_leave(struct quorum *quorum, uint64_t now_ms);

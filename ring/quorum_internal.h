@@ -59,6 +59,7 @@ struct quorum {
     uint64_t asked_ring_ms;                /* when the ring's wish was last heard */
     const struct key_groups *asked_groups; /* retained; NULL = none */
     uint64_t asked_groups_ms;
+    struct persistence_wish asked_persistence; /* under the present view */
 
     /* a node that knows a newer view; see quorum_behind */
     struct node_id ahead;

@@ -117,6 +117,8 @@ static struct member_state judge(struct quorum *quorum, const struct view_node *
     struct quorum_peer *peer = quorum_peers_get(&quorum->peers, &node->id, 0);
     if (support != NULL) {
         state.incarnation = support->incarnation;
+        state.first_heard_ms = support->first_heard_ms;
+        state.heard_ms = support->heard_ms;
         state.heard = quorum_hears(quorum, &node->id);
         state.late =
             is_late(quorum, support->heard_ms) && !node_id_equal(&node->id, &quorum->options.self);
@@ -221,6 +223,7 @@ static struct view *next_view(struct quorum *quorum, const struct member_fact *f
                                      .forget = wish(&quorum->asked_forget),
                                      .ring = asked_ring(quorum),
                                      .groups = asked_groups(quorum),
+                                     .persistence = quorum->asked_persistence,
                                      .looked = &looked,
                                      .shortage = &shortage,
                                      .break_rise_early = quorum->options.break_rise_early};
@@ -287,13 +290,19 @@ static bool is_well(const struct quorum *quorum, const struct view_node *node)
             (support != NULL && !support->ended && !is_late(quorum, support->heard_ms)));
 }
 
+static bool changes_persistence(const struct quorum *quorum)
+{
+    struct persistence next = quorum->view->persistence;
+    return persistence_grant(&next, &quorum->asked_persistence, quorum->view->epoch + 1);
+}
+
 uint64_t quorum_calm_until_ms(const struct quorum *quorum)
 {
     const struct view *view = quorum->view;
     bool calm = !view->changing && quorum->complete_epoch == view->epoch && !quorum->leaving &&
                 quorum->slow_count == 0 && quorum->now_ms >= quorum->reports_until_ms &&
                 quorum->wish_until_ms == 0 && quorum->pending_since_ms == 0 &&
-                key_groups_step(view->groups) == GROUPS_STEADY &&
+                key_groups_step(view->groups) == GROUPS_STEADY && !changes_persistence(quorum) &&
                 key_groups_version(asked_groups(quorum)) <= key_groups_version(view->groups) &&
                 quorum->agreement.accepted_view == NULL &&
                 agreement_is_idle(&quorum->agreement, quorum->now_ms) &&

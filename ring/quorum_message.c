@@ -14,7 +14,8 @@
 #define FLAG_ANSWERED 8
 #define FLAG_CAPACITY 16
 #define FLAG_HOLDS_MOVED_SLOTS 32
-#define FLAGS 63
+#define FLAG_FILES_ARE_NEEDED 64
+#define FLAGS 127
 
 #define MAGIC_SIZE 4
 
@@ -120,7 +121,8 @@ static void write_lease(struct buf *out, const struct quorum_wire *wire)
              (uint8_t)((wire->leaving ? FLAG_LEAVING : 0) | (wire->farewell ? FLAG_FAREWELL : 0) |
                        (wire->granted ? FLAG_GRANTED : 0) | (wire->answered ? FLAG_ANSWERED : 0) |
                        (wire->has_capacity ? FLAG_CAPACITY : 0) |
-                       (holds_moved_slots ? FLAG_HOLDS_MOVED_SLOTS : 0)));
+                       (holds_moved_slots ? FLAG_HOLDS_MOVED_SLOTS : 0) |
+                       (wire->capacity.files_are_needed ? FLAG_FILES_ARE_NEEDED : 0)));
     write_u64(out, wire->complete_epoch);
     write_ids(out, wire->silent, wire->silent_count);
     if (wire->has_capacity) {
@@ -140,6 +142,7 @@ static int read_lease(struct reader *reader, struct quorum_wire *wire)
     wire->answered = (flags & FLAG_ANSWERED) != 0;
     wire->has_capacity = (flags & FLAG_CAPACITY) != 0;
     wire->capacity.holds_moved_slots = (flags & FLAG_HOLDS_MOVED_SLOTS) != 0;
+    wire->capacity.files_are_needed = (flags & FLAG_FILES_ARE_NEEDED) != 0;
     wire->complete_epoch = read_u64(reader);
     wire->silent_count = read_ids(reader, wire->silent, QUORUM_SILENT_MAX);
     if (wire->has_capacity) {
@@ -147,7 +150,8 @@ static int read_lease(struct reader *reader, struct quorum_wire *wire)
         wire->capacity.bytes_max = read_u64(reader);
     }
     const bool lawful =
-        (flags & ~FLAGS) == 0 && (wire->has_capacity || !wire->capacity.holds_moved_slots);
+        (flags & ~FLAGS) == 0 &&
+        (wire->has_capacity || (flags & (FLAG_HOLDS_MOVED_SLOTS | FLAG_FILES_ARE_NEEDED)) == 0);
     return lawful ? TORC_OK : TORC_ECORRUPT;
 }
 
@@ -172,6 +176,7 @@ void quorum_wire_encode(const struct quorum_wire *wire, struct buf *out)
         }
         write_ids(out, wire->slow, wire->slow_count);
         return;
+    case QUORUM_PERSISTENCE_WISH: persistence_wish_write(&wire->persistence, out); return;
     case QUORUM_WISH:
         write_id(out, &wire->prefer);
         write_id(out, &wire->forget);
@@ -202,6 +207,7 @@ static int read_body(struct reader *reader, const struct view *known, struct quo
         wire->slow_count = read_ids(reader, wire->slow, QUORUM_SLOW_MAX);
         return has_ready > 1 ? TORC_ECORRUPT : TORC_OK;
     }
+    case QUORUM_PERSISTENCE_WISH: persistence_wish_read(reader, &wire->persistence); return TORC_OK;
     case QUORUM_WISH: {
         read_id(reader, &wire->prefer);
         read_id(reader, &wire->forget);

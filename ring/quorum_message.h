@@ -27,6 +27,7 @@ enum quorum_kind {
     QUORUM_VIEW = 4, /* a decided view */
     QUORUM_REPORT = 5,
     QUORUM_WISH = 6,
+    QUORUM_PERSISTENCE_WISH = 7, /* level 2 */
 };
 
 /* A message with the fields of all kinds; fields that its kind does not have are zero. */
@@ -66,6 +67,8 @@ struct quorum_wire {
     struct node_id forget;
     struct ring_wish ring;           /* owned by the decoded message; tag 0 = none */
     const struct key_groups *groups; /* retained by the decoded message; NULL = none */
+
+    struct persistence_wish persistence;
 };
 
 /* Appends the encoding; out of memory shows in out->failed. */

@@ -104,6 +104,7 @@ struct view *view_clone(const struct view *view)
     memcpy(clone->voters, view->voters, sizeof(clone->voters));
     clone->voter_count = view->voter_count;
     clone->groups = key_groups_retain(view->groups);
+    clone->persistence = view->persistence;
     if (is_sealed(view)) {
         view_expect_like(clone, view);
     }
@@ -267,7 +268,8 @@ bool view_is_like(const struct view *a, const struct view *b)
 {
     bool like = a->node_count == b->node_count && a->copies == b->copies &&
                 a->changing == b->changing && a->turned_back == b->turned_back &&
-                a->keeps_older == b->keeps_older;
+                a->keeps_older == b->keeps_older && a->persistence.mode == b->persistence.mode &&
+                a->persistence.recovery.epoch == b->persistence.recovery.epoch;
     for (size_t i = 0; i < a->node_count && like; i++) {
         like = node_is_like(&a->nodes[i], &b->nodes[i]);
     }
@@ -455,6 +457,18 @@ size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[CO
         }
     }
     return count;
+}
+
+uint64_t view_slot_last_up(const struct view *view, uint16_t slot)
+{
+    uint16_t nodes[COPIES_MAX];
+    uint64_t last_up = 0;
+    for (size_t i = view_owners_placed(view, slot, nodes); i > 0; i--) {
+        const struct view_node *node = &view->nodes[nodes[i - 1]];
+        const uint64_t until = node->status == NODE_UP ? UINT64_MAX : node->last_up;
+        last_up = until > last_up ? until : last_up;
+    }
+    return last_up;
 }
 
 /* Keeps those of the nodes that are syncing. */

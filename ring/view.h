@@ -17,6 +17,7 @@
 #include "base/limits.h"
 #include "ring/key_groups.h"
 #include "ring/node_id.h"
+#include "ring/persistence.h"
 #include "ring/placement.h"
 
 #include <stdbool.h>
@@ -47,7 +48,8 @@ struct view_node {
     bool preferred;        /* leads all slots that it owns; at most one node */
     bool removing;         /* is taken out of the view once it owns nothing; with `lost` it owns
                               nothing from now on */
-    bool lost;             /* not up: what it held when it was last up is gone */
+    bool lost;             /* not up: what it held when it was last up is gone. With persistence a
+                              restart does not make it so: see replication/recovery.h */
     bool left_out;         /* missing, see below: others stand in for it in both rings, and it does
                               not come up until it has no share in either. So a ring change goes on
                               without it */
@@ -84,6 +86,7 @@ struct view {
     size_t removed_count;    /* at most REMOVED_MAX */
 
     const struct key_groups *groups; /* retained; NULL = there have never been any */
+    struct persistence persistence;
 
     const struct view *like; /* until sealed: see view_expect_like; retained */
 
@@ -197,6 +200,8 @@ size_t view_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_
 /* Of a slot that no node that is up owns: the nodes, down or syncing, whose copies count. 0 = all
  * are lost, or there never were any. */
 size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
+/* The last epoch in which the slot had an owner that was up; UINT64_MAX if it has one now. */
+uint64_t view_slot_last_up(const struct view *view, uint16_t slot);
 /* The learners: nodes to which the primary must send the slot, because they are syncing, or because
  * the target ring places the slot there and it has not moved yet. */
 #define VIEW_LEARNERS_MAX (2 * COPIES_MAX)

@@ -10,9 +10,10 @@
 #define VERSION_OF_LEVEL_1 4 /* the number of databases and the level itself come last */
 #define VIEW_FLAG_CHANGING 1
 #define VIEW_FLAG_TURNED_BACK 2
-#define VIEW_FLAG_KEEPS_OLDER 4 /* from level 1 on */
-#define VIEW_FLAG_GROUPS 8      /* from level 2 on; they follow the level */
-#define VIEW_FLAGS 3            /* of level 0 */
+#define VIEW_FLAG_KEEPS_OLDER 4  /* from level 1 on */
+#define VIEW_FLAG_GROUPS 8       /* from level 2 on; they follow the level */
+#define VIEW_FLAG_PERSISTENCE 16 /* from level 2 on; it comes before the groups */
+#define VIEW_FLAGS 3             /* of level 0 */
 #define NODE_FLAG_LEAVING 1
 #define NODE_FLAG_PREFERRED 2
 #define NODE_FLAG_REMOVING 4
@@ -56,6 +57,8 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     assert(view->owners != NULL); /* sealed, so that every field was checked */
     bool has_level = view->level > 0 && reader_level > 0;
     const bool has_groups = view->groups != NULL && reader_level >= GROUPS_LEVEL;
+    const bool has_persistence =
+        view->persistence.mode_epoch != 0 && reader_level >= PERSISTENCE_LEVEL;
     write_u16(out, has_level ? VERSION_OF_LEVEL_1 : VERSION_OF_LEVEL_0);
     write_u64(out, view->epoch);
     buf_append(out, view->cluster_id.bytes, NODE_ID_SIZE);
@@ -66,7 +69,8 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     write_u8(out, (uint8_t)((view->changing ? VIEW_FLAG_CHANGING : 0) |
                             (view->turned_back ? VIEW_FLAG_TURNED_BACK : 0) |
                             (has_level && view->keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) |
-                            (has_groups ? VIEW_FLAG_GROUPS : 0)));
+                            (has_groups ? VIEW_FLAG_GROUPS : 0) |
+                            (has_persistence ? VIEW_FLAG_PERSISTENCE : 0)));
     write_u16(out, (uint16_t)view->node_count);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
@@ -111,6 +115,9 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     if (has_level) {
         write_u16(out, view->databases);
         write_u16(out, view->level);
+    }
+    if (has_persistence) {
+        persistence_write(&view->persistence, out);
     }
     if (has_groups) {
         key_groups_write(view->groups, out);
@@ -214,7 +221,7 @@ static int read_view(struct reader *reader, struct view *view)
     uint8_t flags = read_u8(reader);
     int known = version == VERSION_OF_LEVEL_0
                     ? VIEW_FLAGS
-                    : VIEW_FLAGS | VIEW_FLAG_KEEPS_OLDER | VIEW_FLAG_GROUPS;
+                    : VIEW_FLAGS | VIEW_FLAG_KEEPS_OLDER | VIEW_FLAG_GROUPS | VIEW_FLAG_PERSISTENCE;
     if ((flags & ~known) != 0) {
         return TORC_ECORRUPT;
     }
@@ -246,6 +253,10 @@ static int read_view(struct reader *reader, struct view *view)
         view->databases = read_u16(reader);
         view->level = read_u16(reader);
         reader->failed = reader->failed || view->level == 0; /* or there were two encodings */
+    }
+    if ((flags & VIEW_FLAG_PERSISTENCE) != 0) {
+        persistence_read(reader, &view->persistence);
+        reader->failed = reader->failed || view->level < PERSISTENCE_LEVEL;
     }
     if ((flags & VIEW_FLAG_GROUPS) != 0) {
         error = view->level < GROUPS_LEVEL ? TORC_ECORRUPT : key_groups_read(reader, &view->groups);

@@ -79,16 +79,19 @@ struct config {
     char zone[ZONE_SIZE_MAX + 1];
     char cluster_name[CLUSTER_NAME_SIZE_MAX + 1]; /* default "torc" */
     char state_dir[CONFIG_PATH_SIZE_MAX + 1];     /* default ./torc-PORT */
+    char data_dir[CONFIG_PATH_SIZE_MAX + 1];      /* default: `data` in state_dir */
     char config_file[CONFIG_PATH_SIZE_MAX + 1];
     uint32_t lease_ms;        /* default 2000; the cluster has its founder's value */
     uint32_t replace_after_s; /* default 600; 0 = never */
     uint32_t leave_timeout_s; /* default 30 */
     enum config_acks acks;
-    bool bootstrap;      /* the first node of `join` founds the cluster if there is none */
-    bool auto_rebalance; /* gets its share of the slots when it joins; default yes */
-    bool threads_given;  /* somebody has set --threads, */
-    bool memory_given;   /* or --memory: see config_machine.h */
-    bool keeps_older;    /* --last-copy-lost older; the cluster has its founder's value */
+    bool bootstrap;         /* the first node of `join` founds the cluster if there is none */
+    bool auto_rebalance;    /* gets its share of the slots when it joins; default yes */
+    bool threads_given;     /* somebody has set --threads, */
+    bool memory_given;      /* or --memory: see config_machine.h */
+    bool keeps_older;       /* --last-copy-lost older; the cluster has its founder's value */
+    bool persist_given;     /* somebody has set --persist, */
+    unsigned persist_asked; /* to this enum persist_mode, which the node asks the cluster for */
 
     uint16_t tls_port;        /* 0 = no TLS, as the next three */
     uint16_t tls_direct_port; /* default tls_port + 1000 */
@@ -111,6 +114,7 @@ struct config {
     char http_hosts[CONFIG_HOSTS_SIZE_MAX + 1]; /* NAME[,NAME...]: see admin/http_hosts.h */
 
     _Atomic uint32_t databases; /* default 16; once in a cluster, the value of its founder */
+    _Atomic int persist;        /* enum persist_mode; once in a cluster, that of the view */
 
     /* CONFIG SET may change these at any time: relaxed atomics, any thread */
     _Atomic uint64_t memory_bytes_max; /* 0 = no limit */
@@ -119,6 +123,7 @@ struct config {
     _Atomic int log_level;
     _Atomic uint32_t proxy_timeout_ms;        /* default 5000 */
     _Atomic uint32_t min_replicas;            /* see requests/min_replicas.h; default 0 */
+    _Atomic uint32_t snapshot_every_s;        /* default 300; 0 = never */
     _Atomic uint32_t batch_wait_us;           /* see os/pacing.h; default 200; 0 = never */
     _Atomic uint32_t busy_reply_threshold_ms; /* see core/script_run.h; default 5000; 0 = never */
     _Atomic int protected_mode;               /* default yes */

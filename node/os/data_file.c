@@ -1,0 +1,133 @@
+#include "node/os/data_file.h"
+
+#include "base/error.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+int data_folder_make(const char *folder)
+{
+    char parent[PATH_MAX];
+    if (mkdir(folder, 0700) != 0) {
+        return errno == EEXIST ? TORC_OK : TORC_EIO;
+    }
+    snprintf(parent, sizeof(parent), "%s/..", folder);
+    return data_folder_sync(parent);
+}
+
+int data_folder_list(const char *folder, void (*visit)(void *context, const char *name),
+                     void *context)
+{
+    DIR *entries = opendir(folder);
+    if (entries == NULL) {
+        return errno == ENOENT ? TORC_OK : TORC_EIO;
+    }
+    for (const struct dirent *entry = readdir(entries); entry != NULL; entry = readdir(entries)) {
+        visit(context, entry->d_name);
+    }
+    closedir(entries);
+    return TORC_OK;
+}
+
+int data_folder_sync(const char *folder)
+{
+    const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int result = fd >= 0 && fsync(fd) == 0 ? TORC_OK : TORC_EIO;
+    if (fd >= 0) {
+        data_file_close(fd);
+    }
+    return result;
+}
+
+uint64_t data_folder_room(const char *folder)
+{
+    struct statvfs system;
+    return statvfs(folder, &system) == 0 && system.f_blocks > 0
+               ? (uint64_t)system.f_bavail * system.f_frsize
+               : UINT64_MAX;
+}
+
+int data_file_create(const char *path, int *fd)
+{
+    *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return *fd >= 0 ? TORC_OK : TORC_EIO;
+}
+
+int data_file_open(const char *path, int *fd, uint64_t *size)
+{
+    struct stat status;
+    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* or a pipe of that name would hang it */
+    if (*fd < 0) {
+        return errno == ENOENT ? TORC_ENOTFOUND : TORC_EIO;
+    }
+    if (fstat(*fd, &status) != 0) {
+        data_file_close(*fd);
+        *fd = -1;
+        return TORC_EIO;
+    }
+    *size = (uint64_t)status.st_size;
+    return TORC_OK;
+}
+
+void data_file_close(int fd)
+{
+    const int error = errno;
+    close(fd);
+    errno = error;
+}
+
+int data_file_read(int fd, uint64_t offset, char *out, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        const ssize_t got = pread(fd, out + done, size - done, (off_t)(offset + done));
+        if (got == 0 || (got < 0 && errno != EINTR)) {
+            errno = got == 0 ? EIO : errno;
+            return TORC_EIO;
+        }
+        done += got > 0 ? (size_t)got : 0;
+    }
+    return TORC_OK;
+}
+
+int data_file_write(int fd, uint64_t offset, struct bytes data)
+{
+    for (size_t done = 0; done < data.size;) {
+        const ssize_t put = pwrite(fd, data.data + done, data.size - done, (off_t)(offset + done));
+        if (put < 0 && errno != EINTR) {
+            return TORC_EIO;
+        }
+        done += put > 0 ? (size_t)put : 0;
+    }
+    return TORC_OK;
+}
+
+int data_file_sync(int fd)
+{
+    return fdatasync(fd) == 0 ? TORC_OK : TORC_EIO;
+}
+
+int data_file_truncate(int fd, uint64_t size)
+{
+    return ftruncate(fd, (off_t)size) == 0 ? TORC_OK : TORC_EIO;
+}
+
+void data_file_uncache(int fd)
+{
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+int data_file_remove(const char *path)
+{
+    return unlink(path) == 0 || errno == ENOENT ? TORC_OK : TORC_EIO;
+}
+
+int data_file_rename(const char *path, const char *new_path)
+{
+    return rename(path, new_path) == 0 || errno == ENOENT ? TORC_OK : TORC_EIO;
+}

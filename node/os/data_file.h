@@ -1,0 +1,41 @@
+/*
+ * All that persistence asks of the file system, so that the simulator can replace it. Every
+ * function may wait for the disk. They return 0, or TORC_EIO with errno.
+ */
+#ifndef TORC_NODE_OS_DATA_FILE_H
+#define TORC_NODE_OS_DATA_FILE_H
+
+#include "base/attributes.h"
+#include "base/bytes.h"
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* Makes it durably, unless it is there. Its parent must exist. */
+int data_folder_make(const char *folder) TORC_MUST_USE;
+/* Visits the name of each entry. A folder that does not exist has none. */
+int data_folder_list(const char *folder, void (*visit)(void *context, const char *name),
+                     void *context) TORC_MUST_USE;
+/* Makes durable which files it has. */
+int data_folder_sync(const char *folder) TORC_MUST_USE;
+/* Free bytes of its file system; UINT64_MAX if that is not known. */
+uint64_t data_folder_room(const char *folder);
+
+/* For writing. It must not exist. */
+int data_file_create(const char *path, int *fd) TORC_MUST_USE;
+/* For reading. TORC_ENOTFOUND too. */
+int data_file_open(const char *path, int *fd, uint64_t *size) TORC_MUST_USE;
+void data_file_close(int fd);
+/* All of these bytes, or it fails. */
+int data_file_read(int fd, uint64_t offset, char *out, size_t size) TORC_MUST_USE;
+int data_file_write(int fd, uint64_t offset, struct bytes data) TORC_MUST_USE;
+/* After a failure nothing is known of what was written since the last success. */
+int data_file_sync(int fd) TORC_MUST_USE;
+int data_file_truncate(int fd, uint64_t size) TORC_MUST_USE;
+/* Drops synced pages from the kernel's cache, so that the next read comes from the disk. */
+void data_file_uncache(int fd);
+/* These succeed if there is no such file. */
+int data_file_remove(const char *path) TORC_MUST_USE;
+int data_file_rename(const char *path, const char *new_path) TORC_MUST_USE;
+
+#endif

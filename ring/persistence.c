@@ -1,0 +1,100 @@
+#include "ring/persistence.h"
+
+#define FLAG_PINNED 1
+#define FLAG_HAS_CUT 2
+
+const char *persist_mode_name(enum persist_mode mode)
+{
+    static const char *const names[] = {"off", "snapshot", "everysec", "always"};
+    return names[mode];
+}
+
+static bool set_mode(struct persistence *persistence, uint8_t mode, bool pins, uint64_t epoch)
+{
+    if (mode == persistence->mode ? !pins || persistence->pinned : persistence->pinned && !pins) {
+        return false;
+    }
+    if (mode == PERSIST_OFF || persistence->mode == PERSIST_OFF) {
+        *persistence = (struct persistence){.on_epoch = mode == PERSIST_OFF ? 0 : epoch};
+    }
+    if (mode != persistence->mode || persistence->mode_epoch == 0) {
+        persistence->mode_epoch = epoch;
+    }
+    persistence->mode = mode;
+    persistence->pinned = pins;
+    return true;
+}
+
+bool persistence_grant(struct persistence *persistence, const struct persistence_wish *wish,
+                       uint64_t epoch)
+{
+    const bool is_on = persistence_is_on(persistence);
+    switch ((enum persistence_wish_kind)wish->kind) {
+    case WISH_NOTHING: return false;
+    case WISH_MODE:
+    case WISH_PINNED_MODE:
+        return set_mode(persistence, (uint8_t)wish->value, wish->kind == WISH_PINNED_MODE, epoch);
+    case WISH_HAS_CUT:
+        if (!is_on || persistence->has_cut) {
+            return false;
+        }
+        persistence->has_cut = true;
+        return true;
+    case WISH_RECOVERY:
+        if (is_on) {
+            persistence->recovery =
+                (struct recovery){epoch, wish->value, persistence_first_count(epoch)};
+        }
+        return is_on;
+    case WISH_RECOVERY_AGAIN:
+        if (persistence->recovery.epoch == 0) {
+            return false;
+        }
+        persistence->recovery.epoch = epoch;
+        return true;
+    }
+    return false;
+}
+
+void persistence_write(const struct persistence *persistence, struct buf *out)
+{
+    write_u8(out, persistence->mode);
+    write_u8(out, (uint8_t)((persistence->pinned ? FLAG_PINNED : 0) |
+                            (persistence->has_cut ? FLAG_HAS_CUT : 0)));
+    write_u64(out, persistence->mode_epoch);
+    write_u64(out, persistence->on_epoch);
+    write_u64(out, persistence->recovery.epoch);
+    write_u64(out, persistence->recovery.cut);
+    write_u64(out, persistence->recovery.result);
+}
+
+void persistence_read(struct reader *reader, struct persistence *out)
+{
+    out->mode = read_u8(reader);
+    const uint8_t flags = read_u8(reader);
+    out->pinned = (flags & FLAG_PINNED) != 0;
+    out->has_cut = (flags & FLAG_HAS_CUT) != 0;
+    out->mode_epoch = read_u64(reader);
+    out->on_epoch = read_u64(reader);
+    out->recovery.epoch = read_u64(reader);
+    out->recovery.cut = read_u64(reader);
+    out->recovery.result = read_u64(reader);
+    reader->failed = reader->failed || out->mode > PERSIST_ALWAYS || out->mode_epoch == 0 ||
+                     (flags & ~(FLAG_PINNED | FLAG_HAS_CUT)) != 0 ||
+                     persistence_is_on(out) != (out->on_epoch != 0);
+}
+
+void persistence_wish_write(const struct persistence_wish *wish, struct buf *out)
+{
+    write_u8(out, wish->kind);
+    write_u64(out, wish->value);
+}
+
+void persistence_wish_read(struct reader *reader, struct persistence_wish *out)
+{
+    out->kind = read_u8(reader);
+    out->value = read_u64(reader);
+    const bool is_mode = out->kind == WISH_MODE || out->kind == WISH_PINNED_MODE;
+    reader->failed = reader->failed || out->kind > WISH_RECOVERY_AGAIN ||
+                     (is_mode && out->value > PERSIST_ALWAYS);
+}
