@@ -28,6 +28,7 @@
 #include "replication/outcomes.h"
 #include "replication/pieces.h"
 #include "replication/transactions.h"
+#include "replication/unfinished.h"
 #include "ring/view.h"
 
 #include <stdbool.h>
@@ -77,6 +78,7 @@ enum member_stage {
 struct copy_member {
     struct replica_stream *stream; /* NULL = none yet */
     uint64_t position;             /* in the stream: end of the last operation sent */
+    struct unfinished unfinished;  /* from MEMBER_FOLLOWING on */
     uint64_t attached_at;          /* in the stream: end of what attached it, or of what `asks` */
     uint64_t cursor; /* where its refill continues; or the next sequence that it has missed, 0 = not
                         known */
@@ -183,6 +185,8 @@ struct copy_host {
      * the process, because the copies would differ. */
     void (*stream_append)(void *context, struct replica_stream *stream, const struct op *op,
                           uint64_t *position);
+    /* The position up to which the replica has acknowledged or skipped everything. */
+    uint64_t (*stream_acked)(const struct replica_stream *stream);
     /* Says whether the operations that end in [first, last] were acknowledged. */
     enum member_acks (*stream_acks)(void *context, struct replica_stream *stream, uint64_t first,
                                     uint64_t last);

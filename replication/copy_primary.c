@@ -17,6 +17,7 @@
 #include "replication/copy_internal.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 /* A key that is changed while its slot is refilled is sent whole. One of this size and more only
  * the first time; then what is done to it is told. So many keys are remembered for that. */
@@ -25,6 +26,9 @@
 #endif
 #define COPY_TOLD_MAX 1024u
 #define COPY_WHOLE_STEP (64u * 1024) /* bytes between two looks at the stream */
+/* With more keys, or a longer one, all keys of the slot count as unfinished. */
+#define HASHED_KEYS_MAX 32u
+#define HASHED_SIZE_MAX 1024u
 
 struct feed {
     const struct copy_host *host;
@@ -110,6 +114,7 @@ static void attach(const struct copy_host *host, const struct copy *copy,
     member->declined = false;
     member->stage = confirm ? MEMBER_ATTACHED : MEMBER_FOLLOWING;
     member->attached_at = member->position;
+    member->unfinished = unfinished_until(member->position);
     pieces_destroy(member->pieces);
     member->pieces = NULL;
 }
@@ -252,6 +257,30 @@ static void send_changed_joined(const struct copy_host *host, const struct copy 
     buf_deinit(&joined);
 }
 
+static __attribute__((noinline)) uint64_t bits_of_keys(const struct effects *effects)
+{
+    const struct bytes *keys = effects->keys;
+    uint64_t bits = keys == NULL || effects->key_count > HASHED_KEYS_MAX ? UNFINISHED_ANY_KEY : 0;
+    for (size_t i = 0; bits != UNFINISHED_ANY_KEY && i < effects->key_count; i++) {
+        bits |= keys[i].size > HASHED_SIZE_MAX
+                    ? UNFINISHED_ANY_KEY
+                    : unfinished_bits(XXH3_64bits(keys[i].data, keys[i].size));
+    }
+    return bits;
+}
+
+static void send_effect(const struct copy_host *host, const struct copy *copy,
+                        struct copy_member *member, const struct op *op,
+                        const struct effects *effects)
+{
+    const bool older_is_done = host->stream_acked(member->stream) >= member->unfinished.older_end;
+    unfinished_add(&member->unfinished,
+                   TORC_LIKELY(effects->hash != 0) ? unfinished_bits(effects->hash)
+                                                   : bits_of_keys(effects),
+                   member->position, older_is_done);
+    copy_append(host, copy, member, *op);
+}
+
 void copy_feed_members(struct copy *copy, const struct copy_host *host, const struct op *op,
                        const struct effects *effects)
 {
@@ -264,7 +293,7 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
             member->cursor = op->sequence;
             member->equal = false;
         } else if (member->stage >= MEMBER_FOLLOWING) {
-            copy_append(host, copy, member, *op);
+            send_effect(host, copy, member, op, effects);
         } else if (member->stage == MEMBER_REFILLING) {
             send_changed_joined(host, copy, member, effects);
         } else {

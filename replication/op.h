@@ -74,7 +74,8 @@ struct effects {
     size_t value_at;          /* it stands before this place of the text */
     const struct bytes *keys; /* that may have changed; NULL = any key of the slot */
     size_t key_count;
-    uint16_t database;                   /* of the keys; DATABASE_ANY = several */
+    uint64_t hash;     /* XXH3 of the only one of them that has changed; 0 = not known */
+    uint16_t database; /* of the keys; DATABASE_ANY = several */
     const struct write_name *write_name; /* NULL = none; else every copy keeps it, with `reply` */
     struct bytes reply;
 };

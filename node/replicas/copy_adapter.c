@@ -143,11 +143,16 @@ static void stream_append_op(void *context, struct replica_stream *stream, const
     }
 }
 
+static uint64_t stream_acked(const struct replica_stream *stream)
+{
+    return atomic_load_explicit(&stream->acked, memory_order_acquire);
+}
+
 static enum member_acks stream_acks(void *context, struct replica_stream *stream, uint64_t first,
                                     uint64_t last)
 {
     (void)context;
-    if (atomic_load_explicit(&stream->acked, memory_order_acquire) < last) {
+    if (stream_acked(stream) < last) {
         return MEMBER_ACKS_PENDING;
     }
     if (!atomic_load_explicit(&stream->skipped_any, memory_order_acquire)) {
@@ -709,6 +714,7 @@ void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct w
                                          .stream_ended = stream_ended,
                                          .stream_has_room = stream_has_room,
                                          .stream_append = stream_append_op,
+                                         .stream_acked = stream_acked,
                                          .stream_acks = stream_acks,
                                          .data_clear = data_clear,
                                          .data_apply = data_apply,

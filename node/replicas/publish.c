@@ -43,15 +43,46 @@ void slot_collect_acks(const struct worker *worker, const struct slot *slot, str
     }
 }
 
+static inline bool is_awaited(const struct copy_member *member, uint64_t position)
+{
+    return member->stage == MEMBER_ATTACHED &&
+           atomic_load_explicit(&member->stream->acked, memory_order_acquire) < position;
+}
+
 void slot_collect_all_acks(const struct slot *slot, struct ack_set *acks)
 {
     for (unsigned i = 0; i < slot->copy.member_count; i++) {
         const struct copy_member *member = &slot->copy.members[i];
-        if (member->stage == MEMBER_ATTACHED &&
-            atomic_load_explicit(&member->stream->acked, memory_order_acquire) < member->position) {
+        if (is_awaited(member, member->position)) {
             ack_set_add(acks, member->stream, member->position, member->position);
         }
     }
+}
+
+void slot_collect_key_acks(const struct worker *worker, const struct slot *slot, uint64_t hash,
+                           struct ack_set *acks)
+{
+    for (unsigned i = 0; i < slot->copy.member_count; i++) {
+        const struct copy_member *member = &slot->copy.members[i];
+        if (TORC_LIKELY(!is_awaited(member, member->position))) {
+            continue;
+        }
+        const uint64_t end =
+            unfinished_end(&member->unfinished, unfinished_bits(hash), member->position);
+        if (is_awaited(member, end) && worker->node->config.acks != ACKS_PRIMARY) {
+            ack_set_add(acks, member->stream, end, end);
+        }
+    }
+}
+
+bool slot_is_acknowledged(const struct slot *slot)
+{
+    for (unsigned i = 0; i < slot->copy.member_count; i++) {
+        if (is_awaited(&slot->copy.members[i], slot->copy.members[i].position)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void slot_guard_events(struct worker *worker, const struct slot *slot)

@@ -35,7 +35,14 @@ void slot_publish_unchanged(struct worker *worker, struct slot *slot,
 /* Adds to `acks` everything that a reply about this slot must wait for. */
 void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks);
 
-/* The same, also with --acks primary: for what other slots rest on. */
+/* The same for a read of one key that has changed nothing. It waits only for the last write of that
+ * key. `hash`: key_hash. */
+void slot_collect_key_acks(const struct worker *worker, const struct slot *slot, uint64_t hash,
+                           struct ack_set *acks);
+/* True if no reply about this slot has to wait for an acknowledgement. */
+bool slot_is_acknowledged(const struct slot *slot);
+
+/* As slot_collect_acks, also with --acks primary: for what other slots rest on. */
 void slot_collect_all_acks(const struct slot *slot, struct ack_set *acks);
 
 /* Call it after effects that may have had keyspace events. These wait as a reply about the slot

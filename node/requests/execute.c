@@ -1,4 +1,5 @@
 #include "node/requests/execute.h"
+#include "node/requests/call_acks.h"
 #include "node/requests/call_counts.h"
 
 #include "base/error.h"
@@ -213,6 +214,7 @@ static void tell_members(struct worker *worker, struct slot *slot,
     if (TORC_LIKELY((execution->command->flags & (COMMAND_ANY_KEY | COMMAND_BATCH)) == 0)) {
         effects.keys = execution->argv + 1;
         effects.key_count = execution->argc - 1;
+        effects.hash = hash_of_only_key(execution);
     } else if ((execution->command->flags & COMMAND_ANY_KEY) == 0) {
         effects.keys = changed = changed_keys(worker, call, &effects.key_count);
     }
@@ -472,7 +474,7 @@ static void suspend(struct slot *slot, const struct execution *execution, struct
 }
 
 /* Passes on what the call has done: to the replicas, to those who observe its keys, and to the
- * answer, which rests on all that the members were sent. */
+ * answer. */
 static inline __attribute__((always_inline)) void end_call(struct slot *slot,
                                                            const struct execution *execution,
                                                            struct call *call, enum run_mode mode,
@@ -495,9 +497,7 @@ static inline __attribute__((always_inline)) void end_call(struct slot *slot,
         report_keys(worker, slot, execution, call);
     }
     if (slot->copy.member_count > 0 && replied) {
-        TORC_UNLIKELY((execution->command->flags & COMMAND_ALL_ACKS) != 0)
-        ? slot_collect_all_acks(slot, &execution->answer->acks)
-        : slot_collect_acks(worker, slot, &execution->answer->acks);
+        call_collect_acks(slot, execution, call);
     }
 }
 

@@ -1,10 +1,14 @@
 """Copies: what is acknowledged is on the replica too."""
 
+import contextlib
 import time
 
 import pytest
 
-from torc_cluster import PATIENCE, random_keys, slot_of, wait_until
+from test_blocking import led_by
+from test_debug_requests import requests_at
+from test_locked_slots import is_silent
+from torc_cluster import PATIENCE, encode, random_keys, slot_of, wait_until
 
 
 @pytest.fixture
@@ -82,3 +86,28 @@ def test_what_is_done_regularly_is_done_beside_replicated_writes(new_cluster):
         deadline = time.monotonic() + 10 * PATIENCE
         while not let_go():
             assert time.monotonic() < deadline, "an idle client is still there"
+
+
+def test_beside_a_stalled_replica_only_reads_of_written_keys_wait(new_cluster):
+    cluster = new_cluster(2, ["--lease-ms", 5000])
+    primary, replica = cluster[0], cluster[1]
+    tag = "{%s}" % led_by(cluster, primary, "tag")
+    assert primary.ask("MSET", tag + "set", "old", tag + "other", "old") == b"OK"
+    cluster.wait_copied([tag + "set"])
+    waiting = [(("SET", tag + "set", "new"), b"OK"),
+               (("EVAL", "return redis.call('incr', ARGV[1])", 1, tag, tag + "counted"), 1),
+               (("GET", tag + "set"), b"new"),
+               (("MGET", tag + "other", tag + "counted"), [b"old", b"1"])]
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(primary.raw()) for _ in waiting]
+        replica.pause()
+        try:
+            for count, (client, (words, _)) in enumerate(zip(clients, waiting), 1):
+                client.send(encode(*words))
+                wait_until(lambda: sum(at["wait"] == "replicas" for at in requests_at(primary)) == count)
+            assert primary.ask("GET", tag + "other") == b"old"
+            assert primary.ask("EXISTS", tag + "other", tag + "absent") == 1
+            assert is_silent(*clients)
+        finally:
+            replica.resume()
+        assert [client.reply() for client in clients] == [reply for _, reply in waiting]

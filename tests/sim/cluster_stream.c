@@ -49,6 +49,11 @@ static void append_op(void *context, struct replica_stream *stream, const struct
     }
 }
 
+static uint64_t stream_acked(const struct replica_stream *stream)
+{
+    return stream->stream.acked;
+}
+
 static enum member_acks stream_acks(void *context, struct replica_stream *stream, uint64_t first,
                                     uint64_t last)
 {
@@ -112,6 +117,7 @@ void sim_host_init(struct sim_node *node)
         .stream_ended = stream_ended,
         .stream_has_room = stream_has_room,
         .stream_append = append_op,
+        .stream_acked = stream_acked,
         .stream_acks = stream_acks,
         .caught_up = caught_up,
         .refill_size = refill_size,

@@ -69,6 +69,11 @@ static void stream_append(void *context, struct replica_stream *stream, const st
     made->end = *position = stream->appended;
 }
 
+static uint64_t stream_acked(const struct replica_stream *stream)
+{
+    return stream->delivered == 0 ? 0 : stream->ops[stream->delivered - 1].end;
+}
+
 static enum member_acks stream_acks(void *context, struct replica_stream *stream, uint64_t first,
                                     uint64_t last)
 {
@@ -299,6 +304,7 @@ void fake_cluster_init(struct fake_cluster *cluster)
                                         .stream_ended = stream_ended,
                                         .stream_has_room = stream_has_room,
                                         .stream_append = stream_append,
+                                        .stream_acked = stream_acked,
                                         .stream_acks = stream_acks,
                                         .data_clear = data_clear,
                                         .data_apply = data_apply,
