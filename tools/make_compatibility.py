@@ -87,6 +87,7 @@ def read_table() -> dict[str, Command]:
     """By name, as clients write it."""
     paths = sorted((ROOT / "node" / "table").glob("*.c"))
     source = "".join(path.read_text(encoding="utf-8") for path in paths)
+    internal = ["COMMAND_INTERNAL", *re.findall(r"^#define (\w+) .*COMMAND_INTERNAL", source, re.MULTILINE)]
     commands = {}
     for name, _, flags, route, _, _, handler, summary in ROW.findall(source):
         summary = "".join(re.findall(r'"([^"]*)"', summary))
@@ -94,7 +95,7 @@ def read_table() -> dict[str, Command]:
         commands[name.upper().replace("|", " ")] = Command(
             scope_of(name, route, flags, handler),
             re.sub("^Refused[:,] ", "", summary).rstrip(".") if refused else summary,
-            "COMMAND_INTERNAL" in flags, handler == "NULL", refused)
+            any(flag in flags for flag in internal), handler == "NULL", refused)
     for name, reason in REFUSED_ROW.findall(source):
         commands["CLUSTER " + name.upper()] = Command(Scope.PLAIN, reason.rstrip("."), refused=True)
     written = len(re.findall(r'\{"[a-z]|PLACED_BY_HAND\("', source))

@@ -4,10 +4,10 @@
 
 static const struct command torc_check_subcommands[] = {
     {"torc.check|start", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_check_start_command,
-     "Has the copies of the slots that the node leads compared.", "7.0.0",
+     "Starts comparing the node's slots with their replicas.", "7.0.0",
      "O(N) where N is the number of slots; the comparing goes on behind.", NULL},
     {"torc.check|status", 2, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_check_status_command,
-     "Returns how far that is, and which copies of the node differ.", "7.0.0", O_N_NODES, NULL},
+     "Returns the progress of a check, and the copies that differ.", "7.0.0", O_N_NODES, NULL},
     {0},
 };
 
@@ -26,9 +26,9 @@ static const struct command torc_group_subcommands[] = {
 
 static const struct command torc_ring_subcommands[] = {
     {"torc.ring|cancel", 3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_ring_cancel_command,
-     "Turns the ring change under way back.", "7.0.0", "O(1)", .syntax = "tag"},
+     "Cancels the ring change under way.", "7.0.0", "O(1)", .syntax = "tag"},
     {"torc.ring|change", -5, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_ring_change_command,
-     "Asks for other weights of some nodes.", "7.0.0", O_N_NODES,
+     "Changes the weights of some nodes.", "7.0.0", O_N_NODES,
      .syntax = "tag (node-id (weight:int | REMOVE)) ..."},
     {0},
 };
@@ -241,7 +241,7 @@ const struct command cluster_rows[] = {
      "Takes a lock, or makes it last longer, and returns its fencing token.", "7.0.0", "O(1)",
      .syntax = "key owner milliseconds:int [XX]"},
     {"torc.once", -6, WRITE | FAST | COMMAND_NAMES_WRITE, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
-     torc_once_command, "Carries a write out once, however often it is sent.", "7.0.0",
+     torc_once_command, "Executes a write once, however often it is sent.", "7.0.0",
      "Depends on the command that is executed.",
      .syntax = "origin id:int settled:int age:int command [arg ...]"},
     {"torc.quorum", -1, LOADING | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
@@ -271,7 +271,7 @@ const struct command cluster_rows[] = {
     {"torc.twins", -1, LOADING | COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
      torc_twins_command, "Tells of two processes with one identity.", "7.0.0", "O(1)", NULL},
     {"torc.unlock", 3, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, torc_unlock_command,
-     "Gives a lock back.", "7.0.0", "O(1)", .syntax = "key owner"},
+     "Releases a lock.", "7.0.0", "O(1)", .syntax = "key owner"},
     {"torc.view", -1, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_view_command,
      "Returns the view of the cluster.", "7.0.0", O_N_NODES, .syntax = "[LEVEL level:int | EPOCH]"},
     {0},

@@ -108,3 +108,11 @@ def test_the_listed_options_of_config_set_are_those_of_the_code():
     local = {name for name, option in options.items() if ".changeable = true" in option} - shared
     table = rows("operations.md", "Change an option while the cluster runs")
     assert [set(re.findall(r"`([^`]+)`", row[0])) for row in table] == [shared, local]
+
+
+def test_the_listed_commands_of_our_own_are_for_clients(cluster):
+    known = {name.decode().upper().split("|")[0] for name in cluster[0].ask("COMMAND", "LIST")}
+    listed = {name for row in rows("compatibility.md", "Other commands")
+              for name in re.findall(r"`(TORC[^` ]+)", row[0])}
+    assert listed
+    assert listed <= known
