@@ -98,6 +98,7 @@ static void break_down(struct connection *connection, const char *reason)
     bool was_up = connection->state == CONNECTION_UP;
     close_socket(connection);
     buf_reset(&connection->out, OUTPUT_KEEP_SIZE);
+    connection->earlier.kind = REPLY_VALUE;
     if (reply_reader_reset(&connection->reader) != TORC_OK) {
         reason = "out of memory";
     }
@@ -270,10 +271,19 @@ static int take_replies(struct connection *connection)
             /* Nobody asked: a server that is full, say, sends an error and hangs up. */
             return refuse(connection, reply);
         }
+        if (connection->earlier.kind == REPLY_ERROR) {
+            reply = &connection->earlier;
+        }
+        if (connection->ring[connection->head].earlier_replies > 0) {
+            connection->ring[connection->head].earlier_replies--;
+            connection->earlier = *reply;
+            continue;
+        }
         struct operation operation = ring_pop(connection);
         if (!operation.silent) {
             events->reply(connection, &operation, reply);
         }
+        connection->earlier.kind = REPLY_VALUE;
     }
 }
 

@@ -22,13 +22,14 @@
 #include <stdint.h>
 
 struct operation {
-    uint64_t start_ns; /* when it was sent, or should have been (open loop) */
-    uint64_t key;      /* index in the key space or in the trace */
-    uint64_t hash;     /* of a trace key; 0 else */
-    uint8_t kind;      /* enum operation_kind */
-    uint8_t attempts;  /* redirections followed so far */
-    bool silent;       /* its reply counts for nothing: ASKING */
-    bool load;         /* part of the loading */
+    uint64_t start_ns;       /* when it was sent, or should have been (open loop) */
+    uint64_t key;            /* index in the key space or in the trace */
+    uint64_t hash;           /* of a trace key; 0 else */
+    uint8_t kind;            /* enum operation_kind */
+    uint8_t attempts;        /* redirections followed so far */
+    uint8_t earlier_replies; /* still to come before its last one */
+    bool silent;             /* its reply counts for nothing: ASKING */
+    bool load;               /* part of the loading */
 };
 
 struct connection;
@@ -85,6 +86,7 @@ struct connection {
     const char *failure; /* CLOSED: why opening failed at once; reported by the timer */
     char refusal[REPLY_ERROR_SIZE_MAX + 1]; /* why the server or TLS has ended it */
     struct reply_reader reader;
+    struct reply earlier;   /* to the oldest operation; if an error, it stands for the last reply */
     struct buf out;         /* unsent requests */
     struct operation *ring; /* waiting for replies, oldest at head; capacity is a power of two */
     size_t head;

@@ -43,9 +43,32 @@ static struct connection *route(struct client *client, const struct operation *o
     return worker_connection(client, &worker->map.servers[server], server);
 }
 
-static void append_request(const struct run *run, struct buf *out,
+static uint64_t draw_key(struct worker *worker)
+{
+    const struct run *run = worker->run;
+    return run->options->zipf_exponent > 0.0 ? zipf_next(&run->zipf, &worker->prng) - 1
+                                             : prng_below(&worker->prng, run->options->keys);
+}
+
+static void append_commands(struct worker *worker, struct buf *out, uint64_t first_key)
+{
+    const struct request_format *format = &worker->run->format;
+    uint64_t keys[REQUEST_KEYS_MAX];
+    keys[0] = first_key;
+    for (size_t i = 1; i < format->commands.key_count; i++) {
+        keys[i] = draw_key(worker);
+    }
+    request_append_commands(format, out, keys);
+}
+
+static void append_request(struct worker *worker, struct buf *out,
                            const struct operation *operation)
 {
+    const struct run *run = worker->run;
+    if (operation->kind == OPERATION_COMMANDS) {
+        append_commands(worker, out, operation->key);
+        return;
+    }
     bool set = operation->kind == OPERATION_SET;
     if (run->trace.count == 0) {
         if (set) {
@@ -90,7 +113,7 @@ static void stage(struct client *client, struct connection *connection,
         run_fail(worker->run, "out of memory");
         return;
     }
-    append_request(worker->run, &connection->out, operation);
+    append_request(worker, &connection->out, operation);
     client->outstanding++;
     worker->outstanding++;
     mark_dirty(worker, connection);
@@ -153,8 +176,11 @@ static struct operation draw(struct worker *worker, uint64_t start_ns)
         .start_ns = start_ns,
         .kind = (uint8_t)(set ? OPERATION_SET : OPERATION_GET),
     };
-    operation.key = options->zipf_exponent > 0.0 ? zipf_next(&run->zipf, &worker->prng) - 1
-                                                 : prng_below(&worker->prng, options->keys);
+    if (options->command_count > 0) {
+        operation.kind = OPERATION_COMMANDS;
+        operation.earlier_replies = (uint8_t)(options->command_count - 1);
+    }
+    operation.key = draw_key(worker);
     return operation;
 }
 

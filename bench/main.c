@@ -226,6 +226,8 @@ static int prepare_workload(struct run *run)
         .key_count = options->keys,
         .value_size = options->size,
         .value_seed = options->seed,
+        .commands = options->commands,
+        .command_count = options->command_count,
     };
     if (options->trace_path != NULL) {
         char error[TRACE_ERROR_SIZE];
@@ -241,11 +243,13 @@ static int prepare_workload(struct run *run)
     if (options->zipf_exponent > 0.0) {
         zipf_init(&run->zipf, options->keys, options->zipf_exponent);
     }
-    if (request_format_init(&run->format, &format) != TORC_OK) {
-        complain("out of memory");
-        return EXIT_USAGE;
+    switch (request_format_init(&run->format, &format)) {
+    case TORC_OK: return EXIT_GOOD;
+    case TORC_EINVAL: complain("--command: empty, or __same__ before the first __key__"); break;
+    case TORC_ETOOBIG: complain("--command: more than 1000 times __key__"); break;
+    default: complain("out of memory"); break;
     }
-    return EXIT_GOOD;
+    return EXIT_USAGE;
 }
 
 static int prepare_servers(struct run *run)

@@ -23,6 +23,7 @@ enum option_code {
     OPTION_KEYS,
     OPTION_SIZE,
     OPTION_RATIO,
+    OPTION_COMMAND,
     OPTION_DIST,
     OPTION_RATE,
     OPTION_SECONDS,
@@ -42,6 +43,7 @@ struct parse {
     struct bench_options *options;
     char *error;
     bool load_said;
+    bool ratio_said;
     bool seconds_said;
 };
 
@@ -60,6 +62,9 @@ const char *options_help(void)
            "      --keys N             keys in the key space (1000000)\n"
            "      --size B             bytes of a value (64)\n"
            "      --ratio SET:GET      mix of operations (1:9)\n"
+           "      --command TEXT       send this instead, as in 'MGET __key__ __key__';\n"
+           "                           __same__ repeats a key, __value__ is the value.\n"
+           "                           Several are sent together, as one operation\n"
            "      --dist uniform|zipf:S  how keys are chosen (uniform)\n"
            "      --key-prefix TEXT    before every key (\"key:\"; nothing with --trace)\n"
            "      --trace FILE         GET the keys of FILE, one a line, plain or compressed\n"
@@ -151,7 +156,7 @@ static int take_mode(const struct parse *parse)
     return TORC_OK;
 }
 
-static int take_ratio(const struct parse *parse)
+static int take_ratio(struct parse *parse)
 {
     char set_text[8] = "";
     uint64_t set = 0;
@@ -169,8 +174,18 @@ static int take_ratio(const struct parse *parse)
                     "both 0, as in 1:9",
                     optarg);
     }
+    parse->ratio_said = true;
     parse->options->ratio_set = (unsigned)set;
     parse->options->ratio_get = (unsigned)get;
+    return TORC_OK;
+}
+
+static int take_command(const struct parse *parse)
+{
+    if (parse->options->command_count == REQUEST_COMMANDS_MAX) {
+        return FAIL(parse->error, "--command: given more than %d times", REQUEST_COMMANDS_MAX);
+    }
+    parse->options->commands[parse->options->command_count++] = optarg;
     return TORC_OK;
 }
 
@@ -256,6 +271,7 @@ static int take_option(struct parse *parse, int code)
     case OPTION_KEYS: return take_whole(parse, "--keys", &options->keys, 1, UINT64_C(1) << 48);
     case OPTION_SIZE: return take_whole(parse, "--size", &options->size, 0, REQUEST_BULK_SIZE_MAX);
     case OPTION_RATIO: return take_ratio(parse);
+    case OPTION_COMMAND: return take_command(parse);
     case OPTION_DIST: return take_dist(parse);
     case OPTION_RATE: return take_rate(parse);
     case OPTION_SECONDS: return take_seconds(parse);
@@ -294,6 +310,9 @@ static int settle(const struct parse *parse)
                     options->threads, options->clients);
     }
     bool trace = options->trace_path != NULL;
+    if (options->command_count > 0 && (trace || parse->ratio_said || options->mode != MODE_ANY)) {
+        return FAIL(parse->error, "--command: not with --ratio, --trace or --mode direct");
+    }
     if (!parse->load_said) {
         options->load = !trace && options->ratio_get > 0;
     }
@@ -330,6 +349,7 @@ int options_parse(struct bench_options *options, int argc, char **argv,
         {"keys", required_argument, NULL, OPTION_KEYS},
         {"size", required_argument, NULL, OPTION_SIZE},
         {"ratio", required_argument, NULL, OPTION_RATIO},
+        {"command", required_argument, NULL, OPTION_COMMAND},
         {"dist", required_argument, NULL, OPTION_DIST},
         {"rate", required_argument, NULL, OPTION_RATE},
         {"seconds", required_argument, NULL, OPTION_SECONDS},

@@ -6,6 +6,7 @@
 
 #include "base/attributes.h"
 #include "bench/address.h"
+#include "bench/request.h"
 #include "client/secure/login_options.h"
 
 #include <stdbool.h>
@@ -34,6 +35,8 @@ struct bench_options {
     uint64_t size;      /* bytes of a value */
     unsigned ratio_set; /* of ratio_set + ratio_get operations, so many are SETs */
     unsigned ratio_get;
+    const char *commands[REQUEST_COMMANDS_MAX]; /* an operation instead of these; from argv */
+    unsigned command_count;
     double zipf_exponent;     /* 0 = uniform */
     double rate;              /* operations per second of all clients; 0 = closed loop */
     double seconds;           /* 0 = no limit, or only load */

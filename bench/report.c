@@ -44,8 +44,14 @@ static void print_head(const struct report *report, FILE *out)
                       report->trace_requests, options->size);
         return;
     }
-    (void)fprintf(out, "workload    SET:GET %u:%u, %" PRIu64 " keys ", options->ratio_set,
-                  options->ratio_get, options->keys);
+    for (unsigned i = 0; i < options->command_count; i++) {
+        (void)fprintf(out, "command     %.68s\n", options->commands[i]);
+    }
+    (void)fprintf(out, "workload    ");
+    if (options->command_count == 0) {
+        (void)fprintf(out, "SET:GET %u:%u, ", options->ratio_set, options->ratio_get);
+    }
+    (void)fprintf(out, "%" PRIu64 " keys ", options->keys);
     if (options->zipf_exponent > 0.0) {
         (void)fprintf(out, "zipf:%g", options->zipf_exponent);
     } else {

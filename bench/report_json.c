@@ -66,8 +66,10 @@ static json_t *options_json(const struct report *report)
         put_whole(&writer, "trace_requests", report->trace_requests);
     } else {
         put_whole(&writer, "keys", options->keys);
-        put_whole(&writer, "ratio_set", options->ratio_set);
-        put_whole(&writer, "ratio_get", options->ratio_get);
+        if (options->command_count == 0) {
+            put_whole(&writer, "ratio_set", options->ratio_set);
+            put_whole(&writer, "ratio_get", options->ratio_get);
+        }
         put_real(&writer, "zipf_exponent", options->zipf_exponent);
     }
     return writer_end(&writer);

@@ -7,6 +7,13 @@
 #include <stdbool.h>
 #include <string.h>
 
+struct hole {
+    size_t at;  /* in the template's bytes */
+    size_t key; /* which of the keys that are drawn */
+};
+
+enum piece_kind { PIECE_KEY, PIECE_SAME, PIECE_VALUE, PIECE_TEXT };
+
 static unsigned digits_of(uint64_t value)
 {
     unsigned digits = 1;
@@ -54,18 +61,74 @@ static void append_key_head(const struct request_format *format, struct buf *buf
     buf_append(buf, format->prefix, format->prefix_size);
 }
 
-static void build_template(const struct request_format *format, struct request_template *template,
-                           bool set)
+/* Cuts a placeholder, or else one character, off the front of a word. */
+static enum piece_kind next_piece(const char **word)
 {
-    char digits[20];
-    append_key_head(format, &template->bytes, set, format->digits);
-    template->digits_at = buf_size(&template->bytes);
-    put_digits(digits, format->digits, 0);
-    buf_append(&template->bytes, digits, format->digits);
-    buf_append(&template->bytes, "\r\n", 2);
-    if (set) {
-        buf_append(&template->bytes, buf_head(&format->value_tail), buf_size(&format->value_tail));
+    static const char *const names[] = {
+        [PIECE_KEY] = "__key__", [PIECE_SAME] = "__same__", [PIECE_VALUE] = "__value__"};
+    for (enum piece_kind kind = PIECE_KEY; kind < PIECE_TEXT; kind++) {
+        if (strncmp(*word, names[kind], strlen(names[kind])) == 0) {
+            *word += strlen(names[kind]);
+            return kind;
+        }
     }
+    *word += 1;
+    return PIECE_TEXT;
+}
+
+static int append_word(const struct request_format *format, struct request_template *template,
+                       const char *word, const char *end)
+{
+    const size_t key_size = format->prefix_size + format->digits;
+    const size_t sizes[] = {[PIECE_KEY] = key_size,
+                            [PIECE_SAME] = key_size,
+                            [PIECE_VALUE] = format->value_size,
+                            [PIECE_TEXT] = 1};
+    size_t size = 0;
+    for (const char *at = word; at < end;) {
+        size += sizes[next_piece(&at)];
+    }
+    struct buf *out = &template->bytes;
+    buf_append_format(out, "$%zu\r\n", size);
+    while (word < end) {
+        const enum piece_kind kind = next_piece(&word);
+        if (kind == PIECE_TEXT) {
+            buf_append(out, word - 1, 1);
+        } else if (kind == PIECE_VALUE) {
+            const size_t at = buf_size(&format->value_tail) - 2 - format->value_size;
+            buf_append(out, buf_head(&format->value_tail) + at, format->value_size);
+        } else if (kind == PIECE_SAME && template->key_count == 0) {
+            return TORC_EINVAL;
+        } else {
+            char key[REQUEST_KEY_SIZE_MAX];
+            template->key_count += kind == PIECE_KEY;
+            const struct hole hole = {buf_size(out) + format->prefix_size, template->key_count - 1};
+            buf_append(&template->holes, &hole, sizeof(hole));
+            buf_append(out, key, request_key(format, 0, key));
+        }
+    }
+    buf_append(out, "\r\n", 2);
+    return TORC_OK;
+}
+
+static int append_command(const struct request_format *format, struct request_template *template,
+                          const char *command)
+{
+    size_t count = 0;
+    for (const char *at = command; *at != '\0'; at++) {
+        count += at[0] != ' ' && (at[1] == ' ' || at[1] == '\0');
+    }
+    int result = count > 0 ? TORC_OK : TORC_EINVAL;
+    buf_append_format(&template->bytes, "*%zu\r\n", count);
+    for (size_t i = 0; i < count && result == TORC_OK; i++) {
+        const char *word = command + strspn(command, " ");
+        command = word + strcspn(word, " ");
+        result = append_word(format, template, word, command);
+    }
+    if (template->bytes.failed || template->holes.failed) {
+        return TORC_ENOMEM;
+    }
+    return template->key_count > REQUEST_KEYS_MAX ? TORC_ETOOBIG : result;
 }
 
 int request_format_init(struct request_format *format, const struct request_options *options)
@@ -78,21 +141,34 @@ int request_format_init(struct request_format *format, const struct request_opti
     memcpy(format->prefix, options->prefix, prefix_size);
     format->prefix_size = prefix_size;
     format->digits = digits_of(options->key_count > 0 ? options->key_count - 1 : 0);
+    format->value_size = options->value_size;
     append_value(&format->value_tail, options->value_size, options->value_seed);
-    build_template(format, &format->get, false);
-    build_template(format, &format->set, true);
-    if (format->value_tail.failed || format->get.bytes.failed || format->set.bytes.failed) {
-        request_format_deinit(format);
-        return TORC_ENOMEM;
+    int result = format->value_tail.failed ? TORC_ENOMEM
+                                           : append_command(format, &format->get, "GET __key__");
+    if (result == TORC_OK) {
+        result = append_command(format, &format->set, "SET __key__ __value__");
     }
-    return TORC_OK;
+    for (size_t i = 0; i < options->command_count && result == TORC_OK; i++) {
+        result = append_command(format, &format->commands, options->commands[i]);
+    }
+    if (result != TORC_OK) {
+        request_format_deinit(format);
+    }
+    return result;
+}
+
+static void template_deinit(struct request_template *template)
+{
+    buf_deinit(&template->bytes);
+    buf_deinit(&template->holes);
 }
 
 void request_format_deinit(struct request_format *format)
 {
     buf_deinit(&format->value_tail);
-    buf_deinit(&format->get.bytes);
-    buf_deinit(&format->set.bytes);
+    template_deinit(&format->get);
+    template_deinit(&format->set);
+    template_deinit(&format->commands);
 }
 
 size_t request_key(const struct request_format *format, uint64_t index,
@@ -104,7 +180,7 @@ size_t request_key(const struct request_format *format, uint64_t index,
 }
 
 static void append_template(const struct request_template *template, unsigned digits,
-                            struct buf *buf, uint64_t index)
+                            struct buf *buf, const uint64_t *indexes)
 {
     size_t size = buf_size(&template->bytes);
     if (buf_reserve(buf, size) != TORC_OK) {
@@ -112,18 +188,28 @@ static void append_template(const struct request_template *template, unsigned di
     }
     char *out = buf_tail(buf);
     memcpy(out, buf_head(&template->bytes), size);
-    put_digits(out + template->digits_at, digits, index);
+    for (size_t at = 0; at < buf_size(&template->holes); at += sizeof(struct hole)) {
+        struct hole hole;
+        memcpy(&hole, buf_head(&template->holes) + at, sizeof(hole));
+        put_digits(out + hole.at, digits, indexes[hole.key]);
+    }
     buf_commit(buf, size);
 }
 
 void request_append_get(const struct request_format *format, struct buf *buf, uint64_t index)
 {
-    append_template(&format->get, format->digits, buf, index);
+    append_template(&format->get, format->digits, buf, &index);
 }
 
 void request_append_set(const struct request_format *format, struct buf *buf, uint64_t index)
 {
-    append_template(&format->set, format->digits, buf, index);
+    append_template(&format->set, format->digits, buf, &index);
+}
+
+void request_append_commands(const struct request_format *format, struct buf *buf,
+                             const uint64_t *indexes)
+{
+    append_template(&format->commands, format->digits, buf, indexes);
 }
 
 void request_append_get_key(const struct request_format *format, struct buf *buf, struct bytes key)

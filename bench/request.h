@@ -1,6 +1,6 @@
 /*
  * Requests as bytes. Keys of the key space are all of one length (prefix and zero-padded decimal
- * index), so GET and SET are copies of a prepared request with the digits patched in. Trace keys
+ * index), so requests are copies of a template with the digits patched in. Trace keys
  * have any length and are put together piece by piece. Filled once, then shared read-only by all
  * threads.
  */
@@ -17,18 +17,24 @@
 #define REQUEST_PREFIX_SIZE_MAX 200 /* of a key; longer ones measure the network */
 #define REQUEST_KEY_SIZE_MAX (REQUEST_PREFIX_SIZE_MAX + 20)
 
+#define REQUEST_COMMANDS_MAX 64 /* of one operation */
+#define REQUEST_KEYS_MAX 1000   /* placeholders for keys in one operation */
+
 struct request_template {
-    struct buf bytes; /* the whole request, digits of key 0 */
-    size_t digits_at; /* where the digits start */
+    struct buf bytes; /* the whole request, with the digits of key 0 */
+    struct buf holes; /* where digits stand, and of which key */
+    size_t key_count; /* keys that are drawn for it */
 };
 
 struct request_format {
     char prefix[REQUEST_PREFIX_SIZE_MAX + 1];
     size_t prefix_size;
-    unsigned digits;       /* of every index of the key space */
+    unsigned digits; /* of every index of the key space */
+    size_t value_size;
     struct buf value_tail; /* "$64\r\n<value>\r\n": what follows the key in a SET */
     struct request_template get;
     struct request_template set;
+    struct request_template commands; /* empty without any */
 };
 
 struct request_options {
@@ -36,9 +42,14 @@ struct request_options {
     uint64_t key_count;  /* the largest index is one less */
     size_t value_size;   /* bytes of every value */
     uint64_t value_seed; /* the value is random letters and digits */
+    /* Commands that are sent together. Blanks separate their words. In a word, __key__ stands for a
+     * key that is drawn anew, __same__ for the one before it, and __value__ for the value. */
+    const char *const *commands;
+    size_t command_count;
 };
 
-/* 0, TORC_ENOMEM, or TORC_ETOOBIG (prefix). */
+/* 0, TORC_ENOMEM, TORC_ETOOBIG (the prefix, or more than REQUEST_KEYS_MAX keys), or TORC_EINVAL (a
+ * command without words, or __same__ before the first __key__). */
 int request_format_init(struct request_format *format,
                         const struct request_options *options) TORC_MUST_USE;
 void request_format_deinit(struct request_format *format);
@@ -50,7 +61,10 @@ size_t request_key(const struct request_format *format, uint64_t index,
 /* Append one request; memory trouble shows in buf->failed. */
 void request_append_get(const struct request_format *format, struct buf *buf, uint64_t index);
 void request_append_set(const struct request_format *format, struct buf *buf, uint64_t index);
-/* The same for any key; the prefix goes before it. */
+/* `indexes` has format->commands.key_count entries. */
+void request_append_commands(const struct request_format *format, struct buf *buf,
+                             const uint64_t *indexes);
+/* GET and SET for any key; the prefix goes before it. */
 void request_append_get_key(const struct request_format *format, struct buf *buf, struct bytes key);
 void request_append_set_key(const struct request_format *format, struct buf *buf, struct bytes key);
 

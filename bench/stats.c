@@ -112,5 +112,5 @@ double stats_hit_ratio(const struct stats *stats)
 
 const char *operation_kind_name(enum operation_kind kind)
 {
-    return kind == OPERATION_GET ? "GET" : "SET";
+    return kind == OPERATION_GET ? "GET" : kind == OPERATION_SET ? "SET" : "all";
 }

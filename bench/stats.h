@@ -14,7 +14,7 @@
 #define ERROR_KINDS_MAX 16     /* told apart; the rest is one kind, "(other)" */
 #define ERROR_TEXT_SIZE_MAX 127
 
-enum operation_kind { OPERATION_GET, OPERATION_SET, OPERATION_KIND_COUNT };
+enum operation_kind { OPERATION_GET, OPERATION_SET, OPERATION_COMMANDS, OPERATION_KIND_COUNT };
 
 struct error_count {
     char name[ERROR_NAME_SIZE_MAX + 1]; /* first word of the error, or in parentheses one of ours */

@@ -152,6 +152,46 @@ START_TEST(long_prefix_is_refused)
 }
 END_TEST
 
+static int make_commands(struct request_format *format, const char *first, const char *second)
+{
+    const char *const commands[] = {first, second};
+    const struct request_options options = {
+        .prefix = "k", .key_count = 100, .commands = commands, .command_count = 2};
+    return request_format_init(format, &options);
+}
+
+START_TEST(commands_have_their_keys_in_place)
+{
+    struct request_format format;
+    struct buf buf = {0};
+    ck_assert_int_eq(make_commands(&format, " MGET  __key__ {__key__}_", "X __same__ __value__ "),
+                     TORC_OK);
+    ck_assert_uint_eq(format.commands.key_count, 2);
+    request_append_commands(&format, &buf, (const uint64_t[]){7, 42});
+    expect(&buf, "*3\r\n$4\r\nMGET\r\n$3\r\nk07\r\n$6\r\n{k42}_\r\n"
+                 "*3\r\n$1\r\nX\r\n$3\r\nk42\r\n$0\r\n\r\n");
+    buf_deinit(&buf);
+    request_format_deinit(&format);
+}
+END_TEST
+
+START_TEST(wrong_commands_are_refused)
+{
+    struct request_format format;
+    struct buf many = {0};
+    ck_assert_int_eq(make_commands(&format, "PING", " "), TORC_EINVAL);
+    ck_assert_int_eq(make_commands(&format, "GET __same__", "GET __key__"), TORC_EINVAL);
+    for (int i = 0; i < REQUEST_KEYS_MAX; i++) {
+        buf_append_format(&many, "__key__ ");
+    }
+    buf_append(&many, "", 1);
+    ck_assert_int_eq(make_commands(&format, buf_head(&many), "GET __key__"), TORC_ETOOBIG);
+    ck_assert_int_eq(make_commands(&format, buf_head(&many), "GET __same__"), TORC_OK);
+    request_format_deinit(&format);
+    buf_deinit(&many);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("request");
@@ -164,6 +204,8 @@ int main(void)
     tcase_add_test(tcase, trace_keys_have_any_length);
     tcase_add_test(tcase, values_follow_the_seed);
     tcase_add_test(tcase, long_prefix_is_refused);
+    tcase_add_test(tcase, commands_have_their_keys_in_place);
+    tcase_add_test(tcase, wrong_commands_are_refused);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
