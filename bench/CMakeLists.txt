@@ -15,5 +15,9 @@ target_link_libraries(torc-bench PRIVATE torc_bench_core torc_ring PkgConfig::XX
 add_executable(client-speed client_speed.c)
 target_link_libraries(client-speed PRIVATE torc_archive Threads::Threads)
 
+# The floor of a request without pipelines; `./dev bench node` runs it.
+add_executable(echo-server echo_server.c)
+target_link_libraries(echo-server PRIVATE torc_os)
+
 install(TARGETS torc-bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/docs/man/torc-bench.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)

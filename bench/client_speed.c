@@ -5,6 +5,8 @@
  * client` starts the server and pins both.
  *
  *      client-speed HOST:PORT SECONDS
+ *
+ * Each line has: library, way; threads; calls a second; nanoseconds of CPU for a call.
  */
 #include "client/engine/clock.h"
 #include "torc/torc.h"
@@ -250,8 +252,8 @@ static void measure(struct setting *setting, const char *name, void *(*run)(void
     }
     const double seconds = (double)(clock_now_ms() - begun_ms) / 1000;
     const double count = (double)setting->count;
-    (void)printf("%-32s %2u threads %9.0f ops/s %8.0f ns of CPU an operation\n", name, threads,
-                 count / seconds, 1e9 * (cpu_seconds() - cpu_before) / count);
+    (void)printf("%s; %u; %.0f; %.0f\n", name, threads, count / seconds,
+                 1e9 * (cpu_seconds() - cpu_before) / count);
     (void)fflush(stdout);
 }
 
@@ -289,8 +291,8 @@ static void measure_near(struct setting *setting, const char *seeds)
     }
     measure(setting, "libtorc, near cache", torc_near, 1);
     measure(setting, "libtorc, near cache", torc_near, 4);
-    measure(setting, "libtorc, blocking, beside it", torc_blocking, 1);
-    measure(setting, "libtorc, blocking, beside it", torc_blocking, 4);
+    measure(setting, "libtorc, blocking, beside the near cache", torc_blocking, 1);
+    measure(setting, "libtorc, blocking, beside the near cache", torc_blocking, 4);
 }
 
 int main(int argc, char **argv)
@@ -311,10 +313,10 @@ int main(int argc, char **argv)
     setting.host = argv[1];
     setting.port = atoi(colon + 1);
     for (unsigned threads = 1; threads <= 4; threads *= 2) {
-        measure(&setting, "hiredis, blocking, contexts", hiredis_blocking, threads);
-        measure(&setting, "libtorc, blocking, one handle", torc_blocking, threads);
+        measure(&setting, "hiredis, blocking", hiredis_blocking, threads);
+        measure(&setting, "libtorc, blocking", torc_blocking, threads);
     }
-    measure(&setting, "hiredis, pipelining by hand", hiredis_pipeline, 1);
+    measure(&setting, "hiredis, pipelines", hiredis_pipeline, 1);
     measure(&setting, "libtorc, pipelines", torc_pipelines, 1);
     measure(&setting, "libtorc, callbacks", torc_callbacks, 1);
     measure_near(&setting, seeds);

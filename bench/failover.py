@@ -1,182 +1,146 @@
 #!/usr/bin/python3
-"""How long a killed node's keys take no writes: ./dev bench failover [--runs N] [--lease-ms MS].
+"""How long a cluster takes to form and to fail over, by its size.
 
-Three nodes. In each run one, chosen at random, is killed with kill -9 while clients write keys that it
-leads, one connection for each key, through the client ports of the other two. A key's time counts from
-the kill to the first acknowledged write that was sent after it. Then the node is started again, and the
-next run begins when every slot has its copies back.
+The nodes have one worker each and two copies, and are started one after the
+other. In each round a random node gets SIGKILL, while clients write 60 of its
+keys through the others. A key's failover lasts until the first write after that
+is acknowledged. Then the node is started again.
 """
 
-import argparse
-import collections
-import json
-import pathlib
+import contextlib
+import itertools
 import random
 import selectors
-import sys
+import statistics
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / "tests" / "cluster"))
+import harness
+import servers
+from report import Report
+from servers import torc_cluster
 
-import recovery  # noqa: E402 (found by the line above)
-import torc_cluster  # noqa: E402
-
-NODES = 3
-BEFORE_SECONDS = 0.3   # of writing before the kill
+KEYS = 60
+BEFORE_SECONDS = 0.3  # of writing before the kill
 PAUSE_SECONDS = 0.005  # between two writes of a key
-LIMIT_SECONDS = 20.0   # then a key counts as not served
+LIMIT_SECONDS = 60
+POLL_SECONDS = 0.1
 
 
 class Probe:
     """One key, one connection, one write at a time."""
 
-    def __init__(self, key, node):
-        self.key = key
-        self.raw = node.raw(limit=LIMIT_SECONDS)
+    def __init__(self, key: str, raw: torc_cluster.Raw) -> None:
+        self.raw = raw
         self.request = torc_cluster.encode("SET", key, "x")
         self.due = 0.0
-        self.sent = None      # when the write under way was sent
-        self.served = None    # when the first write after the kill was acknowledged
-        self.errors = collections.Counter()
+        self.sent: float | None = None  # of the write under way
+        self.waited: float | None = None  # from the kill to the first write after it
+        self.errors = 0
 
-    def send(self, now):
-        self.sent = now
-        self.raw.send(self.request)
+    def send_if_due(self) -> None:
+        if self.sent is None and self.waited is None and self.due <= time.monotonic():
+            self.sent = time.monotonic()
+            self.raw.send(self.request)
 
-    def receive(self, now, killed):
-        reply = self.raw.reply()
-        if isinstance(reply, Exception):
-            self.errors[str(reply).split()[0]] += 1
-        elif killed is not None and self.sent >= killed and self.served is None:
-            self.served = now
+    def receive(self, killed: float | None) -> None:
+        if isinstance(self.raw.reply(), Exception):
+            self.errors += 1
+        elif killed is not None and self.sent is not None and self.sent >= killed:
+            self.waited = time.monotonic() - killed
         self.sent = None
-        self.due = now + PAUSE_SECONDS
+        self.due = time.monotonic() + PAUSE_SECONDS
 
 
-def probe(probes, victim):
-    """Writes all keys, kills the victim meanwhile; returns the moment of the kill."""
-    killed = None
-    selector = selectors.DefaultSelector()
-    for each in probes:
-        selector.register(each.raw.socket, selectors.EVENT_READ, each)
-    began = time.monotonic()
-    while True:
-        now = time.monotonic()
-        if killed is None and now - began >= BEFORE_SECONDS:
-            victim.kill()
-            killed = time.monotonic()
-        if killed is not None and (now - killed > LIMIT_SECONDS
-                                   or all(each.served for each in probes)):
-            return killed
-        for each in probes:
-            if each.sent is None and each.due <= now and each.served is None:
-                each.send(time.monotonic())
-        for key, _ in selector.select(PAUSE_SECONDS):
-            key.data.receive(time.monotonic(), killed)
+def write_and_kill(probes: list[Probe], victim: torc_cluster.Node) -> None:
+    killed, began = None, time.monotonic()
+    with selectors.DefaultSelector() as selector:
+        for probe in probes:
+            selector.register(probe.raw.socket, selectors.EVENT_READ, probe)
+        while any(probe.waited is None for probe in probes):
+            if killed is None and time.monotonic() - began >= BEFORE_SECONDS:
+                victim.kill()
+                killed = time.monotonic()
+            if time.monotonic() - began > LIMIT_SECONDS:
+                raise servers.Failed(f"some keys take no writes after {LIMIT_SECONDS} s")
+            for probe in probes:
+                probe.send_if_due()
+            for key, _ in selector.select(PAUSE_SECONDS):
+                key.data.receive(killed)
 
 
-def spread_keys(cluster, victim, count):
-    """`count` keys spread evenly over the slots that the victim leads."""
+def wait_formed(cluster: torc_cluster.Cluster, after_epoch: int = 0) -> int:
+    """Returns the epoch. It asks one node until that is content, to leave the cores to the cluster."""
+    def is_content() -> bool:
+        time.sleep(POLL_SECONDS)
+        info = cluster.info(cluster[0])
+        return (int(info["cluster_current_epoch"]) > after_epoch
+                and int(info["cluster_known_nodes"]) == len(cluster.nodes)
+                and info["cluster_ring_changing"] == info["cluster_nodes_syncing"] == "0"
+                and info["cluster_nodes_down"] == "0")
+
+    torc_cluster.wait_until(lambda: is_content() and cluster.formed(), servers.LIMIT_SECONDS,
+                            "the cluster has formed")
+    return int(cluster.info(cluster[0])["cluster_current_epoch"])
+
+
+def fail_over(cluster: torc_cluster.Cluster) -> list[Probe]:
+    epoch = wait_formed(cluster)
+    victim = random.choice(cluster.nodes)
     primaries = cluster.primaries()
-    slots = sorted(slot for slot, node in primaries.items() if node is victim)
-    wanted = {slots[number * len(slots) // count] for number in range(count)}
-    keys = {}
-    number = 0
-    while len(keys) < len(wanted):
-        key = f"failover:{number}"
-        slot = torc_cluster.slot_of(key)
-        if slot in wanted:
-            keys.setdefault(slot, key)
-        number += 1
-    return list(keys.values())
-
-
-def run(cluster, rng, key_count):
-    """One failover. Returns what is known of it."""
-    victim = rng.choice(cluster.nodes)
-    survivors = [node for node in cluster.nodes if node is not victim]
-    keys = spread_keys(cluster, victim, key_count)
-    survivors[0].client().mset(dict.fromkeys(keys, "x"))
-    recovery.wait_recovered(cluster, keys)
-    before = max(recovery.epoch(cluster, node) for node in cluster.nodes)
-    probes = [Probe(key, survivors[place % len(survivors)]) for place, key in enumerate(keys)]
-    try:
-        killed = probe(probes, victim)
-    finally:
-        for each in probes:
-            each.raw.socket.close()
+    keys = (key for key in map("failover:{}".format, itertools.count())
+            if primaries[torc_cluster.slot_of(key)] is victim)
+    survivors = itertools.cycle(node for node in cluster.nodes if node is not victim)
+    with contextlib.ExitStack() as stack:
+        probes = [Probe(next(keys), stack.enter_context(next(survivors).raw())) for _ in range(KEYS)]
+        write_and_kill(probes, victim)
     victim.start().wait_answers()
-    recovery.wait_recovered(cluster, keys, limit=60, after=before)
-    return {
-        "victim": victim.index,
-        "milliseconds": sorted(round((each.served - killed) * 1000, 1)
-                               for each in probes if each.served),
-        "not_served": sum(each.served is None for each in probes),
-        "errors": dict(sum((each.errors for each in probes), collections.Counter())),
-    }
+    wait_formed(cluster, epoch)
+    return probes
 
 
-def quantile(values, part):
-    return values[min(len(values) - 1, int(part * len(values)))] if values else float("nan")
+def kill_all(cluster: torc_cluster.Cluster) -> None:
+    """Many nodes that leave in order would take long."""
+    for node in cluster.running():
+        node.pause()
+    for node in cluster.running():
+        node.kill()
 
 
-def summary(milliseconds):
-    return {"p50": quantile(milliseconds, 0.5), "p99": quantile(milliseconds, 0.99),
-            "max": quantile(milliseconds, 1)}
+def measure_size(options: harness.Options, count: int) -> dict[str, float]:
+    began = time.monotonic()
+    words = [*servers.cluster_options(), "--lease-ms", options.lease_ms]
+    with torc_cluster.Cluster(1, words, room=count) as cluster, contextlib.ExitStack() as stack:
+        stack.callback(kill_all, cluster)
+        for _ in range(count - 1):
+            cluster.add()
+        wait_formed(cluster)
+        formed = time.monotonic() - began
+        target = servers.cluster_target(cluster)
+        time.sleep(options.seconds)
+        before = target.cpu_ns()
+        time.sleep(options.seconds)
+        idle = (target.cpu_ns() - before) / 1e9 / options.seconds / count
+        probes = [probe for _ in range(options.rounds) for probe in fail_over(cluster)]
+    waits = [probe.waited for probe in probes if probe.waited is not None]
+    return {"formed after, s": formed, "an idle node, % of a core": 100 * idle,
+            "failover, median, s": statistics.median(waits), "longest, s": max(waits),
+            "errors": sum(probe.errors for probe in probes)}
 
 
-def line(name, result):
-    figures = summary(result["milliseconds"])
-    errors = " ".join(f"{word}:{count}" for word, count in sorted(result["errors"].items()))
-    lost = f"  {result['not_served']} keys not served" if result["not_served"] else ""
-    return (f"{name:<14} p50 {figures['p50']:7.1f}  p99 {figures['p99']:7.1f}  "
-            f"max {figures['max']:7.1f} ms  errors {errors or 'none'}{lost}")
-
-
-def positive(word):
-    number = int(word)
-    if number < 1:
-        raise argparse.ArgumentTypeError(f"'{word}' is not a whole number from 1")
-    return number
-
-
-def main():
-    parser = argparse.ArgumentParser(
-        prog="failover.py", description="Measures how long the keys of a killed node take no writes.")
-    parser.add_argument("--runs", type=positive, default=20, help="failovers (20)")
-    parser.add_argument("--lease-ms", type=positive, default=2000, help="lease of the nodes (2000)")
-    parser.add_argument("--keys", type=positive, default=60, help="keys of each run (60)")
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(10**6),
-                        help="of the choice of nodes (random, printed)")
-    parser.add_argument("--json", metavar="FILE", help="write all figures to FILE too")
-    options = parser.parse_args()
-
-    print(f"{NODES} nodes, lease {options.lease_ms} ms, {options.keys} keys, seed {options.seed}; "
-          "from the kill to the first write", flush=True)
-    rng = random.Random(options.seed)
-    results = []
-    with torc_cluster.Cluster(
-            NODES, ["--lease-ms", options.lease_ms, "--copies", 2]) as cluster:
-        recovery.wait_recovered(cluster)
-        for number in range(options.runs):
-            results.append(run(cluster, rng, options.keys))
-            role = "founder" if results[-1]["victim"] == 0 else f"node {results[-1]['victim']}"
-            print(line(f"run {number + 1} {role}", results[-1]), flush=True)
-    total = {
-        "milliseconds": sorted(sum((each["milliseconds"] for each in results), [])),
-        "not_served": sum(each["not_served"] for each in results),
-        "errors": dict(sum((collections.Counter(each["errors"]) for each in results),
-                           collections.Counter())),
-    }
-    print(line("all", total))
-    if options.json:
-        pathlib.Path(options.json).write_text(json.dumps({
-            "nodes": NODES, "lease_ms": options.lease_ms, "keys": options.keys, "seed": options.seed,
-            "milliseconds": summary(total["milliseconds"]), "not_served": total["not_served"],
-            "errors": total["errors"], "runs": results}, indent=1) + "\n")
-    return 1 if total["not_served"] else 0
+def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
+    if min(options.nodes) < 3:
+        raise servers.Failed("--nodes: a failover needs 3 or more")
+    torc_cluster.raise_file_limit()
+    for count in options.nodes:
+        figures = measure_size(options, count)
+        report.table(f"nodes, with a lease of {options.lease_ms} ms", figures)
+        report.row(str(count), figures)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    benchmark = harness.Benchmark(__doc__)
+    benchmark.size("nodes", "sizes of the cluster", [3, 10], [3, 10], [3], nargs="+")
+    benchmark.size("lease-ms", "length of a lease", 2000, 2000, 1000)
+    benchmark.size("rounds", "failovers", 10, 2, 1)
+    benchmark.size("seconds", "to settle, and again to measure idle nodes", 10, 3, 0.05, harness.seconds)
+    benchmark.run(measure)

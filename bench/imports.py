@@ -31,9 +31,6 @@ PATIENCE_S = 600
 class Source(servers.Server):
     """It answers while it loads a file."""
 
-    def answers(self) -> bool:
-        return self.command("PING") is not None
-
 
 def start_source(program: str, file: Path | None = None) -> Source:
     folder = Path(tempfile.mkdtemp(prefix="torc-bench."))

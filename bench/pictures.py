@@ -10,66 +10,90 @@ import math
 import re
 import subprocess
 from collections.abc import Iterator
+from html import escape
 
-import chart
 from servers import ROOT, torc_cluster
 
 FOLDER = ROOT / "docs" / "pictures"
 SECTION = "## Beside Valkey 9.1 and Redis 8.8"
 BASE = "Valkey 9.1"
 RATIO_MIN, RATIO_MAX = 0.25, 25  # of the axis, which is logarithmic: a half is as far from 1 as a double
+NOISE = 0.1  # a ratio so near to 1 is drawn as level
 BETTER, WORSE, SAME = "#0b7a75", "#d9822b", "#8a9099"
+INK, FAINT = "#22262b", "#6b7178"
+WIDTH, MARGIN, LABEL, PLOT = 880, 32, 350, 420  # the plot begins where the labels end
+BAR, GAP = 16, 8
 LOAD_SECONDS = 45
+
+
+class Sheet:
+    def __init__(self) -> None:
+        self.parts: list[str] = []
+        self.y = MARGIN
+
+    def text(self, x: float, words: str, size: int = 13, colour: str = INK, anchor: str = "start",
+             weight: str = "normal") -> None:
+        self.parts.append(f'<text x="{x:.0f}" y="{self.y}" font-size="{size}" fill="{colour}" '
+                          f'text-anchor="{anchor}" font-weight="{weight}">{escape(words)}</text>')
+
+    def dashes(self, x: float, top: int) -> None:
+        self.parts.append(f'<line x1="{x:.1f}" x2="{x:.1f}" y1="{top}" y2="{self.y}" stroke="{INK}" '
+                          'stroke-width="1" stroke-dasharray="3 3"/>')
+
+    def svg(self) -> str:
+        return (f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{self.y}" '
+                f'viewBox="0 0 {WIDTH} {self.y}" font-family="system-ui, sans-serif">\n'
+                '<rect width="100%" height="100%" fill="#ffffff"/>\n' + "\n".join(self.parts) + "\n</svg>\n")
 
 
 def cells(line: str) -> list[str]:
     return [cell.strip().replace("`", "") for cell in line.strip("|").split("|")]
 
 
-def tables() -> Iterator[tuple[str, list[tuple[str, list[float]]]]]:
-    """For each table its title, and for each row Torc's figure or range as a multiple of Valkey's."""
+def tables() -> Iterator[tuple[str, list[tuple[str, float]]]]:
+    """For each table its title, and for each row Torc's first figure as a multiple of Valkey's."""
     section = (ROOT / "docs" / "benchmarks.md").read_text().split(SECTION)[1].split("\n## ")[0]
     for table in re.findall(r"(?:^\|.*\n)+", section, re.MULTILINE):
         head, _, *rows = map(cells, table.splitlines())
-        torc, base = head.index("Torc"), head.index(BASE)
-        yield head[0], [(row[0], [float(end) / float(row[base]) for end in row[torc].split(" to ")])
-                        for row in rows]
+        torc = next(place for place, name in enumerate(head) if name.startswith("Torc"))
+        base = head.index(BASE)
+        yield (head[0] + head[torc].removeprefix("Torc"),
+               [(row[0], float(row[torc]) / float(row[base].split()[0])) for row in rows])
 
 
 def place(ratio: float) -> float:
-    """From 0 to 1 along the axis."""
-    return math.log(ratio / RATIO_MIN) / math.log(RATIO_MAX / RATIO_MIN)
+    ratio = min(max(ratio, RATIO_MIN), RATIO_MAX)
+    return LABEL + PLOT * math.log(ratio / RATIO_MIN) / math.log(RATIO_MAX / RATIO_MIN)
 
 
-def draw_row(sheet: chart.Sheet, label: str, ends: list[float]) -> None:
-    """A bar from Valkey's line to the figure, paler along a range."""
-    one, low, high = (chart.LABEL + chart.PLOT * place(ratio) for ratio in (1, ends[0], ends[-1]))
-    colour = BETTER if high < one else WORSE if low > one else SAME
-    for left, right, opacity in ((low, high, 0.45), (min(high, one), max(low, one), 1)):
-        if left < right:
-            sheet.parts.append(f'<rect x="{left:.1f}" y="{sheet.y}" width="{right - left:.1f}" '
-                               f'height="{chart.BAR}" fill="{colour}" opacity="{opacity}"/>')
-    sheet.y += chart.BAR - 4
-    sheet.text(chart.LABEL - 10, label, anchor="end")
-    sheet.text(max(high, one) + 8, " to ".join(f"{round(end, 2):g}" for end in ends), size=12)
-    sheet.y += chart.GAP
+def draw_row(sheet: Sheet, label: str, ratio: float) -> None:
+    """A bar from Valkey's line to the figure."""
+    left, right = sorted((place(1), place(ratio)))
+    colour = SAME if abs(ratio - 1) <= NOISE else BETTER if ratio < 1 else WORSE
+    sheet.parts.append(f'<rect x="{left:.1f}" y="{sheet.y}" width="{right - left:.1f}" height="{BAR}" '
+                       f'fill="{colour}"/>')
+    sheet.y += BAR - 4
+    sheet.text(LABEL - 10, label, anchor="end")
+    sheet.text(right + 8, f"{round(ratio, 2):g}", size=12)
+    sheet.y += GAP
 
 
 def draw_chart() -> str:
-    sheet = chart.Sheet()
-    sheet.head(f"What Torc takes, as a multiple of what {BASE} takes",
-               f"Dashed: {BASE}. Left of it is better. Pale: the range of several runs. Logarithmic scale.")
+    sheet = Sheet()
+    sheet.text(MARGIN, f"What Torc takes, as a multiple of what {BASE} takes", size=16, weight="600")
+    sheet.y += 18
+    sheet.text(MARGIN, f"Dashed: {BASE}. Left of it is better. Logarithmic scale.", size=12, colour=FAINT)
+    sheet.y += 22
     for title, rows in tables():
         sheet.y += 6
-        sheet.text(chart.MARGIN, title, weight="600")
+        sheet.text(MARGIN, title, weight="600")
         sheet.y += 8
         top = sheet.y - 2
-        for label, ends in rows:
-            draw_row(sheet, label, ends)
-        sheet.line(place(1), top)
+        for label, ratio in rows:
+            draw_row(sheet, label, ratio)
+        sheet.dashes(place(1), top)
         sheet.y += 12
-    sheet.y -= chart.MARGIN // 2
-    return str(sheet.svg())
+    return sheet.svg()
 
 
 def photograph_dashboard() -> bytes:

@@ -1,55 +1,39 @@
 #!/usr/bin/python3
-"""What the order on a connection costs: ./dev bench pipelines.
+"""What the strict order in a pipeline costs, beside the ranked one.
 
-One client of a cluster of three nodes with two copies sends a whole pipeline, and reads its replies. The
-figure is the time from the first byte to the last; beside it stands the CPU time of all nodes. Each key has
-a slot of its own, except for the one queue.
-
-Medians are shown. With --baseline, a cluster of another build takes turns with this one. The strict order
-takes much longer, and is measured once.
+One client of three nodes with two copies sends a whole pipeline. Shown is the
+time until the last reply. Each key has a slot of its own, except for the queue.
 """
 
-import argparse
 import contextlib
 import functools
-import pathlib
 import select
-import sys
-import textwrap
 import time
 from collections.abc import Callable
 
-import rows
+import harness
 import servers
-from rows import Row
+from report import Report
 from servers import torc_cluster
 
-ARGUMENTS = ["--threads", 1, "--copies", 2]
 VALUE = "v" * 64
 SCRIPT = "return redis.call('INCR', KEYS[1])"
 END = b"the end of the pipeline"
 SILENCE_SECONDS = 60
 
-Commands = list[tuple[object, ...]]
-Connection = tuple[torc_cluster.Cluster, torc_cluster.Raw]
-
 # What is sent for each number, and for how many numbers.
-PIPELINES: dict[str, tuple[Callable[[int], Commands], int]] = {
-    "SET": (lambda n: [("SET", f"key:{n}", VALUE)], 10_000),
-    "HSET, LPUSH": (lambda n: [("HSET", f"job:{n}", "data", VALUE), ("LPUSH", "queue", n)], 1000),
-    "LPUSH, LTRIM": (lambda n: [("LPUSH", f"list:{n}", VALUE), ("LTRIM", f"list:{n}", 0, 9)], 1000),
-    "EVAL": (lambda n: [("EVAL", SCRIPT, 1, f"count:{n}")], 1000),
+PIPELINES: dict[str, tuple[Callable[[int], list[servers.Words]], int]] = {
+    "10 000 `SET`s": (lambda n: [("SET", f"key:{n}", VALUE)], 10_000),
+    "1 000 times `HSET job`, `LPUSH queue`": (
+        lambda n: [("HSET", f"job:{n}", "data", VALUE), ("LPUSH", "queue", n)], 1000),
+    "1 000 scripts on one key each": (lambda n: [("EVAL", SCRIPT, 1, f"count:{n}")], 1000),
 }
 
 
-def cpu_ns(cluster: torc_cluster.Cluster) -> int:
-    return sum(servers.cpu_ns(node.process) for node in cluster.nodes)
-
-
-def run(cluster: torc_cluster.Cluster, raw: torc_cluster.Raw, requests: bytes) -> dict[str, float]:
+def milliseconds(raw: torc_cluster.Raw, requests: bytes) -> float:
     """Reads while it sends, and parses nothing, so that the client's time counts for little."""
     unsent, replies = memoryview(requests), bytearray()
-    before, began = cpu_ns(cluster), time.monotonic()
+    began = time.monotonic()
     while not replies.endswith(END + b"\r\n"):
         readable, writable, _ = select.select([raw.socket], [raw.socket] if unsent else [], [],
                                               SILENCE_SECONDS)
@@ -59,60 +43,28 @@ def run(cluster: torc_cluster.Cluster, raw: torc_cluster.Raw, requests: bytes) -
         if not data and not writable:
             raise servers.Failed("the node does not answer")
         replies += data
-    took, used = time.monotonic() - began, cpu_ns(cluster) - before
+    took = time.monotonic() - began
     for line in replies.splitlines():
         if line.startswith(b"-"):
             raise servers.Failed(f"a command was answered with {line.decode()}")
-    return {"ms": 1e3 * took, "cpu_ms": used / 1e6}
+    return 1000 * took
 
 
-def measure(connections: dict[str, Connection], name: str, options: argparse.Namespace) -> Row:
-    make, count = PIPELINES[name]
-    count //= 20 if options.quick else 1
-    commands = [words for number in range(count) for words in make(number)] + [("ECHO", END)]
-    requests = b"".join(torc_cluster.encode(*words) for words in commands)
-    runs = {kind: functools.partial(run, *connection, requests) for kind, connection in connections.items()}
-    strict = runs.pop("strict")
-    rows.medians(1, runs)  # creates the keys, and compiles the script
-    seen = rows.medians(options.rounds, runs) | {"strict": strict()}
-    ranked = seen["ranked"]["ms"]
-    table = [["", "ms", "of ranked", "CPU ms"]] + [
-        [kind, f"{figures['ms']:.1f}", f"{figures['ms'] / ranked:.2f}", f"{figures['cpu_ms']:.1f}"]
-        for kind, figures in seen.items()]
-    row = Row(name, f"{count} times {name}", ranked, unit=" ms", form=".1f", table=table, figures=seen)
-    rows.print_group(row.what, [row])
-    return row
-
-
-def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="./dev bench pipelines", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--baseline", metavar="PROGRAM", help="another torc-node, to compare with")
-    rows.add_run_options(parser, 21)
-    options = parser.parse_args()
-    options.rounds = options.rounds or (1 if options.quick else 21)
-    return options
-
-
-def main() -> int:
-    options = parse()
-    print(textwrap.fill(f"{servers.machine()}; medians of {options.rounds} rounds", rows.WIDTH))
-    with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(torc_cluster.Cluster(3, ARGUMENTS))
-        connections = {kind: (cluster, stack.enter_context(cluster[0].raw()))
-                       for kind in ("ranked", "strict")}
-        connections["strict"][1].command("CLIENT", "PIPELINE-ORDER", "STRICT")
-        if options.baseline:
-            program = pathlib.Path(options.baseline).resolve()
-            baseline = stack.enter_context(torc_cluster.Cluster(3, ARGUMENTS, program=program))
-            connections["baseline"] = baseline, stack.enter_context(baseline[0].raw())
-        shown = [measure(connections, name, options) for name in PIPELINES]
-    rows.finish(options, servers.machine(), shown)
-    return 0
+def measure(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    cluster = stack.enter_context(torc_cluster.Cluster(3, servers.cluster_options()))
+    connections = {order: stack.enter_context(cluster[0].raw()) for order in ("ranked", "strict")}
+    connections["strict"].command("CLIENT", "PIPELINE-ORDER", "STRICT")
+    report.table("time of a pipeline", connections)
+    for label, (make, count) in PIPELINES.items():
+        commands = [words for number in range(count // 20 if options.quick else count)
+                    for words in make(number)]
+        requests = b"".join(torc_cluster.encode(*words) for words in [*commands, ("ECHO", END)])
+        milliseconds(connections["ranked"], requests)  # creates the keys, and compiles the script
+        runs = {order: functools.partial(milliseconds, raw, requests) for order, raw in connections.items()}
+        report.ratios(label, harness.take_turns(options.rounds, runs), "ms")
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except (servers.Failed, OSError) as error:
-        sys.exit(f"pipelines.py: {error}")
+    benchmark = harness.Benchmark(__doc__)
+    benchmark.rounds(11, 5)
+    benchmark.run(measure)

@@ -1,155 +1,251 @@
-"""Servers under measurement: torc-node, redis-server, memcached. Each is started on ports and in a folder
-of its own, pinned to a core, asked for what it says of itself, and stopped."""
+"""Starts what is measured, on ports and in folders of its own, and runs torc-bench at it."""
 
+import contextlib
+import dataclasses
 import json
 import os
 import pathlib
-import shlex
+import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
+import time
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
 
-import torc_cluster  # noqa: E402 (found by the line above)
+import netns  # noqa: E402 (found by the line above)
+import torc_cluster  # noqa: E402
 
-SERVER_CORE, LOAD_CORE = 0, 1
-ALL_CORES = "0,1"
-BENCH = torc_cluster.BENCH
+VALKEY, REDIS = "valkey 9.1", "redis 8.8"
+SERVER_CORE, LOAD_CORE, ALL_CORES = "0", "1", ""
+LOOPBACK = "127.0.0.1"
+VALUE_SIZE = 64
+LIMIT_SECONDS = 600  # for whatever takes as long as the data is large
+CONNECT_SECONDS = 0.3  # after which torc-bench is at work
+
+Words = Sequence[object]
+Process = subprocess.Popen[Any]
+Figures = dict[str, Any]  # the JSON report of torc-bench
 
 
 class Failed(Exception):
     """A measurement that could not be made; the text says why."""
 
 
-def pinned(cores, words):
-    return ["taskset", "-c", str(cores), *map(str, words)]
+def find_release(release: str) -> str:
+    done = subprocess.run([ROOT / "tools" / "control_redis.sh", *release.split()], stdout=subprocess.PIPE,
+                          text=True, check=False)
+    if done.returncode != 0:
+        raise Failed(f"found no {release}; --server names another")
+    return done.stdout.rstrip("\n")
 
 
-def cpu_ns(process):
-    """Processor time of all its threads so far, user and system."""
+def name_of(program: str) -> str:
+    """As in "Valkey 9.1"."""
+    said = subprocess.run([program, "--version"], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                          timeout=60, check=False).stdout
+    match = re.match(r"(\w+) server v=(\d+\.\d+)", said)
+    if match is None:
+        raise Failed(f"'{program}' is no valkey-server or redis-server")
+    return f"{match[1]} {match[2]}"
+
+
+def machine() -> str:
+    system = os.uname()
+    return f"{system.sysname} {system.release} {system.machine}, {os.cpu_count()} cores"
+
+
+def pinned(cores: str) -> list[str]:
+    if cores and not {int(SERVER_CORE), int(LOAD_CORE)} <= os.sched_getaffinity(0):
+        raise Failed("cores 0 and 1 are needed: one for the server, one for the load")
+    return ["taskset", "-c", cores] if cores else []
+
+
+def cpu_ns(process: Process) -> int:
+    """Of all its threads so far, user and system."""
     total = 0
     for task in pathlib.Path(f"/proc/{process.pid}/task").iterdir():
-        total += int((task / "schedstat").read_text().split()[0])
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has just ended
+            total += int((task / "schedstat").read_text().split()[0])
     return total
 
 
-def resident_bytes(process):
-    status = pathlib.Path(f"/proc/{process.pid}/status").read_text()
-    return 1024 * int(next(line.split()[1] for line in status.splitlines() if line.startswith("VmRSS:")))
+def commands(*texts: str) -> list[str]:
+    """The options by which torc-bench sends these as one operation."""
+    return [word for text in texts for word in ("--command", text)]
 
 
-class Server:
+@dataclasses.dataclass
+class Target:
+    """A server or a cluster, as its clients see it."""
+
+    processes: list[Process]
+    addresses: list[tuple[str, int]]
+    options: Words = ()  # of torc-bench
+    runner: Words = ()  # the words before it
+    namespace: netns.Namespace | None = None  # of the clients
+
+    def cpu_ns(self) -> int:
+        return sum(map(cpu_ns, self.processes))
+
+    def resident_bytes(self) -> int:
+        pages = (pathlib.Path(f"/proc/{each.pid}/statm").read_text().split()[1] for each in self.processes)
+        return os.sysconf("SC_PAGE_SIZE") * sum(map(int, pages))
+
+    def connect(self) -> torc_cluster.Raw:
+        host, port = self.addresses[0]
+        with self.namespace or contextlib.nullcontext():
+            return torc_cluster.Raw(port, LIMIT_SECONDS, host)
+
+    def command(self, *words: object) -> Any:
+        with self.connect() as raw:
+            reply = raw.command(*words)
+        if isinstance(reply, Exception):
+            raise Failed(f"{words[0]} was answered with: {reply}")
+        return reply
+
+    def info(self, *sections: str) -> dict[str, str]:
+        return dict(torc_cluster.parse_info(self.command("INFO", *sections)))
+
+    def _start_bench(self, words: Words) -> Process:
+        inside = ["ip", "netns", "exec", self.namespace.name] if self.namespace else []
+        addresses = ",".join(f"{host}:{port}" for host, port in self.addresses)
+        line = [*inside, *self.runner, torc_cluster.BENCH, "-s", addresses, "--quiet", "--json", "-",
+                "--size", VALUE_SIZE, "--no-load", *self.options, *words]
+        return subprocess.Popen(list(map(str, line)), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                stderr=subprocess.PIPE, text=True)
+
+    def bench(self, *words: object) -> Figures:
+        """Runs torc-bench. "cpu_us" is added: what the servers took for an operation."""
+        before = self.cpu_ns()
+        with self._start_bench(words) as load:
+            try:
+                figures = figures_of(load)
+            finally:
+                load.kill()
+        return figures | {"cpu_us": (self.cpu_ns() - before) / 1e3 / max(1, figures["operations"])}
+
+    @contextlib.contextmanager
+    def under_load(self, *words: object) -> Iterator[Figures]:
+        """Runs torc-bench during the block. Its figures are there afterwards."""
+        figures: Figures = {}
+        with self._start_bench([*words, "--seconds", 86400]) as load:
+            try:
+                time.sleep(CONNECT_SECONDS * torc_cluster.PATIENCE)
+                yield figures
+                load.send_signal(signal.SIGINT)
+                figures |= figures_of(load)
+            finally:
+                load.kill()
+
+    def fill(self, keys: int, size: int = VALUE_SIZE) -> None:
+        """Writes the keys that torc-bench uses with --keys."""
+        self.bench("--keys", keys, "--size", size, "--load", "--seconds", 0, "--clients", 4)
+
+    def repeat(self, command: str, times: int) -> Figures:
+        """Its __key__ has 10 bytes, and is nearly always a new one."""
+        return self.bench(*commands(command), "--key-prefix", "k", "--keys", 10**9, "--requests", times,
+                          "--clients", 4, "--pipeline", 64)
+
+
+def figures_of(load: Process) -> Figures:
+    """Waits for torc-bench. No operation may have failed."""
+    out, errors = load.communicate()
+    if load.returncode != 0:
+        raise Failed(f"torc-bench: {json.loads(out)['first_error'] if out else errors.strip()[-500:]}")
+    return dict(json.loads(out))
+
+
+class Server(Target):
     """One process. `with` stops it and removes its folder."""
 
-    speaks_resp = True
-
-    def __init__(self, words, port, folder, cores=SERVER_CORE):
-        self.port = port
-        self.folder = folder
-        self.log = folder / "log"
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(pinned(cores, words), cwd=folder, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL)
+    def __init__(self, words: Words, port: int, folder: pathlib.Path, cores: str = SERVER_CORE,
+                 host: str = LOOPBACK, namespace: netns.Namespace | None = None) -> None:
+        super().__init__([], [(host, port)], runner=pinned(LOAD_CORE if cores else ""), namespace=namespace)
+        inside = ["ip", "netns", "exec", namespace.name] if namespace else []
+        self.words = [*inside, *pinned(cores), *map(str, words)]
+        self.port, self.folder, self.log = port, folder, folder / "log"
         try:
-            torc_cluster.wait_until(self.answers, 20, "the server answers")
-        except AssertionError:
-            words = self.log.read_text(errors="replace")[-500:]
+            self.start()
+        except BaseException:
             self.stop()
-            raise Failed(f"a server did not start; its last words: {words}") from None
+            raise
 
-    def answers(self):
+    def start(self) -> None:
+        """Returns when it answers, if only with an error."""
+        with open(self.log, "ab") as log:
+            self.process = subprocess.Popen(self.words, cwd=self.folder, stdin=subprocess.DEVNULL,
+                                            stdout=log, stderr=log)
+        self.processes = [self.process]
+        torc_cluster.wait_until(self.answers, 20, f"{' '.join(self.words)} answers")
+
+    def answers(self) -> bool:
         if self.process.poll() is not None:
-            raise Failed(f"it has ended: {self.log.read_text(errors='replace')[-500:]}")
-        return self.command("GET", "x") is None
+            raise Failed(f"a server has ended: {self.log.read_text(errors='replace')[-500:]}")
+        with self.connect() as raw:
+            return raw.command("PING") is not None
 
-    def __enter__(self):
+    def __enter__(self) -> "Server":
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         self.stop()
 
-    def stop(self):
-        self.process.kill()
-        self.process.wait()
+    def stop(self) -> None:
+        for process in self.processes:
+            process.kill()
+            process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def command(self, *words):
-        with torc_cluster.Raw(self.port, 30) as raw:
-            return raw.command(*words)
 
-    def info(self):
-        return torc_cluster.parse_info(self.command("INFO"))
-
-    def used_bytes(self):
-        """What counts towards maxmemory. torc-node counts what the process takes besides its data, and
-        says so apart; redis-server has both in one figure."""
-        info = self.info()
-        apart = int(info["used_memory_overhead"]) if "torc_version" in info else 0
-        return int(info["used_memory"]) + apart
-
-    def resident_bytes(self):
-        return resident_bytes(self.process)
-
-    def cpu_ns(self):
-        return cpu_ns(self.process)
+def new_folder() -> pathlib.Path:
+    return pathlib.Path(tempfile.mkdtemp(prefix="torc-bench."))
 
 
-def start_torc(*arguments, threads=1, cores=SERVER_CORE):
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="torc-bench."))
+def start_torc(*arguments: object, cores: str = SERVER_CORE) -> Server:
+    folder, port = new_folder(), torc_cluster.free_port_base(1)
+    return Server([torc_cluster.NODE, "--port", port, "--state-dir", folder / "state", "--threads", 1,
+                   *arguments], port, folder, cores)
+
+
+def start_release(program: str, *arguments: object, cores: str = SERVER_CORE, host: str = LOOPBACK,
+                  namespace: netns.Namespace | None = None) -> Server:
+    """A valkey-server or redis-server."""
     port = torc_cluster.free_port_base(1)
-    return Server([torc_cluster.NODE, "--port", port, "--state-dir", folder / "state", "--threads",
-                   threads, *arguments], port, folder, cores)
+    return Server([os.path.abspath(shutil.which(program) or program), "--port", port, "--bind", host,
+                   "--save", "", "--repl-diskless-sync-delay", 0, *arguments],
+                  port, new_folder(), cores, host, namespace)
 
 
-def start_peer(port, command):
-    """Any other server that speaks RESP, by its command line."""
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="torc-bench."))
-    return Server(shlex.split(command), port, folder)
+def start_each(stack: contextlib.ExitStack, releases: dict[str, str],
+               cores: str = SERVER_CORE) -> dict[str, Target]:
+    """One server of each release, and one node."""
+    started: dict[str, Target] = {name: stack.enter_context(start_release(program, cores=cores))
+                                  for name, program in releases.items()}
+    return started | {"Torc": stack.enter_context(start_torc(cores=cores))}
 
 
-def start_redis(*arguments, cores=SERVER_CORE, kind=Server):
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="torc-bench."))
-    port = torc_cluster.free_port_base(1)
-    return kind(["redis-server", "--port", port, "--bind", "127.0.0.1", "--save", "", "--appendonly",
-                   "no", "--dir", folder, *arguments], port, folder, cores)
+def wait_replicates(replica: Target) -> None:
+    torc_cluster.wait_until(lambda: replica.info("replication").get("master_link_status") == "up", 30,
+                            "the replica has its primary's data")
 
 
-class Memcached(Server):
-    speaks_resp = False
-
-    def answers(self):
-        with torc_cluster.Raw(self.port, 5) as raw:
-            raw.send(b"version\r\n")
-            return True
+def cluster_options(copies: int = 2) -> Words:
+    return ["--threads", 1, "--copies", copies]
 
 
-def start_memcached(*arguments):
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="torc-bench."))
-    port = torc_cluster.free_port_base(1)
-    user = ["-u", "root"] if os.geteuid() == 0 else []
-    return Memcached(["memcached", "-p", port, "-l", "127.0.0.1", "-t", 1, *user, *arguments], port,
-                     folder)
+def cluster_target(cluster: torc_cluster.Cluster, direct: bool = False) -> Target:
+    """Its present nodes, by their client ports or their direct ones."""
+    nodes = cluster.running()
+    return Target([node.process for node in nodes],
+                  [(node.host, node.direct_port if direct else node.port) for node in nodes],
+                  ["--mode", "direct"] if direct else [])
 
 
-def run_bench(server, *arguments, beside=()):
-    """Runs torc-bench at the server, and at those beside it in turn; its report."""
-    with tempfile.NamedTemporaryFile() as report:
-        addresses = ",".join(f"127.0.0.1:{each.port}" for each in (server, *beside))
-        words = [BENCH, "-s", addresses, "--quiet", "--json", report.name, *arguments]
-        done = subprocess.run(pinned(LOAD_CORE, words), stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, check=False)
-        if done.returncode != 0:
-            raise Failed(f"torc-bench: {done.stdout.strip()[-500:]}")
-        return json.load(open(report.name))
-
-
-def machine():
-    """What a table of figures is worth nothing without."""
-    versions = [subprocess.run([name, "--version"], capture_output=True, text=True,
-                               check=False).stdout.split(" sha")[0].strip()
-                for name in ("redis-server", "memcached") if shutil.which(name)]
-    system = os.uname()
-    return f"{'; '.join(versions)}; {system.sysname} {system.release} {system.machine}, {os.cpu_count()} cores"
+def run_bench(server: Target, *arguments: object) -> Figures:
+    return server.bench(*arguments)

@@ -1,25 +1,44 @@
 #!/usr/bin/env bash
-# Prints the path of the redis-server that tests compare Torc with: 7.4 or later. Debian 12 has 7.0.
+# Prints the path of a server that Torc is compared with.
 #
-# usage: control_redis.sh
+# usage: control_redis.sh [redis|valkey VERSION]
 #
-# It is the first of these:
-#   1. the program that TORC_CONTROL names
-#   2. the redis-server in PATH, if it is new enough
-#   3. conda-forge's 7.4, if micromamba, mamba or conda is in PATH
-#   4. Debian 13's 8.0
-# The last two are put into build-control/ once. Nothing else on the machine changes.
+# Without arguments it is the redis-server of the tests: 7.4 or later. Debian 12 has 7.0. It is the first of these:
+#   1. for the tests, the program that TORC_CONTROL names
+#   2. the first in PATH that has this version, or a later one
+#   3. conda-forge's, if micromamba, mamba or conda is in PATH
+#   4. for the tests, Debian 13's 8.0
+# The last two are put into a folder build-control* once. Nothing else on the machine changes.
 set -euo pipefail
 
+if [ $# -ne 0 ] && ! [[ $# -eq 2 && $* =~ ^(redis|valkey)\ [0-9]+\.[0-9]+$ ]]; then
+    echo "usage: control_redis.sh [redis|valkey VERSION]" >&2
+    exit 2
+fi
+product=${1:-redis}
+version=${2:-7.4}
+name=$product-server
 tools=$(dirname "$(readlink -f "$0")")
-folder=$(dirname "$tools")/build-control
-program=$folder/bin/redis-server
+folder=$(dirname "$tools")/build-control${1:+-$product-$version}
+program=$folder/bin/$name
 
 die() { printf 'control_redis.sh: %s\n' "$*" >&2; exit 1; }
 
 is_new_enough() {
-    [[ $("$1" --version 2>/dev/null) =~ ^Redis\ server\ v=([0-9]+)\.([0-9]+) ]] &&
-        ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] >= 704))
+    [[ $("$1" --version 2>/dev/null </dev/null) =~ ^${product^}\ server\ v=([0-9]+)\.([0-9]+) ]] &&
+        ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] >= ${version%.*} * 100 + ${version#*.}))
+}
+
+# Valkey may be in PATH under the name of Redis, and before it.
+from_path() {
+    local found
+    while read -r found; do
+        if is_new_enough "$found"; then
+            program=$found
+            return 0
+        fi
+    done < <(type -aP "$name")
+    return 1
 }
 
 from_conda_forge() {
@@ -27,7 +46,7 @@ from_conda_forge() {
     conda=$(type -P micromamba mamba conda | head -n 1)
     [ -n "$conda" ] || return 1
     rm -rf "$folder"
-    "$conda" create --quiet --yes --prefix "$folder" --override-channels --channel conda-forge 'redis-server=7.4'
+    "$conda" create --quiet --yes --prefix "$folder" --override-channels --channel conda-forge "$name=$version"
 }
 
 # It needs a newer C library than Debian 12 has, so it runs with the loader and the libraries of its release.
@@ -44,20 +63,18 @@ from_debian13() {
     chmod +x "$program"
 }
 
-[ $# -eq 0 ] || { echo "usage: control_redis.sh" >&2; exit 2; }
-if [ -n "${TORC_CONTROL:-}" ]; then
+if [ $# -eq 0 ] && [ -n "${TORC_CONTROL:-}" ]; then
     is_new_enough "$TORC_CONTROL" || die "TORC_CONTROL: '$TORC_CONTROL' is no redis-server 7.4 or later"
     program=$TORC_CONTROL
-elif is_new_enough redis-server; then
-    program=$(type -P redis-server)
-else
+elif ! from_path; then
     exec 9<"$0" # several runs of tests may begin at once
     flock 9
     if ! is_new_enough "$program"; then
-        echo "fetching a redis-server to compare with into $folder" >&2
-        { from_conda_forge || from_debian13; } >&2 </dev/null || true
+        echo "fetching a $name to compare with into $folder" >&2
+        { from_conda_forge || { [ $# -eq 0 ] && from_debian13; }; } >&2 </dev/null || true
+        [ $# -gt 0 ] || hint=" or name it in TORC_CONTROL"
         is_new_enough "$program" ||
-            die "found no redis-server 7.4 or later; install one, and put it into PATH or name it in TORC_CONTROL"
+            die "found no $name $version or later; install one, and put it into PATH${hint:-}"
     fi
 fi
 echo "$program"

@@ -1,7 +1,6 @@
 """Programs that use Redis as their manuals say, from the folder programs: each against redis-server, which
 shows that the program is right, and against three nodes, with another one behind each connection."""
 
-import json
 import pathlib
 import subprocess
 import sys
@@ -10,7 +9,7 @@ import pytest
 
 from differential import seeded
 from forwarder import Forwarder
-from torc_cluster import PATIENCE, ROOT
+from torc_cluster import PATIENCE
 
 FOLDER = pathlib.Path(__file__).parent
 INTERPRETERS = {".mjs": "node", ".php": "php", ".py": sys.executable, ".rb": "ruby"}
@@ -50,17 +49,3 @@ def test_program(program, port):
     done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=60 * PATIENCE, check=False)
     assert done.returncode == 0, done.stdout
-
-
-def test_cpu_of_a_job_is_measured(tmp_path):
-    done = subprocess.run(
-        [sys.executable, ROOT / "bench" / "jobs.py", "--quick", "--only", "celery", "--json",
-         tmp_path / "all.json"],
-        capture_output=True, text=True, timeout=100 * PATIENCE, check=False)
-    assert done.returncode == 0, done.stderr
-    assert all(len(line) <= 80 for line in done.stdout.splitlines()), done.stdout
-    rows = json.loads((tmp_path / "all.json").read_text())["rows"]
-    assert [(row["row"], row["target_at_most"]) for row in rows] == [("celery-names", 4), ("celery-tag", 2)]
-    for row in rows:
-        assert row["value"] > 0 and row["figures"]["redis"]["cpu_us"] > 0
-        assert row["verdict"] == ("pass" if row["value"] <= row["target_at_most"] else "falls short")

@@ -1,11 +1,10 @@
-"""torc-bench against real nodes: load in both modes, and a replay of a real trace."""
+"""torc-bench against real nodes, and each verb of ./dev bench in its tiny form."""
 
 import json
 import lzma
-import re
+import os
 import subprocess
 import sys
-import xml.etree.ElementTree
 
 import pytest
 
@@ -14,13 +13,13 @@ from torc_cluster import BENCH, PATIENCE, ROOT, free_port_base
 TRACE = ROOT / "bench" / "traces" / "web12.keys.xz"
 
 
-def run_bench(cluster, tmp_path, *arguments, limit=60):
+def run_bench(cluster, tmp_path, *arguments, limit=60, code=0):
     result = tmp_path / "bench.json"
     done = subprocess.run(
         [BENCH, "-s", f"127.0.0.1:{cluster[0].port}", "--json", result, *map(str, arguments)],
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         timeout=limit * PATIENCE, check=False)
-    assert done.returncode == 0, done.stdout[-3000:]
+    assert done.returncode == code, done.stdout[-3000:]
     return json.loads(result.read_text()), done.stdout
 
 
@@ -46,14 +45,28 @@ def test_replay_of_a_trace_with_room_for_everything_misses_each_key_once(cluster
     assert cluster[1].client().dbsize() == distinct
 
 
-def test_the_default_eviction_misses_less_than_redis(tmp_path):
-    done = subprocess.run(
-        [sys.executable, ROOT / "bench" / "traces.py", "--sizes", "30", "--megabytes", "32", "--policies",
-         "s3fifo", "--json", tmp_path / "traces.json"],
-        capture_output=True, text=True, timeout=200, check=False)
-    assert done.returncode == 0, done.stderr
-    assert json.loads((tmp_path / "traces.json").read_text())[0]["objects"] == 4126
-    assert "\n0 of 3 targets are fallen short of" in done.stdout, done.stdout
+def test_commands_are_sent_together_and_count_once(cluster, tmp_path):
+    report, _ = run_bench(cluster, tmp_path, "--keys", 10, "--no-load", "--requests", 500, "--pipeline", 4,
+                          "--command", "INCR a:__key__", "--command", "INCRBY b:__same__ 2")
+    assert report["operations"] == report["latency"]["all"]["operations"] == 500
+    a, b = (list(map(int, cluster[0].ask("MGET", *(f"{name}:key:{n}" for n in range(10))))) for name in "ab")
+    assert sum(a) == 500 and b == [2 * count for count in a]
+
+
+def test_an_error_of_any_command_fails_its_operation_alone(cluster, tmp_path):
+    cluster[0].ask("SET", "key:0", "no number")
+    report, _ = run_bench(cluster, tmp_path, "--keys", 2, "--no-load", "--requests", 500, "--pipeline", 4,
+                          "--command", "INCR __key__", "--command", "PING", "--command", "PING", code=1)
+    assert report["operations"] == int(cluster[0].ask("GET", "key:1"))
+    assert report["errors"] == {"ERR": 500 - report["operations"]}
+
+
+@pytest.mark.parametrize("words", [["GET __same__"], [""], ["PING", "--mode", "direct"],
+                                   ["PING", "--ratio", "1:1"], ["PING", *64 * ["--command", "PING"]]])
+def test_a_wrong_command_is_refused(cluster, words):
+    done = subprocess.run([BENCH, "-s", f"127.0.0.1:{cluster[0].port}", "--command", *words],
+                          capture_output=True, text=True, timeout=10 * PATIENCE, check=False)
+    assert done.returncode == 2 and "--command: " in done.stderr
 
 
 def test_replay_of_a_trace_under_a_memory_limit_still_hits(new_cluster, tmp_path):
@@ -65,108 +78,99 @@ def test_replay_of_a_trace_under_a_memory_limit_still_hits(new_cluster, tmp_path
     assert 0.60 < report["hit_ratio"] < 0.85, text
 
 
-def test_each_row_of_the_comparison_has_its_target_and_verdict(tmp_path):
-    done = subprocess.run(
-        [sys.executable, ROOT / "bench" / "compare.py", "--quick", "--only", "cpu", "single", "latency",
-         "idle", "memory", "growth",
-         "--json", tmp_path / "all.json", "--chart", tmp_path / "all.svg"],
-        capture_output=True, text=True, timeout=100, check=False)
-    assert done.returncode == 0, done.stderr
-    assert all(len(line) <= 80 for line in done.stdout.splitlines()), done.stdout
-    rows = {row["row"]: row for row in json.loads((tmp_path / "all.json").read_text())["rows"]}
-    assert list(rows) == ["cpu-64", "cpu-16", "cpu-1", "cpu-1-poll", "cpu-many", "cpu-many-poll", "p99",
-                          "idle", "memory", "memory-ttl", "memory-16", "growth"]
-    summary = done.stdout[done.stdout.index("\n---"):]
-    drawn = "".join(xml.etree.ElementTree.parse(tmp_path / "all.svg").getroot().itertext())
-    for row in rows.values():
-        assert row["verdict"] == ("pass" if row["value"] <= row["target_at_most"] else "falls short")
-        line = next(line for line in summary.splitlines() if line.startswith(row["what"] + "  "))
-        target = re.search(r"<= ([0-9.]+)  ", line).group(1)
-        assert float(target) == row["target_at_most"] and line.endswith(row["verdict"])
-        assert row["what"] in drawn
-    assert rows["cpu-1"]["figures"]["torc"]["cpu_ns"] > 0 < rows["cpu-1"]["figures"]["redis"]["ops"]
-    assert rows["memory"]["figures"]["redis"] > rows["memory"]["figures"]["torc"] > 0
+def run_verb(verb, *words):
+    return subprocess.run([sys.executable, ROOT / "bench" / f"{verb}.py", "--quick", *map(str, words)],
+                          capture_output=True, text=True, timeout=100 * PATIENCE, check=False)
 
 
-def test_other_servers_are_compared_by_their_command(tmp_path):
+@pytest.fixture
+def tables(tmp_path):
+    """Runs a verb, and gives its figures by table, row and column. They must be printed in Markdown too."""
+    def run(verb, *words):
+        done = run_verb(verb, *words, "--json", tmp_path / "all.json")
+        assert done.returncode == 0, done.stderr
+        figures = json.loads((tmp_path / "all.json").read_text())["tables"]
+        printed = [part for part in done.stdout.replace("`", "").split("\n\n") if part.startswith("|")]
+        assert len(printed) == len(figures) > 0
+        for text, (title, rows) in zip(printed, figures.items()):
+            head, _, *lines = ([cell.strip() for cell in line[1:-1].split("|")] for line in text.splitlines())
+            assert head[0] == title and [line[0] for line in lines] == list(rows)
+            for line, row in zip(lines, rows.values()):
+                assert ({name for name, cell in zip(head[1:], line[1:], strict=True) if cell}
+                        == {name.replace("`", "") for name in row})
+        return list(figures.values())
+    return run
+
+
+def shape(tables):
+    """For each table, how many figures above 0 each row has."""
+    return [[sum(value > 0 for value in row.values()) for row in rows.values()] for rows in tables]
+
+
+def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, control_program):
     port = free_port_base(1)
-    words = [sys.executable, ROOT / "bench" / "compare.py", "--quick", "--only", "cpu"]
-    command = f"redis-server --port {port} --save '' --bind 127.0.0.1"
-    done = subprocess.run([*words, "--peer", f"other={port}:{command}", "--json", tmp_path / "all.json"],
-                          capture_output=True, text=True, timeout=100, check=False)
-    assert done.returncode == 0, done.stderr
-    row = json.loads((tmp_path / "all.json").read_text())["rows"][0]
-    assert row["figures"]["other"]["cpu_ns"] > 0
-    done = subprocess.run([*words, "--peer", "other=redis-server"], capture_output=True, text=True,
-                          timeout=100, check=False)
-    assert done.returncode == 2 and "is not NAME=PORT:COMMAND" in done.stderr
+    peer = f"other={port}:{control_program} --port {port} --save '' --bind 127.0.0.1 --rename-command MSET ''"
+    common, others = shape(tables("node", "--server", control_program, "--peer", peer))
+    assert common == [4, 4, 4, 3, 3, 3, 3, 2, 2, 3]  # with the echo server; the peer has no script either
+    assert others == [3, 3, 3, 3, 3, 2]
 
 
-def test_a_whole_cluster_is_compared(tmp_path):
-    done = subprocess.run(
-        [sys.executable, ROOT / "bench" / "cluster.py", "--quick", "--json", tmp_path / "all.json"],
-        capture_output=True, text=True, timeout=200, check=False)
-    assert done.returncode == 0, done.stderr
-    assert all(len(line) <= 80 for line in done.stdout.splitlines()), done.stdout
-    rows = {row["row"]: row for row in json.loads((tmp_path / "all.json").read_text())["rows"]}
-    assert len(rows) == 1 + 2 * 3 * 3
-    assert rows["client port 1:9 64"]["target_at_most"] == 0.85
-    assert all(row["value"] > 0 for name, row in rows.items() if name != "memory")
+@pytest.mark.parametrize("verb, words, expected", [
+    ("cluster", [], [5 * [3]]),
+    ("latency", [], [7 * [3]]),
+    ("pauses", [], [5 * [2]]),
+    ("client", [], [[2, 2, 2, 2, 1, 1, 1, 1, 1]]),
+    ("memory", ["--keys", 50000, "--only", "hash"], [[2]]),
+])
+def test_a_comparison_has_all_its_figures(tables, control_program, verb, words, expected):
+    assert shape(tables(verb, "--server", control_program, *words)) == expected
 
 
-def quick_rows(script, tmp_path):
-    done = subprocess.run(
-        [sys.executable, ROOT / "bench" / script, "--quick", "--json", tmp_path / "all.json"],
-        capture_output=True, text=True, timeout=100, check=False)
-    assert done.returncode == 0, done.stderr
-    assert all(len(line) <= 80 for line in done.stdout.splitlines()), done.stdout
-    return json.loads((tmp_path / "all.json").read_text())["rows"]
+@pytest.mark.parametrize("verb, expected", [("pipelines", [3 * [2]]), ("migration", [[2], 3 * [4]]),
+                                            ("failover", [[4]])])
+def test_a_measurement_has_all_its_figures(tables, verb, expected):
+    assert shape(tables(verb)) == expected
 
 
-def test_bits_are_compared(tmp_path):
-    targets = {row["row"]: row["target_at_most"] for row in quick_rows("bits.py", tmp_path)}
-    assert (targets["BITCOUNT"], targets["GEOSEARCH, box"]) == (0.5, 0.7)
+def test_a_write_takes_two_round_trips_everywhere(tables, control_program):
+    """The delay is a lower bound, on any machine."""
+    [rows] = tables("latency", "--server", control_program, "--round-trip-ms", 2, "--only", "PING", "SET")
+    assert min(rows["PING"].values()) >= 2000 and min(rows["SET"].values()) >= 4000
+
+
+def test_the_default_eviction_misses_less_than_redis(tables, control_program):
+    [rows] = tables("traces", "--server", control_program)
+    *theirs, ours = rows["web12, 30 %"].values()
+    assert ours < min(theirs) and ours <= 1.03 * 0.1950  # the simulated S3-FIFO of bench/traces/README.md
 
 
 def test_an_import_is_measured(tmp_path):
-    rows = {row["row"]: row for row in quick_rows("imports.py", tmp_path)}
+    done = run_verb("imports", "--json", tmp_path / "all.json")
+    assert done.returncode == 0, done.stderr
+    rows = {row["row"]: row for row in json.loads((tmp_path / "all.json").read_text())["rows"]}
     assert rows["time"]["value"] > 0 and rows["lag"]["value"] > 0 and rows["drops"]["verdict"] == "pass"
 
 
-def test_streams_are_compared(tmp_path):
-    rows = quick_rows("streams.py", tmp_path)
-    assert [row["row"] for row in rows] == ["xadd", "xreadgroup", "xack"]
-    assert all(row["value"] > 0 and row["target_at_most"] == 0.7 for row in rows)
+@pytest.mark.parametrize("words, said", [
+    (["node", "--peer", "other=redis-server"], "is not NAME=PORT:COMMAND"),
+    (["node", "--server", "true"], "'true' is no valkey-server or redis-server"),
+    (["memory", "--server", "redis-server", "--only", "none"], "--only: no row"),
+    (["cluster", "--seconds", "nan"], "not a number of seconds"),
+    (["failover", "--nodes", 2], "3 or more"),
+])
+def test_a_wrong_argument_is_named(words, said):
+    done = run_verb(*words)
+    assert done.returncode != 0 and said in done.stderr and "Traceback" not in done.stderr
 
 
-def test_pipelines_are_timed_in_both_orders(tmp_path):
-    rows = quick_rows("pipelines.py", tmp_path)
-    assert len(rows) == 4
-    assert all(row["figures"][order]["ms"] > 0 for row in rows for order in ("ranked", "strict"))
-
-
-def test_work_over_many_slots_is_measured(tmp_path):
-    rows = quick_rows("slots.py", tmp_path)
-    assert [row["row"] for row in rows] == ["script", "beside-read", "beside-errors", "readers", "queue",
-                                            "queue-round-trip", "waiters-idle", "waiters-jobs"]
-    assert all(row["value"] is not None for row in rows)
-
-
-def test_transactions_are_compared_or_the_refusal_is_shown(tmp_path):
-    done = subprocess.run(
-        [sys.executable, ROOT / "bench" / "transactions.py", "--quick", "--json", tmp_path / "all.json"],
-        capture_output=True, text=True, timeout=100, check=False)
-    assert done.returncode == 0, done.stderr
-    assert all(len(line) <= 80 for line in done.stdout.splitlines()), done.stdout
-    rows = {row["row"]: row for row in json.loads((tmp_path / "all.json").read_text())["rows"]}
-    measured = [row for row in rows.values() if row["value"] is not None]
-    assert {"multi-1", "multi-16", "eval-1", "eval-16", "evalsha-1", "evalsha-16"} <= {
-        row["row"] for row in measured}
-    for row in measured:
-        assert row["verdict"] == ("pass" if row["value"] <= row["target_at_most"] else "falls short")
-    summary = done.stdout[done.stdout.index("\n---"):]
-    for name in ("multi-3", "MULTI-again", "MULTI-wait", "script-again", "script-wait"):
-        row = rows[name]
-        if row["value"] is None:
-            line = next(line for line in summary.splitlines() if line.startswith(row["what"] + " "))
-            assert re.search(r" (CROSSSLOT|uncounted) +<= [0-9.]+ +not measured$", line)
+def test_a_release_is_found_in_path_behind_others_of_its_name(tmp_path):
+    versions = ["Valkey server v=9.1.0", "Redis server v=8.6.1", "Redis server v=8.10.0"]
+    programs = [tmp_path / str(number) / "redis-server" for number in range(len(versions))]
+    for program, version in zip(programs, versions):
+        program.parent.mkdir()
+        program.write_text(f"#!/bin/sh\necho {version}\n")
+        program.chmod(0o755)
+    path = ":".join([*(str(program.parent) for program in programs), os.environ["PATH"]])
+    found = subprocess.check_output([ROOT / "tools" / "control_redis.sh", "redis", "8.8"], text=True,
+                                    env=dict(os.environ, PATH=path))
+    assert found == f"{programs[-1]}\n"

@@ -172,7 +172,7 @@ def test_why_npm_failed_is_shown(tmp_path):
         program = tmp_path / "bin" / name
         program.write_text(f"#!/bin/sh\n{text}\n")
         program.chmod(0o755)
-    done = subprocess.run([tmp_path / "dev", "bench", "jobs"], stdin=subprocess.DEVNULL, text=True,
+    done = subprocess.run([tmp_path / "dev", "bench", "queues"], stdin=subprocess.DEVNULL, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
                           timeout=60 * PATIENCE,
                           env=dict(os.environ, PATH=f"{tmp_path / 'bin'}:{os.environ['PATH']}"))

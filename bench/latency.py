@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+"""How long a lone client waits for each reply, beside other servers.
+
+Torc has three nodes, and the client uses the client port of each in turn. The
+others are one primary with a replica. Each write to them is sent together with
+WAIT 1, so that both sides answer only when a replica has it. A round's figure
+is the mean: the median would hide the requests that take a second hop.
+
+With --round-trip-ms, the client and each server have a network namespace, and
+every packet between them is delayed. That needs root.
+"""
+
+import contextlib
+import dataclasses
+import functools
+import hashlib
+import statistics
+
+import harness
+import servers
+from report import Report
+from servers import Target, netns, torc_cluster
+
+NODES = 3
+KEYS = 10_000
+ADD_JOB = """local id = redis.call('INCR', KEYS[1])
+redis.call('HSET', KEYS[2], 'id', id, 'data', ARGV[1])
+redis.call('LPUSH', KEYS[3], id)
+redis.call('XADD', KEYS[4], 'MAXLEN', '~', 1000, '*', 'added', id)"""
+READ_ALL = """local size = 0
+for _, key in ipairs(KEYS) do
+    size = size + #redis.call('GET', key)
+end
+return size"""
+
+
+def evalsha(script: str, keys: str) -> str:
+    return f"EVALSHA {hashlib.sha1(script.encode()).hexdigest()} {len(keys.split())} {keys}"
+
+
+LOADS = {  # whether it writes, and the commands
+    "`PING`": (False, ["PING"]),
+    "`GET`": (False, ["GET __key__"]),
+    "`MGET` of 20 keys": (False, ["MGET" + 20 * " __key__"]),
+    "`SET`": (True, ["SET __key__ __value__"]),
+    "`MULTI` that writes 3 keys": (True, ["MULTI", *3 * ["SET __key__ __value__"], "EXEC"]),
+    "script that adds a job: 4 keys": (True, [evalsha(ADD_JOB, "id job:__key__ wait events") + " __value__"]),
+    "script that reads 50 keys": (False, [evalsha(READ_ALL, 50 * " __key__")]),
+}
+
+
+def new_network(stack: contextlib.ExitStack, options: harness.Options) -> netns.Network | None:
+    """Its last namespace is the client's."""
+    if options.round_trip_ms is None:
+        return None
+    network = stack.enter_context(netns.Network(NODES + 1))
+    network.everywhere(delay_ms=options.round_trip_ms / 2)
+    return network
+
+
+def start_replicated(stack: contextlib.ExitStack, program: str, network: netns.Network | None) -> Target:
+    def start(place: int, *words: object) -> servers.Server:
+        if network is None:
+            return stack.enter_context(servers.start_release(program, *words, cores=servers.ALL_CORES))
+        return stack.enter_context(servers.start_release(
+            program, *words, "--protected-mode", "no", cores=servers.ALL_CORES, host=network.address(place),
+            namespace=network.namespaces[place]))
+
+    primary = start(0)
+    servers.wait_replicates(start(1, "--replicaof", *primary.addresses[0]))
+    return Target(primary.processes, primary.addresses)
+
+
+def start_nodes(stack: contextlib.ExitStack, copies: int, network: netns.Network | None) -> Target:
+    words = servers.cluster_options(copies)
+    cluster = netns.NetCluster(network, words) if network else torc_cluster.Cluster(NODES, words)
+    cluster.count = NODES
+    return servers.cluster_target(stack.enter_context(cluster))
+
+
+def mean_us(target: Target, texts: list[str], options: harness.Options) -> float:
+    return statistics.mean(
+        dataclasses.replace(target, addresses=[address]).bench(
+            *servers.commands(*texts), "--clients", 1, "--keys", options.keys,
+            "--seconds", options.seconds / len(target.addresses))["latency"]["all"]["mean_us"]
+        for address in target.addresses)
+
+
+def measure(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    network = new_network(stack, options)
+    targets = {name: start_replicated(stack, program, network) for name, program in options.releases.items()}
+    targets["Torc, two copies"] = start_nodes(stack, 2, network)
+    targets["Torc, three copies"] = start_nodes(stack, 3, network)
+    for target in targets.values():
+        target.namespace = network.namespaces[-1] if network else None
+        target.fill(options.keys)
+        for script in (ADD_JOB, READ_ALL):
+            target.command("SCRIPT", "LOAD", script)
+    where = f"round trip of {options.round_trip_ms:g} ms" if network else "loopback"
+    report.table(f"latency of one client, {where}", targets)
+    for label in filter(report.wants, LOADS):
+        writes, texts = LOADS[label]
+        runs = {name: functools.partial(
+            mean_us, target, [*texts, "WAIT 1 0"] if writes and name in options.releases else texts, options)
+            for name, target in targets.items()}
+        report.ratios(label, harness.take_turns(options.rounds, runs), "µs")
+
+
+if __name__ == "__main__":
+    benchmark = harness.Benchmark(__doc__)
+    benchmark.rounds(15, 5)
+    benchmark.seconds(0.6, 0.24)
+    benchmark.keys(KEYS, KEYS)
+    benchmark.only()
+    benchmark.peers()
+    benchmark.add_argument("--round-trip-ms", metavar="MS", type=harness.count,
+                           help="between any two of them (none: loopback)")
+    benchmark.run(measure)
