@@ -164,7 +164,8 @@ def strings(source: str, array: str) -> list[str]:
 
 def configuration_text(names: list[str]) -> str:
     folder = ROOT / "node" / "config"
-    own = set(re.findall(r'\.name = "([^"]+)"', (folder / "config_table.c").read_text(encoding="utf-8")))
+    own = {name for table in folder.glob("config_table_*.c")
+           for name in re.findall(r'\.name = "([^"]+)"', table.read_text(encoding="utf-8"))}
     config = (folder / "config.c").read_text(encoding="utf-8")
     others = strings(config, "aliases")
     aliases = dict(zip(others[::2], others[1::2]))

@@ -134,6 +134,7 @@ void config_defaults(struct config *config)
     config->announce_direct_port = config->direct_port;
     config->announce_bus_port = config->bus_port;
     snprintf(config->state_dir, sizeof(config->state_dir), "./torc-%u", config->port);
+    snprintf(config->data_dir, sizeof(config->data_dir), "./torc-%u/data", config->port);
 }
 
 static const struct config_alias *alias_find(struct bytes name)

@@ -54,6 +54,7 @@ void config_help(struct buf *out)
         [CONFIG_GROUP_ADDRESS] = "Addresses",
         [CONFIG_GROUP_CLUSTER] = "Cluster",
         [CONFIG_GROUP_ENCRYPTION] = "Cluster secret and TLS",
+        [CONFIG_GROUP_PERSISTENCE] = "Persistence",
         [CONFIG_GROUP_RESOURCE] = "Resources",
         [CONFIG_GROUP_USERS] = "Users",
         [CONFIG_GROUP_OPERATION] = "Operation",

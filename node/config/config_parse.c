@@ -7,6 +7,7 @@
 #include "node/config/group_line.h"
 #include "node/config/redis_names.h"
 #include "node/config/version.h"
+#include "ring/persistence.h"
 
 #include <glob.h>
 #include <stdio.h>
@@ -425,6 +426,22 @@ static bool finish_encryption(struct config *config, struct buf *out)
     return true;
 }
 
+static bool derive_directories(struct config *config, struct buf *out)
+{
+    if (config->state_dir[0] == '\0') {
+        snprintf(config->state_dir, sizeof(config->state_dir), "./torc-%u",
+                 config_main_port(config));
+    }
+    if (config->data_dir[0] == '\0' &&
+        snprintf(config->data_dir, sizeof(config->data_dir), "%s/data", config->state_dir) >
+            CONFIG_PATH_SIZE_MAX) {
+        buf_append_text(out, PROGRAM ": --state-dir is too long to hold the data directory; "
+                                     "give --data-dir\n");
+        return false;
+    }
+    return true;
+}
+
 /* "memory 512" is half a kilobyte, not half a gigabyte. */
 static void warn_of_little_memory(const struct config *config, struct buf *out)
 {
@@ -461,7 +478,8 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     config->memory_bytes_max = NOT_GIVEN;
     config->direct_port = config->http_port = config->bus_port = 0;
     config->announce_port = config->announce_direct_port = config->announce_bus_port = 0;
-    config->state_dir[0] = '\0';
+    config->state_dir[0] = config->data_dir[0] = '\0';
+    config->persist = CHOICE_NOT_GIVEN;
     config->tls_clients = CHOICE_NOT_GIVEN;
     config->secret_mode = CHOICE_NOT_GIVEN;
     struct argument argument;
@@ -493,11 +511,10 @@ enum config_outcome config_parse_text(struct config *config, int argc, char **ar
     config->threads = config->threads_given ? config->threads : threads;
     config->memory_bytes_max = config->memory_given ? config->memory_bytes_max : 0;
     warn_of_little_memory(config, out);
-    if (config->state_dir[0] == '\0') {
-        snprintf(config->state_dir, sizeof(config->state_dir), "./torc-%u",
-                 config_main_port(config));
-    }
-    return CONFIG_RUN;
+    config->persist_given = config->persist != CHOICE_NOT_GIVEN;
+    config->persist = config->persist_given ? config->persist : PERSIST_OFF;
+    config->persist_asked = (unsigned)config->persist;
+    return derive_directories(config, out) ? CONFIG_RUN : CONFIG_EXIT_USAGE;
 }
 
 enum config_outcome config_parse(struct config *config, int argc, char **argv)

@@ -3,6 +3,7 @@
 #include "node/config/config.h"
 #include "node/config/config_options.h"
 #include "node/store/store.h"
+#include "ring/persistence.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -138,6 +139,17 @@ START_TEST(test_every_option)
     ck_assert_int_eq(parse.outcome, CONFIG_RUN);
     ck_assert_str_eq(parse.config.state_dir, "/tmp/x");
     ck_assert_int_eq(parse.config.log_level, LOG_DEBUG);
+    ck_assert_str_eq(parse.config.data_dir, "/tmp/x/data");
+    ck_assert(!parse.config.persist_given);
+    ck_assert_int_eq(parse.config.persist, PERSIST_OFF);
+
+    parse_line(&parse, "--persist always --data-dir /tmp/y --snapshot-every 0");
+    ck_assert(parse.config.persist_given);
+    ck_assert_uint_eq(parse.config.persist_asked, PERSIST_ALWAYS);
+    ck_assert_str_eq(parse.config.data_dir, "/tmp/y");
+    ck_assert_uint_eq(parse.config.snapshot_every_s, 0);
+    parse_line(&parse, "--persist off");
+    ck_assert(parse.config.persist_given);
 }
 END_TEST
 
