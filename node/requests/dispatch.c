@@ -146,13 +146,14 @@ static void refuse_without_memory(struct connection *connection, const struct ex
     refuse_execution(connection, execution, "ERR out of memory");
 }
 
-/* For a command on all nodes, or on keys that are split by slot. */
-static void carry_out_in_parts(struct connection *connection, const struct execution *execution)
+/* Queues the request that waits for the parts of a command. NULL: it has replied with an error. */
+static struct request *begin_parent(struct connection *connection,
+                                    const struct execution *execution)
 {
     struct request *request = make_empty_request(connection, execution);
     if (request == NULL) {
         refuse_without_memory(connection, execution);
-        return;
+        return NULL;
     }
     request->slot = FRAME_NO_SLOT;
     large_logs_remember(request, execution->sent);
@@ -161,8 +162,31 @@ static void carry_out_in_parts(struct connection *connection, const struct execu
     }
     replies_push(connection, request);
     request_wait(request, WAIT_CHILDREN);
-    route_is_split(execution->command->route) ? gather_keys(request, execution)
-                                              : gather_nodes(request, execution, NULL);
+    return request;
+}
+
+/* The command was executed at once, in that slot or in several. Its reply may wait for replicas. */
+static inline void note_executed(struct connection *connection, const struct execution *execution,
+                                 uint16_t slot)
+{
+    if (connection->worker->chunk.acks.count != 0 && execution->rank != RANK_READ) {
+        order_note_executed(&connection->order,
+                            (struct place){.rank = execution->rank, .slot = slot});
+    }
+}
+
+/* For keys in several slots, each of which has its own part of the command. */
+static void carry_out_by_slot(struct connection *connection, const struct execution *execution)
+{
+    struct gather *gather = gather_execute(connection, execution);
+    if (gather == NULL) {
+        refuse_without_memory(connection, execution);
+    } else if (execution->asker == NULL && gather_reply_at_once(gather, execution)) {
+        note_executed(connection, execution, FRAME_NO_SLOT);
+    } else {
+        struct request *request = begin_parent(connection, execution);
+        request != NULL ? gather_keys(gather, request, execution) : gather_destroy(gather);
+    }
 }
 
 /* Begins a request, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also
@@ -404,7 +428,10 @@ static void carry_out_on_all_keys(struct connection *connection, const struct ex
 {
     struct rewrite *in_group = group_search_rewrite(connection->worker, execution);
     if (in_group == NULL) {
-        carry_out_in_parts(connection, execution);
+        struct request *request = begin_parent(connection, execution);
+        if (request != NULL) {
+            gather_nodes(request, execution, NULL);
+        }
         return;
     }
     command_stats_called(&connection->worker->command_stats, execution->command);
@@ -465,7 +492,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
                           execution->argc, execution->slot)) {
         if (route_is_split(route) && connection->session.access == ACCESS_ANY &&
             execution->write_name == NULL) {
-            carry_out_in_parts(connection, execution);
+            carry_out_by_slot(connection, execution);
         } else {
             carry_out_together(connection, execution);
         }
@@ -478,9 +505,8 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     }
     if (executed != EXECUTED) {
         begin_request(connection, execution, executed);
-    } else if (worker->chunk.acks.count != 0 && execution->rank != RANK_READ) {
-        order_note_executed(&connection->order,
-                            (struct place){.rank = execution->rank, .slot = execution->slot});
+    } else {
+        note_executed(connection, execution, execution->slot);
     }
 }
 

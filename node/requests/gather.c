@@ -1,9 +1,11 @@
 #include "node/requests/gather.h"
 #include "node/requests/coverage.h"
 
+#include "base/error.h"
 #include "node/bus/broadcast.h"
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
+#include "node/core/prefetch.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/admit.h"
@@ -26,41 +28,52 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TURN_BYTES (64u * 1024) /* of requests: about a millisecond of work */
-#define ROUNDS_MIN 3            /* of a command on all keys, however long each takes */
+#define TURN_BYTES (64u * 1024)  /* of requests: about a millisecond of work */
+#define REPLIES_BYTES_FIRST 1024 /* for the parts that are executed at once */
+#define ROUNDS_MIN 3             /* of a command on all keys, however long each takes */
 
 struct gather {
     struct offload work; /* merges large replies, or waits for the next turn; must be first */
     struct join join;
-    struct request *request;
+    struct request *request; /* NULL as long as no part has had to wait */
     struct part_replies parts;
     size_t reply_bytes; /* of all parts */
     bool failed;        /* the reply of a part is an error */
-    /* In turns. Until a part is started, its item in `parts` has its request. */
-    uint16_t *slots; /* by part */
-    size_t started;  /* parts */
+    /* By slot. */
+    struct split split;
+    struct answer here; /* of the parts that were executed at once */
+    size_t missing;     /* the other parts */
+    /* In turns. Until a part is started, its item has its request. */
+    size_t unstarted; /* parts */
     /* On all keys. Parts fit together only under one view, so a newer one begins another round. */
     const struct command *command; /* of each part; NULL = there is one round */
     struct buf text;               /* of each part */
     uint64_t epoch;                /* of this round */
     uint64_t until_ms;             /* no round begins later, after the first ROUNDS_MIN */
     unsigned rounds;
+    struct buf items[]; /* of `parts`. One without a capacity lies in `here` */
 };
 
-static void gather_destroy(struct gather *gather)
+static void free_replies(struct gather *gather)
+{
+    for (size_t i = 0; gather->request != NULL && i < gather->parts.count; i++) {
+        if (gather->items[i].capacity > 0) {
+            buf_deinit(&gather->items[i]);
+        }
+    }
+    answer_deinit(&gather->here);
+}
+
+void gather_destroy(struct gather *gather)
 {
     if (gather == NULL) {
         return;
     }
     assert(gather->join.children == NULL);
-    for (size_t i = 0; i < gather->parts.count; i++) {
-        buf_deinit(&gather->parts.items[i]);
-    }
-    free(gather->parts.items);
-    free(gather->parts.part_of);
+    free_replies(gather);
+    split_deinit(&gather->split);
     free(gather->parts.weights);
-    free(gather->slots);
-    buf_deinit(&gather->text);
+    free(gather->text.data);
     free(gather);
 }
 
@@ -82,9 +95,7 @@ static void merge_on_helper(struct offload *work, struct worker *helper, bool st
     /* A failure stays noted in the buffer. */
     (void)!buf_reserve(&gather->request->answer.bytes, gather->reply_bytes);
     merge(gather);
-    for (size_t i = 0; i < gather->parts.count; i++) {
-        buf_deinit(&gather->parts.items[i]);
-    }
+    free_replies(gather);
 }
 
 static void finish(struct offload *work)
@@ -115,7 +126,7 @@ static void all_replied(void *owner)
         return;
     }
     /* After an error the rest is left out: each turn might wait for a time-out. */
-    if (gather->slots != NULL && gather->started < gather->parts.count && !gather->failed) {
+    if (gather->unstarted > 0 && !gather->failed) {
         gather->work.task = (struct task){.done = take_turn};
         atomic_load(&worker->node->stopping) ? take_turn(&gather->work.task)
                                              : helpers_yield(worker, &gather->work.task);
@@ -155,24 +166,16 @@ static void take_reply(void *owner, struct request *child)
 /* ---- parts ---- */
 
 /* NULL without memory. */
-static struct gather *gather_create(struct request *request, size_t part_count)
+static struct gather *gather_create(struct worker *worker, enum command_route route,
+                                    size_t part_count)
 {
-    struct gather *gather = malloc(sizeof(*gather));
-    struct buf *items = calloc(part_count, sizeof(*items));
-    if (gather == NULL || items == NULL) {
-        free(gather);
-        free(items);
-        return NULL;
+    struct gather *gather = calloc(1, sizeof(*gather) + part_count * sizeof(*gather->items));
+    if (gather != NULL) {
+        gather->join = (struct join){
+            .worker = worker, .owner = gather, .take_reply = take_reply, .done = all_replied};
+        gather->parts = (struct part_replies){
+            .route = route, .items = gather->items, .count = part_count, .prng = &worker->prng};
     }
-    *gather = (struct gather){.request = request,
-                              .join = {.worker = request->worker,
-                                       .owner = gather,
-                                       .take_reply = take_reply,
-                                       .done = all_replied},
-                              .parts = {.route = request->command->route,
-                                        .items = items,
-                                        .count = part_count,
-                                        .prng = &request->worker->prng}};
     return gather;
 }
 
@@ -217,79 +220,142 @@ static void start_child(struct gather *gather, const struct execution *part, siz
     }
 }
 
-/* Executes the part here, or starts a child for it. */
-static void begin_part(struct gather *gather, struct execution part, size_t index)
-{
-    struct answer answer = {0};
-    part.answer = &answer;
-    if (part.slot != FRAME_NO_SLOT) {
-        part.hash = key_hash(part.argv[part.command->first_key]);
-    }
-    struct connection *client = gather->request->connection;
-    const bool is_first = client != NULL && client->first == gather->request;
-    if (execute_at_once(gather->join.worker, &part, is_first) == EXECUTED) {
-        answer_join(&gather->request->answer, &answer); /* the whole waits for what a part does */
-        keep_reply(gather, index, &answer.bytes);
-    } else {
-        answer_deinit(&answer); /* a handler that defers may have begun its reply */
-        order_note_if_read(client, gather->request, &part);
-        start_child(gather, &part, index, PEER_NONE);
-    }
-}
-
 /* ---- by slot ---- */
 
-/* Begins to split the command. NULL without memory. Call end_split in any case. */
-static struct gather *begin_split(struct split *split, struct request *request,
-                                  const struct bytes *argv, size_t argc)
-{
-    return split_init(split, request->groups, request->command, argv, argc)
-               ? gather_create(request, split->part_count)
-               : NULL;
-}
-
-static void end_split(struct split *split, struct gather *gather)
-{
-    if (gather != NULL) {
-        gather->parts.part_of = split->part_of;
-        gather->parts.key_count = split->key_count;
-        split->part_of = NULL;
-    }
-    split_deinit(split);
-}
-
-void gather_keys(struct request *request, const struct execution *execution)
+/* NULL without memory. */
+static struct gather *create_by_slot(struct worker *worker, const struct key_groups *groups,
+                                     const struct command *command, const struct bytes *argv,
+                                     size_t argc)
 {
     struct split split;
-    struct gather *gather = begin_split(&split, request, execution->argv, execution->argc);
-    for (size_t i = 0; gather != NULL && i < split.part_count; i++) {
-        split_next(&split);
-        struct execution part = *execution;
-        part.argv = split.argv;
-        part.argc = split.argc;
-        part.slot = split.slot;
-        begin_part(gather, part, i);
+    struct gather *gather = split_init(&split, groups, command, argv, argc)
+                                ? gather_create(worker, command->route, split.part_count)
+                                : NULL;
+    if (gather == NULL) {
+        split_deinit(&split);
+        return NULL;
     }
-    end_split(&split, gather);
-    gather == NULL ? request_fail(request, "ERR out of memory") : join_wait(&gather->join);
+    gather->split = split;
+    gather->parts.part_of = split.part_of;
+    gather->parts.key_count = split.key_count;
+    return gather;
+}
+
+/* Executes those of the parts from `first` on that need not wait, as many as are prefetched
+ * together. Notes in their items where their replies are. Returns the next part. */
+static size_t execute_batch(struct gather *gather, struct execution *part, size_t first,
+                            bool is_first)
+{
+    struct worker *worker = gather->join.worker;
+    struct split *split = &gather->split;
+    struct buf *replies = &gather->here.bytes;
+    size_t indexes[CONNECTION_BATCH_MAX];
+    struct prefetch keys;
+    keys.count = 0;
+    size_t at = first;
+    for (; at < split->part_count && keys.count < CONNECTION_BATCH_MAX; at++) {
+        const uint16_t slot = split->parts[at].slot;
+        if (worker_known_leader(worker, slot) == PEER_NONE) {
+            indexes[keys.count] = at;
+            prefetch_add(&keys, worker->node, slot, key_hash(split_key(split, at)));
+        }
+    }
+    prefetch_finish(&keys, worker->node);
+    for (size_t i = 0; i < keys.count; i++) {
+        const size_t start = replies->end;
+        part->argv = split_arguments_of(split, indexes[i], &part->argc);
+        part->slot = keys.slots[i];
+        part->hash = keys.hashes[i];
+        if (execute_at_once(worker, part, is_first) == EXECUTED) {
+            gather->items[indexes[i]].start = start;
+            gather->items[indexes[i]].end = replies->end;
+            gather->missing--;
+        }
+    }
+    return at;
+}
+
+struct gather *gather_execute(struct connection *connection, const struct execution *execution)
+{
+    struct worker *worker = connection->worker;
+    struct gather *gather = create_by_slot(worker, worker->groups.now, execution->command,
+                                           execution->argv, execution->argc);
+    if (gather == NULL) {
+        return NULL;
+    }
+    struct buf *replies = &gather->here.bytes;
+    struct execution part = *execution;
+    part.answer = &gather->here;
+    gather->missing = gather->parts.count;
+    if (buf_reserve(replies, REPLIES_BYTES_FIRST) != TORC_OK) {
+        gather_destroy(gather);
+        return NULL;
+    }
+    for (size_t next = 0; next < gather->parts.count;) {
+        next = execute_batch(gather, &part, next, connection->first == NULL);
+    }
+    assert(replies->start == 0);
+    for (size_t i = 0; i < gather->parts.count; i++) {
+        gather->items[i].data = replies->data;
+    }
+    if (TORC_UNLIKELY(replies->failed)) { /* one empty reply says so */
+        gather->parts.count = 1;
+        gather->items[0] = (struct buf){0};
+        gather->missing = 0;
+    }
+    gather->reply_bytes = buf_size(replies);
+    return gather;
+}
+
+bool gather_reply_at_once(struct gather *gather, const struct execution *execution)
+{
+    if (gather->missing > 0 || gather->reply_bytes >= LARGE_COPY_SIZE_MIN) {
+        return false;
+    }
+    struct answer *answer = execution->answer;
+    reply_merge(&gather->parts,
+                &(struct reply_writer){.out = &answer->bytes, .protocol = execution->protocol});
+    answer_join(answer, &gather->here);
+    gather_destroy(gather);
+    return true;
+}
+
+void gather_keys(struct gather *gather, struct request *request, const struct execution *execution)
+{
+    struct execution part = *execution;
+    gather->request = request;
+    answer_join(&request->answer, &gather->here); /* the whole waits for what a part does */
+    for (size_t i = 0; gather->missing > 0; i++) {
+        if (buf_size(&gather->items[i]) == 0) {
+            gather->missing--;
+            gather->items[i] = (struct buf){0};
+            part.argv = split_arguments_of(&gather->split, i, &part.argc);
+            part.slot = gather->split.parts[i].slot;
+            part.hash = key_hash(part.argv[1]);
+            order_note_if_read(request->connection, request, &part);
+            start_child(gather, &part, i, PEER_NONE);
+        }
+    }
+    join_wait(&gather->join);
 }
 
 struct gather *gather_split(struct request *request, const struct bytes *argv, size_t argc)
 {
-    struct split split;
-    struct gather *gather = begin_split(&split, request, argv, argc);
-    bool made = gather != NULL &&
-                (gather->slots = calloc(split.part_count, sizeof(*gather->slots))) != NULL;
-    for (size_t i = 0; made && i < split.part_count; i++) {
-        split_next(&split);
-        gather->slots[i] = split.slot;
-        request_append(&gather->parts.items[i], split.argc, split.argv);
-        made = !gather->parts.items[i].failed;
-    }
-    end_split(&split, gather);
-    if (!made) {
-        gather_destroy(gather);
+    struct gather *gather =
+        create_by_slot(request->worker, request->groups, request->command, argv, argc);
+    if (gather == NULL) {
         return NULL;
+    }
+    gather->request = request;
+    gather->unstarted = gather->parts.count;
+    for (size_t i = 0; i < gather->parts.count; i++) {
+        size_t count = 0;
+        const struct bytes *arguments = split_arguments_of(&gather->split, i, &count);
+        request_append(&gather->items[i], count, arguments);
+        if (gather->items[i].failed) {
+            gather_destroy(gather);
+            return NULL;
+        }
     }
     return gather;
 }
@@ -305,10 +371,10 @@ void gather_in_turns(struct gather *gather)
     request_wake_any(request);
     request_wait(request, WAIT_CHILDREN);
     request_renew_deadline(request);
-    for (size_t bytes = 0; bytes < TURN_BYTES && gather->started < gather->parts.count;) {
-        const size_t index = gather->started++;
+    for (size_t bytes = 0; bytes < TURN_BYTES && gather->unstarted > 0;) {
+        const size_t index = gather->parts.count - gather->unstarted--;
         struct buf *text = &gather->parts.items[index];
-        struct request *child = add_child(gather, index, gather->slots[index]);
+        struct request *child = add_child(gather, index, gather->split.parts[index].slot);
         bytes += buf_size(text);
         if (child == NULL) {
             buf_deinit(text);
@@ -323,6 +389,34 @@ void gather_in_turns(struct gather *gather)
 }
 
 /* ---- by node ---- */
+
+/* NULL without memory. */
+static struct gather *create_by_node(struct request *request, const struct view *view)
+{
+    struct gather *gather =
+        gather_create(request->worker, request->command->route, view->node_count);
+    if (gather != NULL) {
+        gather->request = request;
+    }
+    return gather;
+}
+
+/* Executes this node's part, or starts a child for it. */
+static void begin_own_part(struct gather *gather, struct execution part, size_t index)
+{
+    struct answer answer = {0};
+    part.answer = &answer;
+    struct connection *client = gather->request->connection;
+    const bool is_first = client != NULL && client->first == gather->request;
+    if (execute_at_once(gather->join.worker, &part, is_first) == EXECUTED) {
+        answer_join(&gather->request->answer, &answer); /* the whole waits for what a part does */
+        keep_reply(gather, index, &answer.bytes);
+    } else {
+        answer_deinit(&answer); /* a handler that defers may have begun its reply */
+        order_note_if_read(client, gather->request, &part);
+        start_child(gather, &part, index, PEER_NONE);
+    }
+}
 
 /* The number of keys that the node reports. */
 static uint64_t key_count_of(struct node *node, const struct node_id *id)
@@ -364,7 +458,7 @@ static void begin_parts_by_node(struct gather *gather, const struct execution *p
             parts->own = index;
             /* As a child it waits for the lease by itself, before the round is judged. */
             gather->command != NULL ? start_child(gather, part, index, PEER_NONE)
-                                    : begin_part(gather, *part, index);
+                                    : begin_own_part(gather, *part, index);
         } else {
             buf_append_text(&parts->items[index], "-CLUSTERDOWN a node cannot be reached\r\n");
         }
@@ -397,7 +491,7 @@ static void begin_next_round(struct gather *last)
         return;
     }
     const struct view *view = view_retain(worker_view(worker));
-    struct gather *gather = gather_create(request, view->node_count);
+    struct gather *gather = create_by_node(request, view);
     if (gather != NULL) {
         gather->parts.route = last->parts.route;
         gather->command = last->command;
@@ -449,13 +543,13 @@ void gather_nodes(struct request *request, const struct execution *execution,
     const struct view *view = view_retain(worker_view(worker));
     struct bytes *wrapped = wrapper != NULL ? wrap(&part, wrapper) : NULL;
     struct gather *gather =
-        wrapper != NULL && wrapped == NULL ? NULL : gather_create(request, view->node_count);
+        wrapper != NULL && wrapped == NULL ? NULL : create_by_node(request, view);
     if (gather != NULL && wrapper != NULL) {
         gather->parts.route = wrapper->route;
     }
     if (gather != NULL && wrapper != NULL && wrapper->only_here) {
         gather->parts.count = 1;
-        begin_part(gather, part, 0);
+        begin_own_part(gather, part, 0);
     } else if (gather != NULL) {
         if (wrapper == NULL && coverage_is_needed(execution->command)) {
             allow_rounds(gather, &part, view);

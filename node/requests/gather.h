@@ -1,7 +1,8 @@
 /*
  * Commands over several slots or all nodes. Each part is executed here at once, or is a child of a
  * join (join.h). Their replies are merged into that of the request (reply_merge.h), a request
- * that stands in its client's queue. One thread: the request's worker.
+ * that stands in its client's queue. There is none if all parts are executed at once. One thread:
+ * the request's worker.
  */
 #ifndef TORC_NODE_REQUESTS_GATHER_H
 #define TORC_NODE_REQUESTS_GATHER_H
@@ -13,13 +14,22 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct connection;
 struct execution;
 struct gather;
 struct request;
 struct worker;
 
-/* Splits the command by the slots of its keys (ROUTE_SPLIT_...), and later finishes `request`. */
-void gather_keys(struct request *request, const struct execution *execution);
+/* Splits a client's command by the slots of its keys (ROUTE_SPLIT_...), and executes in one pass
+ * all parts that need not wait. NULL: there is no memory, and nothing was executed. Give the result
+ * to one of the next three functions at once: it borrows the arguments. */
+struct gather *gather_execute(struct connection *connection,
+                              const struct execution *execution) TORC_MUST_USE;
+/* True if no part is left, and the reply is in the execution's answer. Then the gather is gone. */
+bool gather_reply_at_once(struct gather *gather, const struct execution *execution) TORC_MUST_USE;
+/* Starts the parts that are left, and later finishes `request`. Takes the gather over. */
+void gather_keys(struct gather *gather, struct request *request, const struct execution *execution);
+void gather_destroy(struct gather *gather); /* NULL is allowed */
 
 /* Each node's part is sent as the arguments of another command: `command argument part ...`. */
 struct gather_wrapper {

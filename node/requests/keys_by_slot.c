@@ -80,42 +80,62 @@ bool keys_in_one_slot(const struct key_groups *groups, const struct command *com
     return true;
 }
 
+/* Room for a table from slots to parts: half empty, or with a place for each slot. */
+static size_t table_size_for(size_t key_count)
+{
+    size_t size = FEW;
+    while (size < 2 * key_count && size < SLOT_COUNT) {
+        size *= 2;
+    }
+    return size;
+}
+
+/* `table` has 1 + the index of a part, or 0. */
+static void place_key(struct split *split, uint32_t *table, size_t mask, uint32_t key,
+                      uint16_t slot)
+{
+    size_t at = slot & mask;
+    while (table[at] != 0 && split->parts[table[at] - 1].slot != slot) {
+        at = (at + 1) & mask;
+    }
+    if (table[at] == 0) {
+        split->parts[split->part_count] = (struct split_part){key, key, slot};
+        table[at] = (uint32_t)++split->part_count;
+    } else {
+        struct split_part *part = &split->parts[table[at] - 1];
+        split->next[part->last] = key;
+        part->last = key;
+    }
+    split->part_of[key] = table[at] - 1;
+}
+
 bool split_init(struct split *split, const struct key_groups *groups, const struct command *command,
                 const struct bytes *argv, size_t argc)
 {
     const size_t step = (size_t)command->key_step;
     const size_t count = (argc - 1) / step;
-    assert(command->first_key == 1 && count * step == argc - 1);
-    *split = (struct split){.argv = malloc(argc * sizeof(*argv)),
-                            .key_count = count,
-                            .part_of = malloc(count * sizeof(*split->part_of)),
-                            .arguments = argv,
-                            .step = step};
-    split->keys = keys_by_slot(groups, argv + 1, count, step, &split->part_count);
-    return split->argv != NULL && split->part_of != NULL && split->keys != NULL;
-}
-
-void split_next(struct split *split)
-{
-    split->argv[0] = split->arguments[0];
-    split->argc = 1;
-    split->slot = split->keys[split->at].slot;
-    for (; split->at < split->key_count && split->keys[split->at].slot == split->slot;
-         split->at++) {
-        const size_t index = split->keys[split->at].index;
-        memcpy(split->argv + split->argc, split->arguments + 1 + index * split->step,
-               split->step * sizeof(*split->argv));
-        split->argc += split->step;
-        split->part_of[index] = (uint32_t)split->part;
+    const size_t places = table_size_for(count);
+    assert(command->first_key == 1 && count * step == argc - 1 && count <= UINT32_MAX);
+    *split = (struct split){.key_count = count, .arguments = argv, .step = step};
+    split->argv = malloc(argc * sizeof(*argv) + (2 * count + places) * sizeof(uint32_t) +
+                         places * sizeof(*split->parts));
+    if (split->argv == NULL) {
+        return false;
     }
-    split->part++;
+    split->argv[0] = argv[0];
+    split->part_of = (uint32_t *)(split->argv + argc);
+    split->next = split->part_of + count;
+    uint32_t *table = memset(split->next + count, 0, places * sizeof(*table));
+    split->parts = (struct split_part *)(table + places);
+    for (uint32_t key = 0; key < count; key++) {
+        place_key(split, table, places - 1, key, key_groups_slot(groups, argv[1 + key * step]));
+    }
+    return true;
 }
 
 void split_deinit(struct split *split)
 {
     free(split->argv);
-    free(split->part_of);
-    free(split->keys);
 }
 
 size_t keys_in_slot(const struct key_groups *groups, const struct command *command,

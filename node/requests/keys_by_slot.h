@@ -26,24 +26,50 @@ struct placed_key *keys_by_slot(const struct key_groups *groups, const struct by
 bool keys_in_one_slot(const struct key_groups *groups, const struct command *command,
                       const struct bytes *argv, size_t argc, uint16_t slot);
 
-/* A command like MGET, DEL or MSET, as one command for each slot. */
-struct split {
-    struct bytes *argv; /* of the present part */
-    size_t argc;
+/* The keys of one slot, in a command like MGET, DEL or MSET. */
+struct split_part {
+    uint32_t first, last; /* indexes among the command's keys */
     uint16_t slot;
+};
+
+/* Such a command as one command for each slot, in the order of their first keys. */
+struct split {
+    struct split_part *parts;
     size_t key_count, part_count;
-    uint32_t *part_of; /* by key, its part; complete after the last one. May be taken */
+    uint32_t *part_of; /* by key */
     /* for the split alone */
-    const struct bytes *arguments; /* borrowed */
-    struct placed_key *keys;
-    size_t step, at, part;
+    const struct bytes *arguments; /* borrowed while the commands of parts are asked for */
+    size_t step;
+    uint32_t *next;     /* by key, the next of its part */
+    struct bytes *argv; /* owns the memory of all lists */
 };
 /* False: there is no memory. Call split_deinit in any case. */
 bool split_init(struct split *split, const struct key_groups *groups, const struct command *command,
                 const struct bytes *argv, size_t argc) TORC_MUST_USE;
-/* Moves to the first part, or to the next. */
-void split_next(struct split *split);
 void split_deinit(struct split *split);
+
+/* The first key of a part. */
+static inline struct bytes split_key(const struct split *split, size_t part)
+{
+    return split->arguments[1 + split->parts[part].first * split->step];
+}
+
+/* The command of a part. Borrowed until the next call. */
+static inline const struct bytes *split_arguments_of(struct split *split, size_t part, size_t *argc)
+{
+    struct bytes *out = split->argv + 1;
+    for (size_t key = split->parts[part].first;; key = split->next[key]) {
+        const struct bytes *from = split->arguments + 1 + key * split->step;
+        *out++ = from[0];
+        for (size_t i = 1; i < split->step; i++) {
+            *out++ = from[i];
+        }
+        if (key == split->parts[part].last) {
+            *argc = (size_t)(out - split->argv);
+            return split->argv;
+        }
+    }
+}
 
 /* Writes the same command with those of its keys that are in one slot. Returns the number of its
  * arguments, for which `out` has room. `number` has room for the number of the keys. */

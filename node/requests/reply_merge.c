@@ -48,8 +48,17 @@ static void merge_arrays(const struct part_replies *parts, struct reply_writer *
 /* Each part has the strings of its keys, in their order. */
 static void merge_by_key(const struct part_replies *parts, struct reply_writer *writer)
 {
-    (void)take_sum(parts);
+    const size_t one = strlen("*1\r\n");
     reply_array(writer, parts->key_count);
+    if (parts->count == parts->key_count) { /* each has one key, so nothing has to be parsed */
+        for (size_t i = 0; i < parts->count; i++) {
+            const struct buf *part = &parts->items[parts->part_of[i]];
+            const size_t size = buf_size(part);
+            buf_append_consuming(writer->out, buf_head(part) + one, size > one ? size - one : 0);
+        }
+        return;
+    }
+    (void)take_sum(parts);
     for (size_t i = 0; i < parts->key_count; i++) {
         struct buf *part = &parts->items[parts->part_of[i]];
         const size_t size = element_size(buf_bytes(part));

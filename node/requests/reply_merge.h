@@ -17,7 +17,7 @@ struct part_replies {
     struct buf *items; /* by part; an empty one stands for "out of memory" */
     size_t count;
     size_t own; /* this node's part, or 0. Its error goes first: an older node may know less */
-    uint32_t *part_of; /* ROUTE_SPLIT_ARRAY: by key, the part that has its reply */
+    const uint32_t *part_of; /* ROUTE_SPLIT_ARRAY: by key, the part that has its reply */
     size_t key_count;
     uint64_t *weights; /* ROUTE_ALL_PICK: by part, the number of its node's keys; NULL: the same */
     struct prng *prng; /* ROUTE_ALL_PICK */

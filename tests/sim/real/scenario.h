@@ -47,7 +47,8 @@ struct workload {
 
 extern const struct workload lists_workload, messages_workload, caches_workload, queues_workload,
     streams_workload, expiry_workload, moves_workload, operators_workload, large_workload,
-    pipelines_workload, memory_workload, all_keys_workload, scripts_workload, exports_workload;
+    pipelines_workload, memory_workload, all_keys_workload, scripts_workload, exports_workload,
+    many_keys_workload;
 
 struct script;
 /* Runs the seed, and returns only if all is well. `script`: see scripted.h; NULL = none. */

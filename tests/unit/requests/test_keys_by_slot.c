@@ -57,12 +57,56 @@ START_TEST(one_key)
 }
 END_TEST
 
+/* Each key is in the part of its slot, with its value, and in its order. */
+static void check_split(size_t count, uint64_t names)
+{
+    static char texts[COUNT][16];
+    static struct bytes argv[1 + 2 * COUNT];
+    const struct command mset = {.first_key = 1, .key_step = 2};
+    struct prng prng;
+    struct split split;
+    prng_init(&prng, count);
+    for (size_t i = 0; i < count; i++) {
+        int size = snprintf(texts[i], sizeof(texts[i]), "k%u", (unsigned)prng_below(&prng, names));
+        argv[1 + 2 * i] = (struct bytes){texts[i], (size_t)size};
+        argv[2 + 2 * i] = (struct bytes){NULL, i};
+    }
+    ck_assert(split_init(&split, NULL, &mset, argv, 1 + 2 * count));
+    bool *has_part = calloc(SLOT_COUNT, sizeof(*has_part));
+    size_t found = 0;
+    for (size_t part = 0; part < split.part_count; part++) {
+        size_t argc = 0;
+        const struct bytes *words = split_arguments_of(&split, part, &argc);
+        ck_assert(!has_part[split.parts[part].slot]);
+        has_part[split.parts[part].slot] = true;
+        for (size_t i = 1; i < argc; i += 2, found++) {
+            const size_t key = words[i + 1].size;
+            ck_assert_ptr_eq(words[i].data, texts[key]);
+            ck_assert_uint_eq(slot_of_key(words[i]), split.parts[part].slot);
+            ck_assert_uint_eq(split.part_of[key], part);
+            ck_assert(i == 1 || key > words[i - 1].size);
+        }
+    }
+    ck_assert_uint_eq(found, count);
+    free(has_part);
+    split_deinit(&split);
+}
+
+START_TEST(a_split_has_one_part_for_each_slot)
+{
+    check_split(COUNT, 1000);
+    check_split(COUNT, 1000000);
+    check_split(16, 10);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("requests/keys_by_slot");
     TCase *tests = tcase_create("keys_by_slot");
     tcase_add_test(tests, keys_of_one_slot_come_together_and_in_order);
     tcase_add_test(tests, one_key);
+    tcase_add_test(tests, a_split_has_one_part_for_each_slot);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
