@@ -4,6 +4,7 @@
  * everywhere.
  */
 #include "base/error.h"
+#include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/zset.h"
 #include "node/commands/zset_input.h"
@@ -16,7 +17,7 @@
 #define MEMBER_COST 64 /* bytes that a member takes beside its name, about */
 
 enum set_operation { OPERATION_UNION, OPERATION_INTERSECTION, OPERATION_DIFFERENCE };
-enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
+enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX, AGGREGATE_COUNT };
 
 /* What a command wants of the result. */
 enum purpose { PURPOSE_REPLY, PURPOSE_STORE, PURPOSE_COUNT };
@@ -52,6 +53,9 @@ static bool parse_aggregate(struct call *call, size_t index, struct combination 
         out->aggregate = AGGREGATE_MIN;
     } else if (call_argument_is(call, index, "max")) {
         out->aggregate = AGGREGATE_MAX;
+    } else if (call_argument_is(call, index, "count")) {
+        out->aggregate = AGGREGATE_COUNT;
+        return known_from_level(call, 2, "AGGREGATE COUNT");
     } else {
         call_reply_syntax_error(call);
         return false;
@@ -108,10 +112,17 @@ static double weighed(double score, double weight)
     return isnan(product) ? 0 : product; /* nothing of something infinite */
 }
 
+/* With COUNT only the weights are added up. */
+static double counted(const struct combination *combination, double score)
+{
+    return combination->aggregate == AGGREGATE_COUNT ? 1 : score;
+}
+
 static double aggregated(enum aggregate aggregate, double a, double b)
 {
     switch (aggregate) {
-    case AGGREGATE_SUM: break;
+    case AGGREGATE_SUM:
+    case AGGREGATE_COUNT: break;
     case AGGREGATE_MIN: return b < a ? b : a;
     case AGGREGATE_MAX: return b > a ? b : a;
     }
@@ -161,7 +172,7 @@ static bool unite_member(void *context, struct zset_entry entry)
 {
     struct gathering *gathering = context;
     double before;
-    entry.score = weighed(entry.score, gathering->input->weight);
+    entry.score = weighed(counted(gathering->combination, entry.score), gathering->input->weight);
     const bool is_new = !zset_large_score(gathering->result, entry.member, &before);
     if (!is_new) {
         entry.score = aggregated(gathering->combination->aggregate, before, entry.score);
@@ -182,7 +193,7 @@ static void unite(struct gathering *gathering)
 /* True if every input but the first has the member; the scores are put together. */
 static bool is_everywhere(const struct combination *combination, struct zset_entry *entry)
 {
-    entry->score = weighed(entry->score, combination->inputs[0].weight);
+    entry->score = weighed(counted(combination, entry->score), combination->inputs[0].weight);
     for (size_t i = 1; i < combination->count; i++) {
         const struct zset_input *input = &combination->inputs[i];
         double score;
@@ -190,7 +201,8 @@ static bool is_everywhere(const struct combination *combination, struct zset_ent
             return false;
         }
         /* Not `weighed`: what is no number counts as nothing only in the sum. */
-        entry->score = aggregated(combination->aggregate, entry->score, score * input->weight);
+        entry->score = aggregated(combination->aggregate, entry->score,
+                                  counted(combination, score) * input->weight);
     }
     return true;
 }

@@ -42,8 +42,8 @@ const struct command zset_rows[] = {
     {"zinter", -3, READ | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_KEYS, GROUP_SORTED_SET,
      zinter_command, "Returns the members that several sorted sets of a slot have in common.",
      "6.2.0", O_COMBINE,
-     .syntax =
-         "numkeys:int key ... [WEIGHTS weight:int ...] [AGGREGATE (SUM | MIN | MAX)] [WITHSCORES]"},
+     .syntax = "numkeys:int key ... [WEIGHTS weight:int ...] [AGGREGATE (SUM | MIN | MAX | COUNT)] "
+               "[WITHSCORES]"},
     {"zintercard", -3, READ | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_KEYS, GROUP_SORTED_SET,
      zintercard_command, "Returns how many members several sorted sets of a slot have in common.",
      "7.0.0", O_COMBINE, .syntax = "numkeys:int key ... [LIMIT limit:int]"},
@@ -51,7 +51,7 @@ const struct command zset_rows[] = {
      TARGET_AND_COUNTED, GROUP_SORTED_SET, zinterstore_command,
      "Stores the members that several sorted sets of a slot have in common.", "2.0.0", O_COMBINE,
      .syntax = "destination:key numkeys:int key ... [WEIGHTS weight:int ...] [AGGREGATE (SUM | MIN "
-               "| MAX)]"},
+               "| MAX | COUNT)]"},
     {"zlexcount", 4, READ | FAST, ROUTE_SLOT, ONE_KEY, GROUP_SORTED_SET, zlexcount_command,
      "Returns how many members of a sorted set of equal scores are in a range.", "2.8.9", O_LOG,
      .syntax = "key min max"},
@@ -120,13 +120,13 @@ const struct command zset_rows[] = {
      "Returns the score of a member of a sorted set.", "1.2.0", "O(1)", .syntax = "key member"},
     {"zunion", -3, READ | COMMAND_KEY_COUNT, ROUTE_SLOT, COUNTED_KEYS, GROUP_SORTED_SET,
      zunion_command, "Returns the members of several sorted sets of a slot.", "6.2.0", O_COMBINE,
-     .syntax =
-         "numkeys:int key ... [WEIGHTS weight:int ...] [AGGREGATE (SUM | MIN | MAX)] [WITHSCORES]"},
+     .syntax = "numkeys:int key ... [WEIGHTS weight:int ...] [AGGREGATE (SUM | MIN | MAX | COUNT)] "
+               "[WITHSCORES]"},
     {"zunionstore", -4, GROW | COMMAND_KEY_COUNT | COMMAND_KEY_TARGET, ROUTE_SLOT,
      TARGET_AND_COUNTED, GROUP_SORTED_SET, zunionstore_command,
      "Stores the members of several sorted sets of a slot.", "2.0.0", O_COMBINE,
      .syntax = "destination:key numkeys:int key ... [WEIGHTS weight:int ...] [AGGREGATE (SUM | MIN "
-               "| MAX)]"},
+               "| MAX | COUNT)]"},
 
     {0},
 };
