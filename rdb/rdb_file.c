@@ -11,6 +11,7 @@ void rdb_file_deinit(struct rdb_file *file)
 {
     buf_deinit(&file->scratch[0]);
     buf_deinit(&file->scratch[1]);
+    rdb_templates_deinit(&file->templates);
 }
 
 /* 0: there is none. */
@@ -103,17 +104,24 @@ static uint8_t read_attributes(struct rdb_walk *walk, struct rdb_record *out)
 static int read_key(struct rdb_file *file, struct rdb_walk *walk, struct rdb_record *out)
 {
     const unsigned type = rdb_type_of(out->type, file->version);
-    out->value_kind = rdb_kind_of(type);
+    const bool refers =
+        type == RDB_TEMPLATE_LISTPACK_REFERENCE || type == RDB_TEMPLATE_STRINGS_REFERENCE;
+    int result = TORC_OK;
+    out->value_kind = refers ? RDB_KIND_HASH : rdb_kind_of(type);
     if (out->value_kind == RDB_KIND_UNKNOWN) {
         return TORC_EUNSUPPORTED;
     }
     out->kind = RDB_RECORD_KEY;
     out->name = read_text(walk, &file->scratch[0]);
-    out->value = rdb_walk_value(walk, type);
+    if (refers) {
+        result = rdb_templates_resolve(&file->templates, walk, &out->type, &out->value);
+    } else {
+        out->value = rdb_walk_value(walk, type);
+    }
     out->foreign = walk->foreign;
     out->expanded = walk->expanded;
     out->members = walk->members;
-    return TORC_OK;
+    return result;
 }
 
 static int read_end(const struct rdb_file *file, struct rdb_walk *walk, struct bytes input)
@@ -154,6 +162,9 @@ static int read_record(struct rdb_file *file, struct rdb_walk *walk, struct byte
         out->kind = RDB_RECORD_MODULE_DATA;
         out->value = rdb_walk_value(walk, RDB_MODULE);
         return TORC_OK;
+    case RDB_OPCODE_TEMPLATE:
+        return file->version < RDB_VERSION_OF_VALKEY ? rdb_templates_read(&file->templates, walk)
+                                                     : TORC_EUNSUPPORTED;
     default: return read_key(file, walk, out);
     }
 }
@@ -168,7 +179,7 @@ int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *
     reader_init(&walk.in, input);
     const int result =
         file->version == 0 ? read_header(file, &walk) : read_record(file, &walk, input, out);
-    if (file->scratch[0].failed || file->scratch[1].failed) {
+    if (result == TORC_ENOMEM || file->scratch[0].failed || file->scratch[1].failed) {
         return TORC_ENOMEM;
     }
     if (walk.in.failed) {
@@ -180,4 +191,23 @@ int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *
         file->crc = rdb_crc_continue(file->crc, (struct bytes){input.data, (size_t)out->size});
     }
     return result;
+}
+
+bool rdb_record_of_dump(struct bytes dump, struct rdb_record *out)
+{
+    struct rdb_walk walk = {0};
+    if (rdb_open(dump, &walk.in) != TORC_OK) {
+        return false;
+    }
+    out->type = read_u8(&walk.in);
+    out->value = (struct bytes){(const char *)walk.in.at, reader_left(&walk.in)};
+    const unsigned type = rdb_type_of(out->type, rdb_version(dump));
+    out->value_kind = rdb_kind_of(type);
+    if (out->value_kind != RDB_KIND_UNKNOWN) {
+        (void)rdb_walk_value(&walk, type);
+    }
+    out->foreign = walk.foreign || out->value_kind == RDB_KIND_UNKNOWN;
+    out->expanded = walk.expanded + out->name.size;
+    out->members = walk.members;
+    return true;
 }

@@ -9,6 +9,7 @@
 #define TORC_RDB_RDB_FILE_H
 
 #include "base/attributes.h"
+#include "rdb/rdb_template.h"
 #include "rdb/rdb_value.h"
 
 #define RDB_HEADER_SIZE 9
@@ -20,6 +21,7 @@ struct rdb_file {
     uint64_t database; /* of the keys that follow */
     uint64_t crc;
     struct buf scratch[2];
+    struct rdb_templates templates;
 };
 
 enum rdb_record_kind {
@@ -38,7 +40,7 @@ struct rdb_record {
     struct bytes name;  /* of a key or property; also after a failure, if it was read */
     struct bytes value; /* of a key or module as it is stored; else text */
     /* of a key */
-    uint8_t type; /* as the file has it */
+    uint8_t type; /* as a dump has it */
     enum rdb_kind value_kind;
     bool foreign;          /* Torc cannot take it: see rdb_foreign.h */
     uint64_t expire_at_ms; /* 0 = never */
@@ -59,5 +61,9 @@ bool rdb_file_begins(struct bytes input);
  * unknown, so nothing behind it can be found; TORC_ENOMEM.
  */
 int rdb_file_next(struct rdb_file *file, struct bytes input, struct rdb_record *out) TORC_MUST_USE;
+
+/* Describes the value in what DUMP has returned; sets neither name nor times. False: it is no dump.
+ */
+bool rdb_record_of_dump(struct bytes dump, struct rdb_record *out) TORC_MUST_USE;
 
 #endif

@@ -26,10 +26,9 @@ static void name_module(struct reader *in, char out[RDB_FOREIGN_SIZE])
 /* NULL: this release does not know the type. */
 static const char *lack_of(unsigned type)
 {
-    if (type >= RDB_HASH_TEMPLATE_FIRST && type <= RDB_HASH_TEMPLATE_LAST) {
-        return "Torc cannot read hashes with a template; copy the fields with HGETALL and HSET";
-    }
     switch (type) {
+    case RDB_TEMPLATE_LISTPACK_REFERENCE:
+    case RDB_TEMPLATE_STRINGS_REFERENCE: return "the hash's template is in its file; import that";
     case RDB_ARRAY: return "Torc has no arrays";
     case RDB_KEY_METADATA: return "Torc has no modules, and so no metadata of keys";
     case RDB_STREAM_8_6:

@@ -38,14 +38,17 @@ enum rdb_type {
     RDB_STREAM_8_6 = 26, /* also with idempotent producers */
     RDB_STREAM_8_8 = 27, /* also with entries that XNACK has released */
     RDB_ARRAY = 28,
-    RDB_HASH_TEMPLATE_FIRST = 29, /* from Redis 8.10 on */
-    RDB_HASH_TEMPLATE_LAST = 32,
+    RDB_TEMPLATE_LISTPACK = 29, /* hashes of Redis 8.10: see rdb_template.h */
+    RDB_TEMPLATE_LISTPACK_REFERENCE = 30,
+    RDB_TEMPLATE_STRINGS = 31,
+    RDB_TEMPLATE_STRINGS_REFERENCE = 32,
     RDB_KEY_METADATA = 243, /* what modules have attached to the key; the value follows */
     RDB_VALKEY_HASH_TIMED = RDB_VALKEY + 22,
 };
 
 /* What stands in a file in place of a type. */
 enum rdb_opcode {
+    RDB_OPCODE_TEMPLATE = 242, /* only in the files of Redis */
     RDB_OPCODE_SLOT_SIZES = 244,
     RDB_OPCODE_LIBRARY = 245,
     RDB_OPCODE_MODULE_DATA = 247,

@@ -1,6 +1,7 @@
 #include "rdb/rdb_value.h"
 
 #include "rdb/rdb_string.h"
+#include "rdb/rdb_template.h"
 #include "rdb/rdb_type.h"
 
 #include <assert.h>
@@ -41,6 +42,8 @@ static const struct layout layouts[] = {
     {RDB_STREAM_7_2, RDB_KIND_STREAM, "", "ss"},
     {RDB_STREAM_8_6, RDB_KIND_STREAM, "", "ss"},
     {RDB_STREAM_8_8, RDB_KIND_STREAM, "", "ss"},
+    {RDB_TEMPLATE_LISTPACK, RDB_KIND_HASH, "", NULL},
+    {RDB_TEMPLATE_STRINGS, RDB_KIND_HASH, "", NULL},
     {RDB_MODULE, RDB_KIND_MODULE, "l", NULL},
     {RDB_ARRAY, RDB_KIND_ARRAY, "", NULL},
 };
@@ -210,6 +213,9 @@ struct bytes rdb_walk_value(struct rdb_walk *walk, unsigned type)
     walk_fields(walk, layout->head);
     if (layout->member != NULL) {
         walk->members += walk_repeated(walk, layout->member);
+    }
+    if (type == RDB_TEMPLATE_LISTPACK || type == RDB_TEMPLATE_STRINGS) {
+        rdb_walk_templated(walk, type);
     }
     switch (layout->kind) {
     case RDB_KIND_STREAM: walk_stream(walk, type); break;

@@ -5,7 +5,6 @@
 #include "client/rules/reply.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_functions.h"
-#include "rdb/rdb_type.h"
 
 struct copying {
     struct pass *pass;
@@ -17,20 +16,9 @@ static int copy_dump(struct copying *copying, uint64_t database, struct rdb_reco
                      const redisReply *reply)
 {
     const struct bytes dump = reply_bytes(reply);
-    struct rdb_walk walk = {0};
-    if (reply->type != REDIS_REPLY_STRING || rdb_open(dump, &walk.in) != TORC_OK) {
+    if (reply->type != REDIS_REPLY_STRING || !rdb_record_of_dump(dump, key)) {
         return link_fail_reply(copying->link, "DUMP", reply);
     }
-    key->type = read_u8(&walk.in);
-    key->value = (struct bytes){(const char *)walk.in.at, reader_left(&walk.in)};
-    const unsigned type = rdb_type_of(key->type, rdb_version(dump));
-    key->value_kind = rdb_kind_of(type);
-    if (key->value_kind != RDB_KIND_UNKNOWN) {
-        (void)rdb_walk_value(&walk, type);
-    }
-    key->foreign = walk.foreign || key->value_kind == RDB_KIND_UNKNOWN;
-    key->expanded = walk.expanded + key->name.size;
-    key->members = walk.members;
     return load_key(copying->pass, database, key, rdb_version(dump));
 }
 

@@ -3,7 +3,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 #include "node/os/signals.h"
-#include "node/rdb/rdb.h"
+#include "node/rdb/rdb_record.h"
 #include "node/resp/escape.h"
 
 #include <stdio.h>
@@ -103,7 +103,6 @@ static void reply_object(struct call *call, const struct object *object, size_t 
 void debug_object_command(struct call *call)
 {
     struct object *object = find_without_event(call, call->argv[2], call->hash);
-    struct buf portable = {0};
     struct buf rdb = {0};
     if (object == NULL) {
         reply_error(call->reply, "ERR no such key");
@@ -112,16 +111,12 @@ void debug_object_command(struct call *call)
     if (call_defer_bytes(call, object_memory(object))) {
         return;
     }
-    object_dump(object, &portable);
-    if (!portable.failed) {
-        rdb_from_object(buf_bytes(&portable), &rdb);
-    }
-    if (portable.failed || rdb.failed) {
+    rdb_write_dump(object, &rdb);
+    if (rdb.failed) {
         call_reply_no_memory(call);
     } else {
         reply_object(call, object, buf_size(&rdb) - DUMP_FRAME_SIZE);
     }
-    buf_deinit(&portable);
     buf_deinit(&rdb);
 }
 

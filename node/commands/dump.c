@@ -7,6 +7,7 @@
 #include "node/commands/handlers.h"
 #include "node/commands/stream.h"
 #include "node/rdb/rdb.h"
+#include "node/rdb/rdb_record.h"
 #include "node/resp/number.h"
 #include "node/store/dump_value.h"
 #include "rdb/rdb_foreign.h"
@@ -23,26 +24,20 @@ void dump_command(struct call *call)
         reply_null(call->reply);
         return;
     }
-    /* Of other types, both forms exist for a moment. */
-    if (call_defer_copy(call,
-                        object_memory(object) * (object_type(object) == OBJECT_STRING ? 1 : 2))) {
+    if (call_defer_copy(call, object_memory(object))) {
         return;
     }
     struct buf dump = {0};
-    struct buf rdb = {0};
-    object_dump(object, &dump);
-    /* Released nodes restore only the portable form. */
-    bool portable = call->copy != NULL && call->copy->level < LEVEL_RDB;
-    if (!portable && !dump.failed) {
-        rdb_from_object(buf_bytes(&dump), &rdb);
-        buf_deinit(&dump);
+    if (call->copy != NULL && call->copy->level < LEVEL_RDB) {
+        object_dump(object, &dump); /* released nodes restore only the portable form */
+    } else {
+        rdb_write_dump(object, &dump);
     }
-    if (dump.failed || rdb.failed) {
+    if (dump.failed) {
         call_reply_no_memory(call);
     } else {
-        reply_bulk_consuming(call->reply, buf_bytes(portable ? &dump : &rdb));
+        reply_bulk_consuming(call->reply, buf_bytes(&dump));
     }
-    buf_deinit(&rdb);
     buf_deinit(&dump);
 }
 

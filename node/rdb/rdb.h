@@ -1,6 +1,6 @@
 /*
- * The dumps of Redis and Valkey: what their DUMP returns, and their RESTORE takes. They are
- * translated from and to the portable form of a value (dump.c), which is what replicas get. Pure.
+ * Translates the dumps of Redis and Valkey to the portable form of a value (dump.c), which is what
+ * replicas get. rdb_record.h writes such dumps. Pure.
  *
  * A dump of any version is read. Neither family has ever changed a type: a new form gets a new
  * number.
@@ -12,9 +12,6 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 
-/* Every Redis from 4.0 on takes this version. */
-#define RDB_VERSION_WRITTEN 8
-
 /*
  * Appends the value in its portable form to *out. TORC_ENOTFOUND: not such a dump, by its checksum;
  * TORC_EUNSUPPORTED: it holds something that Torc does not have (rdb/rdb_foreign.h); TORC_ECORRUPT;
@@ -22,8 +19,5 @@
  * the value is lawful.
  */
 int rdb_to_object(struct bytes dump, struct buf *out) TORC_MUST_USE;
-/* The other way round: `object` is what object_dump has written; a string is consumed
- * (base/consume.h). Out of memory shows in out->failed. */
-void rdb_from_object(struct bytes object, struct buf *out);
 
 #endif

@@ -12,6 +12,7 @@
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_packed.h"
 #include "rdb/rdb_string.h"
+#include "rdb/rdb_template.h"
 #include "rdb/rdb_type.h"
 
 #include <endian.h>
@@ -161,8 +162,14 @@ struct form {
     uint8_t type; /* of the portable dump */
     /* Appends its payload. False: it holds something that Torc does not have. */
     bool (*read)(struct reader *in, const struct form *form, struct buf *out);
-    enum { FORM_STRINGS, FORM_RUN, FORM_RUNS, FORM_SCORED } kind; /* for read_container */
-    enum rdb_run run;                                             /* FORM_RUN */
+    enum {
+        FORM_STRINGS,
+        FORM_RUN,
+        FORM_RUNS,
+        FORM_SCORED,
+        FORM_TEMPLATE
+    } kind;           /* for read_container */
+    enum rdb_run run; /* FORM_RUN */
 };
 
 static void read_values(struct reader *in, const struct form *form, struct values *values)
@@ -176,6 +183,11 @@ static void read_values(struct reader *in, const struct form *form, struct value
     case FORM_RUN: read_run(in, form->run, values); return;
     case FORM_RUNS: read_runs(in, form->rdb == RDB_LIST_LISTPACKS, values); return;
     case FORM_SCORED: read_scored(in, form->rdb == RDB_ZSET_TEXT, values); return;
+    case FORM_TEMPLATE:
+        if (rdb_visit_templated(in, form->rdb, add_value, values) == TORC_ENOMEM) {
+            values->out->failed = true;
+        }
+        return;
     }
 }
 
@@ -237,6 +249,7 @@ static bool read_timed_hash(struct reader *in, const struct form *form, struct b
 }
 
 static const struct form forms[] = {
+    {.rdb = RDB_STRING, .type = OBJECT_STRING, .read = read_text},
     {RDB_LIST, OBJECT_LIST, read_container, FORM_STRINGS, 0},
     {RDB_SET, OBJECT_SET, read_container, FORM_STRINGS, 0},
     {RDB_ZSET_TEXT, OBJECT_ZSET, read_container, FORM_SCORED, 0},
@@ -252,7 +265,8 @@ static const struct form forms[] = {
     {RDB_ZSET_LISTPACK, OBJECT_ZSET, read_container, FORM_RUN, RDB_RUN_LISTPACK},
     {RDB_LIST_LISTPACKS, OBJECT_LIST, read_container, FORM_RUNS, 0},
     {RDB_SET_LISTPACK, OBJECT_SET, read_container, FORM_RUN, RDB_RUN_LISTPACK},
-    {.rdb = RDB_STRING, .type = OBJECT_STRING, .read = read_text},
+    {RDB_TEMPLATE_LISTPACK, OBJECT_HASH, read_container, FORM_TEMPLATE, 0},
+    {RDB_TEMPLATE_STRINGS, OBJECT_HASH, read_container, FORM_TEMPLATE, 0},
     {.rdb = RDB_STREAM, .type = OBJECT_STREAM, .read = read_stream},
     {.rdb = RDB_STREAM_7_0, .type = OBJECT_STREAM, .read = read_stream},
     {.rdb = RDB_STREAM_7_2, .type = OBJECT_STREAM, .read = read_stream},
@@ -267,11 +281,12 @@ static const struct form forms[] = {
 
 static const struct form *find_form(unsigned rdb)
 {
-    const struct form *found = NULL;
     for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
-        found = forms[i].rdb == rdb ? &forms[i] : found;
+        if (forms[i].rdb == rdb) {
+            return &forms[i];
+        }
     }
-    return found;
+    return NULL;
 }
 
 int rdb_to_object(struct bytes dump, struct buf *out)

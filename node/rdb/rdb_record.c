@@ -7,9 +7,13 @@
 #include "node/store/stream.h"
 #include "node/store/value_type.h"
 #include "node/store/zset.h"
+#include "rdb/rdb_crc.h"
 #include "rdb/rdb_string.h"
+#include "rdb/rdb_timed_fields.h"
 
 #include <string.h>
+
+#define WHOLE_VALUE ((size_t)1 << 40) /* as a budget */
 
 struct step {
     struct rdb_record_writer *writer;
@@ -78,7 +82,7 @@ static enum rdb_type type_of(const struct rdb_record_writer *writer, const struc
     case OBJECT_LIST: return RDB_LIST;
     case OBJECT_SET: return RDB_SET;
     case OBJECT_ZSET: return RDB_ZSET;
-    case OBJECT_STREAM: return RDB_STREAM_7_2;
+    case OBJECT_STREAM: return rdb_stream_type(object_stream(object));
     case OBJECT_HASH: break;
     }
     return writer->soonest_ms == 0           ? RDB_HASH
@@ -86,25 +90,34 @@ static enum rdb_type type_of(const struct rdb_record_writer *writer, const struc
                                              : RDB_VALKEY_HASH_TIMED;
 }
 
+/* Appends the type, the key unless it is for a dump, and the count. */
+static enum rdb_type begin_value(struct rdb_record_writer *writer, enum rdb_family family,
+                                 const struct object *object, bool with_key, struct buf *out)
+{
+    *writer = (struct rdb_record_writer){.family = family,
+                                         .soonest_ms = object_next_field_expiry_ms(object)};
+    const enum rdb_type type = writer->stream.type = type_of(writer, object);
+    write_u8(out, (uint8_t)(type % RDB_VALKEY));
+    if (with_key) {
+        rdb_write_string(out, object_key(object));
+    }
+    if (type == RDB_HASH_TIMED) {
+        write_u64(out, writer->soonest_ms);
+    }
+    if (object_type(object) != OBJECT_STREAM) {
+        rdb_write_length(out, value_type_of(object)->count(object));
+    }
+    return type;
+}
+
 void rdb_record_begin(struct rdb_record_writer *writer, enum rdb_family family,
                       const struct object *object, uint64_t expire_at_ms, struct buf *out)
 {
-    *writer = (struct rdb_record_writer){.family = family,
-                                         .soonest_ms = object_next_field_expiry_ms(object),
-                                         .stream.type = RDB_STREAM_7_2};
-    const enum rdb_type type = type_of(writer, object);
     if (expire_at_ms != 0) {
         write_u8(out, RDB_OPCODE_EXPIRY_MS);
         write_u64(out, expire_at_ms);
     }
-    write_u8(out, (uint8_t)(type % RDB_VALKEY));
-    rdb_write_string(out, object_key(object));
-    if (type == RDB_HASH_TIMED) {
-        write_u64(out, writer->soonest_ms);
-    }
-    if (type != RDB_STREAM_7_2) {
-        rdb_write_length(out, value_type_of(object)->count(object));
-    }
+    (void)begin_value(writer, family, object, true, out);
 }
 
 bool rdb_record_continue(struct rdb_record_writer *writer, const struct object *object,
@@ -131,4 +144,26 @@ bool rdb_record_continue(struct rdb_record_writer *writer, const struct object *
         return rdb_write_stream_part(&writer->stream, object_stream(object), budget, out);
     }
     return writer->cursor == 0;
+}
+
+/* The oldest one, so that as many servers as possible take the dump. */
+static uint16_t version_with(enum rdb_type type)
+{
+    enum { REDIS_4_0 = 8, REDIS_7_0 = 10, REDIS_7_2 = 11 };
+    switch (type) {
+    case RDB_STREAM_7_0: return REDIS_7_0;
+    case RDB_STREAM_7_2: return REDIS_7_2;
+    case RDB_HASH_TIMED: return RDB_VERSION_OF_TIMED_HASHES;
+    default: return REDIS_4_0;
+    }
+}
+
+void rdb_write_dump(const struct object *object, struct buf *out)
+{
+    const size_t begin = buf_size(out);
+    struct rdb_record_writer writer;
+    const enum rdb_type type = begin_value(&writer, RDB_FOR_REDIS, object, false, out);
+    while (!rdb_record_continue(&writer, object, WHOLE_VALUE, out)) {
+    }
+    rdb_close(out, begin, version_with(type));
 }

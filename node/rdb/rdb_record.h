@@ -29,4 +29,7 @@ void rdb_record_begin(struct rdb_record_writer *writer, enum rdb_family family,
 bool rdb_record_continue(struct rdb_record_writer *writer, const struct object *object,
                          size_t budget, struct buf *out) TORC_MUST_USE;
 
+/* Appends the whole value without its key, as DUMP returns it. */
+void rdb_write_dump(const struct object *object, struct buf *out);
+
 #endif

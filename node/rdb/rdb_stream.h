@@ -25,15 +25,15 @@ enum rdb_stream_flag {
 /* Appends the payload of the portable form. Damage shows in in->failed, no memory in
  * out->failed. False: the stream remembers ids of idempotent producers, which the payload lacks. */
 bool rdb_read_stream(struct reader *in, enum rdb_type type, struct buf *out) TORC_MUST_USE;
-/* The other way round, with the type before it: the oldest one that loses nothing. Returns the
- * version that has that type. */
-uint16_t rdb_write_stream(struct reader *payload, struct buf *out);
 
 struct stream;
 
+/* The oldest type that loses nothing of the stream. */
+enum rdb_type rdb_stream_type(const struct stream *stream);
+
 /* How far a stream is written. Zeroed but for `type` = not at all. */
 struct rdb_stream_writer {
-    enum rdb_type type; /* RDB_STREAM_7_0 or RDB_STREAM_7_2 */
+    enum rdb_type type; /* from rdb_stream_type */
     uint8_t stage;
     size_t block, group, consumer; /* indexes */
     struct stream_id pending;      /* the next pending entry has this id, or a larger one */

@@ -1,13 +1,9 @@
-#include "base/error.h"
 #include "node/rdb/rdb_stream.h"
 #include "node/store/stream_form.h"
 #include "node/store/stream_groups.h"
 #include "rdb/rdb_string.h"
 
 #include <endian.h>
-
-#define VERSION_OF_REDIS_7_0 10
-#define VERSION_OF_REDIS_7_2 11
 
 static void write_id_lengths(struct buf *out, struct stream_id id)
 {
@@ -271,16 +267,7 @@ static bool needs_active_times(const struct stream *stream)
     return false;
 }
 
-uint16_t rdb_write_stream(struct reader *payload, struct buf *out)
+enum rdb_type rdb_stream_type(const struct stream *stream)
 {
-    struct stream *stream;
-    if (stream_read(payload, &stream) != TORC_OK) {
-        out->failed = true; /* object_dump wrote it: there is no memory */
-        return VERSION_OF_REDIS_7_0;
-    }
-    const enum rdb_type type = needs_active_times(stream) ? RDB_STREAM_7_2 : RDB_STREAM_7_0;
-    write_u8(out, (uint8_t)type);
-    (void)rdb_write_stream_part(&(struct rdb_stream_writer){.type = type}, stream, SIZE_MAX, out);
-    stream_destroy(stream);
-    return type == RDB_STREAM_7_2 ? VERSION_OF_REDIS_7_2 : VERSION_OF_REDIS_7_0;
+    return needs_active_times(stream) ? RDB_STREAM_7_2 : RDB_STREAM_7_0;
 }

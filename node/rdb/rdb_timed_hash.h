@@ -8,7 +8,5 @@
 
 /* Appends the payload of a DUMP_TIMED_HASH. Errors show in in->failed and out->failed. */
 void rdb_read_timed_hash(struct reader *in, enum rdb_type type, struct buf *out);
-/* Reads such a payload, which must be valid, and appends it as RDB_HASH_TIMED. */
-void rdb_write_timed_hash(struct reader *in, struct buf *out);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/rdb/rdb.h"
+#include "node/rdb/rdb_record.h"
 #include "node/store/store.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_foreign.h"
@@ -37,10 +38,14 @@ static void check_same(struct bytes object)
     if (keyspace_restore(keys, key, key_hash(key), object, 0) != TORC_OK) {
         return;
     }
-    rdb_from_object(object, &dump);
+    const struct object *stored = keyspace_find(keys, key, key_hash(key));
+    const uint64_t digest = object_digest(stored, 0);
+    rdb_write_dump(stored, &dump);
     int result = rdb_to_object(buf_bytes(&dump), &again);
-    assert(result == TORC_OK && object.size == buf_size(&again));
-    assert(bytes_equal(object, buf_bytes(&again)));
+    assert(result == TORC_OK);
+    result = keyspace_restore(keys, key, key_hash(key), buf_bytes(&again), 0);
+    assert(result == TORC_OK);
+    assert(object_digest(keyspace_find(keys, key, key_hash(key)), 0) == digest);
     bool deleted = keyspace_delete(keys, key, key_hash(key));
     assert(deleted);
     buf_deinit(&again);

@@ -2,6 +2,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/rdb/rdb.h"
+#include "node/rdb/rdb_record.h"
 #include "node/store/dump_value.h"
 #include "node/store/hash.h"
 #include "node/store/object.h"
@@ -255,6 +256,16 @@ static void check_stream(struct bytes object)
     stream_destroy(stream);
 }
 
+static void dump_through_store(struct bytes object, struct buf *out)
+{
+    const struct bytes key = BYTES_LITERAL("key");
+    struct store *store = store_create();
+    struct keyspace *keys = store_keyspace(store, 0);
+    ck_assert_int_eq(keyspace_restore(keys, key, key_hash(key), object, 0), 0);
+    rdb_write_dump(keyspace_find(keys, key, key_hash(key)), out);
+    store_destroy(store);
+}
+
 START_TEST(a_stream_goes_there_and_back)
 {
     struct buf dump = from_hex(STREAM_DUMP);
@@ -263,7 +274,7 @@ START_TEST(a_stream_goes_there_and_back)
         ck_assert_int_eq(rdb_to_object(buf_bytes(&dump), &object), 0);
         check_stream(buf_bytes(&object));
         buf_reset(&dump, 0);
-        rdb_from_object(buf_bytes(&object), &dump);
+        dump_through_store(buf_bytes(&object), &dump);
         ck_assert(!dump.failed);
         buf_deinit(&object);
     }
@@ -383,7 +394,7 @@ START_TEST(what_torc_does_not_have_is_named)
         {"0781bde72da2bb1eb40000", 14, "no values of type vectorset"},
         {"07", 9, "no modules"},
         {"1c010000030178", 14, "no arrays"},
-        {"1d00", 15, "hashes with a template"},
+        {"1e00", 15, "template is in its file"},
         {"f301", 13, "no metadata of keys"},
         {IDEMPOTENT_STREAM, 14, "XADD IDMP"},
         {"2400", 17, "type 36 of Redis's RDB version 17"},
@@ -435,7 +446,7 @@ START_TEST(there_and_back)
         struct buf written = {0};
         struct buf again = {0};
         ck_assert_int_eq(rdb_to_object(buf_bytes(&dump), &object), 0);
-        rdb_from_object(buf_bytes(&object), &written);
+        dump_through_store(buf_bytes(&object), &written);
         ck_assert_int_eq(rdb_to_object(buf_bytes(&written), &again), 0);
         ck_assert(bytes_equal(buf_bytes(&object), buf_bytes(&again)));
         buf_deinit(&again);
