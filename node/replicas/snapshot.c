@@ -25,7 +25,7 @@
 #define UNLIMITED_BYTES_MIN (256u << 20) /* without --memory: this, or as much as the data */
 
 #define NO_MEMORY "there is no memory"
-#define NEW_VIEW "the cluster has changed: a node has come or gone, or slots have moved"
+#define NEW_VIEW "the cluster has changed: slots or keys have moved before they were saved"
 #define TOO_SLOW                                                                                   \
     "the old values of changed keys do not fit into --memory: read faster, or when less is "       \
     "written"
@@ -35,6 +35,7 @@ struct snapshot {
     struct spinlock lock; /* nothing else is taken under it */
     /* lock; node->snapshot_cut is written under it too */
     struct snapshot_terms terms; /* of the present snapshot, or the last one */
+    const struct view *view;     /* of terms.epoch; retained; NULL = there has been none */
     const char *failure;         /* of that one; NULL = none */
     struct record_queue queue;
     size_t queue_charged;             /* bytes of it that are in the ledger */
@@ -42,6 +43,7 @@ struct snapshot {
     uint64_t offset;                  /* bytes that were read */
     uint64_t read_ms;                 /* monotonic clock */
     uint32_t next_slot;               /* all before it are saved */
+    bool was_read;
     /* any thread */
     _Atomic bool has_remains; /* slots may have parts of a snapshot that has ended */
 };
@@ -213,6 +215,12 @@ static bool charge(struct snapshot_sink *sink, int64_t bytes)
 
 /* ---- slots ---- */
 
+/* False if the slot has come here since that view, or has been elsewhere meanwhile. */
+static bool is_led_since(const struct slot *slot, uint64_t epoch)
+{
+    return slot->copy.role == COPY_PRIMARY && slot->copy.refills_from <= epoch;
+}
+
 static void drop_part(struct slot *slot)
 {
     struct slot_snapshot *part = slot->snapshot;
@@ -235,11 +243,11 @@ void snapshot_before_transaction(struct node *node, struct slot *slot)
     if (now < cut || slot->passed_cut == cut || !lock_running(node, cut)) {
         return;
     }
-    const enum rdb_family family = node->snapshot->terms.family;
+    const struct snapshot_terms terms = node->snapshot->terms;
     spin_unlock(&node->snapshot->lock);
     drop_part(slot);
     slot->passed_cut = cut;
-    if (databases_count(slot_keys(slot)) == 0) {
+    if (!is_led_since(slot, terms.epoch) || databases_count(slot_keys(slot)) == 0) {
         return;
     }
     struct slot_snapshot *part = slot->snapshot = malloc(sizeof(*part));
@@ -251,7 +259,7 @@ void snapshot_before_transaction(struct node *node, struct slot *slot)
                                    .node = node,
                                    .keys = slot_keys(slot),
                                    .cut = cut,
-                                   .family = family,
+                                   .family = terms.family,
                                    .stall_left = STALL_BYTES_MAX};
     for (struct keyspace *keys = part->keys; keys != NULL; keys = keyspace_next(keys)) {
         keyspace_snapshot_begin(keys, &part->sink);
@@ -345,10 +353,16 @@ static bool scan_part(struct slot_snapshot *part, size_t *budget)
 }
 
 /* False: it has to go on there later. */
-static bool scan_slot(struct worker *worker, struct slot *slot, uint64_t cut, size_t *budget,
-                      struct answer *answer)
+static bool scan_slot(struct worker *worker, struct slot *slot, const struct snapshot_terms *terms,
+                      size_t *budget, struct answer *answer)
 {
+    const uint64_t cut = terms->cut;
     if (!slot_try_lock(slot)) {
+        return false;
+    }
+    if (!is_led_since(slot, terms->epoch)) {
+        slot_unlock(slot);
+        stop(worker->node, cut, NEW_VIEW);
         return false;
     }
     /* Once the slot has passed the cut, a transaction may have it: what that changes is saved. */
@@ -373,22 +387,37 @@ static bool is_primary(const struct node *node, const struct view *view, uint32_
            node_id_equal(&view->nodes[owners[0]].id, &node->id);
 }
 
-/* Returns the slot at which to go on. The view says which ones, because the slots get their roles
- * in a new view before that is known. */
-static uint32_t scan(struct worker *worker, const struct snapshot_terms *terms, uint32_t slot,
-                     struct answer *answer)
+/* Returns the slot at which to go on. `view` is that of the beginning. */
+static uint32_t scan(struct worker *worker, const struct snapshot_terms *terms,
+                     const struct view *view, uint32_t slot, struct answer *answer)
 {
     struct node *node = worker->node;
-    const struct view *view = node_view(node);
-    size_t budget = view->epoch == terms->epoch ? SNAPSHOT_STEP_BYTES : 0;
+    size_t budget = SNAPSHOT_STEP_BYTES;
     while (slot < SLOT_COUNT && budget > 0 &&
            (!is_primary(node, view, slot) ||
-            scan_slot(worker, &node->slots[slot], terms->cut, &budget, answer))) {
+            scan_slot(worker, &node->slots[slot], terms, &budget, answer))) {
         budget -= budget < SLOT_STEP_BYTES ? budget : SLOT_STEP_BYTES;
         slot++;
     }
-    view_release(view);
     return slot;
+}
+
+/* True if key groups have changed since the view `before`, or this node has lost one of the slots
+ * from `from` up to `to`. */
+static bool have_keys_moved(struct node *node, const struct view *before, uint32_t from,
+                            uint32_t to)
+{
+    if (atomic_load(&node->epoch) == before->epoch) {
+        return false;
+    }
+    const struct view *now = node_view(node);
+    bool moved = key_groups_version(now->groups) != key_groups_version(before->groups) ||
+                 key_groups_step(now->groups) != GROUPS_STEADY;
+    for (uint32_t slot = from; slot < to && !moved; slot++) {
+        moved = is_primary(node, before, slot) && !is_primary(node, now, slot);
+    }
+    view_release(now);
+    return moved;
 }
 
 /* ---- the reader ---- */
@@ -396,17 +425,23 @@ static uint32_t scan(struct worker *worker, const struct snapshot_terms *terms, 
 const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms)
 {
     struct snapshot *snapshot = node->snapshot;
+    const struct view *view = node_view(node);
     /* A slot that came here after the cut would bring later writes along. */
-    if (atomic_load(&node->epoch) != terms->epoch || atomic_load(&node->unserved_slots) > 0) {
+    if (view == NULL || view->epoch != terms->epoch || atomic_load(&node->unserved_slots) > 0) {
+        view_release(view);
         return "slots are changing hands";
     }
     const uint64_t now_ms = clock_monotonic_ms();
     spin_lock(&snapshot->lock);
     const bool is_free = atomic_load(&node->snapshot_cut) == 0;
     if (is_free) {
+        const struct view *last = snapshot->view;
+        snapshot->view = view;
+        view = last;
         snapshot->terms = *terms;
         snapshot->failure = NULL;
         snapshot->scanned_end = NULL;
+        snapshot->was_read = false;
         snapshot->offset = snapshot->next_slot = 0;
         snapshot->read_ms = now_ms;
         atomic_store(&node->snapshot_cut, terms->cut);
@@ -416,6 +451,7 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
         atomic_store(&node->snapshot_cut, 0); /* no slot has seen it: they take the lock */
     }
     spin_unlock(&snapshot->lock);
+    view_release(view);
     return is_in_time ? NULL : is_free ? "the cut has passed" : "another export is running";
 }
 
@@ -449,18 +485,25 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
         return explain(snapshot, read);
     }
     const struct snapshot_terms terms = snapshot->terms;
+    const struct view *view = view_retain(snapshot->view);
     const bool is_next = snapshot->offset == read->offset;
     const bool scans =
         is_next && read->size_max > 0 &&
         (queue->size < QUEUED_ENOUGH || record_queue_awaits(queue, snapshot->scanned_end));
     uint32_t slot = snapshot->next_slot;
+    const bool is_first = !snapshot->was_read;
+    snapshot->was_read = true;
     snapshot->read_ms = now_ms;
     spin_unlock(&snapshot->lock);
 
     cuts_advance(&node->cuts, cut);
-    slot = scans ? scan(worker, &terms, slot, answer) : slot;
+    /* A node that has come before the cut would not know that transactions must not lie across. */
+    const bool is_early = is_first && atomic_load(&node->epoch) != terms.epoch;
+    slot = scans ? scan(worker, &terms, view, slot, answer) : slot;
     answer_guard(answer, worker->term);
-    if (!is_next || atomic_load(&node->epoch) != terms.epoch) {
+    const bool has_moved = is_early || have_keys_moved(node, view, 0, 0);
+    view_release(view);
+    if (!is_next || has_moved) {
         stop(node, cut, is_next ? NEW_VIEW : "a reply was lost");
     }
 
@@ -518,12 +561,15 @@ void snapshot_tick(struct node *node, uint64_t now_ms)
         return;
     }
     if (cut != 0 && lock_running(node, cut)) {
-        const char *failure = atomic_load(&node->epoch) != snapshot->terms.epoch ? NEW_VIEW
-                              : now_ms > snapshot->read_ms + SNAPSHOT_IDLE_MS
-                                  ? "the node that collects it has been silent"
+        const struct view *view = view_retain(snapshot->view);
+        const uint32_t next_slot = snapshot->next_slot;
+        const bool is_idle = now_ms > snapshot->read_ms + SNAPSHOT_IDLE_MS;
+        spin_unlock(&snapshot->lock);
+        const char *failure = have_keys_moved(node, view, next_slot, SLOT_COUNT) ? NEW_VIEW
+                              : is_idle         ? "the node that collects it has been silent"
                               : !has_room(node) ? TOO_SLOW
                                                 : NULL;
-        spin_unlock(&snapshot->lock);
+        view_release(view);
         if (failure != NULL) {
             stop(node, cut, failure);
         }
@@ -549,6 +595,7 @@ void snapshot_destroy(struct node *node)
     for (unsigned i = 0; node->slots != NULL && i < SLOT_COUNT; i++) {
         drop_part(&node->slots[i]);
     }
+    view_release(node->snapshot->view);
     free(node->snapshot);
     node->snapshot = NULL;
 }

@@ -8,7 +8,8 @@
  *      a slot passes the cut ─┬─► a key is about to change ─┬─► queue ──► the reader
  *                             └─► the reader's scan ────────┘
  *
- * It fails rather than delay a client or cost it a key: for lack of memory, and with any new view.
+ * It fails rather than delay a client or cost it a key: for lack of memory, and if a slot leaves
+ * before it is saved.
  */
 #ifndef TORC_NODE_REPLICAS_SNAPSHOT_H
 #define TORC_NODE_REPLICAS_SNAPSHOT_H
