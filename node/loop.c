@@ -190,6 +190,19 @@ static void close_killed(struct worker *worker)
     }
 }
 
+/* This process may have been stopped for long. A client that has given up meanwhile goes on at
+ * another node, and the requests that it left here would undo its later writes. */
+static void close_abandoned(struct worker *worker)
+{
+    for (struct connection *next = worker->connections; next != NULL;) {
+        struct connection *connection = next;
+        next = connection->next;
+        if (net_is_reset(connection->transport.fd)) {
+            connection_close(connection);
+        }
+    }
+}
+
 static void retry_held(struct worker *worker)
 {
     if (atomic_load(&worker->view_came) && atomic_exchange(&worker->view_came, false)) {
@@ -447,6 +460,9 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     struct worker *worker = watcher->data;
     uint64_t now_ms = clock_monotonic_ms();
     worker_begin(worker);
+    if (!worker->has_lease) {
+        close_abandoned(worker);
+    }
     worker_follow_view(worker);
     refills_step(worker);
     age_outcomes(worker, now_ms);

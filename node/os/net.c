@@ -220,6 +220,13 @@ static void format_name(int result, const struct sockaddr_storage *name, char *o
     }
 }
 
+bool net_is_reset(int fd)
+{
+    struct sockaddr_storage name;
+    return getpeername(fd, (struct sockaddr *)&name, &(socklen_t){sizeof(name)}) != 0 &&
+           errno == ENOTCONN;
+}
+
 bool net_peer_address(int fd, struct gossip_address *out)
 {
     struct sockaddr_storage name = {0};
