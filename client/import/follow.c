@@ -1,6 +1,7 @@
 #include "client/import/follow.h"
 
 #include "client/engine/clock.h"
+#include "client/import/refetch.h"
 #include "client/import/sync.h"
 
 #include <fcntl.h>
@@ -9,13 +10,18 @@
 
 #define IDLE_MS 2 /* between two looks at the streams while nothing arrives */
 #define CHECK_SLOTS_MS 1000
+#define ROUND_SIZE                                                                                 \
+    ((uint64_t)1024 * 1024) /* of a stream: so much is in doubt if a node is lost                  \
+                             */
 #define FREED_SIZE ((uint64_t)16 * 1024 * 1024) /* of a stream's file at one time */
 
 struct feed {
     struct sync *sync;
     struct sync_state state; /* as last seen */
     struct replay replay;
-    uint64_t freed;    /* bytes at the beginning of the stream's file */
+    struct refetch refetch;
+    uint64_t round_offset, round_database; /* of the replay, when the round began */
+    uint64_t freed;                        /* bytes at the beginning of the stream's file */
     struct link pause; /* apart from the shard's, which is in use when the pause is renewed */
 };
 
@@ -86,6 +92,7 @@ void follower_deinit(struct follower *follower)
     for (size_t i = 0; follower->feeds != NULL && i < follower->source->count; i++) {
         sync_destroy(follower->feeds[i].sync);
         replay_deinit(&follower->feeds[i].replay);
+        refetch_deinit(&follower->feeds[i].refetch);
         link_close(&follower->feeds[i].pause);
     }
     free(follower->feeds);
@@ -95,10 +102,29 @@ void follower_deinit(struct follower *follower)
 
 void follower_attach(struct follower *follower, size_t shard, struct pass *pass, uint64_t database)
 {
-    follower->feeds[shard].replay = (struct replay){.pass = pass,
-                                                    .input = &follower->streams.items[shard],
-                                                    .share = source_share(follower->source, shard),
-                                                    .database = database};
+    struct feed *feed = &follower->feeds[shard];
+    feed->replay = (struct replay){.pass = pass,
+                                   .input = &follower->streams.items[shard],
+                                   .share = source_share(follower->source, shard),
+                                   .database = database,
+                                   .refetch = &feed->refetch};
+    feed->refetch =
+        (struct refetch){.source = follower->source, .shard = shard, .replay = &feed->replay};
+}
+
+/* The cluster has answered all that was sent. */
+static void begin_round(struct feed *feed)
+{
+    const struct input *input = feed->replay.input;
+    feed->round_offset = input->offset;
+    feed->round_database = feed->replay.database;
+    refetch_commit(&feed->refetch);
+    if (input->offset - feed->freed >= FREED_SIZE) {
+        /* Where that is not possible, the file only grows. */
+        (void)fallocate(input->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0,
+                        (off_t)input->offset);
+        feed->freed = input->offset;
+    }
 }
 
 /* It goes on to the end of a transaction: the target takes one step at a time. */
@@ -107,19 +133,63 @@ static int apply_feed(struct feed *feed, struct job *job)
     struct input *input = feed->replay.input;
     int result = TORC_OK;
     for (bool more = true; more && result == TORC_OK;) {
-        result = sync_look(feed->sync, job, &feed->state);
+        uint64_t fetched_at = REFETCH_NONE;
+        result = refetch_next(&feed->refetch, &fetched_at);
+        result = result == TORC_OK ? sync_look(feed->sync, job, &feed->state) : result;
+        if (result != TORC_OK) {
+            break;
+        }
+        const uint64_t begin = feed->state.stream_offset;
+        const uint64_t stop = fetched_at > begin ? fetched_at - begin : 0;
+        const uint64_t end = feed->round_offset + ROUND_SIZE;
         input->size = feed->state.stream_size;
-        result = result == TORC_OK ? replay_available(&feed->replay) : result;
-        more = feed->replay.in_transaction;
-        result = result == TORC_OK && more ? idle(job) : result;
-    }
-    if (input->offset - feed->freed >= FREED_SIZE) {
-        /* Where that is not possible, the file only grows. */
-        (void)fallocate(input->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0,
-                        (off_t)input->offset);
-        feed->freed = input->offset;
+        result = replay_until(&feed->replay, stop < end ? stop : end);
+        more = feed->replay.in_transaction || input->offset >= stop;
+        if (result == TORC_OK && more) {
+            result = feed->replay.in_transaction
+                         ? idle(job)
+                         : refetch_apply(&feed->refetch, begin + input->offset != fetched_at);
+        }
     }
     return result;
+}
+
+/* Nobody knows which commands of this round were executed. They are read once more, to find their
+ * keys, and those are fetched. */
+static int repeat_round(struct follower *follower, struct target *target)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < follower->source->count && result == TORC_OK; i++) {
+        struct feed *feed = &follower->feeds[i];
+        struct replay *replay = &feed->replay;
+        const uint64_t sent = replay->input->offset;
+        replay->doubt_until = sent > replay->doubt_until ? sent : replay->doubt_until;
+        replay->database = feed->round_database;
+        replay->in_transaction = false;
+        input_seek(replay->input, feed->round_offset);
+        result = refetch_roll_back(&feed->refetch);
+    }
+    return result == TORC_OK ? target_reconnect(target) : result;
+}
+
+/* Notes how far the feeds are. */
+static void end_round(struct follower *follower, uint64_t begun_ms)
+{
+    bool is_behind = false, is_in_doubt = false;
+    follower->resuming = false;
+    follower->stale_keys = 0;
+    for (size_t i = 0; i < follower->source->count; i++) {
+        const struct feed *feed = &follower->feeds[i];
+        const uint64_t offset = feed->replay.input->offset;
+        is_behind = is_behind || offset >= feed->round_offset + ROUND_SIZE;
+        is_in_doubt = is_in_doubt || offset < feed->replay.doubt_until;
+        follower->resuming = follower->resuming || feed->state.resuming;
+        follower->stale_keys += feed->refetch.count;
+    }
+    follower->is_whole = follower->stale_keys == 0 && !is_in_doubt;
+    /* The oldest of these writes has just missed the round before. */
+    follower->lag_ms = clock_now_ms() - follower->round_ms;
+    follower->round_ms = is_behind || is_in_doubt ? follower->round_ms : begun_ms;
 }
 
 int follower_round(struct follower *follower)
@@ -128,19 +198,22 @@ int follower_round(struct follower *follower)
     const struct pass *pass = follower->feeds[0].replay.pass;
     const uint64_t begun_ms = clock_now_ms();
     const uint64_t commands = pass->tally->commands;
-    bool resuming = false;
     int result = TORC_OK;
+    for (size_t i = 0; i < source->count; i++) {
+        begin_round(&follower->feeds[i]);
+    }
     for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
         result = apply_feed(&follower->feeds[i], source->job);
-        resuming = resuming || follower->feeds[i].state.resuming;
     }
     result = result == TORC_OK ? target_keep_alive(pass->target) : result;
     result = result == TORC_OK ? target_drain(pass->target) : result;
-    /* The oldest of these writes has just missed the round before. */
-    follower->lag_ms = clock_now_ms() - follower->round_ms;
-    follower->round_ms = begun_ms;
-    follower->resuming = resuming;
-    if (result == TORC_OK && !resuming && begun_ms - follower->checked_ms >= CHECK_SLOTS_MS) {
+    if (result != JOB_INTERRUPTED && target_is_in_doubt(pass->target)) {
+        pass->tally->commands = commands;
+        result = repeat_round(follower, pass->target);
+    }
+    end_round(follower, begun_ms);
+    if (result == TORC_OK && !follower->resuming &&
+        begun_ms - follower->checked_ms >= CHECK_SLOTS_MS) {
         follower->checked_ms = begun_ms;
         result = source_check_unchanged(source);
     }
@@ -200,7 +273,8 @@ static int catch_up(struct follower *follower, size_t shard)
         result = job_fail(link->job, TORC_ESTALE, "%s has restarted or failed over", link->name);
     }
     torc_reply_free(info);
-    while (result == TORC_OK && feed->state.stream_offset + feed->replay.input->offset < offset) {
+    while (result == TORC_OK && (feed->state.stream_offset + feed->replay.input->offset < offset ||
+                                 !follower->is_whole)) {
         result = follower_round(follower);
     }
     return result;
@@ -215,19 +289,14 @@ static int catch_up_with_all(struct follower *follower)
     return result == TORC_OK ? source_check_unchanged(follower->source) : result;
 }
 
-static int reopen(struct source *source, size_t shard, struct link *link)
-{
-    link_close(link);
-    return link_open(link, source->job, source->shards[shard].endpoint, &source->credentials);
-}
-
 int follower_pause(struct follower *follower)
 {
     struct source *source = follower->source;
     int result = TORC_OK;
     for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
-        result = reopen(source, i, &source->shards[i].link); /* it may have been idle for days */
-        result = result == TORC_OK ? reopen(source, i, &follower->feeds[i].pause) : result;
+        result =
+            source_reopen(source, i, &source->shards[i].link); /* it may have been idle for days */
+        result = result == TORC_OK ? source_reopen(source, i, &follower->feeds[i].pause) : result;
     }
     if (result != TORC_OK) {
         return result;
@@ -264,7 +333,7 @@ int follower_unpause(struct follower *follower)
     follower->paused = false;
     for (size_t i = 0; i < count; i++) {
         struct link *link = &follower->feeds[i].pause;
-        int result = reopen(follower->source, i, link); /* a reply may be outstanding */
+        int result = source_reopen(follower->source, i, link); /* a reply may be outstanding */
         result = result == TORC_OK ? link_call(link, NULL, "CLIENT UNPAUSE") : result;
         first = first == TORC_OK ? result : first;
     }

@@ -18,8 +18,10 @@ struct follower {
     struct feed *feeds;    /* by shard */
     struct inputs streams; /* the same, if they are wanted */
     uint64_t lag_ms;       /* at most, from the arrival of a write to the cluster's reply */
-    uint64_t round_ms;     /* when the last round began */
+    uint64_t round_ms;     /* when the last round began that took all that had arrived */
     uint64_t checked_ms;   /* when the source's slots were last looked at */
+    size_t stale_keys;     /* see refetch.h */
+    bool is_whole;         /* the cluster has all that was read, and no stale key */
     bool resuming;         /* a connection is broken, so the lag is unknown */
     bool paused;
 };
@@ -33,7 +35,8 @@ void follower_deinit(struct follower *follower);
 
 /* Once for each shard, when its snapshot is copied. */
 void follower_attach(struct follower *follower, size_t shard, struct pass *pass, uint64_t database);
-/* Applies what has arrived, in whole transactions, and waits for the replies. */
+/* Applies what has arrived, in whole transactions, and waits for the replies. If a node
+ * is lost, it waits for the failover, and the next rounds mend what was under way. */
 int follower_round(struct follower *follower) TORC_MUST_USE;
 
 /* Fails unless each shard is a primary that can be paused. Changes nothing. */

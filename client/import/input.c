@@ -168,12 +168,17 @@ void inputs_deinit(struct inputs *inputs)
     *inputs = (struct inputs){0};
 }
 
+void input_seek(struct input *input, uint64_t offset)
+{
+    buf_reset(&input->window, 0);
+    input->offset = offset;
+}
+
 int input_rewind(struct input *input)
 {
     const struct compression *compression = input->compression;
     (void)stop_expanding(input);
-    buf_reset(&input->window, 0);
-    input->offset = 0;
+    input_seek(input, 0);
     if (compression != NULL &&
         (lseek(input->fd, 0, SEEK_SET) != 0 ||
          expander_start(&input->expander, compression, input->fd) != TORC_OK)) {

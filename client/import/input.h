@@ -36,6 +36,8 @@ void inputs_deinit(struct inputs *inputs);
 int input_append(int fd, struct job *job, struct bytes bytes) TORC_MUST_USE;
 
 int input_rewind(struct input *input) TORC_MUST_USE;
+/* Goes back in a file that is not compressed. */
+void input_seek(struct input *input, uint64_t offset);
 /* Makes the window at least `size` bytes long. TORC_ENOTFOUND: the file ends before that;
  * TORC_ETOOBIG: no node would take so much. These two leave the message to the caller. */
 int input_want(struct input *input, uint64_t size) TORC_MUST_USE;

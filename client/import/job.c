@@ -23,6 +23,16 @@ int job_fail_memory(struct job *job)
     return job_fail(job, TORC_ENOMEM, "%s", torc_strerror(TORC_ENOMEM));
 }
 
+void job_go_on(struct job *job, const char *next)
+{
+    char line[2 * JOB_FAILURE_SIZE];
+    (void)snprintf(line, sizeof(line), "%s; %s", job->failure, next);
+    job->failure[0] = '\0';
+    if (job->say != NULL) {
+        job->say(job->context, line);
+    }
+}
+
 void job_begin(struct job *job, const char *activity, uint64_t total)
 {
     job->activity = activity;

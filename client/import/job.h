@@ -10,7 +10,8 @@
  *      input           the bytes of a file, expanded; of a folder, its files in order
  *      load            reads inputs twice: to count and check, then to copy
  *      replay          commands of an append-only file, or of a source's stream
- *      plain_command   rewrites those that only a replica would accept
+ *      plain_command   rewrites those that only a replica would accept, and judges them
+ *      refetch         fetches the keys of those that cannot be replayed, or were lost
  *      held_expiry     keeps keys and fields from expiring meanwhile; expiry_release: ends that
  *      target          pipelines to the nodes of the cluster
  *      slot_batches    sorts keys by slot for them; footprint: the slots of a command
@@ -38,6 +39,7 @@ struct job {
     const char *activity;           /* static; such as "copying" */
     uint64_t done, total;           /* of the activity, in any unit; total 0 = unknown */
     int (*tick)(void *context);     /* may be NULL; its error ends the work */
+    void (*say)(void *context, const char *line); /* to the operator; may be NULL */
     void *context;
     uint64_t next_tick_ms;
 };
@@ -45,6 +47,8 @@ struct job {
 /* Keeps the sentence unless there is an earlier one. Returns `error`. */
 int job_fail(struct job *job, int error, const char *format, ...) TORC_PRINTF(3, 4);
 int job_fail_memory(struct job *job);
+/* Forgets the failure, and tells the operator of it and of what happens next. */
+void job_go_on(struct job *job, const char *next);
 void job_begin(struct job *job, const char *activity, uint64_t total);
 /* Whoever works or waits for long calls this often. It ticks, and fails after Ctrl-C. */
 int job_check(struct job *job) TORC_MUST_USE;

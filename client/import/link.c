@@ -128,6 +128,21 @@ void link_close(struct link *link)
     *link = (struct link){0};
 }
 
+void link_abort(struct link *link)
+{
+    if (link->job != NULL && link->fd >= 0) {
+        (void)setsockopt(link->fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1},
+                         sizeof(struct linger));
+    }
+    link_close(link);
+}
+
+bool link_is_broken(int error)
+{
+    return error == TORC_ECLOSED || error == TORC_ETIMEOUT || error == TORC_ECONNECT ||
+           error == TORC_ETLS;
+}
+
 void link_put(struct link *link, const struct bytes *argv, size_t argc)
 {
     const size_t size = request_size(argv, argc);

@@ -13,6 +13,7 @@
 #include <poll.h>
 
 #define LINK_SILENCE_MS 60000 /* as Redis's repl-timeout */
+#define LINK_RETRY_MS 60000   /* for attempts to connect again */
 #define LINK_POLL_MS 100      /* between two calls of job_check */
 #define DECIMAL_SIZE 24
 
@@ -32,6 +33,10 @@ struct link {
 int link_open(struct link *link, struct job *job, const struct endpoint *endpoint,
               const struct credentials *credentials) TORC_MUST_USE;
 void link_close(struct link *link);
+/* The same by a reset, which tells a node that was stopped to drop the requests. */
+void link_abort(struct link *link);
+/* True for the errors after which another connection may work. */
+bool link_is_broken(int error);
 
 /* Queues a request. A lack of memory shows when it is sent. */
 void link_put(struct link *link, const struct bytes *argv, size_t argc);

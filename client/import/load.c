@@ -138,7 +138,7 @@ static int load_snapshot(struct pass *pass, struct input *input, enum share shar
 static int load_commands(struct pass *pass, struct input *input)
 {
     struct replay replay = {.pass = pass, .input = input};
-    int result = replay_available(&replay);
+    int result = replay_until(&replay, UINT64_MAX);
     if (result == TORC_OK && (input_want(input, 1) == TORC_OK || replay.in_transaction)) {
         result =
             job_fail(input->job, TORC_ECORRUPT,

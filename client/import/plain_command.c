@@ -79,3 +79,49 @@ size_t plain_command(struct bytes *argv, size_t argc)
     }
     return is_either(argv[0], "xadd", "xtrim") ? drop_trim_limit(argv, argc) : argc;
 }
+
+static bool has_word(const struct bytes *argv, size_t argc, size_t from, const char *word)
+{
+    while (from < argc && !bytes_equal_nocase(argv[from], word)) {
+        from++;
+    }
+    return from < argc;
+}
+
+/* What ACKED trims depends on the borders of the source's nodes. */
+static enum replay_effect effect_in_stream(const struct bytes *argv, size_t argc)
+{
+    enum replay_effect effect = EFFECT_SAME;
+    for (size_t i = 2; i < argc; i++) {
+        if (is_either(argv[i], "idmp", "idmpauto")) {
+            return EFFECT_REFUSED;
+        }
+        if (is_either(argv[i], "maxlen", "minid") || bytes_equal_nocase(argv[i], "limit")) {
+            i += i + 1 < argc && is_either(argv[i + 1], "=", "~") ? 2 : 1;
+        } else if (bytes_equal_nocase(argv[i], "acked")) {
+            effect = EFFECT_SIMILAR;
+        } else if (!is_either(argv[i], "keepref", "delref") &&
+                   !bytes_equal_nocase(argv[i], "nomkstream")) {
+            break;
+        }
+    }
+    return effect;
+}
+
+enum replay_effect plain_command_effect(const struct bytes *argv, size_t argc)
+{
+    if (is_either(argv[0], "xadd", "xtrim")) {
+        return effect_in_stream(argv, argc);
+    }
+    if (bytes_equal_nocase(argv[0], "sort")) { /* equal weights come in any order */
+        return has_word(argv, argc, 2, "by") && has_word(argv, argc, 2, "alpha") ? EFFECT_SIMILAR
+                                                                                 : EFFECT_SAME;
+    }
+    if (is_either(argv[0], "georadius", "georadiusbymember") ||
+        bytes_equal_nocase(argv[0], "geosearchstore")) { /* so do equal distances, and ANY */
+        return has_word(argv, argc, 3, "bypolygon") ? EFFECT_REFUSED
+               : has_word(argv, argc, 3, "count")   ? EFFECT_SIMILAR
+                                                    : EFFECT_SAME;
+    }
+    return EFFECT_SAME;
+}

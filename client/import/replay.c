@@ -1,8 +1,10 @@
 #include "client/import/replay.h"
 
 #include "client/import/plain_command.h"
+#include "client/import/refetch.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #define LOOK_AHEAD_SIZE ((size_t)64 * 1024) /* for the end of a transaction */
 
@@ -64,25 +66,105 @@ static int begin_step(struct replay *replay)
     return target_begin_step(replay->pass->target, &footprint);
 }
 
-static int execute(struct replay *replay)
+static int execute(const struct replay *replay, struct bytes *argv, size_t argc, uint64_t database,
+                   uint64_t offset)
 {
     struct pass *pass = replay->pass;
-    struct aof_command *command = &replay->command;
-    command->argc = plain_command(command->argv, command->argc);
-    if (held_expiry_rewrite(&pass->holder, command->argv, &command->argc) != TORC_OK) {
+    argc = plain_command(argv, argc);
+    if (held_expiry_rewrite(&pass->holder, argv, &argc) != TORC_OK) {
         return job_fail_memory(replay->input->job);
     }
-    const struct target_command sent = {.argv = command->argv,
-                                        .argc = command->argc,
-                                        .database = replay->database,
+    const struct target_command sent = {.argv = argv,
+                                        .argc = argc,
+                                        .database = database,
                                         .origin = replay->input->name,
-                                        .offset = replay->input->offset};
+                                        .offset = offset};
     return target_execute(pass->target, &sent);
 }
 
-static int apply(struct replay *replay)
+int replay_other(const struct replay *replay, struct bytes *argv, size_t argc, uint64_t database,
+                 uint64_t offset)
+{
+    struct footprint footprint = {0};
+    target_add_footprint(replay->pass->target, &footprint, argv, argc);
+    const int result = target_begin_step(replay->pass->target, &footprint);
+    return result == TORC_OK ? execute(replay, argv, argc, database, offset) : result;
+}
+
+/* Those that the command writes to. */
+static int check_databases(const struct replay *replay)
 {
     const struct aof_command *command = &replay->command;
+    const size_t first = is(command, "swapdb") ? 1
+                         : is(command, "move") ? 2
+                         : is(command, "copy") ? 3
+                                               : command->argc;
+    int result = target_check_database(replay->pass->target, replay->database);
+    for (size_t i = first; i < command->argc && result == TORC_OK; i++) {
+        uint64_t database;
+        if (aof_parse_number(command->argv[i], &database)) {
+            result = target_check_database(replay->pass->target, database);
+        }
+    }
+    return result;
+}
+
+/* ---- commands that cannot be replayed ---- */
+
+/* Sources before Redis 7 may pass scripts on, which use any keys. */
+static bool is_script(const struct aof_command *command)
+{
+    return is(command, "eval") || is(command, "evalsha");
+}
+
+static bool uses_stale_key(const struct replay *replay, const struct command_keys *keys)
+{
+    const struct aof_command *command = &replay->command;
+    return replay->refetch->count > 0 &&
+           (is_script(command) || is(command, "sort") /* it reads keys by patterns */ ||
+            ((keys->movable || keys->first_key != 0) &&
+             refetch_concerns(replay->refetch, command->argv, command->argc)));
+}
+
+static int skip(struct replay *replay, const struct command_keys *keys)
+{
+    const struct aof_command *command = &replay->command;
+    replay->pass->tally->commands++;
+    if (is(command, "multi") || is(command, "exec")) {
+        return TORC_OK;
+    }
+    const int result = is_script(command) ? TORC_ENOTFOUND : refetch_add(replay->refetch, keys);
+    if (result != TORC_ENOTFOUND) {
+        return result;
+    }
+    return refuse(replay, keys == NULL ? "is a command that Torc does not have"
+                                       : "may change any key, and came while keys were in doubt");
+}
+
+/* A file has no source that could be asked. */
+static int judge_in_file(const struct replay *replay, const struct command_keys *keys,
+                         enum replay_effect effect)
+{
+    if (keys == NULL || effect == EFFECT_REFUSED) {
+        return refuse(replay, keys == NULL ? "is a command that Torc does not have"
+                                           : "has an option that Torc does not have");
+    }
+    if (effect == EFFECT_SIMILAR) {
+        char reason[TALLY_REASON_SIZE];
+        (void)snprintf(reason, sizeof(reason),
+                       "which of several possible results %s had; the file does not say that",
+                       keys->name);
+        tally_add_reason(replay->pass->tally, reason,
+                         (struct tally_place){replay->database, replay->command.argv[1]});
+    }
+    return TORC_OK;
+}
+
+/* ---- the input ---- */
+
+static int apply(struct replay *replay)
+{
+    struct aof_command *command = &replay->command;
     struct pass *pass = replay->pass;
     if (is_idle(replay, command)) {
         return TORC_OK;
@@ -99,25 +181,37 @@ static int apply(struct replay *replay)
     if (replay->share != SHARE_ALL && is(command, "restore-asking")) {
         return refuse(replay, "shows that the source moves slots; import when that has ended");
     }
-    if (!target_has_command(pass->target, command->argv, command->argc)) {
-        return refuse(replay, "is a command that Torc does not have");
-    }
+    const struct command_keys *keys =
+        target_find_command(pass->target, command->argv, command->argc);
+    const enum replay_effect effect = plain_command_effect(command->argv, command->argc);
     const bool begins_step = !replay->in_transaction;
+    /* A transaction whose beginning is in doubt has lost its MULTI. */
+    replay->is_in_doubt =
+        begins_step ? replay->input->offset < replay->doubt_until : replay->is_in_doubt;
     replay->in_transaction =
         is(command, "multi") || (replay->in_transaction && !is(command, "exec"));
-    if (pass->planning) {
-        pass->tally->commands++;
-        return target_check_database(pass->target, replay->database);
+    int result = check_databases(replay);
+    if (result == TORC_OK && replay->refetch == NULL) {
+        result = judge_in_file(replay, keys, effect);
+    } else if (result == TORC_OK && (keys == NULL || effect != EFFECT_SAME || replay->is_in_doubt ||
+                                     uses_stale_key(replay, keys))) {
+        return skip(replay, keys);
     }
-    const int result = begins_step ? begin_step(replay) : TORC_OK;
-    return result == TORC_OK ? execute(replay) : result;
+    if (result != TORC_OK || pass->planning) {
+        pass->tally->commands += pass->planning;
+        return result;
+    }
+    result = begins_step ? begin_step(replay) : TORC_OK;
+    return result == TORC_OK ? execute(replay, command->argv, command->argc, replay->database,
+                                       replay->input->offset)
+                             : result;
 }
 
-int replay_available(struct replay *replay)
+int replay_until(struct replay *replay, uint64_t offset)
 {
     struct input *input = replay->input;
     int result = TORC_OK;
-    while (result == TORC_OK) {
+    while (result == TORC_OK && (input->offset < offset || replay->in_transaction)) {
         result = aof_next_command(buf_bytes(&input->window), &replay->command);
         if (result == TORC_OK) {
             result = apply(replay);
@@ -127,7 +221,7 @@ int replay_available(struct replay *replay)
             result = input_want(input, replay->command.size);
         }
     }
-    if (result == TORC_ENOTFOUND) {
+    if (result == TORC_OK || result == TORC_ENOTFOUND) {
         return TORC_OK;
     }
     return job_fail(input->job, result, "%s, byte %" PRIu64 ": %s", input->name, input->offset,

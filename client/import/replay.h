@@ -29,19 +29,28 @@ enum share {
     SHARE_OTHER_SHARD,
 };
 
-/* Set the first four, and zero the rest. */
+struct refetch;
+
+/* Set the first five, and zero the rest. */
 struct replay {
     struct pass *pass;
     struct input *input;
     enum share share;
     uint64_t database;
+    struct refetch *refetch; /* NULL: it is a file */
+    uint64_t doubt_until;    /* commands before this offset may have been executed already */
+    bool is_in_doubt;        /* the present command, or its transaction */
     bool in_transaction;
     struct aof_command command;
     struct aof_command ahead; /* a later command of the transaction */
 };
 
 void replay_deinit(struct replay *replay);
-/* Goes on until the input has no whole command left. */
-int replay_available(struct replay *replay) TORC_MUST_USE;
+/* Goes on until the input has no whole command left, or up to an offset outside of transactions. */
+int replay_until(struct replay *replay, uint64_t offset) TORC_MUST_USE;
+/* Between two transactions: executes a command that is not in the input, in place of the one at
+ * that offset. Changes argv. */
+int replay_other(const struct replay *replay, struct bytes *argv, size_t argc, uint64_t database,
+                 uint64_t offset) TORC_MUST_USE;
 
 #endif

@@ -1,5 +1,6 @@
 #include "client/import/source.h"
 
+#include "client/engine/clock.h"
 #include "client/rules/reply.h"
 #include "ring/slot.h"
 
@@ -105,6 +106,26 @@ void source_close(struct source *source)
     credentials_deinit(&source->credentials);
 }
 
+int source_reopen(struct source *source, size_t shard, struct link *link)
+{
+    link_close(link);
+    return link_open(link, source->job, source->shards[shard].endpoint, &source->credentials);
+}
+
+bool source_mend(struct source *source, size_t shard, struct link *link, uint64_t since_ms,
+                 int *error)
+{
+    bool is_open = false;
+    while (link_is_broken(*error) && clock_now_ms() < since_ms + LINK_RETRY_MS) {
+        source->job->failure[0] = '\0';
+        (void)poll(NULL, 0, LINK_POLL_MS);
+        *error = job_check(source->job);
+        *error = *error == TORC_OK ? source_reopen(source, shard, link) : *error;
+        is_open = *error == TORC_OK;
+    }
+    return is_open;
+}
+
 enum share source_share(const struct source *source, size_t shard)
 {
     return source->count == 1 ? SHARE_ALL : shard == 0 ? SHARE_FIRST_SHARD : SHARE_OTHER_SHARD;
@@ -142,8 +163,12 @@ static int check_shard(struct source *source, struct shard *shard)
 int source_check_unchanged(struct source *source)
 {
     int result = TORC_OK;
-    for (size_t i = 0; i < source->count && source->topology->kind != TOPOLOGY_SINGLE; i++) {
-        result = result == TORC_OK ? check_shard(source, &source->shards[i]) : result;
+    const size_t count = source->topology->kind == TOPOLOGY_SINGLE ? 0 : source->count;
+    for (size_t i = 0; i < count && result == TORC_OK; i++) {
+        const uint64_t begun_ms = clock_now_ms();
+        do {
+            result = check_shard(source, &source->shards[i]);
+        } while (source_mend(source, i, &source->shards[i].link, begun_ms, &result));
     }
     return result;
 }

@@ -29,6 +29,13 @@ int source_open(struct source *source, struct job *job, const char *url,
                 const struct torc_security *security) TORC_MUST_USE;
 void source_close(struct source *source);
 
+/* Opens a link to the shard anew. */
+int source_reopen(struct source *source, size_t shard, struct link *link) TORC_MUST_USE;
+/* After *error on that link: true if it was broken and is open again, so that the caller can repeat
+ * its requests. Tries until LINK_RETRY_MS after `since_ms`. */
+bool source_mend(struct source *source, size_t shard, struct link *link, uint64_t since_ms,
+                 int *error) TORC_MUST_USE;
+
 enum share source_share(const struct source *source, size_t shard);
 bool source_shard_has(const struct source *source, size_t shard, struct bytes key);
 /* Fails if a cluster moves slots, or has other primaries than at the beginning. */

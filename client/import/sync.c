@@ -12,8 +12,6 @@
 #define LINE_SIZE 256
 #define MARK_SIZE 40 /* around a snapshot whose length is not known beforehand */
 #define ACKNOWLEDGE_MS 100
-#define RESUME_MS 60000
-#define RESUME_PAUSE_MS 100
 
 struct sync {
     struct sync_options options;
@@ -197,8 +195,7 @@ static int receive_stream(struct sync *sync)
 
 static bool is_broken(int error)
 {
-    return error == TORC_ECLOSED || error == TORC_ETIMEOUT || error == TORC_ECONNECT ||
-           error == TORC_ETLS || error == TORC_EAGAIN;
+    return link_is_broken(error) || error == TORC_EAGAIN;
 }
 
 static int try_to_resume(struct sync *sync)
@@ -226,12 +223,12 @@ static int try_to_resume(struct sync *sync)
 
 static int resume(struct sync *sync)
 {
-    const uint64_t deadline_ms = clock_now_ms() + RESUME_MS;
+    const uint64_t deadline_ms = clock_now_ms() + LINK_RETRY_MS;
     int result;
     sync->state.resuming = true;
     show(sync, TORC_OK);
     do {
-        (void)poll(NULL, 0, RESUME_PAUSE_MS);
+        (void)poll(NULL, 0, LINK_POLL_MS);
         sync->job.failure[0] = '\0';
         result = check_stopping(sync);
         result = result == TORC_OK ? try_to_resume(sync) : result;

@@ -5,6 +5,7 @@
 #include "client/import/slot_batches.h"
 #include "client/rules/reply.h"
 #include "client/rules/topology.h"
+#include "rdb/aof.h"
 #include "rdb/rdb_crc.h"
 #include "ring/slot.h"
 
@@ -17,6 +18,7 @@
 #define PENDING_MAX 4096                /* requests of one lane without a reply */
 #define SIDE_LANES 16                   /* for steps over several slots */
 #define KEEP_ALIVE_MS 1000
+#define PROXY_TIMEOUT_MS 5000 /* of the nodes, if they do not tell */
 #define NO_LANE SIZE_MAX
 
 enum note_kind { NOTE_KEY, NOTE_LIBRARY, NOTE_OWN, NOTE_COMMAND };
@@ -35,6 +37,7 @@ struct note {
 struct lane {
     struct link link; /* closed if the node leads no slot; of a side lane, until it is needed */
     struct buf notes; /* oldest first */
+    size_t node;
     uint64_t database;
     uint64_t answered; /* requests so far */
 };
@@ -47,14 +50,17 @@ struct claim {
 
 struct target {
     struct target_options options;
-    struct topology *topology;
-    struct lane *lanes; /* by node, and then the side lanes */
+    const struct view *newest; /* retained */
+    struct topology *topology; /* of the lanes */
+    struct lane *lanes;        /* by node, and then the side lanes */
     size_t lane_count;
     struct pollfd *events;
     size_t first; /* the node that gets libraries and questions */
     struct link questions;
     bool has_database[DATABASES_MAX];
-    bool refused; /* a reply has failed the job */
+    bool refused;        /* a reply or a lost node has failed the job */
+    bool in_doubt;       /* it was a lost node */
+    uint64_t doubted_ms; /* since when no drain has succeeded; 0 = the last one has */
     struct slot_batches batches;
 
     struct footprint step; /* the current one; it has not claimed its slots yet */
@@ -70,15 +76,49 @@ static size_t pending(const struct lane *lane)
     return buf_size(&lane->notes) / sizeof(struct note);
 }
 
-static int open_link(struct target *target, size_t node, struct link *out)
+static void note_refusal(struct target *target, bool is_doubt)
 {
-    return link_open(out, target->options.job, &target->topology->nodes[node].any,
-                     target->options.credentials);
+    target->in_doubt = target->refused ? target->in_doubt : is_doubt;
+    target->refused = true;
+}
+
+/* For what a link to a node has returned. */
+static int watch(struct target *target, int result)
+{
+    if (link_is_broken(result)) {
+        note_refusal(target, true);
+    }
+    return result;
+}
+
+static int open_link(struct target *target, const struct view_node *node, struct link *out)
+{
+    const struct credentials *credentials = target->options.credentials;
+    struct endpoint endpoint;
+    endpoint_set(&endpoint, node->host, view_node_client_port(node, credentials->tls != NULL));
+    return link_open(out, target->options.job, &endpoint, credentials);
+}
+
+static int open_lane(struct target *target, struct lane *lane, size_t node)
+{
+    lane->node = node;
+    return watch(target, open_link(target, &target->topology->view->nodes[node], &lane->link));
 }
 
 static int open_lanes(struct target *target)
 {
     const struct target_options *options = &target->options;
+    if (topology_of_view(&target->topology, target->newest, options->credentials->tls != NULL) !=
+        TORC_OK) {
+        return job_fail_memory(options->job);
+    }
+    const size_t count = target->topology->node_count + SIDE_LANES;
+    target->lanes = calloc(count, sizeof(*target->lanes));
+    target->events = calloc(count, sizeof(*target->events));
+    if (target->lanes == NULL || target->events == NULL) {
+        return job_fail_memory(options->job);
+    }
+    target->lane_count = count;
     int result = TORC_OK;
     for (uint16_t slot = SLOT_COUNT; slot-- > 0 && result == TORC_OK;) {
         const struct topology_set *owners = topology_owners(target->topology, slot);
@@ -86,74 +126,181 @@ static int open_lanes(struct target *target)
             return job_fail(options->job, TORC_ECONNECT, "slot %u has no owner that is up", slot);
         }
         target->first = owners->nodes[0];
-        struct link *link = &target->lanes[target->first].link;
-        if (link->job == NULL) {
-            result = open_link(target, target->first, link);
+        if (target->lanes[target->first].link.job == NULL) {
+            result = open_lane(target, &target->lanes[target->first], target->first);
         }
     }
-    return result;
-}
-
-int target_create(struct target **out, const struct target_options *options)
-{
-    struct target *target = *out = calloc(1, sizeof(*target));
-    if (target == NULL || topology_of_view(&target->topology, options->view,
-                                           options->credentials->tls != NULL) != TORC_OK) {
-        return job_fail_memory(options->job);
-    }
-    target->options = *options;
-    target->batches.receive = put_key;
-    target->batches.context = target;
-    target->lane_count = target->topology->node_count + SIDE_LANES;
-    target->lanes = calloc(target->lane_count, sizeof(*target->lanes));
-    target->events = calloc(target->lane_count, sizeof(*target->events));
-    if (target->lanes == NULL || target->events == NULL) {
-        return job_fail_memory(options->job);
-    }
-    const int result = open_lanes(target);
     return result == TORC_OK ? target_open_link(target, &target->questions) : result;
 }
 
-void target_destroy(struct target *target)
+/* Forgets all requests. */
+static void close_lanes(struct target *target)
 {
-    if (target == NULL) {
-        return;
-    }
-    for (size_t i = 0; target->lanes != NULL && i < target->lane_count; i++) {
-        link_close(&target->lanes[i].link);
-        buf_deinit(&target->lanes[i].notes);
+    for (size_t i = 0; i < target->lane_count; i++) {
+        struct lane *lane = &target->lanes[i];
+        pending(lane) > 0 ? link_abort(&lane->link) : link_close(&lane->link);
+        buf_deinit(&lane->notes);
     }
     link_close(&target->questions);
     slot_batches_deinit(&target->batches);
     topology_destroy(target->topology);
     free(target->lanes);
     free(target->events);
-    free(target);
+    target->topology = NULL;
+    target->lanes = NULL;
+    target->events = NULL;
+    target->lane_count = target->step_lane = 0;
+    target->step = (struct footprint){0};
+    target->claim_on_all = (struct claim){0};
+    memset(target->claims, 0, sizeof(target->claims));
+}
+
+int target_create(struct target **out, const struct target_options *options)
+{
+    struct target *target = *out = calloc(1, sizeof(*target));
+    if (target == NULL) {
+        return job_fail_memory(options->job);
+    }
+    target->options = *options;
+    target->newest = view_retain(options->view);
+    target->batches.receive = put_key;
+    target->batches.context = target;
+    return open_lanes(target);
+}
+
+void target_destroy(struct target *target)
+{
+    if (target != NULL) {
+        close_lanes(target);
+        view_release(target->newest);
+        free(target);
+    }
 }
 
 int target_open_link(struct target *target, struct link *out)
 {
-    int result = open_link(target, target->first, out);
-    for (size_t i = 0; i < target->topology->node_count && result == TORC_ECONNECT; i++) {
-        if (i != target->first) {
-            target->options.job->failure[0] = '\0';
-            link_close(out);
-            result = open_link(target, i, out);
+    struct job *job = target->options.job;
+    const struct view *view = view_retain(target->newest); /* a tick may bring another */
+    uint16_t owners[COPIES_MAX] = {0};
+    int result = TORC_ECONNECT;
+    (void)view_owners(view, 0, owners);
+    *out = (struct link){0};
+    for (size_t i = 0; i < view->node_count && result == TORC_ECONNECT; i++) {
+        const struct view_node *node = &view->nodes[(owners[0] + i) % view->node_count];
+        if (node->status == NODE_UP) {
+            if (out->job != NULL) { /* another has failed */
+                job->failure[0] = '\0';
+                link_close(out);
+            }
+            result = open_link(target, node, out);
         }
+    }
+    view_release(view);
+    return result == TORC_ECONNECT ? job_fail(job, result, "no node is up") : result;
+}
+
+/* ---- lost nodes ---- */
+
+void target_note_view(struct target *target, const struct view *view)
+{
+    const struct view *before = target->newest;
+    target->newest = view_retain(view);
+    view_release(before);
+}
+
+bool target_view_has_up(const struct view *view, const struct view_node *node)
+{
+    const int index = view_find(view, &node->id);
+    return index >= 0 && view->nodes[index].status == NODE_UP &&
+           view->nodes[index].incarnation == node->incarnation;
+}
+
+bool target_is_in_doubt(const struct target *target)
+{
+    return target->in_doubt;
+}
+
+/* A machine that has gone resets no connection. */
+static int check_silent_lane(struct target *target, struct lane *lane)
+{
+    const struct view *view = target->topology->view;
+    if (view != target->newest && !target_view_has_up(target->newest, &view->nodes[lane->node])) {
+        return job_fail(target->options.job, TORC_ETIMEOUT, "%s is down", lane->link.name);
+    }
+    return link_check_silence(&lane->link);
+}
+
+/* A node gives up a request that it cannot execute within this time. */
+static int ask_proxy_timeout(struct target *target, uint64_t *out_ms)
+{
+    redisReply *reply = NULL;
+    link_put_words(&target->questions, "CONFIG GET proxy-timeout-ms", BYTES_LITERAL(""));
+    const int result = link_next(&target->questions, &reply);
+    if (result != TORC_OK || reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 ||
+        !aof_parse_number(reply_bytes(reply->element[1]), out_ms)) {
+        *out_ms = PROXY_TIMEOUT_MS;
+    }
+    torc_reply_free(reply);
+    return result;
+}
+
+static int wait_for(struct job *job, uint64_t delay_ms)
+{
+    const uint64_t until_ms = clock_now_ms() + delay_ms;
+    int result = TORC_OK;
+    while (result == TORC_OK && clock_now_ms() < until_ms) {
+        (void)poll(NULL, 0, LINK_POLL_MS);
+        result = job_check(job);
     }
     return result;
 }
 
-bool target_has_command(const struct target *target, const struct bytes *argv, size_t argc)
+int target_reconnect(struct target *target)
 {
-    return command_table_find(target->options.commands, argv, argc) != NULL;
+    struct job *job = target->options.job;
+    uint64_t timeout_ms = 0;
+    int result = TORC_ECLOSED;
+    target->doubted_ms = target->doubted_ms != 0 ? target->doubted_ms : clock_now_ms();
+    const uint64_t deadline_ms = target->doubted_ms + LINK_RETRY_MS;
+    if (clock_now_ms() < deadline_ms) {
+        job_go_on(job, "connecting to the cluster again");
+    }
+    while (link_is_broken(result) && clock_now_ms() < deadline_ms) {
+        job->failure[0] = '\0';
+        close_lanes(target);
+        result = wait_for(job, LINK_POLL_MS);
+        result = result == TORC_OK ? open_lanes(target) : result;
+        result = result == TORC_OK ? ask_proxy_timeout(target, &timeout_ms) : result;
+    }
+    result = result == TORC_OK ? wait_for(job, timeout_ms) : result;
+    target->in_doubt = false;
+    target->refused = result != TORC_OK;
+    return result;
+}
+
+/* ---- questions ---- */
+
+/* The node may have closed a link that was idle, or have gone. */
+static int renew_questions(struct target *target)
+{
+    if (clock_now_ms() < target->questions.heard_ms + KEEP_ALIVE_MS) {
+        return TORC_OK;
+    }
+    link_close(&target->questions);
+    return target_open_link(target, &target->questions);
+}
+
+const struct command_keys *target_find_command(const struct target *target,
+                                               const struct bytes *argv, size_t argc)
+{
+    return command_table_find(target->options.commands, argv, argc);
 }
 
 void target_add_footprint(const struct target *target, struct footprint *footprint,
                           const struct bytes *argv, size_t argc)
 {
     footprint_add(footprint, topology_groups(target->topology),
-                  command_table_find(target->options.commands, argv, argc), argv, argc);
+                  target_find_command(target, argv, argc), argv, argc);
 }
 
 int target_check_database(struct target *target, uint64_t database)
@@ -163,8 +310,9 @@ int target_check_database(struct target *target, uint64_t database)
     }
     char text[DECIMAL_SIZE];
     redisReply *reply = NULL;
+    int result = renew_questions(target);
     link_put_words(&target->questions, "SELECT ?", link_decimal(database, text));
-    int result = link_next(&target->questions, &reply);
+    result = watch(target, result == TORC_OK ? link_next(&target->questions, &reply) : result);
     if (result == TORC_OK && (reply->type == REDIS_REPLY_ERROR || database >= DATABASES_MAX)) {
         result = job_fail(target->options.job, TORC_EREPLY,
                           "the source uses database %" PRIu64 ", and the cluster refuses that: %s; "
@@ -177,18 +325,38 @@ int target_check_database(struct target *target, uint64_t database)
     return result;
 }
 
+size_t target_databases(const struct target *target, uint16_t out[DATABASES_MAX])
+{
+    size_t count = 0;
+    for (uint16_t database = 0; database < DATABASES_MAX; database++) {
+        if (target->has_database[database]) {
+            out[count++] = database;
+        }
+    }
+    return count;
+}
+
 int target_count_keys(struct target *target, uint64_t *out)
 {
-    return key_count(&target->questions, out);
+    const int result = renew_questions(target);
+    return result == TORC_OK ? key_count(&target->questions, out) : result;
 }
 
 int target_empty(struct target *target)
 {
-    const int result = link_call(&target->questions, NULL, "FLUSHALL");
+    int result = renew_questions(target);
+    result = result == TORC_OK ? link_call(&target->questions, NULL, "FLUSHALL") : result;
     return result == TORC_OK ? link_call(&target->questions, NULL, "FUNCTION FLUSH") : result;
 }
 
 /* ---- replies ---- */
+
+/* True if the error speaks of the cluster, and not of the request. */
+static bool is_passing(const redisReply *reply)
+{
+    return link_is_error(reply, "UNCERTAIN") || link_is_error(reply, "CLUSTERDOWN") ||
+           link_is_error(reply, "TRYAGAIN");
+}
 
 static void judge_value(struct target *target, const struct lane *lane, const struct note *note,
                         const redisReply *reply)
@@ -204,7 +372,7 @@ static void judge_value(struct target *target, const struct lane *lane, const st
     } else if (link_is_error(reply, key ? "ERR Bad data format" : "ERR ")) {
         tally_leave_out(tally, note->value_kind, reply->str + strlen("ERR "), place);
     } else {
-        target->refused = true;
+        note_refusal(target, is_passing(reply));
         (void)job_fail(target->options.job, TORC_EREPLY,
                        "%s refuses %s in database %" PRIu64 ": %.300s", lane->link.name,
                        key ? job_quote(place.key, quoted) : "a library", note->database,
@@ -220,7 +388,7 @@ static void judge_command(struct target *target, const struct note *note, const 
     for (size_t i = 0; i < (many ? reply->elements : 1); i++) {
         const redisReply *part = many ? reply->element[i] : reply;
         if (part->type == REDIS_REPLY_ERROR) {
-            target->refused = true;
+            note_refusal(target, is_passing(part));
             (void)job_fail(target->options.job, TORC_EREPLY,
                            "%s, byte %" PRIu64 ": the cluster refuses %s: %.300s", note->origin,
                            note->offset, job_quote(name, quoted), part->str);
@@ -251,7 +419,7 @@ static int serve(struct target *target, struct lane *lane)
         }
         torc_reply_free(reply);
     }
-    return result;
+    return watch(target, result);
 }
 
 static bool is_busy(const struct lane *lane)
@@ -273,7 +441,7 @@ static int turn(struct target *target)
         if (target->events[i].revents != 0) {
             result = serve(target, &target->lanes[i]);
         } else if (target->events[i].fd >= 0) {
-            result = link_check_silence(&target->lanes[i].link);
+            result = watch(target, check_silent_lane(target, &target->lanes[i]));
         }
     }
     return result == TORC_OK ? job_check(target->options.job) : result;
@@ -287,7 +455,9 @@ int target_drain(struct target *target)
             result = turn(target);
         }
     }
-    return result == TORC_OK && target->refused ? TORC_EREPLY : result;
+    result = result == TORC_OK && target->refused ? TORC_EREPLY : result;
+    target->doubted_ms = result == TORC_OK ? 0 : target->doubted_ms;
+    return result;
 }
 
 /* ---- requests ---- */
@@ -496,10 +666,6 @@ int target_keep_alive(struct target *target)
             result = put_command(target, lane, &ping, 1, &note);
         }
     }
-    if (result == TORC_OK && target->questions.heard_ms + KEEP_ALIVE_MS < now_ms) {
-        target->questions.heard_ms = now_ms;
-        result = link_call(&target->questions, NULL, "PING");
-    }
     return result;
 }
 
@@ -553,10 +719,10 @@ static int choose_side_lane(struct target *target, size_t *out)
     for (size_t i = first; i < target->lane_count; i++) {
         *out = pending(&target->lanes[i]) < pending(&target->lanes[*out]) ? i : *out;
     }
-    struct link *link = &target->lanes[*out].link;
+    struct lane *lane = &target->lanes[*out];
     size_t node = (*out - first) % target->topology->node_count;
     node = target->lanes[node].link.job != NULL ? node : target->first;
-    return link->job == NULL ? open_link(target, node, link) : TORC_OK;
+    return lane->link.job == NULL ? open_lane(target, lane, node) : TORC_OK;
 }
 
 int target_begin_step(struct target *target, const struct footprint *footprint)

@@ -8,7 +8,8 @@
  * earlier one. A step over several slots stalls its pipeline, so there are some more for those.
  *
  * Replies come later, and are counted in the tally. A key that is refused is left out. Any other
- * error makes one of the next calls fail.
+ * error makes one of the next calls fail. If a node is lost, the target is *in doubt*: it is
+ * unknown which of the requests since the last drain have been executed.
  */
 #ifndef TORC_CLIENT_IMPORT_TARGET_H
 #define TORC_CLIENT_IMPORT_TARGET_H
@@ -35,13 +36,26 @@ struct target_options {
 int target_create(struct target **out, const struct target_options *options) TORC_MUST_USE;
 void target_destroy(struct target *target); /* NULL is allowed */
 
+/* A newer view, in which no slot has lost its data. It is retained. */
+void target_note_view(struct target *target, const struct view *view);
+/* True if the view has that node of another view as up, and it has not restarted. */
+bool target_view_has_up(const struct view *view, const struct view_node *node);
+bool target_is_in_doubt(const struct target *target);
+/* Then: forgets those requests, connects to the leaders of a newer view, and waits until none of
+ * the requests can still be executed. The job's tick must bring that view. */
+int target_reconnect(struct target *target) TORC_MUST_USE;
+
 /* Opens another connection to some node that is there. Call link_close in any case. */
 int target_open_link(struct target *target, struct link *out) TORC_MUST_USE;
-bool target_has_command(const struct target *target, const struct bytes *argv, size_t argc);
+/* NULL: the cluster does not have it. */
+const struct command_keys *target_find_command(const struct target *target,
+                                               const struct bytes *argv, size_t argc);
 void target_add_footprint(const struct target *target, struct footprint *footprint,
                           const struct bytes *argv, size_t argc);
 /* Fails unless the cluster has this database, and the user may use it. */
 int target_check_database(struct target *target, uint64_t database) TORC_MUST_USE;
+/* Writes those that have passed that check, and returns how many. */
+size_t target_databases(const struct target *target, uint16_t out[DATABASES_MAX]);
 int target_count_keys(struct target *target, uint64_t *out) TORC_MUST_USE;
 /* Deletes all keys and libraries. */
 int target_empty(struct target *target) TORC_MUST_USE;

@@ -66,9 +66,10 @@ static void show_progress(struct transfer *transfer)
         transfer_say(transfer, "following: the connection is broken; resuming%s", end);
     } else if (transfer->following) {
         const uint64_t round_ms = now_ms - follower->round_ms;
-        transfer_say(transfer, "following: lag %" PRIu64 " ms, %" PRIu64 " commands%s",
+        transfer_say(transfer, "following: lag %" PRIu64 " ms, %" PRIu64 " commands%s%s",
                      round_ms > follower->lag_ms ? round_ms : follower->lag_ms,
-                     transfer->tally.commands, end);
+                     transfer->tally.commands, follower->stale_keys > 0 ? ", fetching keys" : "",
+                     end);
     } else if (job->total == 0) {
         cells_number(number, (double)job->done, 1024);
         transfer_say(transfer, "%s: %s%s", job->activity, number, end);
@@ -86,6 +87,9 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
     uint64_t *before = &transfer->evicted[index];
     struct node_info info;
     info_read(&info, reply != NULL ? reply_bytes(reply) : BYTES_LITERAL(""));
+    if (reply != NULL && bytes_equal(link_info_field(reply, "acks"), BYTES_LITERAL("primary"))) {
+        transfer->acks_early = true;
+    }
     if (!info.answers || info.memory_limit == 0 || info.memory_limit == INFO_UNKNOWN) {
         *free_bytes = UINT64_MAX;
     } else if (*free_bytes != UINT64_MAX && info.memory_limit > info.memory_bytes) {
@@ -93,7 +97,7 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
     }
     if (info.evicted_keys != INFO_UNKNOWN && info.evicted_keys > *before) {
         char address[CELL_SIZE];
-        cells_address(address, &session_view(transfer->session)->nodes[index], CELL_SIZE - 1);
+        cells_address(address, &transfer->watched->nodes[index], CELL_SIZE - 1);
         return job_fail(&transfer->job, TORC_ENOMEM,
                         "the cluster is full: %s has evicted %" PRIu64
                         " keys; add a node, or raise --memory",
@@ -103,30 +107,81 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
     return TORC_OK;
 }
 
-int transfer_check_memory(struct transfer *transfer, uint64_t *free_bytes)
+/* Fails unless each slot has a copy that was in sync in the watched view, and is still up. */
+static int check_slots(struct transfer *transfer, const struct view *now)
 {
-    const struct bytes argv[] = {BYTES_LITERAL("INFO"), BYTES_LITERAL("memory"),
-                                 BYTES_LITERAL("stats")};
-    const struct view *view = session_view(transfer->session);
-    const struct question question = {
-        .view = view, .argv = argv, .argc = 3, .timeout_ms = INFO_TIMEOUT_MS};
-    struct answers answers;
-    uint64_t sum = 0;
-    if (transfer->evicted == NULL) {
-        transfer->evicted = calloc(view->node_count + 1, sizeof(*transfer->evicted));
-        if (transfer->evicted == NULL) {
-            return job_fail_memory(&transfer->job);
+    const struct view *before = transfer->watched;
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        size_t count = view_owners(before, slot, owners);
+        count = transfer->acks_early && count > 1 ? 1 : count;
+        while (count > 0 && !target_view_has_up(now, &before->nodes[owners[count - 1]])) {
+            count--;
         }
-        for (size_t i = 0; i < view->node_count; i++) {
-            transfer->evicted[i] = INFO_UNKNOWN;
+        if (count == 0) {
+            return job_fail(&transfer->job, TORC_ESTALE, "slot %u may have lost keys: %s", slot,
+                            transfer->acks_early
+                                ? "its primary has gone, and the cluster runs with --acks primary"
+                                : "all nodes that had it are down, or have restarted");
         }
     }
-    int result = session_ask(transfer->session, &question, &answers);
+    return TORC_OK;
+}
+
+static int follow_view(struct transfer *transfer)
+{
+    const struct view *before = transfer->watched;
+    (void)session_refresh(transfer->session);
+    const struct view *now = session_view(transfer->session);
+    if (before != NULL && now->epoch <= before->epoch) {
+        return TORC_OK;
+    }
+    target_note_view(transfer->target, now);
+    const int result = before == NULL ? TORC_OK : check_slots(transfer, now);
+    if (result != TORC_OK) {
+        return result;
+    }
+    uint64_t *evicted = calloc(now->node_count + 1, sizeof(*evicted));
+    if (evicted == NULL) {
+        return job_fail_memory(&transfer->job);
+    }
+    for (size_t i = 0; i < now->node_count; i++) {
+        const int index = before == NULL ? -1 : view_find(before, &now->nodes[i].id);
+        const bool is_known =
+            index >= 0 && before->nodes[index].incarnation == now->nodes[i].incarnation;
+        evicted[i] = is_known ? transfer->evicted[index] : INFO_UNKNOWN;
+    }
+    transfer_stop_watching(transfer);
+    transfer->watched = view_retain(now);
+    transfer->evicted = evicted;
+    return TORC_OK;
+}
+
+int transfer_watch(struct transfer *transfer, uint64_t *free_bytes)
+{
+    const struct bytes argv[] = {BYTES_LITERAL("INFO"), BYTES_LITERAL("memory"),
+                                 BYTES_LITERAL("stats"), BYTES_LITERAL("torc")};
+    bool is_up[NODES_MAX];
+    struct answers answers;
+    uint64_t sum = 0;
+    int result = follow_view(transfer);
+    if (result != TORC_OK) {
+        return result;
+    }
+    for (size_t i = 0; i < transfer->watched->node_count; i++) {
+        is_up[i] = transfer->watched->nodes[i].status == NODE_UP;
+    }
+    const struct question question = {.view = transfer->watched,
+                                      .wanted = is_up,
+                                      .argv = argv,
+                                      .argc = sizeof(argv) / sizeof(argv[0]),
+                                      .timeout_ms = INFO_TIMEOUT_MS};
+    result = session_ask(transfer->session, &question, &answers);
     if (result != TORC_OK) {
         return job_fail(&transfer->job, result, "cannot ask the nodes for their memory");
     }
     for (size_t i = 0; i < answers.count && result == TORC_OK; i++) {
-        result = check_node(transfer, i, answers.replies[i], &sum);
+        result = is_up[i] ? check_node(transfer, i, answers.replies[i], &sum) : result;
     }
     answers_deinit(&answers);
     if (free_bytes != NULL) {
@@ -135,13 +190,25 @@ int transfer_check_memory(struct transfer *transfer, uint64_t *free_bytes)
     return result;
 }
 
+void transfer_stop_watching(struct transfer *transfer)
+{
+    view_release(transfer->watched);
+    free(transfer->evicted);
+    transfer->watched = NULL;
+    transfer->evicted = NULL;
+}
+
 static int tick(void *context)
 {
     struct transfer *transfer = context;
     show_progress(transfer);
     const int result = follower_renew_pause(&transfer->follower);
-    return result == TORC_OK && transfer->evicted != NULL ? transfer_check_memory(transfer, NULL)
-                                                          : result;
+    return result == TORC_OK && transfer->watched != NULL ? transfer_watch(transfer, NULL) : result;
+}
+
+static void say(void *context, const char *line)
+{
+    transfer_say(context, "%s\n", line);
 }
 
 enum exit_code transfer_init(struct transfer *transfer, struct session *session)
@@ -151,11 +218,13 @@ enum exit_code transfer_init(struct transfer *transfer, struct session *session)
         .seeds = options->seeds, .user = options->login.user, .password = options->login.password};
     char error[SECURITY_ERROR_SIZE];
     const uint64_t now_ms = clock_now_ms();
-    *transfer = (struct transfer){
-        .session = session,
-        .job = {.tick = tick, .context = transfer, .next_tick_ms = now_ms + JOB_TICK_MS},
-        .shown_ms = now_ms,
-        .begun_ms = now_ms};
+    *transfer = (struct transfer){.session = session,
+                                  .job = {.tick = tick,
+                                          .say = say,
+                                          .context = transfer,
+                                          .next_tick_ms = now_ms + JOB_TICK_MS},
+                                  .shown_ms = now_ms,
+                                  .begun_ms = now_ms};
     job_hold_signals(true);
     if (credentials_init(&transfer->credentials, &login, &options->login.security, error) !=
         TORC_OK) {
@@ -166,7 +235,8 @@ enum exit_code transfer_init(struct transfer *transfer, struct session *session)
                                           .view = session_view(session),
                                           .credentials = &transfer->credentials,
                                           .commands = &session->handle->table,
-                                          .replace = options->import.replace};
+                                          .replace =
+                                              options->import.replace || options->import.follow};
     int result = target_create(&transfer->target, &target);
     if (result == TORC_OK && options->import.is_url) {
         result = source_open(&transfer->source, &transfer->job, options->import.source,
@@ -184,7 +254,7 @@ void transfer_deinit(struct transfer *transfer)
     source_close(&transfer->source);
     target_destroy(transfer->target);
     credentials_deinit(&transfer->credentials);
-    free(transfer->evicted);
+    transfer_stop_watching(transfer);
 }
 
 int transfer_compare(struct transfer *transfer, bool *equal)

@@ -19,7 +19,9 @@ struct transfer {
     bool following;    /* the progress is a lag */
     uint64_t shown_ms; /* when the progress was last shown */
     uint64_t begun_ms;
-    uint64_t *evicted; /* by node: its counter before the import; NULL = not watched */
+    const struct view *watched; /* retained; NULL = the cluster is not watched */
+    uint64_t *evicted;          /* by node of that view: its counter of evicted keys */
+    bool acks_early;            /* a node runs with --acks primary */
 };
 
 /* Holds signals, and connects to the cluster and to a source that is a URL. EXIT_WELL, or after a
@@ -27,9 +29,11 @@ struct transfer {
 enum exit_code transfer_init(struct transfer *transfer, struct session *session);
 void transfer_deinit(struct transfer *transfer);
 
-/* From the first call on, the job fails if a node evicts keys. Says how many bytes the nodes have
- * free together, if `free_bytes` is not NULL: UINT64_MAX if that is unknown or has no limit. */
-int transfer_check_memory(struct transfer *transfer, uint64_t *free_bytes) TORC_MUST_USE;
+/* From the first call on, the job fails if a node evicts keys, or a slot loses its data. Says how
+ * many bytes the nodes have free together, if `free_bytes` is not NULL: UINT64_MAX if that is
+ * unknown or has no limit. */
+int transfer_watch(struct transfer *transfer, uint64_t *free_bytes) TORC_MUST_USE;
+void transfer_stop_watching(struct transfer *transfer);
 
 /* To standard output, in place of the line of progress. */
 void transfer_say(struct transfer *transfer, const char *format, ...) TORC_PRINTF(2, 3);

@@ -21,6 +21,8 @@
 #define TAIL_SIZE 512 /* held back: the mark and the checksum, or why the export has failed */
 #define WRITE_SIZE (256u * 1024)
 #define CHECKSUM_SIZE 8
+#define ATTEMPTS_MAX 3
+#define RETRY_PAUSE_MS 200
 
 struct download {
     const struct export_request *request;
@@ -221,20 +223,56 @@ static int receive_file(struct download *download)
 
 /* ---- the verb ---- */
 
+static int connect_and_begin(struct transfer *transfer, struct download *download)
+{
+    link_close(&download->link);
+    buf_reset(&download->in, 0);
+    const int result = target_open_link(transfer->target, &download->link);
+    return result == TORC_OK ? begin(download) : result;
+}
+
+/* The cluster refuses an export until its slots have settled. */
+static int begin_again(struct transfer *transfer, struct download *download)
+{
+    const uint64_t deadline_ms = clock_now_ms() + LINK_RETRY_MS;
+    int result = TORC_EREPLY;
+    job_go_on(download->job, "beginning again");
+    link_close(&download->link);
+    download->crc = 0;
+    if (ftruncate(download->fd, 0) != 0 || lseek(download->fd, 0, SEEK_SET) != 0) {
+        return fail_file(download, "write");
+    }
+    while ((result == TORC_EREPLY || link_is_broken(result)) && clock_now_ms() < deadline_ms) {
+        download->job->failure[0] = '\0';
+        session_sleep(RETRY_PAUSE_MS);
+        (void)session_refresh(transfer->session);
+        target_note_view(transfer->target, session_view(transfer->session));
+        result = job_check(download->job);
+        result = result == TORC_OK ? connect_and_begin(transfer, download) : result;
+    }
+    return result;
+}
+
 static enum exit_code run(struct transfer *transfer, struct download *download)
 {
     if (create_file(download) != TORC_OK) {
         return transfer_fail(transfer, EXIT_REFUSED);
     }
-    int result = target_open_link(transfer->target, &download->link);
-    result = result == TORC_OK ? begin(download) : result;
+    int result = connect_and_begin(transfer, download);
     if (result != TORC_OK) {
         return transfer_fail(transfer, result == TORC_EREPLY       ? EXIT_REFUSED
                                        : result == JOB_INTERRUPTED ? EXIT_UNFINISHED
                                                                    : EXIT_UNREACHABLE);
     }
-    job_begin(download->job, "exporting", 0);
-    if (receive_file(download) != TORC_OK || name_file(download) != TORC_OK) {
+    for (unsigned attempt = 1; result == TORC_OK; attempt++) {
+        job_begin(download->job, "exporting", 0);
+        result = receive_file(download);
+        if (!link_is_broken(result) || attempt == ATTEMPTS_MAX) {
+            break;
+        }
+        result = begin_again(transfer, download);
+    }
+    if (result != TORC_OK || name_file(download) != TORC_OK) {
         return transfer_fail(transfer, EXIT_UNFINISHED);
     }
     char size[CELL_SIZE];

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define CAUGHT_UP_MS 1000 /* a lag below this is short enough to pause the source */
+#define COPY_ATTEMPTS 3
 
 struct import {
     struct transfer transfer;
@@ -106,13 +107,13 @@ static int make_plan(struct import *import)
 static int show_plan(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
-    const struct view *view = session_view(transfer->session);
+    const struct view *view = session_view(transfer->session); /* until the watch below */
     const size_t copies = view->copies < view->node_count ? view->copies : view->node_count;
     const double needed = (double)import->plan.memory_bytes * (double)copies;
     struct buf text = {0};
     char number[CELL_SIZE];
     uint64_t free_bytes = UINT64_MAX;
-    const int result = transfer_check_memory(transfer, &free_bytes);
+    const int result = transfer_watch(transfer, &free_bytes);
     for (size_t i = 0; i < import->inputs.count; i++) {
         cells_number(number, (double)import->inputs.items[i].size, 1024);
         buf_append_format(&text, "%s: %s bytes\n", import->inputs.items[i].name, number);
@@ -161,6 +162,26 @@ static enum exit_code empty_cluster(struct import *import)
 
 /* ---- writing ---- */
 
+/* A snapshot can be copied once more after a lost node, if its keys may replace those that exist.
+ */
+static int copy_input(struct import *import, size_t index, struct load_facts *facts)
+{
+    struct transfer *transfer = &import->transfer;
+    const struct import_request *request = import->request;
+    const bool may_repeat = (request->replace || request->follow) && import->plan.commands == 0;
+    const struct tally before = transfer->tally;
+    for (unsigned attempt = 1;; attempt++) {
+        int result =
+            load_input(&import->pass, &import->inputs.items[index], share_of(import, index), facts);
+        if (!may_repeat || attempt == COPY_ATTEMPTS || result == JOB_INTERRUPTED ||
+            !target_is_in_doubt(transfer->target) ||
+            (result = target_reconnect(transfer->target)) != TORC_OK) {
+            return result;
+        }
+        transfer->tally = before;
+    }
+}
+
 static int copy(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
@@ -171,7 +192,7 @@ static int copy(struct import *import)
                                  .holds_expiry = import->replays};
     for (size_t i = 0; i < import->inputs.count && result == TORC_OK; i++) {
         struct load_facts facts = {0};
-        result = load_input(&import->pass, &import->inputs.items[i], share_of(import, i), &facts);
+        result = copy_input(import, i, &facts);
         if (import->request->follow) {
             follower_attach(&transfer->follower, i, &import->pass, facts.stream_database);
             (void)!ftruncate(import->inputs.items[i].fd, 0); /* the disk is for the stream now */
@@ -241,7 +262,7 @@ static int switch_over(struct import *import)
     if (result == TORC_OK && !equal) {
         return job_fail(&transfer->job, TORC_ESTALE, "no switch, because the keys differ");
     }
-    result = result == TORC_OK ? transfer_check_memory(transfer, NULL) : result;
+    result = result == TORC_OK ? transfer_watch(transfer, NULL) : result;
     result = result == TORC_OK ? follower_keep_pause(&transfer->follower) : result;
     import->switched = result == TORC_OK;
     return result;
@@ -253,8 +274,7 @@ static bool clean_up(struct import *import)
 {
     struct transfer *transfer = &import->transfer;
     const bool paused = transfer->follower.paused;
-    free(transfer->evicted);
-    transfer->evicted = NULL;
+    transfer_stop_watching(transfer);
     transfer_forget_failure(transfer);
     if (follower_unpause(&transfer->follower) != TORC_OK) {
         (void)transfer_fail(transfer, EXIT_UNFINISHED);
@@ -303,13 +323,13 @@ static enum exit_code write_all(struct import *import)
     if (result == TORC_OK && request->follow) {
         result = follow(import);
         /* That is how --follow ends. */
-        finished = result == JOB_INTERRUPTED && !request->switches;
+        finished = result == JOB_INTERRUPTED && !request->switches && transfer->follower.is_whole;
     }
     if (result == TORC_OK) {
         result = request->switches ? switch_over(import) : release_expiries(import);
     }
     if (result == TORC_OK && !import->switched) {
-        result = transfer_check_memory(transfer, NULL);
+        result = transfer_watch(transfer, NULL);
     }
     if (result != TORC_OK) {
         if (!finished) {

@@ -10,9 +10,9 @@ import threading
 
 import pytest
 
-from ring_tool import REFUSED, UNFINISHED, USAGE, begin, end, run, well
+from ring_tool import REFUSED, UNFINISHED, USAGE, WELL, begin, end, run, well
 from server_dumps import LATER_MS, value_of
-from torc_cluster import PATIENCE, Raw, encode, key_for, running_server, wait_until
+from torc_cluster import PATIENCE, Raw, encode, key_for, running_server, slot_of, wait_until
 
 LIBRARY = "#!lua name=kept\nredis.register_function('kept', function() return 7 end)"
 BIG = 12000  # elements of a value that is saved in pieces
@@ -227,7 +227,7 @@ def test_a_slow_reader_fails_and_no_client_does(new_cluster):
     assert_all_freed([node])
 
 
-def test_ctrl_c_and_a_lost_node_leave_no_file(new_cluster, tmp_path):
+def test_ctrl_c_leaves_no_file_and_a_lost_node_only_delays(new_cluster, tmp_path):
     cluster = new_cluster(3, ["--busy-reply-threshold", "10"])
     primaries = cluster.primaries()
     node = primaries[0]  # torc-ring asks this one
@@ -254,7 +254,24 @@ def test_ctrl_c_and_a_lost_node_leave_no_file(new_cluster, tmp_path):
         process = begin_export()
         code, _, err = run(cluster, "export", tmp_path / "second.rdb")
         assert code == REFUSED and "another export is running" in err
-        next(other for other in cluster.nodes if other is not node).kill()
-        code, _, err = end(process)
-        assert code == UNFINISHED and "the cluster has changed" in err and not list(tmp_path.iterdir())
-        node.ask("SCRIPT", "KILL")
+        node.ask("SET", key_for(lambda slot: primaries[slot] is node and slot != slot_of(key)), "kept value")
+        node.kill()
+        assert any("beginning again" in line for line in process.stdout)
+        assert end(process)[::2] == (WELL, "") and b"kept value" in (tmp_path / "all.rdb").read_bytes()
+
+
+def test_a_view_that_takes_no_slot_away_ends_no_export(new_cluster):
+    cluster = new_cluster(2, room=3)
+    with cluster[0].raw() as raw:
+        fill_ballast(raw)
+        with stalled_export(cluster[0]) as export:
+            cluster.add("--weight", 0)
+            cluster.wait_formed()
+            ask(raw, "FLUSHALL")
+            line, _, rest = export.rest().partition(b"\r\n")
+        assert rest[-MARK_SIZE:] == line[-MARK_SIZE:] and rest.count(b"ballast:") == 1600, rest[-200:]
+        fill_ballast(raw)
+        with stalled_export(cluster[0]) as export:
+            cluster[1].ask("CLUSTER", "FAILOVER")
+            wait_until(lambda: cluster[0] not in cluster.primaries())
+            assert b"the cluster has changed" in export.rest()[-300:]

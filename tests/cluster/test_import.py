@@ -99,8 +99,8 @@ def rows(out):
     return {row[0]: [int(word) for word in row[1:]] for row in words}
 
 
-def await_line(process, beginning):
-    assert any(line.startswith(beginning) for line in process.stdout), process.stderr.read()
+def await_line(process, words):
+    assert any(words in line for line in process.stdout), process.stderr.read()
 
 
 @contextlib.contextmanager
@@ -166,6 +166,31 @@ def test_every_encoding_of_every_server_is_cut_out_or_named(target, tmp_path):
                     assert value_of(raw, f"{at:02}", name == "timed hash") == value, (server, name)
 
 
+def test_hashes_that_share_a_template(target, tmp_path):
+    """Written by hand, from the description of Redis 8.10's format."""
+    def listpack(*elements):
+        body = b"".join(bytes([one, 1]) if isinstance(one, int) else
+                        bytes([0x80 | len(one)]) + one + bytes([1 + len(one)]) for one in elements)
+        return bytes([len(body) + 7]) + struct.pack("<IH", len(body) + 7, len(elements)) + body + b"\xff"
+
+    names, packed_names = b"\2\3age\4name", b"\0" + listpack(b"age", b"name")
+    values, packed_values = b"\xc0\x2a\3ann", listpack(7, 42, b"ann")
+    templates = b"\xf2\7" + names + b"\xf2\2\1\1x"
+    forms = [(30, packed_values), (32, b"\7" + values), (29, packed_names + packed_values),
+             (29, b"\1" + names + packed_values), (31, packed_names + values), (31, b"\1" + names + values)]
+    keys = b"".join(b"%c\1%d%s" % (kind, at, value) for at, (kind, value) in enumerate(forms))
+    (tmp_path / "file").write_bytes(b"REDIS0015" + templates + keys + b"\xff" + bytes(8))
+    assert rows(well(target, "import", tmp_path / "file")) == {"hash": [len(forms), 0, 0]}
+    with target[0].raw() as raw:
+        for at in range(len(forms)):
+            assert raw.command("HGETALL", at) == [b"age", b"42", b"name", b"ann"]
+        for wrong in (listpack(7, 42), listpack(7, 42, 1, 2)):
+            dump = b"\x1d\1" + names + wrong + b"\x0f" + bytes(9)
+            assert "Bad data" in str(raw.command("RESTORE", "k", 0, dump))
+    (tmp_path / "file").write_bytes(b"REDIS0015" + keys + b"\xff" + bytes(8))
+    assert "byte 9, key '0': the file is damaged" in run(target, "import", tmp_path / "file")[2]
+
+
 def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path):
     good = (KEPT / "redis-8.8.rdb").read_bytes()
     key = b"REDIS0011\0\1a\1b"
@@ -185,6 +210,7 @@ def test_a_bad_file_is_named_with_the_place_and_changes_nothing(target, tmp_path
         (commands + encode("MULTI") + commands, "the file ends within a transaction"),
         (commands + b"SET a b\r\n", "byte 27: this is no command"),
         (commands + encode("JSON.SET", "a", "$", 1), "byte 27: 'JSON.SET' is a command that Torc does not"),
+        (encode("XADD", "s", "MAXLEN", "=", 5, "IDMP", "p", 1, "1-1", "f", "v"), "'XADD' has an option that"),
     ]:
         (tmp_path / "bad").write_bytes(data)
         code, _, err = run(target, "import", tmp_path / "bad")
@@ -247,6 +273,10 @@ def test_keys_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path):
     code, _, err = run(target, "import", path, "--flush", "--yes")
     assert code == UNFINISHED and "byte 54: the cluster refuses 'INCR': ERR value is not" in err
     assert target[0].ask("EXPIRETIME", "a") == later
+
+    path.write_bytes(encode("SADD", "a", 1, 2) + encode("SORT", "a", "BY", "w*", "ALPHA", "STORE", "b"))
+    code, out, _ = run(target, "import", path, "--flush", "--yes")
+    assert code == PROBLEM and "which of several possible results sort had" in out
 
 
 def test_fields_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path):
@@ -370,6 +400,64 @@ def test_follow_resumes_and_ends_with_true_expiries(source, target):
         assert end(process)[::2] == (WELL, "")
     assert_same(source, target)
     assert target[0].ask("FUNCTION", "LIST") == []
+
+
+def test_follow_fetches_what_it_cannot_replay(control_program, target):
+    with serving(control_program, "--rename-command", "append", "strange") as source:
+        ask(source, ("SADD", "ties", *(f"member{i}" for i in range(200))), "SET text a EX 5000")
+        with following(target, source.url, "--follow") as process:
+            for round in range(20):
+                ask(source, "MULTI", "SORT ties BY absent* ALPHA LIMIT 3 50 STORE sorted", "INCR count",
+                    "EXEC", "LMOVE sorted popped LEFT RIGHT", "strange text b", f"COPY text copy{round} DB 3",
+                    "strange gone x", "DEL gone")
+            ask(source, "RENAME sorted renamed", "SWAPDB 0 3", "SET last 1")
+            wait_until(lambda: target[0].ask("GET", "last"))
+            wait_until(lambda: (out := run(target, "compare", source.url)[1]).count("differing") == 1
+                       and "21, first" in out and "is held back" in out)
+            process.terminate()
+            assert end(process)[::2] == (WELL, "")
+        assert_same(source, target)
+
+
+@pytest.mark.parametrize("fault", ["kill", "pause"])
+def test_follow_outlives_a_node_and_applies_each_write_once(source, new_cluster, fault):
+    cluster = new_cluster(3, ["--proxy-timeout-ms", 500])
+    lost = cluster[2]
+
+    def write(round):
+        ask(source, *(words for i in range(30) for words in (
+            f"INCR count{i}", f"SET last{i} {round}", "MULTI", f"RPUSH list{i} {round}",
+            f"LMOVE list{i} list{i + 1} LEFT RIGHT", "EXEC")))
+
+    def is_equal():
+        return run(cluster, "compare", source.url)[0] == WELL
+
+    with following(cluster, source.url, "--follow") as process:
+        write(0)
+        wait_until(is_equal)
+        lost.pause()  # so that writes are under way
+        write(1)
+        if fault == "kill":
+            lost.kill()
+        await_line(process, "connecting to the cluster again")
+        write(2)
+        wait_until(lambda: lost not in cluster.primaries(cluster[0]))
+        wait_until(is_equal, 30)
+        if fault == "pause":
+            lost.resume()  # it has not read its last requests yet
+            cluster.wait_formed()
+        write(3)
+        wait_until(is_equal)
+        process.terminate()
+        assert end(process)[::2] == (WELL, "")
+
+
+def test_follow_stops_if_a_lost_node_had_the_only_copy(source, new_cluster):
+    cluster = new_cluster(3, ["--copies", 1])
+    with following(cluster, source.url, "--follow") as process:
+        cluster[2].kill()
+        code, out, err = end(process)
+    assert code == UNFINISHED and "may have lost keys" in err and "NOT FINISHED" in out
 
 
 def test_follow_stops_where_the_source_cannot_resume(source, target):
