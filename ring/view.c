@@ -231,6 +231,13 @@ void view_turn_back(struct view *view)
     view->turned_back = !view->turned_back;
 }
 
+bool view_has_up(const struct view *view, const struct view_node *node)
+{
+    const int index = view_find(view, &node->id);
+    return index >= 0 && view->nodes[index].status == NODE_UP &&
+           view->nodes[index].incarnation == node->incarnation;
+}
+
 bool view_is_voter(const struct view *view, const struct node_id *id)
 {
     for (size_t i = 0; i < view->voter_count; i++) {

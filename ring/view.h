@@ -162,6 +162,8 @@ static inline bool view_node_is_missing(const struct view_node *node)
 }
 /* Returns the index of the node in nodes[], or -1. */
 int view_find(const struct view *view, const struct node_id *id);
+/* True if that node of another view is up in this one, and has not restarted. */
+bool view_has_up(const struct view *view, const struct view_node *node);
 bool view_is_voter(const struct view *view, const struct node_id *id);
 /* True if both views have the same nodes at the same incarnations, with the same status, flags,
  * weights and zones, and the same ring change. They then give each slot the same owners if it has

@@ -208,13 +208,6 @@ void target_note_view(struct target *target, const struct view *view)
     view_release(before);
 }
 
-bool target_view_has_up(const struct view *view, const struct view_node *node)
-{
-    const int index = view_find(view, &node->id);
-    return index >= 0 && view->nodes[index].status == NODE_UP &&
-           view->nodes[index].incarnation == node->incarnation;
-}
-
 bool target_is_in_doubt(const struct target *target)
 {
     return target->in_doubt;
@@ -224,7 +217,7 @@ bool target_is_in_doubt(const struct target *target)
 static int check_silent_lane(struct target *target, struct lane *lane)
 {
     const struct view *view = target->topology->view;
-    if (view != target->newest && !target_view_has_up(target->newest, &view->nodes[lane->node])) {
+    if (view != target->newest && !view_has_up(target->newest, &view->nodes[lane->node])) {
         return job_fail(target->options.job, TORC_ETIMEOUT, "%s is down", lane->link.name);
     }
     return link_check_silence(&lane->link);

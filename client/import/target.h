@@ -38,8 +38,6 @@ void target_destroy(struct target *target); /* NULL is allowed */
 
 /* A newer view, in which no slot has lost its data. It is retained. */
 void target_note_view(struct target *target, const struct view *view);
-/* True if the view has that node of another view as up, and it has not restarted. */
-bool target_view_has_up(const struct view *view, const struct view_node *node);
 bool target_is_in_doubt(const struct target *target);
 /* Then: forgets those requests, connects to the leaders of a newer view, and waits until none of
  * the requests can still be executed. The job's tick must bring that view. */

@@ -115,7 +115,7 @@ static int check_slots(struct transfer *transfer, const struct view *now)
         uint16_t owners[COPIES_MAX];
         size_t count = view_owners(before, slot, owners);
         count = transfer->acks_early && count > 1 ? 1 : count;
-        while (count > 0 && !target_view_has_up(now, &before->nodes[owners[count - 1]])) {
+        while (count > 0 && !view_has_up(now, &before->nodes[owners[count - 1]])) {
             count--;
         }
         if (count == 0) {

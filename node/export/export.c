@@ -33,7 +33,7 @@
 #define IDLE_PAUSE_MS 1          /* after a round without records, or while the client lags */
 #define ALIVE_MS (SNAPSHOT_IDLE_MS / 10)
 #define STALL_LIMIT_MS 60000 /* as Redis's repl-timeout */
-#define NUMBERS_MAX 4        /* arguments of a request to a node */
+#define NUMBERS_MAX 5        /* arguments of a request to a node */
 #define FAILURE_SIZE 320
 
 /* A node that is up. */
@@ -305,12 +305,13 @@ static void begin(struct export *export)
     const char *failure = find_sources(export);
     const uint64_t numbers[] = {export->id, cuts_now(&worker->node->cuts) + 1, export->view->epoch,
                                 has_option(export, EXPORT_FOR_VALKEY) ? RDB_FOR_VALKEY
-                                                                      : RDB_FOR_REDIS};
+                                                                      : RDB_FOR_REDIS,
+                                (uint64_t)view_find(export->view, &worker->node->id)};
     if (failure != NULL) {
         note_failure(export, NULL, bytes_of(failure));
     }
     for (size_t i = 0; i < export->source_count && failure == NULL; i++) {
-        ask(export, &export->sources[i], "torc.export.begin", numbers, 4);
+        ask(export, &export->sources[i], "torc.export.begin", numbers, NUMBERS_MAX);
     }
     join_wait(&export->join);
 }

@@ -100,7 +100,7 @@ static bool read_numbers(struct call *call, uint64_t *out)
 void torc_export_begin_command(struct call *call)
 {
     struct node *node = worker_node(call->worker);
-    uint64_t numbers[4] = {0};
+    uint64_t numbers[5] = {0};
     if (!read_numbers(call, numbers)) {
         return;
     }
@@ -116,7 +116,8 @@ void torc_export_begin_command(struct call *call)
         snapshot_begin(node, &(struct snapshot_terms){.id = numbers[0],
                                                       .cut = numbers[1],
                                                       .epoch = numbers[2],
-                                                      .family = (enum rdb_family)numbers[3]});
+                                                      .family = (enum rdb_family)numbers[3],
+                                                      .reader = numbers[4]});
     refusal == NULL ? reply_ok(call->reply) : reply_error(call->reply, "TRYAGAIN %s", refusal);
 }
 

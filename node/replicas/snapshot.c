@@ -25,7 +25,8 @@
 #define UNLIMITED_BYTES_MIN (256u << 20) /* without --memory: this, or as much as the data */
 
 #define NO_MEMORY "there is no memory"
-#define NEW_VIEW "the cluster has changed: slots or keys have moved before they were saved"
+#define NEW_VIEW                                                                                   \
+    "the cluster has changed: a node has gone, or keys have moved before they were saved"
 #define TOO_SLOW                                                                                   \
     "the old values of changed keys do not fit into --memory: read faster, or when less is "       \
     "written"
@@ -402,22 +403,23 @@ static uint32_t scan(struct worker *worker, const struct snapshot_terms *terms,
     return slot;
 }
 
-/* True if key groups have changed since the view `before`, or this node has lost one of the slots
- * from `from` up to `to`. */
-static bool have_keys_moved(struct node *node, const struct view *before, uint32_t from,
-                            uint32_t to)
+/* True if the reader has gone since the view `before`, key groups have changed, or this node has
+ * lost one of its slots from `first` on. */
+static bool is_overtaken(struct node *node, const struct view *before, uint64_t reader,
+                         uint32_t first)
 {
     if (atomic_load(&node->epoch) == before->epoch) {
         return false;
     }
     const struct view *now = node_view(node);
-    bool moved = key_groups_version(now->groups) != key_groups_version(before->groups) ||
-                 key_groups_step(now->groups) != GROUPS_STEADY;
-    for (uint32_t slot = from; slot < to && !moved; slot++) {
-        moved = is_primary(node, before, slot) && !is_primary(node, now, slot);
+    bool is = !view_has_up(now, &before->nodes[reader]) ||
+              key_groups_version(now->groups) != key_groups_version(before->groups) ||
+              key_groups_step(now->groups) != GROUPS_STEADY;
+    for (uint32_t slot = first; slot < SLOT_COUNT && !is; slot++) {
+        is = is_primary(node, before, slot) && !is_primary(node, now, slot);
     }
     view_release(now);
-    return moved;
+    return is;
 }
 
 /* ---- the reader ---- */
@@ -427,7 +429,8 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
     struct snapshot *snapshot = node->snapshot;
     const struct view *view = node_view(node);
     /* A slot that came here after the cut would bring later writes along. */
-    if (view == NULL || view->epoch != terms->epoch || atomic_load(&node->unserved_slots) > 0) {
+    if (view == NULL || view->epoch != terms->epoch || terms->reader >= view->node_count ||
+        atomic_load(&node->unserved_slots) > 0) {
         view_release(view);
         return "slots are changing hands";
     }
@@ -501,7 +504,8 @@ enum snapshot_progress snapshot_read(struct worker *worker, struct snapshot_read
     const bool is_early = is_first && atomic_load(&node->epoch) != terms.epoch;
     slot = scans ? scan(worker, &terms, view, slot, answer) : slot;
     answer_guard(answer, worker->term);
-    const bool has_moved = is_early || have_keys_moved(node, view, 0, 0);
+    const bool has_moved = is_early || is_overtaken(node, view, terms.reader,
+                                                    SLOT_COUNT); /* the scan checks its slots */
     view_release(view);
     if (!is_next || has_moved) {
         stop(node, cut, is_next ? NEW_VIEW : "a reply was lost");
@@ -562,10 +566,11 @@ void snapshot_tick(struct node *node, uint64_t now_ms)
     }
     if (cut != 0 && lock_running(node, cut)) {
         const struct view *view = view_retain(snapshot->view);
+        const uint64_t reader = snapshot->terms.reader;
         const uint32_t next_slot = snapshot->next_slot;
         const bool is_idle = now_ms > snapshot->read_ms + SNAPSHOT_IDLE_MS;
         spin_unlock(&snapshot->lock);
-        const char *failure = have_keys_moved(node, view, next_slot, SLOT_COUNT) ? NEW_VIEW
+        const char *failure = is_overtaken(node, view, reader, next_slot) ? NEW_VIEW
                               : is_idle         ? "the node that collects it has been silent"
                               : !has_room(node) ? TOO_SLOW
                                                 : NULL;

@@ -32,7 +32,8 @@ void snapshot_destroy(struct node *node);
 struct snapshot_terms {
     uint64_t id; /* not 0 */
     uint64_t cut;
-    uint64_t epoch; /* of the view that says which slots belong to it */
+    uint64_t epoch;  /* of the view that says which slots belong to it */
+    uint64_t reader; /* the node that collects it: its index in that view */
     enum rdb_family family;
 };
 /* NULL, or why it cannot begin now. */

@@ -10,7 +10,7 @@ const struct command export_rows[] = {
     {"sync", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, sync_command,
      "Sends the whole cluster at one moment as an RDB file, as for redis-cli --rdb.", "1.0.0",
      O_N_KEYS, NULL},
-    {"torc.export.begin", 5, BETWEEN_NODES, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
+    {"torc.export.begin", 6, BETWEEN_NODES, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
      torc_export_begin_command, "Prepares this node's part of an export.", "7.2.0", "O(1)", NULL},
     {"torc.export.read", 4, BETWEEN_NODES, ROUTE_LOCAL, NO_KEY, GROUP_SERVER,
      torc_export_read_command, "Returns the next records of this node's part of an export.",
