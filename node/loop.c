@@ -5,6 +5,7 @@
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/core/rest.h"
+#include "node/disk/checkpoint.h"
 #include "node/export/export.h"
 #include "node/groups/group_steps.h"
 #include "node/groups/mover.h"
@@ -21,6 +22,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/pubsub_hooks.h"
 #include "node/replicas/snapshot.h"
+#include "node/replicas/stream_receiver.h"
 #include "node/replicas/stream_sender.h"
 #include "node/requests/admission.h"
 #include "node/requests/advance.h"
@@ -292,7 +294,8 @@ static void set_tick(struct worker *worker)
 {
     bool expires = maintenance_sweep_wanted(worker);
     bool busy = worker->waits.held != NULL || refills_wanted(worker->refills) ||
-                awaits_replicas(worker) || worker->bus_held > 0 || pubsub_waits(worker) ||
+                checkpoint_is_wanted(worker) || awaits_replicas(worker) || worker->bus_held > 0 ||
+                pubsub_waits(worker) ||
                 atomic_load_explicit(&worker->compacting, memory_order_relaxed) ||
                 copy_audit_is_due(worker) || (expires && worker->sweep_idle < SLOT_COUNT) ||
                 atomic_load_explicit(&worker->node->values_kept, memory_order_relaxed);
@@ -337,9 +340,10 @@ static bool has_work(struct worker *worker)
 {
     return transports_have_work(&worker->transports) || worker->pushing != NULL ||
            worker->turns != NULL || worker->waits.deferring != NULL || worker->acks_arrived ||
-           worker->refills->again || !mailbox_is_empty(&worker->posted) ||
-           !mailbox_is_empty(&worker->async_replies) || !mailbox_is_empty(&worker->tasks_done) ||
-           !mailbox_is_empty(&worker->invalidations) || pubsub_has_work(worker) ||
+           worker->refills->again || checkpoint_has_work(worker) ||
+           !mailbox_is_empty(&worker->posted) || !mailbox_is_empty(&worker->async_replies) ||
+           !mailbox_is_empty(&worker->tasks_done) || !mailbox_is_empty(&worker->invalidations) ||
+           pubsub_has_work(worker) ||
            atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed);
 }
 
@@ -369,6 +373,9 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     if (worker->acks_arrived) {
         worker->acks_arrived = false;
         requests_check_acks(worker);
+        if (disk_is_used(worker->node)) {
+            streams_follow_disk(worker);
+        }
     }
     if (worker->transactions.coordinators != NULL) {
         retry_held(worker); /* the next transaction then shares packets with the end of the last */
@@ -393,6 +400,9 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         replies_flush_pushes(worker);
     }
     transports_send(&worker->transports);
+    if (disk_is_used(worker->node)) {
+        disk_step(worker);
+    }
     if (TORC_UNLIKELY(deferred_free_is_behind(worker->node))) {
         double busy = ev_time() - ev_now(loop); /* by the wall clock, which may be set back */
         deferred_free_keep_up(worker, busy > 0 ? (uint64_t)(busy * 1e6) : 0);
@@ -674,6 +684,7 @@ void worker_destroy(struct worker *worker)
     buf_deinit(&worker->frame_head);
     buf_deinit(&worker->effects);
     buf_deinit(&worker->key_log);
+    buf_deinit(&worker->found_keys);
     call_tally_deinit(&worker->tally);
     buf_deinit(&worker->messages);
     answer_deinit(&worker->new_events);

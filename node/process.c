@@ -9,6 +9,7 @@
 #include "node/control/control.h"
 #include "node/control/find_members.h"
 #include "node/control/gossip_driver.h"
+#include "node/control/persistence.h"
 #include "node/control/quorum_driver.h"
 #include "node/control/settings_driver.h"
 #include "node/core/held_events.h"
@@ -16,6 +17,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/core/script_cache.h"
+#include "node/disk/writer.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/loop.h"
 #include "node/memory/memory.h"
@@ -66,7 +68,7 @@ static int create_parts(struct node *node)
         node->peers == NULL || node->cluster_text == NULL || node->slots == NULL ||
         node->workers == NULL || node->key_stats == NULL || pubsub_create(node) != TORC_OK ||
         observe_create(node) != TORC_OK || snapshot_create(node) != TORC_OK ||
-        sentinel_create(node) != TORC_OK) {
+        sentinel_create(node) != TORC_OK || disk_create(node) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -77,7 +79,7 @@ static int create_parts(struct node *node)
     memory_follow_config(node);
     node_follow_trim_step(node);
     node->control = control_create(node);
-    if (node->control == NULL) {
+    if (node->control == NULL || persistence_create(node->control) != TORC_OK) {
         return TORC_ENOMEM;
     }
     for (unsigned i = 0; i < node->config.threads; i++) {
@@ -111,6 +113,7 @@ static void destroy_parts(struct node *node)
     }
     helpers_destroy(node->helpers);
     control_destroy(node->control);
+    disk_destroy(node);
     credentials_destroy(node->credentials);
     view_release(node->view);
     node_release_groups(node);
@@ -286,6 +289,7 @@ static void take_signal(struct signal_thread *self, enum signal_event event)
 {
     struct node *node = self->node;
     if (event == SIGNAL_STOP && self->told_to_stop) {
+        atomic_store(&node->disk.skips_last_snapshot, true);
         node_stop(node);
     } else if (event == SIGNAL_STOP && !atomic_load(&node->stopping)) {
         self->told_to_stop = true;
@@ -336,12 +340,14 @@ static int run_node(struct node *node, bool *again)
     struct signal_thread signals = {.node = node};
     int result = identify(node, &state);
     find_announce(node);
+    result = result == TORC_OK ? persistence_open(node->control) : result;
     if (result == TORC_OK) {
         lone_node_examine(node->control, &state);
         result =
             settings_driver_open(node->control, state.view != NULL || node->config.join[0] != '\0');
     }
     if (result != TORC_OK) {
+        node_state_deinit(&state);
         return result;
     }
     struct http *http = NULL;
@@ -373,7 +379,7 @@ static int run_node(struct node *node, bool *again)
         pthread_join(node->workers[i]->thread, NULL);
     }
     node_state_deinit(&state);
-    return result;
+    return persistence_finish(node->control) ? result : TORC_EIO;
 }
 
 /* Gives the workers an io_uring each, if --io and the kernel allow it. */

@@ -2,6 +2,7 @@
 #include "replication/copy.h"
 
 #include "base/error.h"
+#include "replication/copy_disk.h"
 #include "replication/copy_internal.h"
 
 #include <stdlib.h>
@@ -55,6 +56,9 @@ void copy_deinit(struct copy *copy)
     copy_free_hold(copy);
     copy_free_claims(copy);
     copy_end_history(copy);
+    copy_end_checkpoint(copy);
+    free(copy->disk);
+    copy->disk = NULL;
 }
 
 static void forget_members(struct copy *copy)
@@ -69,6 +73,7 @@ void copy_stop_receiving(struct copy *copy, const struct copy_host *host)
 {
     copy->catching_up = false;
     if (copy->receiving) {
+        copy_log(copy, host, (struct op){.kind = OP_REFILL_BEGIN, .flags = OP_FLAG_LAST}, false);
         host->incoming_drop(host->context, copy->index);
         forget_outcomes(&copy->incoming);
         forget_transactions(&copy->incoming_transactions);
@@ -78,7 +83,11 @@ void copy_stop_receiving(struct copy *copy, const struct copy_host *host)
 
 void copy_forget_data(struct copy *copy, const struct copy_host *host)
 {
+    copy->receiving = copy->receiving || copy->is_loading; /* both fill the second copy */
     copy_stop_receiving(copy, host);
+    copy_log_gone(copy, host);
+    copy->is_loading = false;
+    copy->restored_epoch = 0;
     host->data_clear(host->context, copy->index);
     forget_outcomes(&copy->outcomes);
     forget_transactions(&copy->transactions);
@@ -348,7 +357,7 @@ static void install_none(struct copy *copy, const struct copy_host *host,
     copy->role = COPY_NONE;
     copy_detach(copy);
     copy->source = COPY_PEER_NONE;
-    if (is_led && installed->view->settled_epoch >= copy->none_since) {
+    if (is_led && installed->view->settled_epoch >= copy->none_since && copy->restored_epoch == 0) {
         copy_forget_data(copy, host);
     }
 }
@@ -403,7 +412,11 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
     uint16_t leader = leads || owner_count == 0 ? COPY_PEER_NONE : installed->peers[owners[0]];
     bool missed = view->epoch != copy->epoch + 1;
     bool reign_begins = leader != copy->leader || (missed && copy->source != leader);
-    if (copy->role == COPY_NONE && copy->complete && (leads || owner || learner || placed)) {
+    if (copy_install_disk(copy, host, view) != TORC_OK) {
+        return TORC_ENOMEM;
+    }
+    if (copy->role == COPY_NONE && copy->complete && copy->restored_epoch == 0 &&
+        (leads || owner || learner || placed)) {
         copy_forget_data(copy,
                          host); /* of a time when the slot was ours; others went on without us */
     }
@@ -455,7 +468,7 @@ bool copy_is_ready(const struct copy *copy)
 /* The old primary may have acted under this view, and made effects that no holder has got in time.
  * Nobody was told of them, but other copies may have them. Their numbers are not used again, since
  * copies of equal standing must be equal. */
-void copy_begin_joining(struct copy *copy)
+void copy_begin_joining(struct copy *copy, const struct copy_host *host)
 {
     const struct standing ours = copy_standing(copy);
     const struct standing acted = {true, copy->epoch, copy->acted};
@@ -463,6 +476,7 @@ void copy_begin_joining(struct copy *copy)
         copy->effect_epoch = copy->epoch;
         copy->sequence = (copy->acted > copy->sequence ? copy->acted : copy->sequence) + 1;
         copy_restart_history(copy);
+        copy_log_standing(copy, host, OP_FLAG_KEEP);
     }
     copy->source = COPY_PEER_NONE;
     copy->stage = COPY_JOINING;
@@ -474,7 +488,7 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
     if (copy->role != COPY_PRIMARY || copy->stage != COPY_ASKING) {
         return true;
     }
-    if (!copy->holds) {
+    if (!copy->holds && copy->restored_epoch == 0) {
         copy_forget_data(copy, host); /* what we hold is older than what was lost */
     }
     struct standing ours = copy_standing(copy);
@@ -495,13 +509,18 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
         copy->stage = COPY_FETCHING;
         return true;
     }
+    if (!copy->complete && copy->is_logged && !copy->may_serve) {
+        return false; /* files may have it: see recovery.h */
+    }
     if (!copy->complete) {
         copy_forget_data(copy, host); /* nobody holds it: it begins empty */
         copy->complete = true;
+        copy_log(copy, host, (struct op){.kind = OP_REFILL_BEGIN}, false);
+        copy_log_standing(copy, host, 0);
     }
     copy_stop_receiving(copy, host);
     copy_detach(copy);
-    copy_begin_joining(copy);
+    copy_begin_joining(copy, host);
     return true;
 }
 

@@ -24,6 +24,7 @@
 #include "base/attributes.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "replication/cut.h"
 #include "replication/op.h"
 #include "replication/outcomes.h"
 #include "replication/pieces.h"
@@ -118,7 +119,9 @@ struct copy {
     bool leaves;    /* the ring change under way will take the slot from this node */
     bool untouched; /* the last view changed nothing about this slot */
     uint8_t member_count;
-    bool has_history;   /* `history` is not NULL; a write reads it together with member_count */
+    bool has_history; /* `history` is not NULL; a write reads it together with member_count */
+    bool is_logged; /* the cluster has persistence, so the disk gets its effects: see copy_disk.h */
+    bool is_loading;    /* from files */
     bool owner_is_away; /* a node that is to have the slot is not up, and may have kept its copy */
     bool catching_up;   /* it has accepted its source's offer, and takes the missed effects */
     uint16_t leader;    /* peer that leads by the view; COPY_PEER_NONE = this node, or none */
@@ -139,9 +142,13 @@ struct copy {
     struct outcomes *incoming;         /* the same, of the refill under way */
     struct transactions *transactions; /* over several slots; owned; NULL = none */
     struct transactions *incoming_transactions;
-    struct hold *hold;     /* primary: the transaction that executes here; owned; NULL = none */
-    struct claims *claims; /* primary: those that share it or wait; owned; NULL = none */
-    uint64_t last_hold;    /* the number of the last hold or share */
+    struct hold *hold;        /* primary: the transaction that executes here; owned; NULL = none */
+    struct claims *claims;    /* primary: those that share it or wait; owned; NULL = none */
+    uint64_t last_hold;       /* the number of the last hold or share */
+    struct copy_member *disk; /* if replies wait for it; owned; NULL = they do not */
+    struct copy_member *checkpoint; /* while the copy is being written; owned; or NULL */
+    uint64_t restored_epoch; /* in which it began to load; 0 = it has not, or the slot was served
+                                since. Such a copy counts, whatever the view says of its node */
 };
 
 /* What a replica has said about the operations in a range of positions. */
@@ -246,6 +253,15 @@ struct copy_host {
     void (*incoming_end)(void *context, uint16_t slot);
     void (*incoming_drop)(void *context, uint16_t slot);
 
+    /* These four may be NULL if no view has persistence. */
+    const struct cuts *cuts;
+    struct replica_stream *disk_stream; /* a sync is its acknowledgement */
+    /* Offers an operation to the files. Returns its end in disk_stream. */
+    uint64_t (*disk_add)(void *context, const struct op *op, bool is_checkpoint);
+    /* Finds out which keys effects->text may have changed. They are borrowed until the next call.
+     */
+    void (*find_keys)(void *context, struct effects *effects);
+
     /* Deliberate mistakes: the simulator proves that it finds each of them. */
     bool break_serve_before_joined; /* serves before the owners are attached */
     bool break_attach_early;        /* ends a refill one batch before it is done */
@@ -325,7 +341,7 @@ struct copy_answers {
     bool may_wait;  /* the copy may still wait for what is on its way from its source */
 };
 /* All nodes have answered: decides whether the copy fetches the slot, begins empty, or joins.
- * False: it waits for its source; ask again. */
+ * False: it waits for its source, or for files; ask again. */
 bool copy_resolve(struct copy *copy, const struct copy_host *host,
                   const struct copy_answers *answers);
 /* Notes that the member's copy equals ours as it is now, so that it needs no refill. */

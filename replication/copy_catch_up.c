@@ -111,6 +111,7 @@ static void send_missed(void *context, const struct op *op)
     const struct missed *missed = context;
     struct op marked = *op;
     marked.flags |= OP_FLAG_MISSED;
+    marked.view_epoch = copy_count(missed->copy, missed->host);
     copy_append(missed->host, missed->copy, missed->member, marked);
 }
 

@@ -27,6 +27,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "replication/copy_disk.h"
 #include "replication/copy_internal.h"
 
 #include <stdlib.h>
@@ -72,8 +73,8 @@ struct bytes copy_peek_effects(const struct op *op)
     return ordinary ? effects : (struct bytes){NULL, 0};
 }
 
-static enum copy_verdict receive_effect(struct copy *copy, const struct copy_host *host,
-                                        const struct op *op)
+enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host *host,
+                                      const struct op *op)
 {
     if (op->sequence <= copy->sequence && op->epoch <= copy->effect_epoch) {
         return COPY_APPLIED; /* sent again after a reconnect, or from a history */
@@ -108,8 +109,11 @@ static enum copy_verdict receive_effect(struct copy *copy, const struct copy_hos
     if (named) {
         copy_note_outcome(&copy->outcomes, &outcome.write_name, outcome.reply);
     }
-    copy_take_step(&copy->transactions, &step);
     copy_sink(copy, host, op, NULL);
+    if (TORC_UNLIKELY(copy->checkpoint != NULL)) {
+        copy_log_applied(copy, host, effects);
+    }
+    copy_take_step(&copy->transactions, &step); /* last, because it consumes the payload */
     return COPY_APPLIED;
 }
 
@@ -155,13 +159,13 @@ static void take_confirm(struct copy *copy, const struct op *op)
 }
 
 /* What we hold is whole, and all that follows comes from the sender. */
-static enum copy_verdict end_refill(struct copy *copy, const struct op *op, uint16_t sender,
-                                    uint64_t generation)
+static enum copy_verdict end_refill(struct copy *copy, const struct copy_host *host,
+                                    const struct op *op, uint16_t sender, uint64_t generation)
 {
     copy->source = sender;
     copy->generation = generation;
     if (copy->role == COPY_PRIMARY) {
-        copy_begin_joining(copy);
+        copy_begin_joining(copy, host);
     } else {
         copy->attached = true;
         take_confirm(copy, op);
@@ -169,8 +173,7 @@ static enum copy_verdict end_refill(struct copy *copy, const struct op *op, uint
     return COPY_APPLIED;
 }
 
-static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *host,
-                                     const struct op *op, uint16_t sender, uint64_t generation)
+void copy_take_incoming(struct copy *copy, const struct copy_host *host, const struct op *end)
 {
     host->incoming_end(host->context, copy->index);
     outcomes_destroy(copy->outcomes);
@@ -179,12 +182,19 @@ static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *
     transactions_destroy(copy->transactions);
     copy->transactions = copy->incoming_transactions;
     copy->incoming_transactions = NULL;
+    copy->sequence = end->sequence;
+    copy->effect_epoch = end->epoch;
+}
+
+static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *host,
+                                     const struct op *op, uint16_t sender, uint64_t generation)
+{
+    copy_take_incoming(copy, host, op);
+    copy_log_standing(copy, host, 0);
     copy->receiving = false;
     copy->complete = true;
-    copy->sequence = op->sequence;
-    copy->effect_epoch = op->epoch;
     copy_restart_history(copy);
-    return end_refill(copy, op, sender, generation);
+    return end_refill(copy, host, op, sender, generation);
 }
 
 /* The sender takes our copy to be equal to its own. */
@@ -200,7 +210,7 @@ static enum copy_verdict receive_keep(struct copy *copy, const struct copy_host 
         host->caught_up(host->context, copy->index);
     }
     copy_stop_receiving(copy, host);
-    return end_refill(copy, op, sender, generation);
+    return end_refill(copy, host, op, sender, generation);
 }
 
 /* Whether a refill that the sender made under that view is wanted. One that has been on its way
@@ -231,6 +241,7 @@ static enum copy_verdict receive_confirm(struct copy *copy, const struct op *op,
 static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host *host,
                                        const struct op *op, uint16_t sender, uint64_t generation)
 {
+    copy_end_load(copy, host, false);
     copy_stop_receiving(copy, host);
     copy_detach(copy);
     const bool fits = op->sequence == 0 || host->refill_size == NULL ||
@@ -238,12 +249,32 @@ static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host
     if (fits) {
         host->incoming_begin(host->context, copy->index);
         copy->receiving = true;
+        copy_end_checkpoint(copy);
+        copy_log(copy, host, (struct op){.kind = OP_REFILL_BEGIN}, false);
     } else if (copy->complete && (!copy->counts || host->break_drop_counted)) {
         copy_forget_data(copy, host);
     }
     copy->source = sender;
     copy->generation = generation;
     return fits ? COPY_APPLIED : COPY_NO_MEMORY;
+}
+
+enum copy_verdict copy_receive_contents(struct copy *copy, const struct copy_host *host,
+                                        const struct op *op)
+{
+    if (op->kind == OP_REFILL_OUTCOME) {
+        struct bytes payload = op->payload;
+        struct outcome outcome;
+        if (!take_outcome(&payload, &outcome) || payload.size != 0) {
+            return COPY_BROKEN;
+        }
+        copy_note_outcome(&copy->incoming, &outcome.write_name, outcome.reply);
+        return COPY_APPLIED;
+    }
+    if (op->kind == OP_REFILL_STEP) {
+        return copy_receive_refill_step(copy, op->payload);
+    }
+    return receive_key(copy, host, op);
 }
 
 static enum copy_verdict receive_refill(struct copy *copy, const struct copy_host *host,
@@ -265,20 +296,15 @@ static enum copy_verdict receive_refill(struct copy *copy, const struct copy_hos
     if (!copy->receiving || copy->generation != generation) {
         return COPY_SKIPPED;
     }
-    if (op->kind == OP_REFILL_OUTCOME) {
-        struct bytes payload = op->payload;
-        struct outcome outcome;
-        if (!take_outcome(&payload, &outcome) || payload.size != 0) {
-            return COPY_BROKEN;
-        }
-        copy_note_outcome(&copy->incoming, &outcome.write_name, outcome.reply);
-        return COPY_APPLIED;
+    if (op->kind == OP_REFILL_END) {
+        return receive_end(copy, host, op, sender, generation);
     }
-    if (op->kind == OP_REFILL_STEP) {
-        return copy_receive_refill_step(copy, op->payload);
+    copy_log(copy, host, *op, false); /* before its payload is consumed */
+    const enum copy_verdict verdict = copy_receive_contents(copy, host, op);
+    if (verdict == COPY_BROKEN && copy->is_logged) {
+        copy_stop_receiving(copy, host); /* the files have it, so this copy could not be loaded */
     }
-    return op->kind == OP_REFILL_END ? receive_end(copy, host, op, sender, generation)
-                                     : receive_key(copy, host, op);
+    return verdict;
 }
 
 /* An effect from the history of the sender, to which this copy is not attached. */
@@ -288,7 +314,7 @@ static enum copy_verdict receive_missed(struct copy *copy, const struct copy_hos
     if (!copy->catching_up || copy->source != sender || copy->generation != generation) {
         return COPY_SKIPPED;
     }
-    const enum copy_verdict verdict = receive_effect(copy, host, op);
+    const enum copy_verdict verdict = copy_receive_effect(copy, host, op);
     copy->source = sender; /* also if the copy is lost: a new primary has to ask it again */
     return verdict;
 }
@@ -314,7 +340,7 @@ enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, 
         copy->role == COPY_FOLLOWER || (copy->role == COPY_PRIMARY && copy->stage == COPY_ASKING);
     bool from_source = copy->attached && copy->source == sender && copy->generation == generation;
     if ((listens && from_source) || (host->break_old_epoch && copy->complete)) {
-        return receive_effect(copy, host, op);
+        return copy_receive_effect(copy, host, op);
     }
     if ((op->flags & OP_FLAG_MISSED) != 0) {
         return receive_missed(copy, host, op, sender, generation);

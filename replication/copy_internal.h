@@ -71,7 +71,7 @@ void copy_stop_receiving(struct copy *copy, const struct copy_host *host);
 void copy_forget_data(struct copy *copy, const struct copy_host *host);
 
 /* A new primary has all that it will get: it goes on to attach its members. */
-void copy_begin_joining(struct copy *copy);
+void copy_begin_joining(struct copy *copy, const struct copy_host *host);
 
 /* Adds the effect to the history, which the copy must have. */
 void copy_record(const struct copy *copy, const struct op *op);
@@ -89,9 +89,17 @@ bool copy_send_missed(const struct copy_host *host, const struct copy *copy,
 enum copy_verdict copy_receive_offer(struct copy *copy, const struct copy_host *host,
                                      const struct op *op, uint16_t sender, uint64_t generation);
 
-/* Makes *op the next effect of this primary. */
-static inline void copy_number(const struct copy *copy, struct op *op)
+/* The node's counter (cut.h). While that is 0, the epoch: older releases expect it there. */
+static inline uint64_t copy_count(const struct copy *copy, const struct copy_host *host)
 {
+    const uint64_t count = host->cuts == NULL ? 0 : cuts_now(host->cuts);
+    return count > copy->epoch ? count : copy->epoch;
+}
+
+/* Makes *op the next effect of this primary. */
+static inline void copy_number(const struct copy *copy, const struct copy_host *host, struct op *op)
+{
+    op->view_epoch = copy_count(copy, host);
     op->kind = OP_EFFECT;
     op->epoch = copy->epoch;
     op->sequence = copy->sequence + 1;
@@ -129,6 +137,42 @@ bool copy_read_step(const struct copy *copy, const struct copy_host *host, struc
 void copy_take_step(struct transactions **transactions, const struct copy_step *step);
 /* Receives an OP_REFILL_STEP. */
 enum copy_verdict copy_receive_refill_step(struct copy *copy, struct bytes payload);
+
+/* The steps of a refill, for a member or a checkpoint. copy_refill ends it when all is sent. */
+void copy_begin_refill(const struct copy_host *host, const struct copy *copy,
+                       struct copy_member *member);
+void copy_refill(const struct copy_host *host, const struct copy *copy, struct copy_member *member,
+                 size_t budget);
+void copy_send_changed(const struct copy_host *host, const struct copy *copy,
+                       struct copy_member *member, const struct effects *effects);
+/* Before an effect is appended for the member. `effects` NULL = it may change any key. */
+void copy_note_unfinished(const struct copy_host *host, struct copy_member *member,
+                          const struct effects *effects);
+
+/* The steps of receiving, from a stream or from files. */
+enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host *host,
+                                      const struct op *op);
+/* What comes between the beginning and the end of a refill. */
+enum copy_verdict copy_receive_contents(struct copy *copy, const struct copy_host *host,
+                                        const struct op *op);
+/* What a refill has brought replaces the data. `end` has its standing. */
+void copy_take_incoming(struct copy *copy, const struct copy_host *host, const struct op *end);
+
+/* The disk's reader. `made_here` as for copy_sink. */
+void copy_log_effect(const struct copy *copy, const struct copy_host *host, const struct op *op,
+                     const struct effects *made_here);
+/* A follower has applied these effects; a checkpoint may need their keys again. */
+void copy_log_applied(const struct copy *copy, const struct copy_host *host, struct bytes effects);
+/* Any other operation. These do nothing unless the copy is logged. */
+void copy_log(const struct copy *copy, const struct copy_host *host, struct op op,
+              bool is_checkpoint);
+/* An OP_REFILL_END with the copy's standing. */
+void copy_log_standing(const struct copy *copy, const struct copy_host *host, uint8_t flags);
+/* Before the copy is given up. */
+void copy_log_gone(struct copy *copy, const struct copy_host *host);
+/* The part of copy_install that concerns the disk. 0 or TORC_ENOMEM. */
+int copy_install_disk(struct copy *copy, const struct copy_host *host,
+                      const struct view *view) TORC_MUST_USE;
 
 /* Does the part of copy_receive that handles an OP_CHECK. */
 enum copy_verdict copy_receive_check(const struct copy *copy, const struct copy_host *host,

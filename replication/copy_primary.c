@@ -44,7 +44,13 @@ void copy_append(const struct copy_host *host, const struct copy *copy, struct c
                  struct op op)
 {
     op.slot = copy->index;
-    op.view_epoch = copy->epoch;
+    if (op.kind != OP_EFFECT) {
+        op.view_epoch = copy->epoch;
+        if (member == copy->checkpoint) {
+            copy_log(copy, host, op, true);
+            return;
+        }
+    }
     host->stream_append(host->context, member->stream, &op, &member->position);
 }
 
@@ -84,8 +90,8 @@ static void send_whole_key(void *context, const struct copy_key *key)
     send_key(context, key);
 }
 
-static void begin_refill(const struct copy_host *host, const struct copy *copy,
-                         struct copy_member *member)
+void copy_begin_refill(const struct copy_host *host, const struct copy *copy,
+                       struct copy_member *member)
 {
     const uint64_t size =
         host->refill_size == NULL ? 0 : host->refill_size(host->context, copy->index);
@@ -187,7 +193,7 @@ static void send_changed(const struct copy_host *host, const struct copy *copy,
         return;
     }
     if (keys == NULL) {
-        begin_refill(host, copy, member);
+        copy_begin_refill(host, copy, member);
         return;
     }
     /* Of a command on one key nothing else that it names can have changed. */
@@ -234,8 +240,8 @@ void copy_age(struct copy *copy)
 }
 
 /* For a member that is being refilled, the whole text is looked at. */
-static void send_changed_joined(const struct copy_host *host, const struct copy *copy,
-                                struct copy_member *member, const struct effects *effects)
+void copy_send_changed(const struct copy_host *host, const struct copy *copy,
+                       struct copy_member *member, const struct effects *effects)
 {
     const struct bytes text = effects->text;
     const size_t at = effects->value_at;
@@ -269,16 +275,20 @@ static __attribute__((noinline)) uint64_t bits_of_keys(const struct effects *eff
     return bits;
 }
 
-static void send_effect(const struct copy_host *host, const struct copy *copy,
-                        struct copy_member *member, const struct op *op,
-                        const struct effects *effects)
+static inline void note_unfinished(const struct copy_host *host, struct copy_member *member,
+                                   const struct effects *effects)
 {
     const bool older_is_done = host->stream_acked(member->stream) >= member->unfinished.older_end;
     unfinished_add(&member->unfinished,
                    TORC_LIKELY(effects->hash != 0) ? unfinished_bits(effects->hash)
                                                    : bits_of_keys(effects),
                    member->position, older_is_done);
-    copy_append(host, copy, member, *op);
+}
+
+void copy_note_unfinished(const struct copy_host *host, struct copy_member *member,
+                          const struct effects *effects)
+{
+    note_unfinished(host, member, effects != NULL ? effects : &(struct effects){.keys = NULL});
 }
 
 void copy_feed_members(struct copy *copy, const struct copy_host *host, const struct op *op,
@@ -293,9 +303,10 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
             member->cursor = op->sequence;
             member->equal = false;
         } else if (member->stage >= MEMBER_FOLLOWING) {
-            send_effect(host, copy, member, op, effects);
+            note_unfinished(host, member, effects);
+            copy_append(host, copy, member, *op);
         } else if (member->stage == MEMBER_REFILLING) {
-            send_changed_joined(host, copy, member, effects);
+            copy_send_changed(host, copy, member, effects);
         } else {
             member->equal = false;
         }
@@ -328,8 +339,8 @@ static void refill_piece(const struct copy_host *host, const struct copy *copy,
     buf_deinit(&feed.payload);
 }
 
-static void refill(const struct copy_host *host, const struct copy *copy,
-                   struct copy_member *member, size_t budget)
+void copy_refill(const struct copy_host *host, const struct copy *copy, struct copy_member *member,
+                 size_t budget)
 {
     struct feed feed = {.host = host, .copy = copy, .member = member};
     struct piece_key *item = pieces_next(member->pieces);
@@ -357,7 +368,7 @@ static void begin_sending(const struct copy_host *host, const struct copy *copy,
                           struct copy_member *member)
 {
     if (!copy_offer_catch_up(host, copy, member)) {
-        begin_refill(host, copy, member);
+        copy_begin_refill(host, copy, member);
     }
 }
 
@@ -365,7 +376,7 @@ static void send_more(const struct copy_host *host, const struct copy *copy,
                       struct copy_member *member, size_t budget)
 {
     if (member->stage == MEMBER_REFILLING) {
-        refill(host, copy, member, budget);
+        copy_refill(host, copy, member, budget);
     } else if (copy_send_missed(host, copy, member, budget)) {
         attach(host, copy, member, true);
     }

@@ -16,6 +16,9 @@ void copy_sink(struct copy *copy, const struct copy_host *host, const struct op 
     if (made_here != NULL) {
         copy_feed_members(copy, host, op, made_here);
     }
+    if (copy->is_logged) {
+        copy_log_effect(copy, host, op, made_here);
+    }
 }
 
 void copy_add_outcome(struct copy *copy, struct op *op, struct buf *payload,
@@ -44,7 +47,7 @@ void copy_publish(struct copy *copy, const struct copy_host *host, const struct 
     struct buf payload = {0};
     copy_add_outcome(copy, &op, &payload, effects->write_name, effects->reply);
     op.payload = buf_bytes(&payload);
-    copy_number(copy, &op);
+    copy_number(copy, host, &op);
     copy_sink(copy, host, &op, effects);
     buf_deinit(&payload);
 }

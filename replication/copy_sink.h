@@ -1,10 +1,10 @@
 /*
  * The sink for effects. Every effect on a slot's data passes copy_sink, in the order of its number,
- * and the sink feeds the readers. These are the members and the history. A new reader goes into
- * copy_sink, and into copy_has_readers. Pure; the caller holds the slot's lock.
+ * and the sink feeds the readers. These are the members, the history and the disk. A new reader
+ * goes into copy_sink, and into copy_has_readers. Pure; the caller holds the slot's lock.
  *
  *      a command, expiry, eviction ─► copy_publish ─┐
- *      a step of a transaction ─────────────────────┼─► copy_sink ─► members, history
+ *      a step of a transaction ─────────────────────┼─► copy_sink ─► members, history, disk
  *      an effect that a follower has applied ───────┘
  *
  * A refill is no effect: it replaces the whole copy, and its number.
@@ -17,7 +17,7 @@
 /* False if nobody reads the effects that are made here. Then they need not be written down. */
 static inline bool copy_has_readers(const struct copy *copy)
 {
-    return copy->member_count != 0 || copy->has_history;
+    return (copy->member_count | copy->has_history | copy->is_logged) != 0;
 }
 
 /* Numbers the effects of a command that was executed here, and passes them to the sink. */

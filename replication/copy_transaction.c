@@ -104,7 +104,7 @@ static void tell_step(struct copy *copy, const struct copy_host *host, const str
     if (payload->failed) {
         abort(); /* the copies would differ */
     }
-    copy_number(copy, &op);
+    copy_number(copy, host, &op);
     if (applied == NULL) {
         const struct bytes none = {NULL, 0};
         copy_sink(copy, host, &op, &(struct effects){.keys = &none, .key_count = 0});

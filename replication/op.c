@@ -39,7 +39,7 @@ void op_encode(struct buf *out, const struct op *op)
     }
 }
 
-int op_decode(struct bytes input, struct op *out, size_t *consumed)
+static inline int decode(struct bytes input, struct op *out, size_t *consumed, bool is_stored)
 {
     struct reader reader;
     reader_init(&reader, input);
@@ -56,7 +56,10 @@ int op_decode(struct bytes input, struct op *out, size_t *consumed)
     out->view_epoch = read_u64(&reader);
     out->epoch = read_u64(&reader);
     out->sequence = read_u64(&reader);
-    if (out->kind < OP_EFFECT || out->kind > OP_CATCH_UP || out->slot >= SLOT_COUNT ||
+    const bool is_known =
+        (out->kind >= OP_EFFECT && out->kind <= OP_CATCH_UP) ||
+        (is_stored && (out->kind == OP_STORED_GONE || out->kind == OP_STORED_RESUME));
+    if (!is_known || out->slot >= SLOT_COUNT ||
         (out->flags & ~(OP_FLAG_KEEP | OP_FLAG_CONFIRM | OP_FLAG_ONCE | OP_FLAG_FIRST |
                         OP_FLAG_LAST | OP_FLAG_TRANSACTION | OP_FLAG_MISSED)) != 0) {
         return TORC_ECORRUPT;
@@ -67,6 +70,16 @@ int op_decode(struct bytes input, struct op *out, size_t *consumed)
     out->payload = (struct bytes){input.data + OP_HEADER_SIZE, size - OP_SIZE_MIN};
     *consumed = sizeof(uint32_t) + size;
     return TORC_OK;
+}
+
+int op_decode(struct bytes input, struct op *out, size_t *consumed)
+{
+    return decode(input, out, consumed, false);
+}
+
+int op_decode_stored(struct bytes input, struct op *out, size_t *consumed)
+{
+    return decode(input, out, consumed, true);
 }
 
 void op_encode_refill_key(struct buf *out, struct bytes key, uint64_t expire_at_ms,

@@ -37,6 +37,10 @@ enum op_kind {
     OP_PART = 11,          /* payload: a part of a large operation, see OP_PART_SIZE; level 1 */
     OP_REFILL_STEP = 12,   /* payload: OP_STEP_PREPARE or OP_STEP_DECIDE as it was; level 1 */
     OP_CATCH_UP = 13,      /* payload: the outline of the sender's history; level 2 */
+    /* only in data files */
+    OP_STORED_GONE = 64,   /* the node has given its copy up */
+    OP_STORED_RESUME = 65, /* the copy is again what the files gave for the place `epoch` and the
+                              limit `sequence`: see struct disk_target */
 };
 
 enum op_flag {
@@ -84,7 +88,7 @@ struct op {
     uint8_t kind;         /* enum op_kind */
     uint8_t flags;        /* enum op_flag */
     uint16_t slot;        /* 0 .. SLOT_COUNT - 1 */
-    uint64_t view_epoch;  /* of the sender's view when it sent this */
+    uint64_t view_epoch;  /* of the sender's view when it sent this; effect: see copy_count */
     uint64_t epoch;       /* effect: under which it was made; end, check: of the last effect */
     uint64_t sequence;    /* likewise; refill of a key: the number of its database */
     struct bytes payload; /* borrowed; decoded: from the input */
@@ -104,6 +108,9 @@ void op_encode_header(struct buf *out, const struct op *op);
 /* Decodes the first operation of `input` and sets *consumed to its whole size. 0, TORC_EAGAIN (not
  * all of it is there yet), or TORC_ECORRUPT (unknown kind or flag, slot or size over the limit). */
 int op_decode(struct bytes input, struct op *out, size_t *consumed) TORC_MUST_USE;
+
+/* The same from a data file, which has two more kinds. There `view_epoch` is always a count. */
+int op_decode_stored(struct bytes input, struct op *out, size_t *consumed) TORC_MUST_USE;
 
 /* Appends the payload of OP_REFILL_KEY or OP_REFILL_PIECE, except for the `dump_size` bytes of the
  * dump or piece, which the caller puts after it. */

@@ -20,6 +20,7 @@
 
 #define ASK_AGAIN_MS 2     /* after an answer that was no answer */
 #define BEHIND_AGAIN_MS 1  /* after one that said that more was on its way */
+#define FILES_AGAIN_MS 50  /* while nodes load their files */
 #define SEND_AGAIN_MS 3000 /* a slot that was promised and did not come */
 /* For what the old primary had under way, in a stream that lives; then the slot is sent for. */
 #define CATCH_UP_MS 1000
@@ -27,7 +28,11 @@
 
 enum request_kind { REQUEST_QUERY = 1, REQUEST_SEND = 2, REQUEST_STOP = 3 };
 enum send_status { SEND_DONE, SEND_LATER };
-enum standing_flag { STANDING_COMPLETE = 1, STANDING_ACTING = 2 };
+enum standing_flag {
+    STANDING_COMPLETE = 1,
+    STANDING_ACTING = 2,
+    STANDING_RESTORED = 4 /* level 2 */
+};
 
 struct ask {
     bool wanted;  /* its answer is waited for before anything is resolved */
@@ -52,6 +57,7 @@ struct takeover {
     size_t slot_count;
     size_t unresolved;
     uint64_t answered_ms; /* when the last answer came, and nobody acted; 0 = not yet */
+    bool awaits_files;    /* nobody has a slot yet, so all are asked again */
     struct ask **asks;    /* by peer */
     size_t ask_count;
 };
@@ -138,6 +144,13 @@ static void collect_slots(struct takeover *takeover)
     takeover->unresolved = takeover->slot_count;
 }
 
+/* Then any node may have loaded one of its slots. */
+static bool may_await_files(const struct takeover *takeover)
+{
+    return persistence_is_on(&takeover->view->persistence) &&
+           takeover->view->nodes[takeover->self].status != NODE_UP;
+}
+
 /* Everybody that is up may have served a slot of ours under an earlier view; and those whose copies
  * count when nobody is up. */
 static bool is_asked(const struct takeover *takeover, size_t node)
@@ -146,7 +159,7 @@ static bool is_asked(const struct takeover *takeover, size_t node)
     if ((int)node == takeover->self || view->nodes[node].status == NODE_DOWN) {
         return false;
     }
-    if (view->nodes[node].status == NODE_UP) {
+    if (view->nodes[node].status == NODE_UP || may_await_files(takeover)) {
         return true;
     }
     for (size_t i = 0; i < takeover->slot_count; i++) {
@@ -308,7 +321,7 @@ void takeover_answered(struct takeover *takeover, uint16_t peer, uint64_t epoch,
         return;
     }
     ask->asked = false;
-    ask->again_ms = now_ms + ASK_AGAIN_MS;
+    ask->again_ms = now_ms + (may_await_files(takeover) ? FILES_AGAIN_MS : ASK_AGAIN_MS);
     if (ask->kind != REQUEST_SEND) {
         if (answer.data != NULL && answer.size == takeover->slot_count * STANDING_SIZE) {
             buf_reset(&ask->answer, SIZE_MAX);
@@ -390,6 +403,22 @@ static void collect_answers(const struct takeover *takeover, size_t index,
     }
 }
 
+/* Copies from files count at any node. */
+static void collect_restored(const struct takeover *takeover, size_t index,
+                             struct copy_answers *out)
+{
+    for (size_t peer = 0; peer < takeover->ask_count && may_await_files(takeover); peer++) {
+        struct standing theirs;
+        if (answer_of_peer(takeover, (uint16_t)peer, index, &theirs) &&
+            (buf_head(&takeover->asks[peer]->answer)[index * STANDING_SIZE] & STANDING_RESTORED) !=
+                0 &&
+            standing_compare(&theirs, &out->best) > 0) {
+            out->best = theirs;
+            out->best_peer = (uint16_t)peer;
+        }
+    }
+}
+
 /* See struct copy_answers. Every node that is up has answered, also the one that has acted. */
 static uint64_t find_acted(const struct takeover *takeover, size_t index)
 {
@@ -426,6 +455,7 @@ static bool resolve(struct takeover *takeover, size_t index, bool may_wait)
     struct copy_answers answers = {
         .best_peer = COPY_PEER_NONE, .acted = find_acted(takeover, index), .may_wait = may_wait};
     collect_answers(takeover, index, holders, count, &answers);
+    collect_restored(takeover, index, &answers);
     struct copy *copy = host->lock(host->context, slot);
     if (copy == NULL) {
         return false;
@@ -447,7 +477,9 @@ static bool resolve(struct takeover *takeover, size_t index, bool may_wait)
         host->resolved(host->context, slot);
     }
     host->unlock(host->context, slot);
-    if (!resolved) {
+    if (!resolved && !ours.complete && !answers.best.complete) {
+        takeover->awaits_files = true;
+    } else if (!resolved) {
         ask_again(takeover, index, holders, count, &answers.source);
     }
     return resolved;
@@ -479,12 +511,22 @@ static void forget_behind(struct takeover *takeover, uint64_t now_ms)
 {
     for (size_t i = 0; i < takeover->ask_count; i++) {
         struct ask *ask = takeover->asks[i];
-        if (ask != NULL && ask->behind && !ask->asked) {
+        if (ask != NULL && (ask->behind || takeover->awaits_files) && !ask->asked) {
             buf_reset(&ask->answer, 0);
-            ask->again_ms = now_ms + BEHIND_AGAIN_MS;
+            ask->again_ms = now_ms + (ask->behind ? BEHIND_AGAIN_MS : FILES_AGAIN_MS);
         }
         if (ask != NULL) {
             ask->behind = false;
+        }
+    }
+    takeover->awaits_files = false;
+}
+
+void takeover_ask_again(struct takeover *takeover)
+{
+    for (size_t i = 0; i < takeover->ask_count && takeover->unresolved > 0; i++) {
+        if (takeover->asks[i] != NULL && !takeover->asks[i]->asked) {
+            buf_reset(&takeover->asks[i]->answer, 0);
         }
     }
 }
@@ -537,7 +579,8 @@ static void write_standing(struct buf *out, const struct copy *copy, bool acting
 {
     const struct standing standing = copy_standing(copy);
     write_u8(out, (uint8_t)((standing.complete ? STANDING_COMPLETE : 0) |
-                            (acting ? STANDING_ACTING : 0)));
+                            (acting ? STANDING_ACTING : 0) |
+                            (copy->restored_epoch != 0 ? STANDING_RESTORED : 0)));
     write_u64(out, standing.effect_epoch);
     write_u64(out, standing.sequence);
 }

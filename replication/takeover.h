@@ -68,6 +68,8 @@ uint64_t takeover_epoch(const struct takeover *takeover);
 bool takeover_waits_for(const struct takeover *takeover, uint16_t peer);
 /* Resolves the slots that can be resolved. Returns how many are left. */
 size_t takeover_tick(struct takeover *takeover, uint64_t now_ms);
+/* Forgets the answers: nodes may have loaded files since. */
+void takeover_ask_again(struct takeover *takeover);
 /* Returns how many slots are not resolved yet. */
 size_t takeover_unresolved(const struct takeover *takeover);
 

@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 
 NODE = ("node/os node/resp node/store node/rdb node/config node/security "
-        "node/commands node/core node/bus node/replicas "
+        "node/commands node/core node/bus node/replicas node/disk "
         "node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
         "+node/observe+node/groups node/export node/control node/sentinel node/admin node/table node")

@@ -89,12 +89,15 @@ void shutdown_command(struct call *call)
     struct node *node = worker_node(call->worker);
     bool abort_wanted = false;
     bool now = false;
+    bool saves = true;
     for (size_t i = 1; i < call->argc; i++) {
         if (call_argument_is(call, i, "abort")) {
             abort_wanted = true;
         } else if (call_argument_is(call, i, "now") || call_argument_is(call, i, "force")) {
             now = true;
-        } else if (!call_argument_is(call, i, "nosave") && !call_argument_is(call, i, "save")) {
+        } else if (call_argument_is(call, i, "nosave")) {
+            saves = false;
+        } else if (!call_argument_is(call, i, "save")) {
             call_reply_syntax_error(call);
             return;
         }
@@ -109,6 +112,7 @@ void shutdown_command(struct call *call)
                                      : "ERR No shutdown in progress.");
         return;
     }
+    atomic_store(&node->disk.skips_last_snapshot, !saves);
     /* Clients treat a closed connection as success, and a reply as failure. */
     call->session->reply_mode = REPLY_OFF;
     session_end(call->session);

@@ -22,6 +22,11 @@ struct peer;
 
 enum bus_state { BUS_GREETING, BUS_SERVING_REQUESTS, BUS_RECEIVING_STREAM };
 
+/* A position of a stream that may be acknowledged when the log is synced up to `disk`. */
+struct unsynced {
+    uint64_t position, disk;
+};
+
 struct bus_connection {
     struct worker *worker;
     struct transport transport;
@@ -41,10 +46,13 @@ struct bus_connection {
     bool is_burst;                                  /* the last read has brought many bytes */
     uint64_t paused_ms; /* since when such a peer waits: see peer_intake.h; monotonic; 0 = not */
     struct peer *peer;
-    unsigned shard;       /* stream */
-    uint64_t generation;  /* stream */
-    uint64_t number;      /* distinguishes connections of one stream */
-    uint64_t position;    /* stream: everything before it was applied or skipped */
+    unsigned shard;              /* stream */
+    uint64_t generation;         /* stream */
+    uint64_t number;             /* distinguishes connections of one stream */
+    uint64_t position;           /* stream: everything before it was applied or skipped */
+    uint64_t acked;              /* stream: the same, and acknowledged */
+    struct unsynced unsynced[4]; /* stream: what lies between, the oldest first */
+    unsigned unsynced_count;
     uint64_t reported_ms; /* stream: when it was acknowledged last; monotonic; requests: when the
                          peer was told of those that take long */
     uint64_t reported_sequence; /* requests: number of the worker's last request at that time */

@@ -384,6 +384,11 @@
     X(reset)                                                                                       \
     X(select)                                                                                      \
     X(lastsave)                                                                                    \
+    X(save)                                                                                        \
+    X(bgsave)                                                                                      \
+    X(bgrewriteaof)                                                                                \
+    X(torc_disk)                                                                                   \
+    X(torc_recover)                                                                                \
     X(latency_doctor)                                                                              \
     X(latency_graph)                                                                               \
     X(latency_histogram)                                                                           \

@@ -4,6 +4,7 @@
 #include "node/control/control_request.h"
 #include "node/control/find_members.h"
 #include "node/control/gossip_driver.h"
+#include "node/control/persistence.h"
 #include "node/control/quorum_driver.h"
 #include "node/control/settings_driver.h"
 #include "node/control/takeover_driver.h"
@@ -70,6 +71,7 @@ void control_adopt_view(struct control *control, const struct view *view)
     const struct view *before = node_view(node);
     find_members_of(control, view);
     settings_driver_install(control, view);
+    persistence_install(control, view);
     bool installed_now = view_install(node, &control->adapter, view, control->peers_of_view);
     if (installed_now) {
         log_view(node, before, view);
@@ -504,6 +506,7 @@ void control_destroy(struct control *control)
     gossip_destroy(control->node->gossip);
     control->node->gossip = NULL;
     quorum_driver_stop(control);
+    persistence_destroy(control);
     settings_driver_destroy(control->settings);
     takeover_driver_destroy(control->takeover);
     ring_wish_deinit(&control->wish_ring);

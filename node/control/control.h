@@ -37,6 +37,7 @@ struct resolver;
 struct takeover_driver;
 struct quorum;
 struct settings_driver;
+struct persistence_driver;
 struct inbox_message;
 
 #define WISH_LIMIT_MS 5000 /* a wish that no view has granted by then is dropped */
@@ -55,6 +56,7 @@ struct control {
     struct state_file state_file;
     bool remembers_cluster; /* the state file had a view; set before other threads start */
     struct settings_driver *settings;
+    struct persistence_driver *persistence;
     struct resolver *resolver;
 
     struct twins twins; /* see there */
@@ -93,7 +95,8 @@ struct control {
     uint64_t catch_up_at_ms;
     uint64_t alert_until_ms; /* it ticks at its usual rate until then */
     struct old_members old_members;
-    int refused_last;        /* the last error for which a quorum message was refused */
+    int refused_last; /* the last error for which a quorum message was refused */
+    uint64_t leave_began_ms;
     uint64_t leave_until_ms; /* leaving: stop then at the latest; 0 = not leaving */
     uint64_t leave_at_ms;    /* leaving: when to check again */
     uint64_t leave_say_ms;   /* leaving: when to log again what is not handed over */

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/control/control.h"
+#include "node/control/persistence.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
 #include "node/requests/async_reply.h"
@@ -169,6 +170,7 @@ static void note_version(struct control *control, const struct key_groups *group
     const struct group_prefix *moving = key_groups_moving(groups);
     driver->seen_version = groups->version;
     driver->seen_ms = now_ms;
+    driver->ended_count = 0;
     driver->wish_at_ms = 0;
     if (moving != NULL && groups->step == GROUPS_SWITCH && groups->failure != GROUPS_NO_FAILURE) {
         log_warning(&control->node->log, "key group '%s': the change is undone: %s", moving->name,
@@ -195,6 +197,14 @@ static bool past_is_due(const struct control *control, const struct key_groups *
     return false;
 }
 
+/* Views are not under the cut. So the files must have a step before a view says that it is done. */
+static bool has_ended_step(struct control *control, const struct key_groups *groups,
+                           enum key_groups_failure *failure)
+{
+    return node_has_ended_group_step(control->node, groups, failure) &&
+           persistence_has_saved(control, &control->groups.ended_count);
+}
+
 void groups_driver_tick(struct control *control)
 {
     struct groups_driver *driver = &control->groups;
@@ -211,7 +221,7 @@ void groups_driver_tick(struct control *control)
         note_version(control, groups, now_ms);
     }
     enum key_groups_failure failure = GROUPS_NO_FAILURE;
-    if (groups != NULL && (node_has_ended_group_step(control->node, groups, &failure) ||
+    if (groups != NULL && (has_ended_step(control, groups, &failure) ||
                            (driver->first == NULL && past_is_due(control, groups, now_ms)))) {
         wish_for(control, key_groups_next(groups, failure), now_ms);
     }

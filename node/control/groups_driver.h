@@ -21,7 +21,8 @@ struct groups_driver {
     struct group_request *first; /* they are carried out one after the other */
     uint64_t seen_version, seen_ms;
     uint64_t wish_at_ms;
-    size_t lines_read; /* bytes of config.group_lines */
+    uint64_t ended_count; /* see persistence_has_saved */
+    size_t lines_read;    /* bytes of config.group_lines */
 };
 
 /* On a worker. The client gets its reply when the change has ended. */

@@ -42,7 +42,15 @@ static bool somebody_takes(struct node *node, const struct view *view, int self)
     return found;
 }
 
-static size_t count_led(struct node *node)
+/* With persistence a slot that has no other owner stays here, in the files. */
+static bool stays_in_files(const struct view *view, uint16_t slot)
+{
+    uint16_t owners[COPIES_MAX];
+    return persistence_is_on(&view->persistence) && view_owners(view, slot, owners) > 0 &&
+           view->nodes[owners[0]].leaving;
+}
+
+static size_t count_led(struct node *node, const struct view *view)
 {
     size_t led = 0;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -51,7 +59,7 @@ static size_t count_led(struct node *node)
             led++; /* a command is being executed there */
             continue;
         }
-        led += slot->copy.role == COPY_PRIMARY;
+        led += slot->copy.role == COPY_PRIMARY && !stays_in_files(view, (uint16_t)i);
         slot_unlock(slot);
     }
     return led;
@@ -117,16 +125,19 @@ static bool is_done(struct control *control, const struct view *view, int self, 
     struct node *node = control->node;
     bool up = view->nodes[self].status == NODE_UP;
     struct view_progress state = view_progress_look(node);
+    /* The files keep what no other node has. So for that it waits no longer than a lease. */
+    const bool has_had_time =
+        persistence_is_on(&view->persistence) && now_ms >= control->leave_began_ms + view->lease_ms;
     if ((up && (!view->nodes[self].leaving || state.unready + state.busy > 0 ||
                 !clients_have_moved(node))) ||
-        led > 0 || count_waiting(node) > 0) {
+        led > 0 || (count_waiting(node) > 0 && !has_had_time)) {
         control->farewell.epoch = 0;
         return false;
     }
     pthread_mutex_lock(&node->gossip_lock);
     bool safe = farewell_may_go(&control->farewell, view, &node->id, node->gossip, now_ms);
     pthread_mutex_unlock(&node->gossip_lock);
-    return safe;
+    return safe || has_had_time;
 }
 
 /* For whoever wonders why the node does not end. */
@@ -144,9 +155,9 @@ static void say_what_lacks(struct control *control, size_t led, uint64_t now_ms)
 }
 
 /* No other node could take anything, however long this one waited. */
-static void stop_alone(struct node *node)
+static void stop_alone(struct node *node, const struct view *view)
 {
-    size_t keys = count_keys(node);
+    size_t keys = persistence_is_on(&view->persistence) ? 0 : count_keys(node);
     if (keys > 0) {
         log_warning(&node->log,
                     "leaving at once: no other node is up to take the slots, and %zu keys go with "
@@ -166,6 +177,7 @@ void leave_tick(struct control *control, uint64_t now_ms)
     const struct view *view = quorum_view(control->quorum);
     int self = view_find(view, &node->id);
     if (control->leave_until_ms == 0) {
+        control->leave_began_ms = now_ms;
         control->leave_until_ms = now_ms + (uint64_t)node->config.leave_timeout_s * 1000;
         control->leave_say_ms = now_ms + SAY_PERIOD_MS / 2;
         log_info(&node->log, "leaving: handing the slots over");
@@ -177,7 +189,7 @@ void leave_tick(struct control *control, uint64_t now_ms)
         return;
     }
     if (!control->said_goodbye && !somebody_takes(node, view, self)) {
-        stop_alone(node);
+        stop_alone(node, view);
         return;
     }
     bool late = now_ms >= control->leave_until_ms;
@@ -188,7 +200,7 @@ void leave_tick(struct control *control, uint64_t now_ms)
         }
         return;
     }
-    size_t led = count_led(node);
+    size_t led = count_led(node, view);
     if (is_done(control, view, self, led, now_ms)) {
         say_goodbye(control, now_ms);
     } else if (late) {

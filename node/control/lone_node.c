@@ -12,6 +12,7 @@
 #include "base/whole_file.h"
 #include "node/commands/call.h"
 #include "node/control/control.h"
+#include "node/control/persistence.h"
 #include "node/control/settings_driver.h"
 #include "node/core/node.h"
 #include "ring/quorum.h"
@@ -79,6 +80,14 @@ void lone_node_examine(struct control *control, const struct node_state *remembe
         quorum_has_voted_for_others(buf_bytes(&remembered->quorum))) {
         return;
     }
+    if (persistence_has_keys(control)) {
+        log_warning(&node->log,
+                    "--join has no effect: this node is a cluster of its own, with keys in %s. To "
+                    "join, empty "
+                    "--state-dir and --data-dir; torc-ring export and import take the keys along",
+                    node->config.data_dir);
+        return;
+    }
     control->lone.state = is_recorded(&node->config, "") ? LONE_WAITS : LONE_ASKS_ONCE;
     /* Not by its id: machines that were cloned after the installation share that. */
     snprintf(control->lone.reply, sizeof(control->lone.reply), ALONE "%d %s:%u",
@@ -136,6 +145,7 @@ void lone_node_give_up(struct control *control)
                 "this node was alone and has no keys: it gives up its cluster, and starts as a new "
                 "node. Its users, functions and settings no longer count; they are in %s.former",
                 settings_driver_path(control));
+    persistence_discard(control);
     control->lone.gave_up =
         put_aside(node, control->state_file.path) && put_aside(node, settings_driver_path(control));
 }

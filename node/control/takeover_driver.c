@@ -123,6 +123,9 @@ static void send_request(struct takeover_driver *driver, struct ask *ask, struct
 void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms)
 {
     struct node *node = driver->control->node;
+    if (atomic_load(&node->disk.is_recovering)) {
+        return;
+    }
     const size_t unresolved = takeover_tick(driver->takeover, now_ms);
     if (unresolved < driver->unresolved) {
         workers_look_again(node); /* members must be attached */
@@ -145,6 +148,11 @@ void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms)
         }
         buf_deinit(&request);
     }
+}
+
+void takeover_driver_ask_again(struct takeover_driver *driver)
+{
+    takeover_ask_again(driver->takeover);
 }
 
 bool takeover_driver_is_busy(const struct takeover_driver *driver)
@@ -176,9 +184,10 @@ void torc_take_command(struct call *call)
         node_id_parse(&id, call->argv[1]) == TORC_OK ? peers_find(node->peers, &id) : NULL;
     struct buf answer = {0};
     uint64_t epoch = atomic_load(&node->epoch);
-    int result = asker == NULL ? TORC_ESTALE
-                               : takeover_serve(&worker->adapter->takeover, asker->index, epoch,
-                                                call->argv[2], &answer);
+    int result = asker == NULL || atomic_load(&node->disk.is_recovering)
+                     ? TORC_ESTALE
+                     : takeover_serve(&worker->adapter->takeover, asker->index, epoch,
+                                      call->argv[2], &answer);
     switch (result) {
     case TORC_OK:
         atomic_store(&asker->asked_epoch, epoch);

@@ -27,5 +27,7 @@ bool takeover_driver_is_busy(const struct takeover_driver *driver);
 bool takeover_driver_waits_for(const struct takeover_driver *driver, uint16_t peer);
 /* How often this peer has answered so far. */
 uint64_t takeover_driver_answers(const struct takeover_driver *driver, uint16_t peer);
+/* See takeover_ask_again. */
+void takeover_driver_ask_again(struct takeover_driver *driver);
 
 #endif

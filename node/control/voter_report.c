@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/control/control.h"
 #include "node/control/gossip_driver.h"
+#include "node/control/persistence.h"
 #include "node/control/readiness.h"
 #include "node/control/takeover_driver.h"
 #include "node/control/view_install.h"
@@ -66,7 +67,8 @@ static void look(struct control *control, uint64_t now_ms)
             atomic_store(&node->workers[i]->refills->due, true);
         }
     } else if (!complete && state.unready + state.busy == 0 && follow_groups(node) &&
-               atomic_load(&node->forwarding) != FORWARD_LATER) {
+               atomic_load(&node->forwarding) != FORWARD_LATER &&
+               persistence_may_complete(control)) {
         report->complete_epoch = epoch;
         log_info(&node->log, "view %llu is carried out", (unsigned long long)epoch);
     }
@@ -221,6 +223,9 @@ static void find_slow(struct control *control, uint64_t now_ms)
     }
     report->slow_at_ms = now_ms + SLOW_PERIOD_MS;
     report->slow_count = 0;
+    if (persistence_steps_down(control)) {
+        report->slow[report->slow_count++] = node->id;
+    }
     const struct view *view = quorum_view(control->quorum);
     for (size_t i = 0; i < view->node_count; i++) {
         struct peer *peer = peers_find(node->peers, &view->nodes[i].id);
@@ -248,6 +253,7 @@ void voter_report_update(struct control *control, uint64_t now_ms)
                                  .slow_count = report->slow_count,
                                  .leaving = atomic_load(&control->node->leaving),
                                  .capacity = memory_capacity(control->node)};
+    told.capacity.files_are_needed = persistence_files_are_needed(control);
     if (quorum_set_report(control->quorum, &told) != TORC_OK) {
         log_warning(&control->node->log, "out of memory for the report to the voters");
     }

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "node/commands/command.h"
 #include "node/config/config.h"
+#include "node/core/disk.h"
 #include "node/core/event_queue.h"
 #include "node/core/handover_stats.h"
 #include "node/core/helpers.h"
@@ -142,6 +143,7 @@ struct node {
     _Atomic(struct watched_keys *) watched; /* NULL until a client watches a key */
     struct cluster_text *cluster_text;      /* see control/cluster_text.h */
     struct totals_base totals_base;
+    struct disk disk;
 
     /* worker 0 */
     struct memory_watch memory_watch;

@@ -71,6 +71,10 @@ struct peer {
 
     struct replica_room room;
 
+    /* With --persist always, what its streams have brought is acknowledged once it is synced. */
+    _Atomic uint64_t disk_positions[WORKERS_MAX]; /* by stream: the end of that in the log */
+    _Atomic uint32_t long_effects;                /* that helpers have yet to apply and log */
+
     /* The control thread writes these. NULL = no stream to the peer. */
     _Atomic(struct replica_stream *) streams[WORKERS_MAX];
 };

@@ -179,6 +179,7 @@ struct worker {
     struct buf messages;      /* of the command that is being executed: see messages.h */
     struct buf effects;       /* of the command that is being executed */
     struct buf key_log;       /* the same */
+    struct buf found_keys;    /* struct bytes each: see copy_host.find_keys */
     struct call_tally tally;  /* of the commands inside it */
     bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
     struct answer chunk;      /* replies of the batch under way */

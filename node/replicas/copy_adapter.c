@@ -272,7 +272,9 @@ static bool apply_command(void *context, const struct bytes *argv, size_t argc)
                         .worker = worker,
                         .may_defer = application->may_defer,
                         .applying = true,
-                        .may_consume = worker->is_helper};
+                        /* the disk gets the effect afterwards */
+                        .may_consume = worker->is_helper &&
+                                       !slot_of(adapter, application->slot)->copy.is_logged};
     /* The previous primary has executed the transaction, and its events stayed there. */
     if (TORC_UNLIKELY(adapter->settles) &&
         slot_of(adapter, application->slot)->held_events == NULL) {
@@ -358,6 +360,52 @@ void copy_adapter_log_keys(struct worker *worker, struct bytes effects, struct k
     if (!each_command(&worker->looked_at, effects, log_effect, &(struct effects_log){log, 0})) {
         log->buffer->failed = true;
     }
+}
+
+struct key_search {
+    struct copy_adapter *adapter;
+    struct effects *effects;
+    uint64_t database; /* of the next command */
+};
+
+/* False: any key may have changed. */
+static bool add_keys(void *context, const struct bytes *argv, size_t argc)
+{
+    struct key_search *search = context;
+    struct effects *effects = search->effects;
+    if (is_select(argv, argc)) {
+        return parse_uint64(argv[1], &search->database);
+    }
+    const struct command *command = find_command(search->adapter->worker, argv, argc);
+    if (command == NULL || command->first_key == 0 || (command->flags & COMMAND_ANY_KEY) != 0) {
+        return false;
+    }
+    const bool has_two = bytes_equal_nocase(argv[0], "move") || bytes_equal_nocase(argv[0], "copy");
+    const bool is_same = effects->key_count == 0 || effects->database == search->database;
+    effects->database = is_same && !has_two ? (uint16_t)search->database : DATABASE_ANY;
+    search->database = 0;
+    const size_t end = command_keys_end(command, argv, argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        buf_append(&search->adapter->worker->found_keys, &argv[i], sizeof(argv[i]));
+        effects->key_count++;
+    }
+    return true;
+}
+
+static void find_keys(void *context, struct effects *effects)
+{
+    struct copy_adapter *adapter = context;
+    struct buf *keys = &adapter->worker->found_keys;
+    buf_reset(keys, WORKER_BUFFER_KEPT);
+    const bool are_known = each_command(&adapter->worker->looked_at, effects->text, add_keys,
+                                        &(struct key_search){adapter, effects, 0});
+    effects->keys = are_known && !keys->failed ? (const void *)buf_head(keys) : NULL;
+}
+
+static uint64_t add_to_disk(void *context, const struct op *op, bool is_checkpoint)
+{
+    const struct copy_adapter *adapter = context;
+    return disk_add(&adapter->node->disk, op, is_checkpoint ? DISK_CHECKPOINT : DISK_CHANGE);
 }
 
 static enum apply_result data_apply(void *context, uint16_t slot, struct bytes effects)
@@ -730,6 +778,10 @@ void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct w
                                          .incoming_apply = incoming_apply,
                                          .data_digest = data_digest,
                                          .data_range_end = data_range_end,
+                                         .cuts = &node->cuts,
+                                         .disk_stream = node->disk.stream,
+                                         .disk_add = add_to_disk,
+                                         .find_keys = find_keys,
                                          .caught_up = caught_up,
                                          .refill_size = refill_size,
                                          .refill_refused = refill_refused,

@@ -18,6 +18,7 @@ struct long_effect {
     struct slot *slot;
     uint16_t sender; /* the stream, as in copy_receive */
     uint64_t generation;
+    unsigned shard;
     size_t applied;    /* commands of the first effect that the worker has applied */
     struct buf ops;    /* being applied, by the helper */
     struct buf queued; /* slot->effects_lock */
@@ -83,7 +84,7 @@ static void run(struct task *task, struct worker *helper, bool stopping)
     struct long_effect *effect = (struct long_effect *)task;
     helper->adapter->skipped = effect->applied;
     do {
-        if (!stopping) {
+        if (!stopping || effect->slot->copy.is_logged) { /* the files must get it */
             apply_all(effect, helper);
         }
     } while (take_queued(effect));
@@ -93,7 +94,14 @@ static void run(struct task *task, struct worker *helper, bool stopping)
 static void done(struct task *task)
 {
     struct long_effect *effect = (struct long_effect *)task;
-    node_count_task(effect->task.worker->node, effect->slot, -1);
+    struct worker *worker = effect->task.worker;
+    struct peer *peer = peers_at(worker->node->peers, effect->sender);
+    if (disk_gates(&worker->node->disk)) {
+        atomic_store(&peer->disk_positions[effect->shard], disk_position(&worker->node->disk));
+        worker->acks_arrived = true;
+    }
+    atomic_fetch_sub(&peer->long_effects, 1);
+    node_count_task(worker->node, effect->slot, -1);
     free(effect);
 }
 
@@ -113,6 +121,8 @@ void long_effect_begin(const struct bus_connection *bus, struct slot *slot, stru
     effect->slot = slot;
     effect->sender = bus->peer->index;
     effect->generation = bus->generation;
+    effect->shard = bus->shard;
+    atomic_fetch_add(&bus->peer->long_effects, 1);
     effect->applied = worker->adapter->applied;
     slot_is_long(slot);
     node_count_task(worker->node, slot, 1);

@@ -36,27 +36,53 @@ void slot_publish_unchanged(struct worker *worker, struct slot *slot,
     stat_add(&worker->stats.effects_sent, slot->copy.member_count);
 }
 
-void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks)
-{
-    if (worker->node->config.acks != ACKS_PRIMARY) {
-        slot_collect_all_acks(slot, acks);
-    }
-}
-
 static inline bool is_awaited(const struct copy_member *member, uint64_t position)
 {
     return member->stage == MEMBER_ATTACHED &&
            atomic_load_explicit(&member->stream->acked, memory_order_acquire) < position;
 }
 
-void slot_collect_all_acks(const struct slot *slot, struct ack_set *acks)
+static inline void collect(const struct copy_member *member, uint64_t position,
+                           struct ack_set *acks)
+{
+    if (is_awaited(member, position)) {
+        ack_set_add(acks, member->stream, position, position);
+    }
+}
+
+static inline void collect_disk(const struct slot *slot, struct ack_set *acks)
+{
+    if (TORC_UNLIKELY(slot->copy.disk != NULL)) {
+        collect(slot->copy.disk, slot->copy.disk->position, acks);
+    }
+}
+
+void slot_collect_member_acks(const struct slot *slot, struct ack_set *acks)
 {
     for (unsigned i = 0; i < slot->copy.member_count; i++) {
-        const struct copy_member *member = &slot->copy.members[i];
-        if (is_awaited(member, member->position)) {
-            ack_set_add(acks, member->stream, member->position, member->position);
-        }
+        collect(&slot->copy.members[i], slot->copy.members[i].position, acks);
     }
+}
+
+void slot_collect_acks(const struct worker *worker, const struct slot *slot, struct ack_set *acks)
+{
+    collect_disk(slot, acks);
+    if (worker->node->config.acks != ACKS_PRIMARY) {
+        slot_collect_member_acks(slot, acks);
+    }
+}
+
+void slot_collect_all_acks(const struct slot *slot, struct ack_set *acks)
+{
+    collect_disk(slot, acks);
+    slot_collect_member_acks(slot, acks);
+}
+
+static inline void collect_key(const struct copy_member *member, uint64_t hash,
+                               struct ack_set *acks)
+{
+    collect(member, unfinished_end(&member->unfinished, unfinished_bits(hash), member->position),
+            acks);
 }
 
 void slot_collect_key_acks(const struct worker *worker, const struct slot *slot, uint64_t hash,
@@ -64,14 +90,13 @@ void slot_collect_key_acks(const struct worker *worker, const struct slot *slot,
 {
     for (unsigned i = 0; i < slot->copy.member_count; i++) {
         const struct copy_member *member = &slot->copy.members[i];
-        if (TORC_LIKELY(!is_awaited(member, member->position))) {
-            continue;
+        if (TORC_UNLIKELY(is_awaited(member, member->position)) &&
+            worker->node->config.acks != ACKS_PRIMARY) {
+            collect_key(member, hash, acks);
         }
-        const uint64_t end =
-            unfinished_end(&member->unfinished, unfinished_bits(hash), member->position);
-        if (is_awaited(member, end) && worker->node->config.acks != ACKS_PRIMARY) {
-            ack_set_add(acks, member->stream, end, end);
-        }
+    }
+    if (TORC_UNLIKELY(slot->copy.disk != NULL)) {
+        collect_key(slot->copy.disk, hash, acks);
     }
 }
 
@@ -82,7 +107,7 @@ bool slot_is_acknowledged(const struct slot *slot)
             return false;
         }
     }
-    return true;
+    return slot->copy.disk == NULL || !is_awaited(slot->copy.disk, slot->copy.disk->position);
 }
 
 void slot_guard_events(struct worker *worker, const struct slot *slot)

@@ -44,6 +44,8 @@ bool slot_is_acknowledged(const struct slot *slot);
 
 /* As slot_collect_acks, also with --acks primary: for what other slots rest on. */
 void slot_collect_all_acks(const struct slot *slot, struct ack_set *acks);
+/* The same without this node's own disk. */
+void slot_collect_member_acks(const struct slot *slot, struct ack_set *acks);
 
 /* Call it after effects that may have had keyspace events. These wait as a reply about the slot
  * does: see pubsub/events.h. */

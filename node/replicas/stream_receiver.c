@@ -16,6 +16,8 @@
 #include "replication/op.h"
 #include "ring/capacity.h"
 
+#include <string.h>
+
 #define MOVED_BYTES_MIN (64u * 1024) /* smaller operations are copied */
 #define SIGN_OF_LIFE_MS 20           /* less than the shortest lease */
 
@@ -193,15 +195,73 @@ static bool reports_full(struct node *node)
 static void acknowledge(struct bus_connection *bus)
 {
     bus->reported_full = reports_full(bus->worker->node);
-    ack_encode(&bus->out, bus->reported_full ? ACK_UP_TO_FULL : ACK_UP_TO, bus->position);
+    ack_encode(&bus->out, bus->reported_full ? ACK_UP_TO_FULL : ACK_UP_TO, bus->acked);
     transport_want_send(&bus->transport);
 }
 
-void stream_report_memory(struct bus_connection *bus)
+/* What the writer has not taken yet is synced together, so it needs only one entry. */
+static void await_sync(struct bus_connection *bus)
 {
-    if (bus->reported_full != reports_full(bus->worker->node)) {
+    struct disk *disk = &bus->worker->node->disk;
+    const unsigned count = bus->unsynced_count;
+    if (bus->position == (count == 0 ? bus->acked : bus->unsynced[count - 1].position) ||
+        atomic_load(&bus->peer->long_effects) > 0) {
+        return;
+    }
+    spin_lock(&disk->lock);
+    const struct unsynced next = {bus->position, disk->log->position};
+    const bool joins = count > 0 && bus->unsynced[count - 1].disk > disk->taken;
+    spin_unlock(&disk->lock);
+    bus->unsynced_count += !joins && count < sizeof(bus->unsynced) / sizeof(next);
+    bus->unsynced[bus->unsynced_count - 1] = next;
+    atomic_store(&disk->wants_kick, true);
+}
+
+/* Sets how far the stream may be acknowledged. True if that is further than before. */
+static bool advance_acked(struct bus_connection *bus)
+{
+    struct disk *disk = &bus->worker->node->disk;
+    const uint64_t before = bus->acked;
+    if (!disk_gates(disk)) {
+        bus->acked = bus->position;
+        bus->unsynced_count = 0;
+        return bus->acked != before;
+    }
+    await_sync(bus);
+    if (bus->unsynced_count > 0) {
+        atomic_fetch_or(&disk->stream->waiting, bus->worker->bit);
+    }
+    while (bus->unsynced_count > 0 && disk_has_synced(disk, bus->unsynced[0].disk)) {
+        bus->acked = bus->unsynced[0].position;
+        memmove(bus->unsynced, bus->unsynced + 1, --bus->unsynced_count * sizeof(bus->unsynced[0]));
+    }
+    return bus->acked != before;
+}
+
+void stream_receiver_tick(struct bus_connection *bus)
+{
+    /* A helper at work is a sign of life. A disk that hangs is none. */
+    if (advance_acked(bus) || bus->reported_full != reports_full(bus->worker->node) ||
+        (bus->acked != bus->position && bus->unsynced_count == 0)) {
         acknowledge(bus);
     }
+}
+
+void streams_follow_disk(struct worker *worker)
+{
+    for (struct bus_connection *bus = worker->bus_connections; bus != NULL; bus = bus->next) {
+        if (bus->acked != bus->position && advance_acked(bus)) {
+            acknowledge(bus);
+        }
+    }
+}
+
+bool stream_may_resume(const struct bus_connection *bus)
+{
+    const struct disk *disk = &bus->worker->node->disk;
+    return !disk_gates(disk) ||
+           (atomic_load(&bus->peer->long_effects) == 0 &&
+            disk_has_synced(disk, atomic_load(&bus->peer->disk_positions[bus->shard])));
 }
 
 void stream_receive(struct bus_connection *bus, bool *broken)
@@ -217,12 +277,19 @@ void stream_receive(struct bus_connection *bus, bool *broken)
     do {
         buf_consume(&bus->in, apply_all(bus, &skipped, broken));
     } while (bus->input_taken);
+    if (disk_gates(&bus->worker->node->disk)) {
+        atomic_store(&bus->peer->disk_positions[bus->shard],
+                     disk_position(&bus->worker->node->disk));
+    }
     peer_receive_apply_end(bus->peer, bus->shard, bus->position, skipped);
     /* An operation may be so large that it takes a while to arrive. Until then, tell the sender
      * again what it knows, so that it does not take this node for dead. */
     uint64_t now_ms = bus->position != before ? 0 : clock_monotonic_ms();
-    if (now_ms == 0 || now_ms >= bus->reported_ms + SIGN_OF_LIFE_MS) {
+    if (advance_acked(bus) ||
+        (bus->unsynced_count == 0 && now_ms >= bus->reported_ms + SIGN_OF_LIFE_MS)) {
         acknowledge(bus);
         bus->reported_ms = now_ms;
+    } else if (buf_size(&bus->out) > 0) {
+        transport_want_send(&bus->transport); /* skips and refusals */
     }
 }

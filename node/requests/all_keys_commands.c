@@ -294,7 +294,7 @@ static void flush(struct call *call, bool all)
         return;
     }
     if (node_lacks_replicas(worker_node(call->worker))) {
-        reply_error(call->reply, NO_REPLICAS_ERROR);
+        reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
         return;
     }
     /* If it were deferred halfway, it would empty some slots twice. But a node of feature level 0

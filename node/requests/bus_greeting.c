@@ -4,6 +4,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/net.h"
+#include "node/replicas/stream_receiver.h"
 #include "node/requests/arrival.h"
 
 void bus_greeting_refuse(struct bus_connection *bus, const char *why)
@@ -75,10 +76,10 @@ bool bus_greeting_take(struct bus_connection *bus, const struct frame *frame)
         if (start == RECEIVE_OUTDATED) {
             bus_greeting_refuse(bus, "a stream older than one that has begun");
         }
-        if (start != RECEIVE_STARTED) {
+        if (start != RECEIVE_STARTED || !stream_may_resume(bus)) {
             return false;
         }
-        bus->position = welcome.position = state.position;
+        bus->acked = bus->position = welcome.position = state.position;
         welcome.skipped = state.skipped;
         bus->state = BUS_RECEIVING_STREAM;
     } else {

@@ -766,7 +766,7 @@ void bus_connections_tick(struct worker *worker, uint64_t now_ms)
             peer_intake_go_on(bus);
         }
         if (bus->state == BUS_RECEIVING_STREAM) {
-            stream_report_memory(bus);
+            stream_receiver_tick(bus);
         }
         if (bus->state == BUS_GREETING && now_ms > bus->opened_ms + GREETING_LIMIT_MS) {
             bus_connection_close(bus);

@@ -150,7 +150,7 @@ static bool refuse_without_replicas(struct call *call)
     if ((call->command->flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
         return false;
     }
-    refuse_call(call, NO_REPLICAS_ERROR);
+    refuse_call(call, no_replicas_error(call->worker->node));
     return true;
 }
 
@@ -496,7 +496,7 @@ static inline __attribute__((always_inline)) void end_call(struct slot *slot,
     if (TORC_UNLIKELY(call->log.buffer != NULL)) {
         report_keys(worker, slot, execution, call);
     }
-    if (slot->copy.member_count > 0 && replied) {
+    if (copy_has_readers(&slot->copy) && replied) {
         call_collect_acks(slot, execution, call);
     }
 }

@@ -3,7 +3,7 @@
 bool node_lacks_replicas(struct node *node)
 {
     if (atomic_load_explicit(&node->config.min_replicas, memory_order_relaxed) == 0) {
-        return false;
+        return atomic_load(&node->disk.refuses_writes);
     }
     bool lacks = false;
     for (struct slot *slot = node->slots; slot < node->slots + SLOT_COUNT && !lacks; slot++) {

@@ -63,7 +63,7 @@ static const char *find_fault(const struct called_script *called, const struct c
         return "ERR Write commands are not allowed from read-only scripts.";
     }
     if ((command->flags & COMMAND_WRITE) != 0 && called->call->lacks_replicas) {
-        return NO_REPLICAS_ERROR;
+        return no_replicas_error(worker_node(called->call->worker));
     }
     if ((command->flags & COMMAND_DENYOOM) != 0 && called->call->no_memory &&
         !called->has_written && (called->script->flags & SCRIPT_ALLOW_OOM) == 0) {
@@ -146,7 +146,7 @@ static bool refuse(const struct called_script *called)
     }
     if (call->lacks_replicas &&
         (flags & (SCRIPT_HAS_SHEBANG | SCRIPT_NO_WRITES)) == SCRIPT_HAS_SHEBANG) {
-        reply_error(call->reply, NO_REPLICAS_ERROR);
+        reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
         return true;
     }
     if (call->no_memory && (flags & SCRIPT_HAS_SHEBANG) != 0 &&

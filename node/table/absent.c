@@ -1,4 +1,4 @@
-/* Rows of the command table: persistence, modules and replication as Redis has them. */
+/* Rows of the command table: modules and replication as Redis has them. */
 #include "node/commands/handlers.h"
 #include "node/table/rows.h"
 
@@ -18,17 +18,9 @@ static const struct command module_subcommands[] = {
 };
 
 const struct command absent_rows[] = {
-    {"bgrewriteaof", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, refused_command,
-     "Refused: Torc writes no keys to disk; copies on other nodes keep them.", "1.0.0", "O(1)",
-     NULL},
-    {"bgsave", -1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, refused_command,
-     "Refused: Torc writes no keys to disk; copies on other nodes keep them.", "1.0.0", "O(1)",
-     .syntax = "[SCHEDULE]"},
     {"failover", -1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, refused_command,
      "Refused: send CLUSTER FAILOVER to the node that is to lead.", "6.2.0", "O(1)",
      .syntax = "[TO host port:int [FORCE]] [ABORT] [TIMEOUT milliseconds:int]"},
-    {"lastsave", 1, FAST | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, lastsave_command,
-     "Returns when the node started: it never saves.", "1.0.0", "O(1)", NULL},
     {"migrate", -6, WRITE, ROUTE_LOCAL, NO_KEY, GROUP_GENERIC, refused_command,
      "Refused: a node connects to no other server; copy keys with DUMP and RESTORE.", "2.6.0",
      "O(1)",
@@ -44,14 +36,8 @@ const struct command absent_rows[] = {
      .syntax = "(host port:int | NO ONE)"},
     {"role", 1, FAST | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, role_command,
      "Returns the role of the node, which is always master.", "2.8.12", "O(1)", NULL},
-    {"save", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, refused_command,
-     "Refused: Torc writes no keys to disk; copies on other nodes keep them.", "1.0.0", "O(1)",
-     NULL},
     {"slaveof", 3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, replicaof_command,
      "Refused: the cluster places replicas itself; start a node with --join.", "1.0.0", "O(1)",
      .syntax = "(host port:int | NO ONE)"},
-    {"waitaof", 4, 0, ROUTE_LOCAL, NO_KEY, GROUP_GENERIC, waitaof_command,
-     "Returns how many nodes have the writes on disk: none.", "7.2.0", "O(1)",
-     .syntax = "numlocal:int numreplicas:int timeout:int"},
     {0},
 };

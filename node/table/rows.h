@@ -25,6 +25,7 @@
     X(observe)                                                                                     \
     X(sentinel)                                                                                    \
     X(export)                                                                                      \
+    X(persistence)                                                                                 \
     X(absent)                                                                                      \
     X(cluster)
 

@@ -209,7 +209,7 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
             : CALL_REPLIED;
     worker->headroom.can_undo = false;
     if (lacks_replicas) {
-        reply_error(call->reply, NO_REPLICAS_ERROR);
+        reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
     } else if (!has_room) {
         call_reply_no_memory(call);
     } else if (worker->headroom.refused) {

@@ -1,0 +1,86 @@
+/*
+ * The control thread's part in persistence: it follows the view's mode, has generations written,
+ * takes part in cuts and recoveries, and answers the clients that wait for the disk. Control
+ * thread, unless said.
+ */
+#ifndef TORC_NODE_CONTROL_PERSISTENCE_H
+#define TORC_NODE_CONTROL_PERSISTENCE_H
+
+#include "base/attributes.h"
+#include "ring/view.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct call;
+struct control;
+struct node;
+
+enum recovery_stage {
+    RECOVERY_NONE,
+    RECOVERY_READING, /* it finds out what its files hold */
+    RECOVERY_ASKING,  /* what the others hold; or a view has to decide */
+    RECOVERY_LOADING,
+    RECOVERY_WAITING, /* for a node that is down */
+    RECOVERY_STUCK,   /* for the operator: no files can give some slots */
+};
+
+struct persistence_status {
+    uint8_t mode;          /* enum persist_mode */
+    bool is_pinned;        /* see struct persistence */
+    bool is_failing;       /* this node's files do not follow its keys */
+    int error;             /* the errno of that; 0 = the disk is too slow */
+    bool is_whole;         /* --persist always holds here */
+    bool is_writing;       /* this node makes a pass */
+    bool is_saving;        /* in the cluster: a snapshot or a BGSAVE is under way, */
+    bool is_rewriting;     /* or a BGREWRITEAOF */
+    bool save_has_failed;  /* the last cut could not become durable */
+    bool files_are_needed; /* see struct capacity */
+    uint64_t
+        covered_ms; /* the cluster's files have all that was written before; wall clock; 0 = none */
+    uint64_t saved_ms; /* the same, once no node was still writing its copies: LASTSAVE */
+
+    /* this node's disk */
+    uint64_t file_bytes, queued_bytes, written_bytes;
+    uint64_t sync_count, sync_us, failure_count, generation_count;
+    uint64_t busy_ms;       /* for which the writer's present step has taken */
+    uint64_t damaged_files; /* found since the start */
+
+    uint8_t stage;                    /* enum recovery_stage */
+    uint64_t stage_ms;                /* when the recovery began; wall clock */
+    uint64_t read_bytes, total_bytes; /* while it reads or loads */
+    unsigned waiting_slots;           /* RECOVERY_WAITING and RECOVERY_STUCK */
+    struct node_id awaited;           /* RECOVERY_WAITING */
+};
+
+/* TORC_ENOMEM. */
+int persistence_create(struct control *control) TORC_MUST_USE;
+/* Once the node knows its id, before threads start. Errors are logged. */
+int persistence_open(struct control *control) TORC_MUST_USE;
+/* When workers and helpers have ended: writes what is left, and answers those who wait. False: the
+ * files lack something that they should have. */
+bool persistence_finish(struct control *control);
+void persistence_destroy(struct control *control);
+
+/* The node is about to install that view. */
+void persistence_install(struct control *control, const struct view *view);
+/* All copies are as the view wants them. False: the node must not say so yet, because its files
+ * are not. */
+bool persistence_may_complete(struct control *control);
+/* True if the node holds up writes because its disk fails, and others could do without it. */
+bool persistence_steps_down(const struct control *control);
+bool persistence_files_are_needed(const struct control *control);
+/* True once the cluster's files have all that this node has seen up to the first call, or if it
+ * has no persistence. *count is 0 for the first call. */
+bool persistence_has_saved(struct control *control, uint64_t *count);
+/* For a node that would give its cluster up. True unless its files surely have no key. */
+bool persistence_has_keys(struct control *control);
+/* Deletes them. */
+void persistence_discard(struct control *control);
+
+/* Any thread. */
+void persistence_status(struct node *node, struct persistence_status *out);
+/* A handler's worker. Changes the cluster's mode, and replies when the new promise holds. */
+void persistence_set_mode(struct call *call, enum persist_mode mode);
+
+#endif

@@ -1,0 +1,236 @@
+#include "node/disk/checkpoint.h"
+
+#include "node/core/slot_turns.h"
+#include "node/os/clock.h"
+#include "node/replicas/copy_adapter.h"
+#include "replication/copy_disk.h"
+
+#include <time.h>
+
+#ifndef CHECKPOINT_SLICE_BYTES
+#define CHECKPOINT_SLICE_BYTES (32u * 1024) /* under a slot's lock */
+#endif
+#define ROUND_BYTES ((int64_t)2 * CHECKPOINT_SLICE_BYTES) /* then clients have their turn, */
+#define ROUND_BYTES_MAX (16 * ROUND_BYTES)                /* unless their writes outrun the pass */
+#define ROUND_SLOTS 256
+#define BYTES_PER_US 48 /* of the node, beside clients */
+#define EFFECT_FACTOR 3 /* bytes of the pass for each byte of the log */
+#define ASKED_US 50000  /* for so long after a command, the worker counts as having clients */
+#define RETRY_US 10000  /* for slots that were busy */
+#define QUEUE_LOOK_NS 200000
+
+/* ---- one slot ---- */
+
+enum slot_progress { SLOT_DONE, SLOT_MORE, SLOT_LATER };
+
+struct log_look {
+    bool is_open;
+    uint64_t position, queued, effect_bytes;
+};
+
+static struct log_look look_at_log(struct disk *disk)
+{
+    spin_lock(&disk->lock);
+    const struct disk_log *log = disk->log;
+    const struct log_look look = {log->is_open, log->position, log->queued, log->effect_bytes};
+    spin_unlock(&disk->lock);
+    return look;
+}
+
+/* Slot lock held. */
+static enum slot_progress write_slice(struct disk *disk, struct copy *copy,
+                                      const struct copy_host *host)
+{
+    spin_lock(&disk->lock);
+    const bool is_open = disk->log->is_open;
+    const bool has_refill = disk_log_has_refill(disk->log, copy->index);
+    const bool is_written =
+        disk_log_has_chain(disk->log, copy->index) &&
+        disk->log->chains[copy->index].base_segment >= atomic_load(&disk->pass_from);
+    spin_unlock(&disk->lock);
+    if (!has_refill) {
+        copy_end_checkpoint(copy); /* of an earlier era */
+    }
+    if (!is_open || !copy->is_logged) {
+        return SLOT_DONE;
+    }
+    if (copy->checkpoint == NULL && (is_written || !copy->complete || copy->role == COPY_NONE)) {
+        return copy->receiving && !has_refill ? SLOT_LATER : SLOT_DONE;
+    }
+    if (!copy_can_checkpoint(copy)) {
+        return SLOT_LATER;
+    }
+    (void)copy_checkpoint(copy, host, CHECKPOINT_SLICE_BYTES);
+    return SLOT_MORE; /* also at its end: it may have begun before this pass */
+}
+
+/* ---- a worker's pass ---- */
+
+static void await_slot(struct worker *worker, struct checkpoint *pass, struct slot *slot)
+{
+    if (pass->awaited == slot) {
+        return;
+    }
+    if (pass->awaited != NULL) {
+        slot_count_waiter(pass->awaited, -1);
+        slot_end_turn(worker->node, pass->awaited);
+    }
+    if (slot != NULL) {
+        slot_count_waiter(slot, 1);
+    }
+    pass->awaited = slot;
+}
+
+static enum slot_progress step_slot(struct worker *worker, struct checkpoint *pass)
+{
+    struct slot *slot = &worker->node->slots[pass->slot];
+    enum slot_progress progress = SLOT_LATER;
+    bool is_held = false;
+    if (slot_try_lock(slot)) {
+        progress = write_slice(&worker->node->disk, &slot->copy, &worker->adapter->copies);
+        is_held = progress == SLOT_LATER && slot->copy.hold != NULL;
+        slot_unlock(slot);
+    }
+    await_slot(worker, pass, is_held ? slot : NULL);
+    return progress;
+}
+
+/* Returns how many bytes this round may write. */
+static int64_t count_allowance(struct worker *worker, struct checkpoint *pass,
+                               const struct log_look *log, uint64_t now_us)
+{
+    const uint64_t commands = stat_read(&worker->stats.commands) +
+                              stat_read(&worker->stats.commands_from_peers) +
+                              stat_read(&worker->stats.effects_applied);
+    const uint64_t earned = (now_us - pass->counted_us) * BYTES_PER_US +
+                            (log->effect_bytes - pass->effect_bytes) * EFFECT_FACTOR;
+    pass->asked_until_us = commands != pass->commands ? now_us + ASKED_US : pass->asked_until_us;
+    pass->commands = commands;
+    pass->counted_us = now_us;
+    pass->effect_bytes = log->effect_bytes;
+    pass->allowance += (int64_t)(earned / worker->node->worker_count);
+    pass->allowance = pass->allowance < 8 * ROUND_BYTES_MAX ? pass->allowance : 8 * ROUND_BYTES_MAX;
+    if (now_us >= pass->asked_until_us) {
+        pass->allowance = ROUND_BYTES;
+    }
+    return pass->allowance <= 0                ? 0
+           : pass->allowance / 8 > ROUND_BYTES ? pass->allowance / 8
+                                               : ROUND_BYTES;
+}
+
+static void end_round_of_slots(struct worker *worker, struct checkpoint *pass, uint64_t now_us)
+{
+    if (pass->has_skipped) {
+        pass->rest_until_us = now_us + RETRY_US;
+    } else {
+        atomic_store(&pass->done, pass->pass);
+    }
+    pass->slot = worker->index;
+    pass->has_skipped = false;
+}
+
+static void go_on(struct worker *worker, struct checkpoint *pass)
+{
+    struct disk *disk = &worker->node->disk;
+    const uint64_t now_us = clock_monotonic_us();
+    const uint64_t number = atomic_load(&disk->pass);
+    const struct log_look log = look_at_log(disk);
+    if (pass->pass != number) {
+        pass->pass = number;
+        pass->slot = worker->index;
+        pass->has_skipped = false;
+        pass->allowance = 0;
+        pass->counted_us = now_us;
+        pass->effect_bytes = log.effect_bytes;
+    }
+    const int64_t budget = count_allowance(worker, pass, &log, now_us);
+    if (pass->awaited == NULL &&
+        (budget == 0 || now_us < pass->rest_until_us || log.queued >= CHECKPOINT_QUEUE_BYTES)) {
+        return;
+    }
+    int64_t written = 0;
+    for (unsigned slots = 0; slots < ROUND_SLOTS && written <= budget && pass->slot < SLOT_COUNT;
+         slots++) {
+        const enum slot_progress progress = step_slot(worker, pass);
+        if (pass->awaited != NULL) {
+            break;
+        }
+        if (progress == SLOT_MORE) {
+            written = (int64_t)(disk_position(disk) - log.position);
+        } else {
+            pass->has_skipped = pass->has_skipped || progress == SLOT_LATER;
+            pass->slot += worker->node->worker_count;
+        }
+    }
+    pass->allowance -= written;
+    pass->again = pass->slot < SLOT_COUNT && pass->awaited == NULL;
+    if (pass->slot >= SLOT_COUNT) {
+        end_round_of_slots(worker, pass, now_us);
+    }
+}
+
+void disk_step(struct worker *worker)
+{
+    struct disk *disk = &worker->node->disk;
+    struct checkpoint *pass = &disk->checkpoints[worker->index];
+    pass->again = false;
+    if (checkpoint_is_wanted(worker)) {
+        go_on(worker, pass);
+    }
+    if (atomic_load_explicit(&disk->wants_kick, memory_order_relaxed) &&
+        atomic_exchange(&disk->wants_kick, false)) {
+        disk_kick(disk);
+    }
+    if (worker->index == 0 && atomic_load_explicit(&disk->job, memory_order_relaxed) != NULL) {
+        helpers_post(worker, atomic_exchange(&disk->job, NULL));
+    }
+}
+
+/* ---- for the control thread ---- */
+
+uint64_t checkpoint_begin(struct node *node, uint32_t from)
+{
+    atomic_store(&node->disk.pass_from, from);
+    const uint64_t pass = atomic_fetch_add(&node->disk.pass, 1) + 1;
+    for (unsigned i = 0; i < node->worker_count && !atomic_load(&node->stopping); i++) {
+        worker_wake(node->workers[i]);
+    }
+    return pass;
+}
+
+bool checkpoint_is_done(const struct node *node, uint64_t pass)
+{
+    bool all = true;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        all = all && atomic_load(&node->disk.checkpoints[i].done) >= pass;
+    }
+    return all;
+}
+
+bool checkpoint_at_stop(struct node *node, const struct copy_adapter *adapter)
+{
+    struct disk *disk = &node->disk;
+    atomic_store(&disk->pass_from, 0);
+    for (struct slot *slot = node->slots; slot < node->slots + SLOT_COUNT; slot++) {
+        struct copy *copy = &slot->copy;
+        copy_stop_for_good(copy, &adapter->copies);
+        copy->is_logged = true; /* also if a long command has kept the view from it */
+        while (write_slice(disk, copy, &adapter->copies) == SLOT_MORE) {
+            if (atomic_exchange(&disk->wants_kick, false)) {
+                disk_kick(disk);
+            }
+            while (look_at_log(disk).queued >= 2 * (uint64_t)CHECKPOINT_QUEUE_BYTES) {
+                nanosleep(&(struct timespec){.tv_nsec = QUEUE_LOOK_NS}, NULL);
+            }
+        }
+        if (!copy->complete &&
+            copy->role != COPY_NONE) { /* or an older chain would pass for whole */
+            (void)disk_add(disk,
+                           &(struct op){.kind = OP_STORED_GONE,
+                                        .slot = copy->index,
+                                        .view_epoch = cuts_now(&node->cuts)},
+                           DISK_CHANGE);
+        }
+    }
+    return look_at_log(disk).is_open;
+}

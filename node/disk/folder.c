@@ -1,0 +1,243 @@
+#include "node/disk/folder.h"
+
+#include "base/codec.h"
+#include "base/error.h"
+#include "node/disk/checked_file.h"
+#include "node/os/data_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAME_DIGITS 8
+#define NAME_ENDING ".data"
+#define SEGMENTS_MAX 4096 /* a node has a few */
+
+static const struct checked_format manifest_format = {
+    .magic = 0x4d445254 /* "TRDM" */, .version = 1, .size_max = 4096};
+
+/* ---- segments ---- */
+
+void segment_path(const char *folder, uint32_t segment, char path[SEGMENT_PATH_SIZE])
+{
+    snprintf(path, SEGMENT_PATH_SIZE, "%s/%0*u" NAME_ENDING, folder, NAME_DIGITS, segment);
+}
+
+struct range {
+    uint32_t first, last;
+};
+
+static void note_name(void *context, const char *name)
+{
+    struct range *range = context;
+    if (strspn(name, "0123456789") != NAME_DIGITS || strcmp(name + NAME_DIGITS, NAME_ENDING) != 0) {
+        return;
+    }
+    const uint32_t segment = (uint32_t)strtoul(name, NULL, 10);
+    if (segment > 0 && segment <= SEGMENT_NUMBER_MAX) {
+        range->first = segment < range->first ? segment : range->first;
+        range->last = segment > range->last ? segment : range->last;
+    }
+}
+
+int folder_list(const char *folder, uint32_t *first, uint32_t *last)
+{
+    struct range range = {.first = UINT32_MAX};
+    const int result = data_folder_list(folder, note_name, &range);
+    *first = range.last == 0 ? 1 : range.first;
+    *last = range.last;
+    return result;
+}
+
+uint64_t segment_size(const char *folder, uint32_t segment)
+{
+    char path[SEGMENT_PATH_SIZE];
+    uint64_t size = 0;
+    int fd = -1;
+    segment_path(folder, segment, path);
+    if (data_file_open(path, &fd, &size) == TORC_OK) {
+        data_file_close(fd);
+    }
+    return size;
+}
+
+int segment_retire(const char *folder, uint32_t segment, bool keeps)
+{
+    char path[SEGMENT_PATH_SIZE];
+    char aside[SEGMENT_PATH_SIZE + sizeof(".damaged")];
+    segment_path(folder, segment, path);
+    snprintf(aside, sizeof(aside), "%s.damaged", path);
+    return keeps ? data_file_rename(path, aside) : data_file_remove(path);
+}
+
+const char *segment_error_text(int error)
+{
+    return error == TORC_ENOTFOUND  ? "is missing"
+           : error == TORC_EIO      ? "cannot be read"
+           : error == TORC_EVERSION ? "was written by a later version of Torc"
+                                    : "is damaged or cut short";
+}
+
+/* ---- reading them ---- */
+
+static int open_segment(void *context, uint32_t segment, uint64_t *size)
+{
+    struct folder_source *files = context;
+    char path[SEGMENT_PATH_SIZE];
+    folder_source_deinit(files);
+    segment_path(files->folder, segment, path);
+    const int result = data_file_open(path, &files->fd, size);
+    files->fd = result == TORC_OK ? files->fd : -1;
+    return result == TORC_OK && files->syncs ? data_file_sync(files->fd) : result;
+}
+
+static int read_segment(void *context, uint64_t offset, char *out, size_t size)
+{
+    const struct folder_source *files = context;
+    const int result = data_file_read(files->fd, offset, out, size);
+    return files->goes_on == NULL || files->goes_on(files->context, size) ? result : TORC_ECLOSED;
+}
+
+void folder_source_init(struct folder_source *files, const char *folder)
+{
+    *files = (struct folder_source){
+        .source = {files, open_segment, read_segment}, .folder = folder, .fd = -1};
+}
+
+void folder_source_deinit(struct folder_source *files)
+{
+    if (files->fd >= 0) {
+        data_file_close(files->fd);
+        files->fd = -1;
+    }
+}
+
+/* ---- the manifest ---- */
+
+static void manifest_path(const struct config *config, char path[SEGMENT_PATH_SIZE])
+{
+    snprintf(path, SEGMENT_PATH_SIZE, "%s/manifest", config->state_dir);
+}
+
+int manifest_write(const struct config *config, const struct manifest *manifest)
+{
+    char path[SEGMENT_PATH_SIZE];
+    struct buf content = {0};
+    manifest_path(config, path);
+    write_u64(&content, manifest->on_epoch);
+    write_u32(&content, manifest->first);
+    write_u32(&content, manifest->last);
+    write_u64(&content, manifest->synced);
+    write_u64(&content, manifest->whole);
+    const int result = content.failed
+                           ? TORC_ENOMEM
+                           : checked_file_write(path, &manifest_format, buf_bytes(&content));
+    buf_deinit(&content);
+    return result;
+}
+
+static int manifest_read(const struct config *config, const struct log *log,
+                         struct manifest *manifest)
+{
+    char path[SEGMENT_PATH_SIZE];
+    struct buf content = {0};
+    struct reader reader;
+    manifest_path(config, path);
+    int result = checked_file_read(path, &manifest_format, &content);
+    *manifest = (struct manifest){.first = 1};
+    if (result == TORC_OK) {
+        reader_init(&reader, buf_bytes(&content));
+        manifest->on_epoch = read_u64(&reader);
+        manifest->first = read_u32(&reader);
+        manifest->last = read_u32(&reader);
+        manifest->synced = read_u64(&reader);
+        manifest->whole = read_u64(&reader);
+        result = manifest->first == 0 || manifest->last >= SEGMENT_NUMBER_MAX ||
+                         manifest->first > manifest->last + 1
+                     ? TORC_ECORRUPT
+                     : reader_finish(&reader);
+    }
+    buf_deinit(&content);
+    if (result != TORC_OK && result != TORC_ENOTFOUND) {
+        log_error(log,
+                  "%s, the list of the data files, %s. Without it the node takes the files as it "
+                  "finds them, as after a crash",
+                  path, segment_error_text(result));
+    }
+    return result;
+}
+
+/* ---- at the start ---- */
+
+/* Damage is found when the files are needed. Sets *on_epoch if the header can be read. */
+static int check_owner(const struct config *config, const struct node_id *node,
+                       const struct log *log, uint32_t segment, uint64_t *on_epoch)
+{
+    char path[SEGMENT_PATH_SIZE];
+    char owner[NODE_ID_TEXT_SIZE];
+    struct folder_source files;
+    struct segment_reader reader = {0};
+    folder_source_init(&files, config->data_dir);
+    int result = segment_reader_open(&reader, &files.source, segment);
+    segment_reader_deinit(&reader);
+    folder_source_deinit(&files);
+    segment_path(config->data_dir, segment, path);
+    if (result == TORC_EVERSION) {
+        log_error(log, "%s %s: install that version, or move the file away", path,
+                  segment_error_text(result));
+        return result;
+    }
+    if (!node_id_is_zero(&reader.header.node_id) && !node_id_equal(&reader.header.node_id, node)) {
+        node_id_format(&reader.header.node_id, owner);
+        log_error(log,
+                  "%s belongs to another node, %s: start with that node's --state-dir, or with "
+                  "another --data-dir",
+                  path, owner);
+        return TORC_EEXIST;
+    }
+    *on_epoch = result == TORC_OK ? reader.header.on_epoch : *on_epoch;
+    return result == TORC_ENOMEM ? result : TORC_OK;
+}
+
+int folder_examine(const struct config *config, const struct node_id *node, const struct log *log,
+                   struct manifest *manifest, uint32_t *oldest)
+{
+    uint32_t first;
+    uint32_t last;
+    const int listed = manifest_read(config, log, manifest);
+    if (listed != TORC_OK && listed != TORC_ENOTFOUND) {
+        return listed;
+    }
+    if (folder_list(config->data_dir, &first, &last) != TORC_OK) {
+        log_error(log, "cannot read %s (--data-dir): %s", config->data_dir, strerror(errno));
+        return TORC_EIO;
+    }
+    if (last > 0 && (last - first > SEGMENTS_MAX ||
+                     (listed == TORC_OK && last > manifest->last + SEGMENTS_MAX))) {
+        log_error(log,
+                  "%s (--data-dir) has files that do not belong together: move %08u" NAME_ENDING
+                  " or %08u" NAME_ENDING " away",
+                  config->data_dir, first, last);
+        return TORC_EINVAL;
+    }
+    uint64_t on_epoch = manifest->on_epoch;
+    for (uint32_t segment = first; segment <= last; segment++) {
+        const int result = check_owner(config, node, log, segment, &on_epoch);
+        if (result != TORC_OK) {
+            return result;
+        }
+    }
+    /* A segment is listed before it gets a batch. */
+    if (last == manifest->last + 1 && segment_size(config->data_dir, last) <= SEGMENT_BATCHES_AT &&
+        segment_retire(config->data_dir, last, false) == TORC_OK) {
+        last--;
+    }
+    if (last > manifest->last) {
+        *manifest = (struct manifest){.on_epoch = on_epoch,
+                                      .first = listed == TORC_OK ? manifest->first : first,
+                                      .last = last};
+    }
+    *oldest = first <= last && first < manifest->first ? first : manifest->first;
+    return TORC_OK;
+}

@@ -1,0 +1,60 @@
+/*
+ * The folder of --data-dir, and the *manifest*, which lists its segments. The manifest lies in the
+ * state directory. So a file that is missing, and an older copy of the folder, are noticed. Any
+ * thread that may wait for the disk.
+ */
+#ifndef TORC_NODE_DISK_FOLDER_H
+#define TORC_NODE_DISK_FOLDER_H
+
+#include "base/log.h"
+#include "node/config/config.h"
+#include "replication/disk_reader.h"
+
+#include <stdatomic.h>
+
+#define SEGMENT_PATH_SIZE (CONFIG_PATH_SIZE_MAX + 32)
+#define WHOLE_BY_STOP UINT64_MAX
+
+struct manifest {
+    uint64_t on_epoch;    /* see struct persistence; 0 = there are no files */
+    uint32_t first, last; /* segments; none if first > last */
+    uint64_t synced;      /* a place that they reach */
+    /* They have all that the node has acknowledged: WHOLE_BY_STOP; or as long as the mode is the
+     * `always` of this epoch. 0 = they are short. */
+    uint64_t whole;
+};
+
+void segment_path(const char *folder, uint32_t segment, char path[SEGMENT_PATH_SIZE]);
+/* The lowest and highest segment in the folder; first > last if it has none. TORC_EIO, with errno.
+ */
+int folder_list(const char *folder, uint32_t *first, uint32_t *last) TORC_MUST_USE;
+/* 0 if it is not there. */
+uint64_t segment_size(const char *folder, uint32_t segment);
+/* Removes the segment, or with `keeps` gives it a name that ends in ".damaged". TORC_EIO, with
+ * errno. */
+int segment_retire(const char *folder, uint32_t segment, bool keeps) TORC_MUST_USE;
+/* What is wrong with a file, for an error of segment_reader_next: "is missing", "is damaged" ... */
+const char *segment_error_text(int error);
+
+/* Durably. TORC_EIO, with errno; TORC_ENOMEM. */
+int manifest_write(const struct config *config, const struct manifest *manifest) TORC_MUST_USE;
+/* At the start: finds the node's files. *oldest is the lowest segment that may be there; those
+ * before manifest->first are left over. It refuses files of another node or a later version, and
+ * logs why. */
+int folder_examine(const struct config *config, const struct node_id *node, const struct log *log,
+                   struct manifest *manifest, uint32_t *oldest) TORC_MUST_USE;
+
+/* Reads the segments of a folder. */
+struct folder_source {
+    struct disk_source source;
+    const char *folder;
+    int fd;
+    bool syncs; /* each file, so that what a killed process has left in the kernel's cache stays */
+    /* Optional. After each read; false ends it. */
+    bool (*goes_on)(void *context, size_t size);
+    void *context;
+};
+void folder_source_init(struct folder_source *files, const char *folder);
+void folder_source_deinit(struct folder_source *files);
+
+#endif

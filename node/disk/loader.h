@@ -1,0 +1,44 @@
+/*
+ * Reads the files that earlier runs of the node have left: first to learn what they hold, then to
+ * load slots by a plan (replication/recovery.h). A helper does that. The control thread owns the
+ * loader, and leaves it alone while loader_is_busy.
+ */
+#ifndef TORC_NODE_DISK_LOADER_H
+#define TORC_NODE_DISK_LOADER_H
+
+#include "node/core/helpers.h"
+#include "node/disk/folder.h"
+#include "replication/recovery.h"
+
+struct loader {
+    struct task task;
+    struct node *node;
+    struct manifest manifest; /* as the node has found it */
+
+    /* any thread */
+    _Atomic bool is_busy;
+    _Atomic uint64_t read_bytes; /* in the present step */
+
+    /* for loader_begin_load */
+    struct recovery_plan plan;
+    struct recovery recovery;
+    uint64_t epoch; /* of the plan's view */
+
+    /* results */
+    int result;               /* TORC_ETOOBIG: the keys do not fit --memory */
+    struct disk_index *index; /* owned; NULL = the files were not read */
+    struct holdings files;    /* what they can give */
+    struct slot_set loaded, emptied;
+    struct slot_set unfit; /* their chains could not be applied */
+};
+
+void loader_begin_scan(struct loader *loader);
+void loader_begin_load(struct loader *loader);
+static inline bool loader_is_busy(const struct loader *loader)
+{
+    return atomic_load(&loader->is_busy);
+}
+/* In the caller's thread. True unless the files surely have no key. */
+bool loader_finds_keys(const struct node *node, const struct manifest *manifest);
+
+#endif

@@ -1,0 +1,25 @@
+/* Rows of the command table: the disk. */
+#include "node/commands/handlers.h"
+#include "node/table/rows.h"
+
+const struct command persistence_rows[] = {
+    {"bgrewriteaof", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, bgrewriteaof_command,
+     "Has all nodes write their keys anew, and delete their older files.", "1.0.0", "O(1)", NULL},
+    {"bgsave", -1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, bgsave_command,
+     "Has the cluster's keys saved to disk, without waiting for it.", "1.0.0", "O(1)",
+     .syntax = "[SCHEDULE]"},
+    {"lastsave", 1, FAST | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, lastsave_command,
+     "Returns the time up to which the cluster's keys are on disk.", "1.0.0", "O(1)", NULL},
+    {"save", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, save_command,
+     "Waits until the cluster's keys are on disk. Other clients go on.", "1.0.0",
+     "O(N) where N is the number of keys that are not on disk.", NULL},
+    {"torc.disk", -1, COMMAND_INTERNAL, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_disk_command,
+     "Passes on a message about cuts or files.", "7.0.0", "O(1)", NULL},
+    {"torc.recover", 2, ADMIN | LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_recover_command,
+     "Lets slots whose files are damaged or missing go on with what is left.", "7.0.0", "O(1)",
+     .syntax = "ACCEPT-LOSS"},
+    {"waitaof", 4, 0, ROUTE_LOCAL, NO_KEY, GROUP_GENERIC, waitaof_command,
+     "Waits until the writes before it are on disk, and returns at how many copies.", "7.2.0",
+     "O(1)", .syntax = "numlocal:int numreplicas:int timeout:int"},
+    {0},
+};

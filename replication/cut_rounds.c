@@ -1,0 +1,276 @@
+#include "replication/cut_rounds.h"
+
+#include "base/codec.h"
+#include "base/error.h"
+#include "replication/cut.h"
+#include "replication/recovery.h"
+
+#include <string.h>
+
+#define REPEAT_MS 250
+#define HURRY_MS 50        /* between two rounds while somebody waits */
+#define CLAIM_WAIT_MS 1000 /* for a slow disk, if the others cover its slots */
+
+/* ---- messages ---- */
+
+#define NEWS_NUMBERS (sizeof(struct cut_news) / sizeof(uint64_t))
+
+union news_numbers {
+    struct cut_news news;
+    uint64_t numbers[NEWS_NUMBERS];
+};
+
+void cut_news_merge(struct cut_news *news, const struct cut_news *other)
+{
+    union news_numbers ours = {*news};
+    const union news_numbers theirs = {*other};
+    for (size_t i = 0; i < NEWS_NUMBERS; i++) {
+        ours.numbers[i] = theirs.numbers[i] > ours.numbers[i] ? theirs.numbers[i] : ours.numbers[i];
+    }
+    *news = ours.news;
+}
+
+void cut_message_encode(const struct cut_message *message, struct buf *out)
+{
+    const union news_numbers all = {message->news};
+    write_u8(out, message->kind);
+    write_u8(out, message->state);
+    write_u8(out, message->logs);
+    write_u64(out, message->epoch);
+    write_u64(out, message->cut);
+    write_u64(out, message->counter);
+    write_u64(out, message->wall_ms);
+    write_u64(out, message->rewritten);
+    for (size_t i = 0; i < NEWS_NUMBERS; i++) {
+        write_u64(out, all.numbers[i]);
+    }
+}
+
+int cut_message_decode(struct bytes input, struct cut_message *out)
+{
+    union news_numbers all;
+    struct reader reader;
+    reader_init(&reader, input);
+    out->kind = read_u8(&reader);
+    out->state = read_u8(&reader);
+    out->logs = read_u8(&reader) != 0;
+    out->epoch = read_u64(&reader);
+    out->cut = read_u64(&reader);
+    out->counter = read_u64(&reader);
+    out->wall_ms = read_u64(&reader);
+    out->rewritten = read_u64(&reader);
+    for (size_t i = 0; i < NEWS_NUMBERS; i++) {
+        all.numbers[i] = read_u64(&reader);
+    }
+    out->news = all.news;
+    const bool is_lawful = out->kind >= CUT_PASS && out->kind <= CUT_NEWS &&
+                           out->state <= CUT_FAILING && out->cut < CUT_MAX &&
+                           out->counter < CUT_MAX;
+    return is_lawful ? reader_finish(&reader) : TORC_ECORRUPT;
+}
+
+/* ---- leading ---- */
+
+/* During a recovery there are none: a durable cut would let nodes delete what others still need. */
+int cut_rounds_leader(const struct view *view)
+{
+    for (size_t i = 0; i < view->node_count && persistence_is_on(&view->persistence); i++) {
+        if (view->nodes[i].status == NODE_UP) {
+            return recovery_is_under_way(view) ? -1 : (int)i;
+        }
+    }
+    return -1;
+}
+
+void cut_leader_receive(struct cut_leader *leader, size_t node, const struct cut_message *answer)
+{
+    const struct cut_message *round = &leader->round;
+    if (round->kind != 0 && answer->kind == round->kind + 1 && answer->epoch == round->epoch &&
+        answer->cut == round->cut) {
+        leader->states[node] = answer->state;
+        leader->rewritten =
+            answer->rewritten < leader->rewritten ? answer->rewritten : leader->rewritten;
+    }
+}
+
+static bool any_is(const struct cut_leader *leader, const struct view *view, enum cut_state state)
+{
+    bool any = false;
+    for (size_t i = 0; i < view->node_count; i++) {
+        any = any || (view->nodes[i].status == NODE_UP && leader->states[i] == state);
+    }
+    return any;
+}
+
+static bool is_ready(enum cut_state state)
+{
+    return state == CUT_READY || state == CUT_UNCHANGED;
+}
+
+static bool may_get_ready(enum cut_state state)
+{
+    return state != CUT_FAILING;
+}
+
+/* True if every slot with an owner up has one that passes the test. */
+static bool covers(const struct cut_leader *leader, const struct view *view,
+                   bool (*test)(enum cut_state))
+{
+    bool all = true;
+    for (size_t i = 0; i < view->node_count; i++) {
+        all = all && (view->nodes[i].status != NODE_UP || test((enum cut_state)leader->states[i]));
+    }
+    for (uint32_t slot = 0; slot < SLOT_COUNT && !all; slot++) {
+        uint16_t owners[COPIES_MAX];
+        size_t count = view_owners(view, (uint16_t)slot, owners);
+        bool found = count == 0 || view->nodes[owners[0]].status != NODE_UP;
+        for (; count > 0 && !found; count--) {
+            found = test((enum cut_state)leader->states[owners[count - 1]]);
+        }
+        if (!found) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Differs when slots have other owners, or owners were refilled. 0 while that is under way. */
+static uint64_t find_shape(const struct view *view)
+{
+    uint64_t shape = view_ring_tag(view) + view->persistence.mode_epoch;
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct view_node *node = &view->nodes[i];
+        if (node->status == NODE_SYNCING || node->leaving || view->changing) {
+            return 0;
+        }
+        shape = shape * 31 + (node->status == NODE_UP ? node->incarnation : 0);
+    }
+    return shape | 1;
+}
+
+static void want_snapshot_if_due(struct cut_leader *leader, const struct view *view,
+                                 const struct cut_clock *clock, struct cut_news *news)
+{
+    const uint64_t shape = find_shape(view);
+    if (leader->snapshot_ms == 0 || news->wanted >= news->saved) {
+        leader->snapshot_ms = clock->now_ms;
+    }
+    const bool is_time = clock->snapshot_every_ms != 0 &&
+                         clock->now_ms >= leader->snapshot_ms + clock->snapshot_every_ms;
+    if (is_time || (shape != 0 && shape != leader->shape)) {
+        leader->shape = shape != 0 ? shape : leader->shape;
+        news->wanted = clock->counter;
+    }
+}
+
+static void begin_stage(struct cut_leader *leader, enum cut_message_kind kind, uint64_t now_ms)
+{
+    leader->round.kind = (uint8_t)kind;
+    leader->stage_ms = now_ms;
+    memset(leader->states, CUT_SILENT, sizeof(leader->states));
+}
+
+static bool begin_round(struct cut_leader *leader, const struct view *view,
+                        const struct cut_clock *clock, struct cut_news *news)
+{
+    const bool is_awaited = news->wanted >= news->saved && news->wanted >= news->failed;
+    if (clock->now_ms < leader->began_ms + (is_awaited ? HURRY_MS : CUT_PERIOD_MS)) {
+        return false;
+    }
+    const bool takes_snapshots = view->persistence.mode == PERSIST_SNAPSHOT;
+    if (takes_snapshots) {
+        want_snapshot_if_due(leader, view, clock, news);
+    }
+    leader->round = (struct cut_message){.logs = !takes_snapshots || news->wanted >= news->saved,
+                                         .epoch = view->epoch,
+                                         .cut = clock->counter + 1,
+                                         .wall_ms = clock->wall_ms};
+    leader->began_ms = clock->now_ms;
+    leader->rewritten = UINT64_MAX;
+    begin_stage(leader, CUT_PASS, clock->now_ms);
+    return true;
+}
+
+static void note_covered(const struct cut_leader *leader, const struct view *view,
+                         struct cut_news *news)
+{
+    struct cut_news now = {.covered = leader->round.cut, .covered_ms = leader->round.wall_ms};
+    if (!leader->was_preparing) {
+        now.saved = now.covered;
+        now.saved_ms = now.covered_ms;
+    }
+    if (!any_is(leader, view, CUT_SILENT) && !any_is(leader, view, CUT_PREPARING) &&
+        !any_is(leader, view, CUT_FAILING)) {
+        now.everywhere = now.covered;
+    }
+    cut_news_merge(news, &now);
+}
+
+/* Returns the next stage. */
+static enum cut_message_kind after_pass(struct cut_leader *leader, const struct view *view,
+                                        struct cut_news *news)
+{
+    if (!leader->round.logs) {
+        return CUT_NEWS;
+    }
+    cut_news_merge(news, &(struct cut_news){.rewritten = leader->rewritten});
+    leader->was_preparing = any_is(leader, view, CUT_PREPARING);
+    if (!covers(leader, view, is_ready)) {
+        news->failed = covers(leader, view, may_get_ready) ? news->failed : leader->round.cut;
+        return CUT_NEWS;
+    }
+    if (leader->was_preparing && view->persistence.mode == PERSIST_SNAPSHOT) {
+        return CUT_NEWS;
+    }
+    if (!any_is(leader, view, CUT_READY) && news->durable >= persistence_first_count(view->epoch)) {
+        note_covered(leader, view, news);
+        return CUT_NEWS;
+    }
+    return CUT_CLAIM;
+}
+
+/* 0 = it stays in this one. */
+static enum cut_message_kind next_stage(struct cut_leader *leader, const struct view *view,
+                                        uint64_t now_ms, struct cut_news *news)
+{
+    const bool all_answered = !any_is(leader, view, CUT_SILENT);
+    if (leader->round.kind == CUT_PASS) {
+        return all_answered ? after_pass(leader, view, news) : 0;
+    }
+    if (!all_answered && now_ms < leader->stage_ms + CLAIM_WAIT_MS) {
+        return 0;
+    }
+    if (!covers(leader, view, is_ready)) {
+        return all_answered ? CUT_NEWS : 0;
+    }
+    news->durable = leader->round.cut;
+    note_covered(leader, view, news);
+    return CUT_NEWS;
+}
+
+bool cut_leader_step(struct cut_leader *leader, const struct view *view,
+                     const struct cut_clock *clock, struct cut_news *news, struct cut_message *out)
+{
+    if (leader->round.epoch != view->epoch) {
+        leader->round.kind = 0;
+        leader->began_ms = 0;
+    }
+    if (leader->round.kind == 0) {
+        if (!begin_round(leader, view, clock, news)) {
+            return false;
+        }
+    } else {
+        const enum cut_message_kind next = next_stage(leader, view, clock->now_ms, news);
+        if (next != 0) {
+            begin_stage(leader, next, clock->now_ms);
+        } else if (clock->now_ms < leader->sent_ms + REPEAT_MS) {
+            return false;
+        }
+    }
+    leader->sent_ms = clock->now_ms;
+    *out = leader->round;
+    if (leader->round.kind == CUT_NEWS) {
+        leader->round.kind = 0;
+    }
+    return true;
+}

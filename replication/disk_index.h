@@ -1,0 +1,78 @@
+/*
+ * What a node's files can give. One pass over them builds the index; a second one visits the
+ * operations that bring slots to a chosen state. Pure; one owner.
+ *
+ * A slot's *chain* is a whole copy, as a refill sends it, and the effects after it. A chain that
+ * was loaded goes on after an OP_STORED_RESUME; what lay between is void.
+ *
+ *      BEGIN keys END  effect effect | effect effect   RESUME  effect ...
+ *                                    └─── the cut ◄──────┘
+ */
+#ifndef TORC_REPLICATION_DISK_INDEX_H
+#define TORC_REPLICATION_DISK_INDEX_H
+
+#include "replication/disk_reader.h"
+#include "replication/op.h"
+
+#define DISK_CLAIMS_KEPT 16 /* the latest ones, and that of the durable cut */
+
+/* A state of a slot: by the operations before a place whose counts are below a limit. */
+struct disk_target {
+    uint64_t place; /* 0 = none */
+    uint64_t limit;
+};
+
+struct placed_claim {
+    struct disk_claim claim;
+    uint64_t place;
+};
+
+struct disk_damage {
+    uint64_t place; /* nothing is known from here to the end of that segment */
+    int error;      /* see segment_reader_next */
+};
+
+struct disk_index {
+    uint32_t first, last; /* segments */
+    uint64_t end;         /* the place after everything */
+    uint64_t bytes;       /* of good batches */
+    uint64_t key_count;   /* operations of whole copies that bring keys */
+    uint64_t effect_count;
+    struct buf damages; /* struct disk_damage each */
+    size_t claim_count;
+    struct placed_claim claims[DISK_CLAIMS_KEPT]; /* the oldest first */
+
+    struct buf anchors;          /* where chains begin, go on and end */
+    uint32_t newest[SLOT_COUNT]; /* 1 + the index of the slot's last anchor; 0 = none */
+    uint64_t begun[SLOT_COUNT];  /* place of a whole copy that has not ended yet */
+    struct buf ends;             /* of the segments, u64 each */
+};
+
+/* Reads the segments `first` to `last`; none if first > last. `synced` is a place that they are
+ * known to reach, or 0. Damage is no error. TORC_ENOMEM, TORC_ECLOSED. */
+int disk_index_create(const struct disk_source *source, uint32_t first, uint32_t last,
+                      uint64_t synced, struct disk_index **out) TORC_MUST_USE;
+void disk_index_destroy(struct disk_index *index); /* NULL is allowed */
+
+/* Borrowed. */
+const struct disk_damage *disk_index_damages(const struct disk_index *index, size_t *count);
+
+/* All that was written of a slot. */
+struct disk_target disk_index_all(const struct disk_index *index);
+/* All before the first damage. */
+struct disk_target disk_index_before_damage(const struct disk_index *index);
+/* The slot at a cut; none if no claim has it. A claim before damage does not count, because a
+ * later cut may have been durable. */
+struct disk_target disk_index_cut(const struct disk_index *index, uint16_t slot, uint64_t cut);
+/* The oldest segment that is needed to give that state. 0: the files cannot give it. */
+uint32_t disk_index_needs(const struct disk_index *index, uint16_t slot, struct disk_target target);
+
+/* The payload is borrowed until it returns, and may be written to. */
+typedef void disk_op_visitor(void *context, const struct op *op);
+/* Visits the operations for targets[slot], of all slots in one pass. Each target is none, or one
+ * that the files can give. Errors are those of segment_reader_next. */
+int disk_index_visit(const struct disk_index *index, const struct disk_source *source,
+                     const struct disk_target targets[SLOT_COUNT], disk_op_visitor *visit,
+                     void *context) TORC_MUST_USE;
+
+#endif

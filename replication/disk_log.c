@@ -1,0 +1,266 @@
+#include "replication/disk_log.h"
+
+#include "base/error.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SPARE_MAX 4
+
+/* ---- batches ---- */
+
+static struct disk_batch *create_empty(size_t capacity)
+{
+    struct disk_batch *batch = calloc(1, sizeof(*batch));
+    if (batch == NULL || buf_reserve(&batch->bytes, capacity) != TORC_OK) {
+        free(batch);
+        return NULL;
+    }
+    return batch;
+}
+
+static void begin_batch(struct disk_batch *batch, enum batch_kind kind)
+{
+    batch->kind = (uint8_t)kind;
+    buf_reset(&batch->bytes, SIZE_MAX);
+    buf_commit(&batch->bytes, BATCH_HEADER_SIZE);
+}
+
+struct disk_batch *disk_batch_create(const struct op *op)
+{
+    struct disk_batch *batch = create_empty(BATCH_HEADER_SIZE + op_size(op));
+    if (batch != NULL) {
+        begin_batch(batch, BATCH_OPS);
+        op_encode(&batch->bytes, op);
+    }
+    return batch;
+}
+
+void disk_batch_destroy(struct disk_batch *batch)
+{
+    if (batch != NULL) {
+        buf_deinit(&batch->bytes);
+        free(batch);
+    }
+}
+
+static void enqueue(struct disk_log *log, struct disk_batch *batch)
+{
+    batch->next = NULL;
+    batch->segment = log->segment;
+    *(log->last == NULL ? &log->first : &log->last->next) = batch;
+    log->last = batch;
+    log->queued += buf_size(&batch->bytes);
+}
+
+/* False: the log is broken. */
+static bool add_batch(struct disk_log *log, enum batch_kind kind)
+{
+    struct disk_batch *batch = log->spare;
+    if (batch != NULL) {
+        log->spare = batch->next;
+        log->spare_count--;
+    } else {
+        batch = create_empty(DISK_BATCH_SIZE);
+    }
+    if (batch == NULL) {
+        disk_log_break(log);
+        return false;
+    }
+    begin_batch(batch, kind);
+    enqueue(log, batch);
+    return true;
+}
+
+struct disk_batch *disk_log_take(struct disk_log *log)
+{
+    struct disk_batch *all = log->first;
+    log->first = log->last = NULL;
+    return all;
+}
+
+struct disk_batch *disk_log_give_back(struct disk_log *log, struct disk_batch *batch)
+{
+    log->queued -= buf_size(&batch->bytes);
+    if (!log->is_open || log->spare_count == SPARE_MAX || batch->bytes.capacity < DISK_BATCH_SIZE ||
+        batch->bytes.capacity > 2 * (size_t)DISK_BATCH_SIZE) {
+        return batch;
+    }
+    batch->next = log->spare;
+    log->spare = batch;
+    log->spare_count++;
+    return NULL;
+}
+
+/* ---- eras ---- */
+
+void disk_log_open(struct disk_log *log, uint32_t segment)
+{
+    assert(!log->is_open);
+    log->is_open = true;
+    log->is_broken = false;
+    log->era++;
+    log->segment = segment;
+    log->claim_segment = 0;
+}
+
+void disk_log_close(struct disk_log *log)
+{
+    log->is_open = false;
+    for (; log->spare != NULL; log->spare_count--) {
+        struct disk_batch *batch = log->spare;
+        log->spare = batch->next;
+        disk_batch_destroy(batch);
+    }
+}
+
+void disk_log_break(struct disk_log *log)
+{
+    disk_log_close(log);
+    log->is_broken = true;
+    for (struct disk_batch *batch = disk_log_take(log); batch != NULL;) {
+        struct disk_batch *next = batch->next;
+        disk_batch_destroy(disk_log_give_back(log, batch));
+        batch = next;
+    }
+}
+
+void disk_log_deinit(struct disk_log *log)
+{
+    disk_log_break(log);
+}
+
+/* ---- operations ---- */
+
+/* Follows what the operation does to the chain. False: it belongs to none. */
+static bool follow(struct disk_log *log, const struct op *op, enum disk_cause cause)
+{
+    struct disk_chain *chain = &log->chains[op->slot];
+    const bool goes_on = chain->era == log->era;
+    if (op->kind == OP_EFFECT || (op->kind == OP_REFILL_END && (op->flags & OP_FLAG_KEEP) != 0)) {
+        if ((op->flags & OP_FLAG_MISSED) != 0) {
+            chain->since_count = op->view_epoch; /* it was made at a lower count */
+        }
+        return goes_on;
+    }
+    if (op->kind == OP_STORED_GONE) {
+        *chain = (struct disk_chain){0};
+        return true;
+    }
+    if (op->kind == OP_REFILL_BEGIN) {
+        chain->refill_era = (op->flags & OP_FLAG_LAST) == 0 ? log->era : 0;
+        chain->refill_segment = log->segment;
+        return chain->refill_era != 0;
+    }
+    if (chain->refill_era != log->era) {
+        assert(!goes_on || cause == DISK_CHECKPOINT); /* no chain begins during a refill */
+        return false;
+    }
+    if (op->kind == OP_REFILL_END) {
+        const bool is_same = goes_on && cause == DISK_CHECKPOINT;
+        *chain = (struct disk_chain){.era = log->era,
+                                     .base_segment = chain->refill_segment,
+                                     .since_count = is_same ? chain->since_count : op->view_epoch,
+                                     .base_count = op->view_epoch};
+    }
+    return true;
+}
+
+static void append(struct disk_log *log, const struct op *op, struct disk_batch **large)
+{
+    const size_t size = op_size(op);
+    const struct disk_batch *last = log->last;
+    if (log->queued > log->queued_max) {
+        disk_log_break(log);
+        return;
+    }
+    log->effect_bytes += op->kind == OP_EFFECT ? size : 0;
+    log->highest_count = op->view_epoch > log->highest_count ? op->view_epoch : log->highest_count;
+    if (large != NULL && *large != NULL) {
+        enqueue(log, *large);
+        *large = NULL;
+        return;
+    }
+    const bool fits = last != NULL && last->kind == BATCH_OPS && last->segment == log->segment &&
+                      buf_room(&last->bytes) >= size;
+    if (!fits && !add_batch(log, BATCH_OPS)) {
+        return;
+    }
+    const size_t before = buf_size(&log->last->bytes);
+    op_encode(&log->last->bytes, op);
+    log->queued += buf_size(&log->last->bytes) - before;
+    if (log->last->bytes.failed) {
+        disk_log_break(log);
+    }
+}
+
+void disk_log_add(struct disk_log *log, const struct op *op, enum disk_cause cause,
+                  struct disk_batch **large)
+{
+    log->position += op_size(op);
+    if (log->is_open && follow(log, op, cause)) {
+        append(log, op, large);
+    }
+}
+
+void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_segment)
+{
+    assert(op->kind == OP_STORED_RESUME);
+    log->position += op_size(op);
+    if (log->is_open) {
+        log->chains[op->slot] = (struct disk_chain){.era = log->era,
+                                                    .base_segment = base_segment,
+                                                    .since_count = op->view_epoch,
+                                                    .base_count = op->view_epoch};
+        append(log, op, NULL);
+    }
+}
+
+/* ---- cuts ---- */
+
+void disk_log_claim(struct disk_log *log, const struct disk_claim *claim)
+{
+    log->position += BATCH_HEADER_SIZE;
+    if (!log->is_open || !add_batch(log, BATCH_CLAIM)) {
+        return;
+    }
+    const bool same_sets =
+        log->claim_segment == log->segment &&
+        memcmp(&claim->slots, &log->claim.slots, sizeof(claim->slots)) == 0 &&
+        memcmp(&claim->left_out, &log->claim.left_out, sizeof(claim->left_out)) == 0;
+    disk_claim_encode(claim, same_sets, &log->last->bytes);
+    log->queued += buf_size(&log->last->bytes) - BATCH_HEADER_SIZE;
+    log->claim = *claim;
+    log->claim_segment = log->segment;
+    if (log->last->bytes.failed) {
+        disk_log_break(log);
+    }
+}
+
+bool disk_log_can_claim(const struct disk_log *log, const struct slot_set *slots, uint64_t cut)
+{
+    bool can = log->is_open;
+    for (unsigned slot = 0; slot < SLOT_COUNT && can; slot++) {
+        can = !slot_set_has(slots, slot) ||
+              (disk_log_has_chain(log, slot) && log->chains[slot].since_count < cut);
+    }
+    return can;
+}
+
+uint32_t disk_log_needs(const struct disk_log *log, uint64_t cut)
+{
+    uint32_t oldest = log->is_open ? log->segment : 0;
+    for (unsigned slot = 0; slot < SLOT_COUNT && oldest > 0; slot++) {
+        const struct disk_chain *chain = &log->chains[slot];
+        if (chain->era == log->era && chain->base_count >= cut && chain->since_count < cut) {
+            oldest = 0;
+        } else if (chain->era == log->era && chain->base_segment < oldest) {
+            oldest = chain->base_segment;
+        }
+        if (chain->refill_era == log->era && chain->refill_segment < oldest) {
+            oldest = chain->refill_segment;
+        }
+    }
+    return oldest;
+}

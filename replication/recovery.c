@@ -1,0 +1,449 @@
+#include "replication/recovery.h"
+
+#include "base/codec.h"
+#include "base/error.h"
+
+#include <string.h>
+
+#define FLAG_ACCEPTS_LOSS 1
+#define FLAG_WHOLE 2
+#define FLAG_DAMAGED 4
+
+/* ---- holdings ---- */
+
+static const struct held_cut *find_cut(const struct holdings *holdings, uint64_t cut)
+{
+    for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
+        if (holdings->cuts[i].cut == cut) {
+            return &holdings->cuts[i];
+        }
+    }
+    return NULL;
+}
+
+void holdings_read_index(struct holdings *holdings, const struct disk_index *index)
+{
+    holdings->is_damaged = buf_size(&index->damages) > 0;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        slot_set_put(&holdings->on_file, slot,
+                     disk_index_needs(index, (uint16_t)slot, disk_index_all(index)) != 0);
+    }
+    holdings->cut_count = 0;
+    for (size_t i = 0; i < index->claim_count; i++) {
+        const struct disk_claim *claim = &index->claims[i].claim;
+        if (find_cut(holdings, claim->cut) != NULL) {
+            continue;
+        }
+        struct held_cut *held = &holdings->cuts[holdings->cut_count++];
+        held->cut = claim->cut;
+        held->left_out = claim->left_out;
+        for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+            const struct disk_target target = disk_index_cut(index, (uint16_t)slot, claim->cut);
+            slot_set_put(&held->slots, slot, disk_index_needs(index, (uint16_t)slot, target) != 0);
+        }
+    }
+}
+
+void holdings_drop_files(struct holdings *holdings, const struct slot_set *slots)
+{
+    for (size_t at = 0; at < sizeof(slots->bits); at++) {
+        holdings->is_damaged = holdings->is_damaged || slots->bits[at] != 0;
+        holdings->on_file.bits[at] &= (uint8_t)~slots->bits[at];
+        for (size_t i = 0; i < holdings->cut_count; i++) {
+            holdings->cuts[i].slots.bits[at] &= (uint8_t)~slots->bits[at];
+        }
+    }
+}
+
+/* Most sets are empty, or equal to the one before. */
+static void write_set(struct buf *out, const struct slot_set *set, const struct slot_set *likely)
+{
+    const bool differs = memcmp(set, likely, sizeof(*set)) != 0;
+    write_u8(out, differs);
+    buf_append(out, set, differs ? sizeof(*set) : 0);
+}
+
+static void read_set(struct reader *reader, struct slot_set *set, const struct slot_set *likely)
+{
+    *set = *likely;
+    if (read_u8(reader) != 0) {
+        read_raw(reader, set, sizeof(*set));
+    }
+}
+
+static const struct slot_set no_slots;
+
+void holdings_encode(const struct holdings *holdings, struct buf *out)
+{
+    write_u8(out, (uint8_t)((holdings->accepts_loss ? FLAG_ACCEPTS_LOSS : 0) |
+                            (holdings->is_whole ? FLAG_WHOLE : 0) |
+                            (holdings->is_damaged ? FLAG_DAMAGED : 0)));
+    write_set(out, &holdings->in_memory, &no_slots);
+    write_set(out, &holdings->restored, &no_slots);
+    write_set(out, &holdings->on_file, &no_slots);
+    write_u8(out, (uint8_t)holdings->cut_count);
+    for (size_t i = 0; i < holdings->cut_count; i++) {
+        const struct held_cut *held = &holdings->cuts[i];
+        write_u64(out, held->cut);
+        write_set(out, &held->slots, i == 0 ? &holdings->on_file : &held[-1].slots);
+        write_set(out, &held->left_out, i == 0 ? &no_slots : &held[-1].left_out);
+    }
+}
+
+int holdings_decode(struct bytes input, struct holdings *out)
+{
+    struct reader reader;
+    reader_init(&reader, input);
+    const uint8_t flags = read_u8(&reader);
+    out->accepts_loss = (flags & FLAG_ACCEPTS_LOSS) != 0;
+    out->is_whole = (flags & FLAG_WHOLE) != 0;
+    out->is_damaged = (flags & FLAG_DAMAGED) != 0;
+    read_set(&reader, &out->in_memory, &no_slots);
+    read_set(&reader, &out->restored, &no_slots);
+    read_set(&reader, &out->on_file, &no_slots);
+    out->cut_count = read_u8(&reader);
+    if (out->cut_count > DISK_CLAIMS_KEPT) {
+        return TORC_ECORRUPT;
+    }
+    for (size_t i = 0; i < out->cut_count; i++) {
+        struct held_cut *held = &out->cuts[i];
+        held->cut = read_u64(&reader);
+        read_set(&reader, &held->slots, i == 0 ? &out->on_file : &held[-1].slots);
+        read_set(&reader, &held->left_out, i == 0 ? &no_slots : &held[-1].left_out);
+    }
+    return reader_finish(&reader);
+}
+
+/* ---- what is known of a slot ---- */
+
+struct survey {
+    const struct view *view;
+    const struct holdings *const *all;
+    int self;
+    bool accepts_loss;
+    struct slot_set left_out; /* of the cut of the view's recovery */
+};
+
+struct slot_facts {
+    uint16_t slot;
+    uint64_t last_up;
+    size_t holder_count;
+    uint16_t holders[COPIES_MAX];
+    int absent;                             /* a holder that is down; -1 = none */
+    bool is_kept;                           /* an owner is up, or a holder has it in memory */
+    bool is_decided;                        /* the view's recovery holds for it */
+    bool whole, on_file, restored, damaged; /* of any holder */
+};
+
+static bool is_whole_at(const struct holdings *holdings, uint16_t slot)
+{
+    return holdings->is_whole && slot_set_has(&holdings->on_file, slot);
+}
+
+static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
+{
+    struct slot_facts facts = {
+        .slot = slot, .last_up = view_slot_last_up(survey->view, slot), .absent = -1};
+    facts.is_kept = facts.last_up == UINT64_MAX;
+    facts.is_decided = facts.last_up < survey->view->persistence.recovery.epoch;
+    facts.holder_count = facts.is_kept ? 0 : view_last_holders(survey->view, slot, facts.holders);
+    for (size_t i = 0; i < facts.holder_count; i++) {
+        const struct holdings *holder = survey->all[facts.holders[i]];
+        if (holder == NULL) {
+            facts.absent = facts.holders[i];
+            continue;
+        }
+        facts.is_kept = facts.is_kept || slot_set_has(&holder->in_memory, slot);
+        facts.whole = facts.whole || is_whole_at(holder, slot);
+        facts.on_file = facts.on_file || slot_set_has(&holder->on_file, slot);
+        facts.restored = facts.restored || slot_set_has(&holder->restored, slot);
+        facts.damaged = facts.damaged || holder->is_damaged;
+    }
+    return facts;
+}
+
+static bool is_holder(const struct slot_facts *facts, int node)
+{
+    bool found = false;
+    for (size_t i = 0; i < facts->holder_count; i++) {
+        found = found || facts->holders[i] == node;
+    }
+    return found;
+}
+
+static bool leads(const struct survey *survey, uint16_t slot)
+{
+    uint16_t owners[COPIES_MAX];
+    return view_owners(survey->view, slot, owners) > 0 && owners[0] == survey->self;
+}
+
+static void wait_for_holder(const struct slot_facts *facts, struct recovery_plan *plan)
+{
+    slot_set_put(&plan->waiting, facts->slot, true);
+    plan->awaited = facts->absent;
+}
+
+/* ---- one slot ---- */
+
+/* No file gives the slot as it should be. */
+static enum load_kind do_without(const struct survey *survey, const struct slot_facts *facts,
+                                 bool was_on_file, struct recovery_plan *plan)
+{
+    if (facts->absent >= 0) {
+        wait_for_holder(facts, plan);
+    } else if (!was_on_file) {
+        return leads(survey, facts->slot) ? LOAD_EMPTY : LOAD_NOTHING;
+    } else if (survey->accepts_loss) {
+        return is_holder(facts, survey->self) ? LOAD_SALVAGE : LOAD_NOTHING;
+    } else {
+        slot_set_put(&plan->stuck, facts->slot, true);
+    }
+    return LOAD_NOTHING;
+}
+
+/* Of short copies all are loaded, and the new primary takes the one that goes furthest. */
+static enum load_kind plan_undecided(const struct survey *survey, const struct slot_facts *facts,
+                                     struct recovery_plan *plan)
+{
+    const struct holdings *own = survey->all[survey->self];
+    const bool has_it = is_holder(facts, survey->self) && slot_set_has(&own->on_file, facts->slot);
+    if (facts->whole) {
+        return has_it && own->is_whole ? LOAD_ALL : LOAD_NOTHING;
+    }
+    if (facts->absent < 0 && (facts->on_file || facts->restored)) {
+        return has_it ? LOAD_ALL : LOAD_NOTHING;
+    }
+    return do_without(survey, facts, facts->damaged, plan);
+}
+
+static bool claims(const struct holdings *holdings, uint64_t cut, uint16_t slot)
+{
+    const struct held_cut *held = find_cut(holdings, cut);
+    return held != NULL && slot_set_has(&held->slots, slot);
+}
+
+/* How that node could give the slot for the view's recovery. */
+static enum load_kind find_supply(const struct survey *survey, const struct slot_facts *facts,
+                                  int node)
+{
+    const struct recovery *recovery = &survey->view->persistence.recovery;
+    const struct holdings *holdings = survey->all[node];
+    const uint16_t slot = facts->slot;
+    if (claims(holdings, recovery->result, slot)) {
+        return LOAD_RESULT;
+    }
+    if (claims(holdings, recovery->cut, slot)) {
+        return LOAD_CUT;
+    }
+    if (holdings == NULL || !is_holder(facts, node) || !slot_set_has(&holdings->on_file, slot)) {
+        return LOAD_NOTHING;
+    }
+    const bool was_served = persistence_first_count(facts->last_up) >= recovery->result;
+    if (recovery->cut == RECOVER_WHOLE) {
+        return holdings->is_whole && !was_served ? LOAD_ALL : LOAD_NOTHING;
+    }
+    return slot_set_has(&survey->left_out, slot) ? LOAD_BELOW_CUT : LOAD_NOTHING;
+}
+
+static bool supplies(const struct survey *survey, const struct slot_facts *facts, int node)
+{
+    const struct holdings *holdings = survey->all[node];
+    return holdings != NULL && (slot_set_has(&holdings->restored, facts->slot) ||
+                                find_supply(survey, facts, node) != LOAD_NOTHING);
+}
+
+/* Others than its holders load a slot only if no holder can. */
+static enum load_kind plan_decided(const struct survey *survey, const struct slot_facts *facts,
+                                   struct recovery_plan *plan)
+{
+    bool is_supplied = false;
+    for (size_t i = 0; i < facts->holder_count && !is_supplied; i++) {
+        is_supplied = supplies(survey, facts, facts->holders[i]);
+    }
+    if (is_supplied) {
+        return is_holder(facts, survey->self) ? find_supply(survey, facts, survey->self)
+                                              : LOAD_NOTHING;
+    }
+    for (int node = 0; node < (int)survey->view->node_count; node++) {
+        if (supplies(survey, facts, node)) {
+            return find_supply(survey, facts, survey->self);
+        }
+    }
+    const bool was_on_file = facts->holder_count > 0 &&
+                             survey->view->persistence.recovery.cut != RECOVER_NOTHING &&
+                             (facts->damaged || !slot_set_has(&survey->left_out, facts->slot));
+    return do_without(survey, facts, was_on_file, plan);
+}
+
+/* ---- when no node has kept its memory ---- */
+
+/* Sets *lacking to the slots of `needed` that the cut neither has nor leaves out. */
+static unsigned count_lacking(const struct survey *survey, const struct slot_set *needed,
+                              uint64_t cut, struct slot_set *lacking)
+{
+    struct slot_set covered = {0};
+    for (size_t i = 0; i < survey->view->node_count; i++) {
+        const struct held_cut *held = find_cut(survey->all[i], cut);
+        if (held != NULL) {
+            slot_set_join(&covered, &held->slots);
+            slot_set_join(&covered, &held->left_out);
+        }
+    }
+    for (size_t i = 0; i < sizeof(covered.bits); i++) {
+        lacking->bits[i] = needed->bits[i] & (uint8_t)~covered.bits[i];
+    }
+    return slot_set_count(lacking);
+}
+
+/* The highest cut that any node names below `above`; 0 = none. */
+static uint64_t next_cut(const struct survey *survey, uint64_t above)
+{
+    uint64_t highest = 0;
+    for (size_t i = 0; i < survey->view->node_count; i++) {
+        for (size_t j = 0; survey->all[i] != NULL && j < survey->all[i]->cut_count; j++) {
+            const uint64_t cut = survey->all[i]->cuts[j].cut;
+            highest = cut < above && cut > highest ? cut : highest;
+        }
+    }
+    return highest;
+}
+
+/* 0 = there is none; then *lacking is what the best one lacks. */
+static uint64_t find_common_cut(const struct survey *survey, const struct slot_set *needed,
+                                struct slot_set *lacking)
+{
+    *lacking = *needed;
+    for (uint64_t cut = next_cut(survey, UINT64_MAX); cut != 0; cut = next_cut(survey, cut)) {
+        struct slot_set here;
+        const unsigned count = count_lacking(survey, needed, cut, &here);
+        if (count == 0) {
+            return cut;
+        }
+        if (count < slot_set_count(lacking)) {
+            *lacking = here;
+        }
+    }
+    return 0;
+}
+
+/* Of the slots that the view's recovery does not hold for, unless said. */
+struct census {
+    bool any_kept;    /* of all slots */
+    bool any_decided; /* the same */
+    bool any, all_whole, damaged;
+    struct slot_set held; /* they have holders */
+};
+
+static struct census take_census(const struct survey *survey, struct recovery_plan *plan)
+{
+    struct census census = {.all_whole = true};
+    for (uint32_t slot = 0; slot < SLOT_COUNT && !census.any_kept; slot++) {
+        const struct slot_facts facts = look_at(survey, (uint16_t)slot);
+        census.any_kept = facts.is_kept;
+        census.any_decided = census.any_decided || facts.is_decided;
+        if (facts.is_decided) {
+            continue;
+        }
+        census.any = true;
+        census.all_whole = census.all_whole && (facts.whole || facts.holder_count == 0);
+        census.damaged = census.damaged || facts.damaged;
+        slot_set_put(&census.held, slot, facts.holder_count > 0);
+        if (facts.absent >= 0) {
+            wait_for_holder(&facts, plan);
+        }
+    }
+    return census;
+}
+
+/* True if nothing can be loaded now, and the plan says why. */
+static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
+{
+    const struct census census = take_census(survey, plan);
+    if (census.any_kept || !census.any || (census.any_decided && census.all_whole)) {
+        return false;
+    }
+    if (census.all_whole) {
+        plan->wish = (struct persistence_wish){WISH_RECOVERY, RECOVER_WHOLE};
+        return true;
+    }
+    if (plan->awaited >= 0) {
+        return true; /* it may have its memory, or a later cut */
+    }
+    if (census.any_decided) {
+        plan->wish.kind = WISH_RECOVERY_AGAIN; /* no cut is made during a recovery */
+        return true;
+    }
+    struct slot_set lacking;
+    const uint64_t cut = find_common_cut(survey, &census.held, &lacking);
+    if (cut != 0 || (!survey->view->persistence.has_cut && !census.damaged)) {
+        plan->wish = (struct persistence_wish){WISH_RECOVERY, cut != 0 ? cut : RECOVER_NOTHING};
+        return true;
+    }
+    plan->stuck = lacking;
+    return !survey->accepts_loss;
+}
+
+/* ---- all slots ---- */
+
+void recovery_plan(const struct view *view, int self, const struct holdings *const *all,
+                   struct recovery_plan *plan)
+{
+    struct survey survey = {.view = view, .all = all, .self = self};
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct held_cut *held = find_cut(all[i], view->persistence.recovery.cut);
+        survey.accepts_loss = survey.accepts_loss || (all[i] != NULL && all[i]->accepts_loss);
+        if (held != NULL) {
+            slot_set_join(&survey.left_out, &held->left_out);
+        }
+    }
+    *plan = (struct recovery_plan){.awaited = -1};
+    if (must_decide(&survey, plan)) {
+        return;
+    }
+    *plan = (struct recovery_plan){.awaited = -1};
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        const struct slot_facts facts = look_at(&survey, (uint16_t)slot);
+        if (facts.is_kept || slot_set_has(&all[self]->restored, slot)) {
+            continue;
+        }
+        slot_set_put(&plan->decided, slot, facts.is_decided);
+        plan->loads[slot] = (uint8_t)(facts.is_decided ? plan_decided(&survey, &facts, plan)
+                                                       : plan_undecided(&survey, &facts, plan));
+    }
+}
+
+struct disk_target recovery_target(const struct recovery *recovery, const struct disk_index *index,
+                                   uint16_t slot, enum load_kind kind)
+{
+    struct disk_target first = {0};
+    struct disk_target second = {0};
+    switch (kind) {
+    case LOAD_NOTHING:
+    case LOAD_EMPTY: return first;
+    case LOAD_RESULT: return disk_index_cut(index, slot, recovery->result);
+    case LOAD_CUT: return disk_index_cut(index, slot, recovery->cut);
+    case LOAD_ALL: return disk_index_all(index);
+    case LOAD_BELOW_CUT:
+        first = second = disk_index_all(index);
+        first.limit = recovery->cut;
+        break;
+    case LOAD_SALVAGE:
+        first = disk_index_all(index);
+        second = disk_index_before_damage(index);
+        break;
+    }
+    if (disk_index_needs(index, slot, first) != 0) {
+        return first;
+    }
+    return disk_index_needs(index, slot, second) != 0 ? second : (struct disk_target){0};
+}
+
+bool recovery_is_under_way(const struct view *view)
+{
+    const uint64_t epoch = view->persistence.recovery.epoch;
+    bool any = false;
+    for (uint32_t slot = 0; slot < SLOT_COUNT && epoch != 0 && !any; slot++) {
+        any = view_slot_last_up(view, (uint16_t)slot) < epoch;
+    }
+    return any;
+}
