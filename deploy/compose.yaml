@@ -16,6 +16,7 @@ x-node: &node
     - torc-node
     - --bind=0.0.0.0
     - --state-dir=/var/lib/torc
+    # - --persist=everysec # keeps the keys in the volumes: see docs/persistence.md
     - --join=torc-1:7001,torc-2:7001,torc-3:7001
     - --bootstrap=yes
     - --sentinel-port=26379
@@ -26,7 +27,7 @@ x-node: &node
       condition: service_completed_successfully
   mem_limit: 1g # the node uses 80 % of it
   restart: unless-stopped
-  stop_grace_period: 90s # longer than --leave-timeout
+  stop_grace_period: 5m # for --leave-timeout and a last snapshot
 
 services:
   # Draws the cluster secret and the password, once.

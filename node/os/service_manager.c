@@ -11,7 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define EXIT_MARGIN_S 60     /* after the hand-over: to say goodbye and to free the data */
+#define EXIT_MARGIN_S 270    /* after the hand-over: for a last snapshot, and to free the data */
 #define SEND_LIMIT_US 200000 /* the caller also renews the lease, and must not wait for long */
 
 /* Returns 0, or an error number. A name that begins with '@' is in the abstract namespace. */

@@ -72,6 +72,8 @@ def test_up_is_idempotent_grows_and_down_leaves_nothing(dev):
 
     code, text = dev("up", "--secure")
     assert code != 0 and "not secure" in text
+    code, text = dev("up", "--persist")
+    assert code != 0 and "do not persist" in text
 
     pids = dev.pids()
     code, text = dev("down")
@@ -107,6 +109,19 @@ def test_up_secure(dev):
         redis.Redis(port=dev.port + 2).get("hello")
     with pytest.raises(redis.AuthenticationError):
         redis.Redis(port=dev.port + 2, ssl=True, ssl_ca_certs=files / "ca.crt").get("hello")
+    assert dev("down")[0] == 0 and not dev.folder.exists()
+
+
+def test_up_persist_survives_stop(dev):
+    code, text = dev("up", "--persist", "--nodes", 2)
+    assert code == 0 and "./dev stop" in text, text
+    redis.Redis(port=dev.port + 1).set("hello", "world")
+    pids = dev.pids()
+    code, text = dev("stop")
+    assert code == 0 and not any(runs(pid) for pid in pids.values()), text
+    code, text = dev("up")
+    assert code == 0 and dev.pids().keys() == pids.keys(), text
+    assert redis.Redis(port=dev.port + 2).get("hello") == b"world"
     assert dev("down")[0] == 0 and not dev.folder.exists()
 
 
@@ -152,7 +167,7 @@ def test_help_fits_a_screen_and_explains_each_verb(dev):
     code, text = dev("help")
     assert code == 0
     screens = [text]
-    for verb in ("up", "down", "test", "lint", "bench", "fuzz", "sim", "package", "clean", "help"):
+    for verb in ("up", "stop", "down", "test", "lint", "bench", "fuzz", "sim", "package", "clean", "help"):
         assert re.search(rf"^  {verb}\b.{{20,}}$", text, re.MULTILINE)
         code, details = dev("help", verb)
         assert code == 0 and details.startswith(f"usage: ./dev {verb}")

@@ -100,6 +100,16 @@ def test_a_pod_finds_the_others_its_files_and_time_to_stop(chart):
     assert dict(dockerfile())["USER"] == "{runAsUser}:{runAsGroup}".format(**chart.pod["securityContext"])
 
 
+def test_a_chart_that_persists_keeps_its_volumes_when_it_is_scaled():
+    def persistence(name):
+        chart = Chart(name)
+        return (as_options(chart.arguments(0, "")).get("--persist"),
+                chart.stateful_set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenScaled"])
+
+    assert persistence("default") == (None, "Delete")
+    assert persistence("full") == ("everysec", "Retain")
+
+
 def test_options_reach_the_node_as_they_were_written():
     assert Chart("full").arguments(0, "")[-4:] == [
         '--cluster-name=a"$(POD_NAME)', "--latency-tracking=no", "--tracking-table-max-keys=2000000",
@@ -108,7 +118,7 @@ def test_options_reach_the_node_as_they_were_written():
 
 @pytest.mark.parametrize("values", [
     {"replicas": 0}, {"replicaCount": 3}, {"options": {"port": 6379}}, {"options": {"--copies": 3}},
-    {"tls": {"clients": "yes"}},
+    {"tls": {"clients": "yes"}}, {"persist": True}, {"options": {"persist": "always"}},
 ], ids=str)
 def test_wrong_values_are_refused(values):
     with pytest.raises(jsonschema.ValidationError):

@@ -10,6 +10,9 @@ image:
 # Three pods survive the loss of one. Before you lower this, read "Scale" in docs/install.md.
 replicas: 3
 
+# Keep the keys in the pods' volumes: snapshot, everysec or always. "off" switches that off again.
+persist: ""
+
 # More options of torc-node, without their dashes. For example: {copies: 3, eviction: lru}
 options: {}
 
@@ -36,6 +39,8 @@ shutdown:
   waitSeconds: 60
   # How long it may then spend on handing its slots over.
   handOverSeconds: 30
+  # How long it may take after that, for a last snapshot.
+  saveSeconds: 270
 
 upgrade:
   # helm upgrade refuses to begin while a pod is not ready and one with a higher number is. This lets it.
@@ -53,7 +58,8 @@ networkPolicy:
   # To the port 9001: metrics and the dashboard.
   monitoring: []
 
-# The volume of each pod holds its identity, its votes and the cluster's settings, but no keys.
+# The volume of each pod holds its identity, its votes and the cluster's settings. With persist it needs
+# four times the memory limit. A chart cannot change the size later: see docs/persistence.md.
 storage:
   size: 1Gi
   className: ""

@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest a0f36c64ca5e30b16dd6fc460a25d062. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 341ed4eb1502a9b9087a1032579af982. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -129,7 +129,9 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 5
-  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
+  persistentVolumeClaimRetentionPolicy:
+    whenScaled: Delete
+    whenDeleted: Retain
   selector:
     matchLabels:
       app.kubernetes.io/name: torc
@@ -143,7 +145,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 150
+      terminationGracePeriodSeconds: 360
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001

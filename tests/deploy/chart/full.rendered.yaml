@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest d06215d6f814a8458ad75d7e5c861490. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 1dbf13a0f8476bf205691eb2d9960821. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -114,7 +114,9 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 5
-  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
+  persistentVolumeClaimRetentionPolicy:
+    whenScaled: Retain
+    whenDeleted: Retain
   selector:
     matchLabels:
       app.kubernetes.io/name: torc
@@ -128,7 +130,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 480
+      terminationGracePeriodSeconds: 690
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -177,6 +179,7 @@ spec:
             - --sentinel-port=26379
             - --zone=$(ZONE)
             - --leave-timeout=120
+            - --persist=everysec
             - --secret-file=/etc/torc/secrets/secret
             - --aclfile=/etc/torc/secrets/users.acl
             - --port=0

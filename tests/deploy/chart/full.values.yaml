@@ -1,6 +1,7 @@
 # The other branch of each condition in the templates.
 image: {repository: registry.example/torc, tag: "1", pullSecrets: [registry]}
 replicas: 4
+persist: everysec
 options:
   cluster-name: a"$(POD_NAME)
   latency-tracking: no

@@ -13,8 +13,11 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 5
-  # A node that was removed from the cluster cannot return with its old identity.
-  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
+  # A node that was removed from the cluster cannot return with its old identity. But keys on a volume
+  # must survive a scale to zero.
+  persistentVolumeClaimRetentionPolicy:
+    whenScaled: {{ eq (.Values.persist | default "off") "off" | ternary "Delete" "Retain" }}
+    whenDeleted: Retain
   selector:
     matchLabels:
       {{- include "torc.selector" . | nindent 6 }}
@@ -26,7 +29,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ add .Values.shutdown.waitSeconds .Values.shutdown.handOverSeconds 60 }}
+      terminationGracePeriodSeconds: {{ add .Values.shutdown.waitSeconds .Values.shutdown.handOverSeconds (.Values.shutdown.saveSeconds | default 270) }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -78,6 +81,9 @@ spec:
             - --sentinel-port=26379
             - --zone=$(ZONE)
             - --leave-timeout={{ .Values.shutdown.handOverSeconds }}
+            {{- with .Values.persist }}
+            - --persist={{ . }}
+            {{- end }}
             - --secret-file=/etc/torc/secrets/secret
             {{- if .Values.auth.usersSecret }}
             - --aclfile=/etc/torc/secrets/users.acl
