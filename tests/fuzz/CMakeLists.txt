@@ -15,7 +15,7 @@ foreach(source ${sources})
   else()
     add_executable(${target} ${source} smoke.c)
     set(mutations 20000)
-    if(what MATCHES "^(view|quorum|gossip|wire|profile)$")
+    if(what MATCHES "^(view|quorum|gossip|wire|profile|segments)$")
       set(mutations 5000) # each of these takes a millisecond under a sanitizer
     endif()
     add_test(NAME fuzz-smoke/${what} COMMAND ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${what}

@@ -1,0 +1,211 @@
+/* The leader of three nodes with two copies of each slot: any two nodes have all slots. */
+#include "replication/cut_rounds.h"
+#include "tests/unit/ring/support/membership_rig.h"
+
+static struct rig rig;
+static struct cut_leader leader;
+static struct cut_clock now;
+static struct cut_news news;
+static struct cut_message sent;
+
+static void set_up(void)
+{
+    rig_init(&rig, 3);
+    CHANGE_VIEW(&rig, {
+        view->level = PERSISTENCE_LEVEL;
+        view->persistence =
+            ((struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 2, .on_epoch = 2});
+    });
+    leader = (struct cut_leader){0};
+    news = (struct cut_news){0};
+    now = (struct cut_clock){.now_ms = 10000, .counter = persistence_first_count(rig.view->epoch)};
+}
+
+static void tear_down(void)
+{
+    rig_deinit(&rig);
+}
+
+/* What the leader sends after so long; 0 = nothing. */
+static int step(uint64_t ms)
+{
+    now.now_ms += ms;
+    now.wall_ms += ms;
+    if (!cut_leader_step(&leader, rig.view, &now, &news, &sent)) {
+        return 0;
+    }
+    now.counter = sent.cut;
+    return sent.kind;
+}
+
+static void answer(enum cut_state first, enum cut_state second, enum cut_state third)
+{
+    const enum cut_state states[] = {first, second, third};
+    for (size_t i = 0; i < 3; i++) {
+        const struct cut_message message = {.kind = (uint8_t)(sent.kind + 1),
+                                            .state = (uint8_t)states[i],
+                                            .epoch = sent.epoch,
+                                            .cut = sent.cut};
+        cut_leader_receive(&leader, i, &message);
+    }
+}
+
+static void pass(void)
+{
+    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_PASS);
+    answer(CUT_READY, CUT_READY, CUT_READY);
+}
+
+static void make_durable(void)
+{
+    pass();
+    ck_assert_int_eq(step(1), CUT_CLAIM);
+    ck_assert_uint_lt(news.durable, sent.cut);
+    answer(CUT_READY, CUT_READY, CUT_READY);
+    ck_assert_int_eq(step(1), CUT_NEWS);
+    ck_assert_uint_eq(news.durable, sent.cut);
+}
+
+START_TEST(the_first_node_that_is_up_leads)
+{
+    ck_assert_int_eq(cut_rounds_leader(rig.view), 0);
+    CHANGE_VIEW(&rig, (view->nodes[0].status = NODE_DOWN, view->nodes[0].last_up = 9));
+    ck_assert_int_eq(cut_rounds_leader(rig.view), 1);
+    CHANGE_VIEW(&rig, view->persistence = (struct persistence){0});
+    ck_assert_int_eq(cut_rounds_leader(rig.view), -1);
+}
+END_TEST
+
+START_TEST(a_cut_is_durable_when_all_have_claimed_it)
+{
+    make_durable();
+    ck_assert_uint_eq(news.saved, sent.cut);
+    ck_assert_uint_eq(news.everywhere, sent.cut);
+    ck_assert_uint_eq(news.covered_ms, sent.wall_ms);
+    ck_assert_int_eq(step(1), 0);
+}
+END_TEST
+
+START_TEST(nobody_claims_before_every_node_has_passed)
+{
+    ck_assert_int_eq(step(0), CUT_PASS);
+    const uint64_t cut = sent.cut;
+    answer(CUT_READY, CUT_READY, CUT_SILENT);
+    ck_assert_int_eq(step(60000), CUT_PASS);
+    ck_assert_uint_eq(sent.cut, cut);
+    sent.cut--; /* answers to another round */
+    answer(CUT_READY, CUT_READY, CUT_READY);
+    ck_assert_int_eq(step(1), 0);
+}
+END_TEST
+
+START_TEST(a_slow_disk_is_passed_over_only_if_the_others_cover_its_slots)
+{
+    pass();
+    ck_assert_int_eq(step(1), CUT_CLAIM);
+    answer(CUT_READY, CUT_SILENT, CUT_SILENT);
+    ck_assert_int_eq(step(60000), CUT_CLAIM);
+    answer(CUT_READY, CUT_READY, CUT_SILENT);
+    ck_assert_int_eq(step(1), CUT_NEWS);
+    ck_assert_uint_eq(news.durable, sent.cut);
+    ck_assert_uint_eq(news.everywhere, 0);
+}
+END_TEST
+
+START_TEST(disks_that_fail_in_all_owners_of_a_slot_fail_the_cut)
+{
+    ck_assert_int_eq(step(0), CUT_PASS);
+    answer(CUT_READY, CUT_FAILING, CUT_PREPARING);
+    ck_assert_int_eq(step(1), CUT_NEWS);
+    ck_assert_uint_eq(news.failed, 0);
+    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_PASS);
+    answer(CUT_READY, CUT_FAILING, CUT_FAILING);
+    ck_assert_int_eq(step(1), CUT_NEWS);
+    ck_assert_uint_eq(news.failed, sent.cut);
+    ck_assert_uint_eq(news.durable, 0);
+}
+END_TEST
+
+START_TEST(an_idle_cluster_writes_no_claims)
+{
+    make_durable();
+    const uint64_t durable = news.durable;
+    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_PASS);
+    answer(CUT_UNCHANGED, CUT_UNCHANGED, CUT_UNCHANGED);
+    ck_assert_int_eq(step(1), CUT_NEWS);
+    ck_assert_uint_eq(news.durable, durable);
+    ck_assert_uint_eq(news.covered, sent.cut);
+}
+END_TEST
+
+START_TEST(a_new_view_ends_the_round)
+{
+    pass();
+    ck_assert_int_eq(step(1), CUT_CLAIM);
+    CHANGE_VIEW(&rig, view->epoch++);
+    answer(CUT_READY, CUT_READY, CUT_READY);
+    ck_assert_int_eq(step(1), CUT_PASS);
+    ck_assert_uint_eq(news.durable, 0);
+}
+END_TEST
+
+START_TEST(between_snapshots_nothing_is_logged)
+{
+    CHANGE_VIEW(&rig, view->persistence.mode = PERSIST_SNAPSHOT);
+    now.snapshot_every_ms = 60000;
+    make_durable();
+    pass();
+    ck_assert(!sent.logs);
+    ck_assert_int_eq(step(1), CUT_NEWS);
+    now.now_ms += now.snapshot_every_ms;
+    make_durable();
+    news.wanted = now.counter; /* as by SAVE */
+    make_durable();
+}
+END_TEST
+
+START_TEST(a_message_comes_back_and_no_part_of_it_passes)
+{
+    const struct cut_message message = {.kind = CUT_PASSED,
+                                        .state = CUT_FAILING,
+                                        .logs = true,
+                                        .epoch = 1,
+                                        .cut = 2,
+                                        .counter = 3,
+                                        .news = {.durable = 4, .saved_ms = 5}};
+    struct cut_message read;
+    struct buf bytes = {0};
+    cut_message_encode(&message, &bytes);
+    ck_assert_int_eq(cut_message_decode(buf_bytes(&bytes), &read), 0);
+    ck_assert(read.kind == CUT_PASSED && read.state == CUT_FAILING && read.logs);
+    ck_assert(read.epoch == 1 && read.cut == 2 && read.counter == 3);
+    ck_assert_mem_eq(&read.news, &message.news, sizeof(read.news));
+    for (size_t size = 0; size < buf_size(&bytes); size++) {
+        ck_assert_int_ne(cut_message_decode((struct bytes){buf_head(&bytes), size}, &read), 0);
+    }
+    buf_deinit(&bytes);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cut_rounds");
+    TCase *tests = tcase_create("all");
+    tcase_set_timeout(tests, 60);
+    tcase_add_checked_fixture(tests, set_up, tear_down);
+    tcase_add_test(tests, the_first_node_that_is_up_leads);
+    tcase_add_test(tests, a_cut_is_durable_when_all_have_claimed_it);
+    tcase_add_test(tests, nobody_claims_before_every_node_has_passed);
+    tcase_add_test(tests, a_slow_disk_is_passed_over_only_if_the_others_cover_its_slots);
+    tcase_add_test(tests, disks_that_fail_in_all_owners_of_a_slot_fail_the_cut);
+    tcase_add_test(tests, an_idle_cluster_writes_no_claims);
+    tcase_add_test(tests, a_new_view_ends_the_round);
+    tcase_add_test(tests, between_snapshots_nothing_is_logged);
+    tcase_add_test(tests, a_message_comes_back_and_no_part_of_it_passes);
+    suite_add_tcase(suite, tests);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? 0 : 1;
+}

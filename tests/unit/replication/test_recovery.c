@@ -1,0 +1,245 @@
+/* Three nodes with two copies of each slot, which all were up last in the same view. */
+#include "replication/recovery.h"
+#include "tests/unit/ring/support/membership_rig.h"
+
+#define NODES 3
+#define SLOT 100
+
+static struct rig rig;
+static struct holdings held[NODES];
+static const struct holdings *all[NODES];
+static struct recovery_plan plan;
+static struct slot_set placed[NODES];
+static uint16_t owners[COPIES_MAX]; /* of SLOT */
+static int other;                   /* the node that is not among them */
+
+static void set_up(void)
+{
+    rig_init(&rig, NODES);
+    memset(held, 0, sizeof(held));
+    for (uint16_t slot = 0; slot < SLOT_COUNT; slot++) {
+        for (size_t i = view_owners(rig.view, slot, owners); i > 0; i--) {
+            slot_set_put(&placed[owners[i - 1]], slot, true);
+        }
+    }
+    view_owners(rig.view, SLOT, owners);
+    other = 3 - owners[0] - owners[1];
+    CHANGE_VIEW(&rig, {
+        view->level = PERSISTENCE_LEVEL;
+        view->persistence = ((struct persistence){
+            .mode = PERSIST_EVERYSEC, .has_cut = true, .mode_epoch = 2, .on_epoch = 2});
+        for (size_t i = 0; i < NODES; i++) {
+            view->nodes[i].status = NODE_SYNCING;
+            view->nodes[i].last_up = 9;
+        }
+    });
+    for (size_t i = 0; i < NODES; i++) {
+        held[i].on_file = placed[i];
+        all[i] = &held[i];
+    }
+}
+
+static void tear_down(void)
+{
+    rig_deinit(&rig);
+}
+
+static void claim(int node, uint64_t cut)
+{
+    held[node].cuts[held[node].cut_count++] = (struct held_cut){cut, placed[node], {{0}}};
+}
+
+static void claim_at_all(uint64_t cut)
+{
+    for (int node = 0; node < NODES; node++) {
+        claim(node, cut);
+    }
+}
+
+static void take_down(int node)
+{
+    CHANGE_VIEW(&rig, view->nodes[node].status = NODE_DOWN);
+    all[node] = NULL;
+}
+
+static int load_of(int node)
+{
+    recovery_plan(rig.view, node, all, &plan);
+    return plan.loads[SLOT];
+}
+
+/* Nothing is loaded until a view has granted the wish. */
+static void expect_and_grant(enum persistence_wish_kind kind, uint64_t value)
+{
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+    ck_assert_uint_eq(plan.wish.kind, kind);
+    ck_assert_uint_eq(plan.wish.value, value);
+    CHANGE_VIEW(&rig, ck_assert(persistence_grant(&view->persistence, &plan.wish, ++view->epoch)));
+    ck_assert(recovery_is_under_way(rig.view));
+}
+
+static void expect_no_wish(void)
+{
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+    ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
+}
+
+START_TEST(the_highest_cut_that_covers_all_slots_is_chosen)
+{
+    claim_at_all(5);
+    claim(owners[0], 6); /* two nodes have every slot, */
+    claim(other, 6);
+    claim(other, 7); /* but one has not */
+    ck_assert(!recovery_is_under_way(rig.view));
+    expect_and_grant(WISH_RECOVERY, 6);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_CUT);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
+    ck_assert_int_eq(load_of(other), LOAD_NOTHING);
+}
+END_TEST
+
+START_TEST(whole_copies_need_no_cut_and_no_further_node)
+{
+    held[owners[1]].is_whole = held[other].is_whole = true;
+    expect_and_grant(WISH_RECOVERY, RECOVER_WHOLE);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING); /* a short copy does not count */
+    take_down(owners[0]);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
+    ck_assert_int_eq(plan.awaited, -1);
+}
+END_TEST
+
+START_TEST(a_cut_applies_to_whole_copies_too)
+{
+    claim_at_all(5);
+    held[owners[0]].is_whole = true;
+    expect_and_grant(WISH_RECOVERY, 5);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_CUT);
+}
+END_TEST
+
+START_TEST(short_copies_wait_for_a_holder_that_is_down)
+{
+    claim_at_all(5);
+    take_down(owners[1]);
+    expect_no_wish();
+    ck_assert_int_eq(plan.awaited, owners[1]);
+    ck_assert(slot_set_has(&plan.waiting, SLOT));
+}
+END_TEST
+
+START_TEST(memory_wins_and_other_slots_load_all_that_they_have)
+{
+    claim_at_all(5);
+    held[other].in_memory = placed[other];
+    ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
+    ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        ck_assert((plan.loads[slot] == LOAD_NOTHING) == slot_set_has(&placed[other], slot));
+    }
+}
+END_TEST
+
+START_TEST(a_former_owner_supplies_what_no_holder_can)
+{
+    claim_at_all(5);
+    for (int node = 0; node < NODES; node++) {
+        slot_set_put(&held[node].cuts[0].slots, SLOT, node == other);
+    }
+    expect_and_grant(WISH_RECOVERY, 5);
+    ck_assert_int_eq(load_of(other), LOAD_CUT);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+}
+END_TEST
+
+START_TEST(a_slot_that_the_cut_left_out_loads_what_it_had_by_then)
+{
+    claim_at_all(5);
+    for (int node = 0; node < NODES; node++) {
+        slot_set_put(&held[node].cuts[0].slots, SLOT, false);
+    }
+    slot_set_put(&held[other].cuts[0].left_out, SLOT, true);
+    expect_and_grant(WISH_RECOVERY, 5);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_BELOW_CUT);
+}
+END_TEST
+
+START_TEST(a_slot_without_a_good_file_waits_for_the_operator)
+{
+    claim_at_all(5);
+    const struct slot_set everything = placed[owners[0]];
+    holdings_drop_files(&held[owners[0]], &everything);
+    holdings_drop_files(&held[owners[1]], &everything);
+    expect_no_wish();
+    ck_assert(slot_set_has(&plan.stuck, SLOT));
+    ck_assert_uint_eq(slot_set_count(&plan.stuck), SLOT_COUNT - slot_set_count(&placed[other]));
+    held[other].accepts_loss = true;
+    ck_assert_int_eq(load_of(owners[0]), LOAD_SALVAGE);
+}
+END_TEST
+
+START_TEST(files_without_a_cut_mean_an_empty_cluster_only_if_there_never_was_one)
+{
+    expect_no_wish();
+    ck_assert_uint_eq(slot_set_count(&plan.stuck), SLOT_COUNT);
+    CHANGE_VIEW(&rig, view->persistence.has_cut = false);
+    expect_and_grant(WISH_RECOVERY, RECOVER_NOTHING);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_EMPTY);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
+}
+END_TEST
+
+START_TEST(a_crash_during_a_recovery_leads_to_the_same_state)
+{
+    claim_at_all(5);
+    expect_and_grant(WISH_RECOVERY, 5);
+    claim(owners[0], rig.view->persistence.recovery.result);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_RESULT);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_CUT);
+    slot_set_put(&held[owners[1]].restored, SLOT, true);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
+}
+END_TEST
+
+START_TEST(holdings_come_back_and_no_part_of_them_passes)
+{
+    static struct holdings read;
+    struct buf bytes = {0};
+    claim(0, 5);
+    claim(0, 6);
+    held[0].is_whole = true;
+    slot_set_put(&held[0].cuts[1].left_out, SLOT, true);
+    holdings_encode(&held[0], &bytes);
+    ck_assert_int_eq(holdings_decode(buf_bytes(&bytes), &read), 0);
+    ck_assert_mem_eq(&read, &held[0], sizeof(read));
+    for (size_t size = 0; size < buf_size(&bytes); size++) {
+        ck_assert_int_ne(holdings_decode((struct bytes){buf_head(&bytes), size}, &read), 0);
+    }
+    buf_deinit(&bytes);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("recovery");
+    TCase *tests = tcase_create("all");
+    tcase_set_timeout(tests, 60);
+    tcase_add_checked_fixture(tests, set_up, tear_down);
+    tcase_add_test(tests, the_highest_cut_that_covers_all_slots_is_chosen);
+    tcase_add_test(tests, whole_copies_need_no_cut_and_no_further_node);
+    tcase_add_test(tests, a_cut_applies_to_whole_copies_too);
+    tcase_add_test(tests, short_copies_wait_for_a_holder_that_is_down);
+    tcase_add_test(tests, memory_wins_and_other_slots_load_all_that_they_have);
+    tcase_add_test(tests, a_former_owner_supplies_what_no_holder_can);
+    tcase_add_test(tests, a_slot_that_the_cut_left_out_loads_what_it_had_by_then);
+    tcase_add_test(tests, a_slot_without_a_good_file_waits_for_the_operator);
+    tcase_add_test(tests, files_without_a_cut_mean_an_empty_cluster_only_if_there_never_was_one);
+    tcase_add_test(tests, a_crash_during_a_recovery_leads_to_the_same_state);
+    tcase_add_test(tests, holdings_come_back_and_no_part_of_them_passes);
+    suite_add_tcase(suite, tests);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? 0 : 1;
+}
