@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from disks import SmallDisk
 from history import History, endpoints
 from recovery import epoch, fast_arguments, wait_recovered
 from released import COMMITS
@@ -141,38 +142,9 @@ def test_a_second_process_on_the_same_state_directory_is_refused(new_cluster):
     cluster[0].start().wait_answers()
 
 
-class Disk:
-    """A small file system in memory."""
-
-    def __init__(self, folder):
-        self.folder = pathlib.Path(folder)
-        self.folder.mkdir(exist_ok=True)
-        assert os.geteuid() == 0, "a full disk is made by mounting a small one; run these tests as root"
-        done = subprocess.run(
-            ["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", str(self.folder)],
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-        assert done.returncode == 0, f"a full disk cannot be made here: {done.stdout.strip()}"
-
-    def fill(self):
-        """To the last byte, whatever else is there."""
-        with open(self.folder / "filler", "ab", buffering=0) as filler:
-            for size in (4096, 1):
-                try:
-                    while filler.write(b"x" * size):
-                        pass
-                except OSError:
-                    pass
-
-    def empty(self):
-        (self.folder / "filler").unlink()
-
-    def remove(self):
-        subprocess.run(["umount", "-l", str(self.folder)], check=True)
-
-
 @pytest.fixture
 def disk(tmp_path):
-    made = Disk(tmp_path / "disk")
+    made = SmallDisk(tmp_path / "disk", DISK_BYTES)
     yield made
     made.remove()
 

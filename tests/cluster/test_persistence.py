@@ -1,0 +1,155 @@
+"""What each mode of --persist promises, with real nodes. test_persistence_files.py has damaged files and
+full disks, test_persistence_commands.py the commands, and test_persistence_power.py power cuts."""
+
+import pytest
+
+from persisted import (MODES, Bank, arguments, contents, data_files, fill, info, kill_all, ok, persisting,
+                       setting, start, start_all, stop_all, wait_ready)
+from released import COMMITS, NEW, each_of, released
+from ring_tool import well
+from torc_cluster import slot_of, wait_until
+
+
+@pytest.mark.parametrize("count", [1, 3])
+@pytest.mark.parametrize("mode", MODES)
+def test_all_kinds_of_data_survive_a_stop_and_a_crash(new_cluster, mode, count):
+    cluster = persisting(new_cluster, count, mode)
+    fill(cluster[0])
+    written = contents(cluster[0])
+    stop_all(cluster)
+    start_all(cluster)
+    assert contents(cluster[-1]) == written
+
+    ok(cluster[0], "APPEND", "text", " three")
+    ok(cluster[0], "DEL", "list")
+    written = contents(cluster[0])
+    if mode != "always":
+        ok(cluster[-1], "SAVE")
+    kill_all(cluster)
+    start_all(cluster)
+    assert contents(cluster[0]) == written
+    well(cluster, "check")
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_transactions_are_whole_after_a_stop_and_a_crash_under_load(new_cluster, mode):
+    cluster = persisting(new_cluster, 3, mode)
+    bank = Bank(cluster)
+    bank.open()
+    bank.wait_transfers(50)
+    stop_all(cluster)
+    start_all(cluster)
+    bank.check()
+
+    bank.open()
+    bank.wait_transfers(50)
+    saved = bank.acknowledged()
+    ok(cluster[1], "SAVE")
+    bank.wait_transfers(50)
+    kill_all(cluster)
+    start_all(cluster)
+    bank.check(None if mode == "always" else saved)
+
+
+def test_nodes_that_stop_one_after_the_other_lose_nothing(new_cluster):
+    cluster = persisting(new_cluster, 3, "everysec")
+    fill(cluster[0], large=False)
+    assert cluster[2].terminate() == 0
+    ok(cluster[0], "DEL", *(f"key:{number}" for number in range(50)))  # the first node's files still have them
+    written = contents(cluster[0])
+    assert cluster[1].terminate(40) == 0 and cluster[0].terminate(40) == 0
+    start_all(cluster)
+    assert contents(cluster[2]) == written
+
+
+def test_without_persistence_nothing_is_written(new_cluster):
+    cluster = new_cluster(1)
+    ok(cluster[0], "SET", "key", "value")
+    stop_all(cluster)
+    start_all(cluster)
+    assert cluster[0].ask("GET", "key") is None and not (cluster[0].state_dir / "data").exists()
+
+
+def test_keys_expire_while_the_node_is_down_but_not_in_the_middle_of_its_log(new_cluster):
+    cluster = persisting(new_cluster, 1, "always")
+    with cluster[0].raw() as raw:
+        for words in (["MULTI"], ["SET", "{a}gone", 1, "PX", 200], ["SET", "{a}kept", 1, "PX", 200], ["EXEC"],
+                      ["MULTI"], ["INCR", "{a}kept"], ["PERSIST", "{a}kept"], ["EXEC"]):
+            raw.command(*words)
+    kept = cluster[0].ask("GET", "{a}kept")
+    kill_all(cluster)
+    start_all(cluster)
+    wait_until(lambda: cluster[0].ask("GET", "{a}gone") is None)
+    assert cluster[0].ask("GET", "{a}kept") == kept
+
+
+def test_a_key_group_comes_back_with_its_keys(new_cluster):
+    cluster = persisting(new_cluster, 3, "everysec")
+    fill(cluster[0], large=False)
+    written = contents(cluster[0])
+    assert ok(cluster[0], "TORC.GROUP", "ADD", "keys", "PREFIXES", "key:") == b"OK"
+    kill_all(cluster)
+    start_all(cluster)
+    assert ok(cluster[0], "TORC.GROUP", "LIST") != []
+    assert contents(cluster[1]) == written
+
+
+def test_slots_that_have_moved_come_back(new_cluster):
+    cluster = persisting(new_cluster, 2, "everysec", room=3)
+    fill(cluster[0], large=False)
+    written = contents(cluster[0])
+    ok(cluster[0], "SAVE")
+    cluster.add()
+    cluster.wait_formed()
+    kill_all(cluster)
+    start_all(cluster)
+    assert contents(cluster[2]) == written
+
+
+def test_the_tokens_of_a_lock_never_go_back(new_cluster):
+    cluster = persisting(new_cluster, 1, "snapshot")
+    before = ok(cluster[0], "TORC.LOCK", "lock", "owner", 60000)
+    kill_all(cluster)
+    start_all(cluster)
+    assert ok(cluster[0], "TORC.LOCK", "lock", "other", 60000) > before
+
+
+def test_a_smaller_memory_evicts_after_loading(new_cluster):
+    cluster = persisting(new_cluster, 1, "everysec")
+    node = cluster[0]
+    value = b"v" * 100_000
+    for number in range(800):
+        node.client().set(number, value)
+    stop_all(cluster)
+    node.arguments += ["--memory", "64mb"]
+    start_all(cluster)
+    wait_until(lambda: node.client().info("memory")["used_memory"] < 64 * 2**20)
+    keys = node.client().keys()
+    assert 0 < len(keys) < 800 and node.client().get(keys[0]) in (value, None)
+
+
+@pytest.fixture
+def old(request):
+    return released(request.param)
+
+
+@each_of(COMMITS)
+def test_it_begins_when_the_last_node_is_upgraded(new_cluster, old):
+    cluster = new_cluster(2, arguments(None), program=old.node)
+    keys = {f"key:{number}": str(number).encode() for number in range(200)}
+    cluster[0].client().mset(keys)
+    for node in cluster.nodes:
+        cluster.wait_copied(keys)
+        assert node.terminate() == 0
+        node.program = NEW.node
+        node.arguments += ["--persist", "everysec"]
+        start([node])
+        wait_until(lambda: "this node has all its copies" in node.log()[node.log_start:], 30)
+        if node is cluster[0]:
+            assert "upgraded" in str(node.ask("CONFIG", "SET", "persist", "always"))
+            assert setting(node, "persist") == "off" and data_files(node) == []
+    wait_until(lambda: setting(cluster[0], "persist") == "everysec")
+    ok(cluster[0], "SAVE")
+    kill_all(cluster)
+    start_all(cluster)
+    assert cluster[1].client().mget(keys) == list(keys.values())
