@@ -1,5 +1,6 @@
 /* torc-node. */
 #include "node/core/node.h"
+#include "node/disk/check_data.h"
 #include "node/os/thread.h"
 #include "node/process.h"
 
@@ -30,6 +31,9 @@ static void *run(void *context)
 int main(int argc, char **argv)
 {
     struct program program = {.argc = argc, .argv = argv};
+    if (argc > 1 && strncmp(argv[1], CHECK_DATA_OPTION, strlen(CHECK_DATA_OPTION)) == 0) {
+        return (int)check_data_main(argv + 1);
+    }
     const int error = thread_run_main(run, &program);
     if (error != 0) {
         fprintf(stderr, "torc-node: cannot start a thread: %s\n", strerror(error));

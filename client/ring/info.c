@@ -51,7 +51,7 @@ static void read_text(char *out, size_t out_size, struct bytes value)
     const size_t size = value.size < out_size ? value.size : out_size - 1;
     for (size_t i = 0; i < size; i++) {
         const char c = value.data[i];
-        out[i] = c > ' ' && c < 0x7f ? c : '?';
+        out[i] = c >= ' ' && c < 0x7f ? c : '?';
     }
     out[size] = '\0';
 }
@@ -80,6 +80,14 @@ void info_read(struct node_info *out, struct bytes text)
         {"migration_pause_us_p99:", &out->pause_us_p99},
         {"migration_pause_us_max:", &out->pause_us_max},
         {"migration_rate_limit:", &out->rate_limit},
+        {"persist_age_ms:", &out->persist_age_ms},
+        {"persist_overdue_ms:", &out->overdue_ms},
+        {"disk_bytes:", &out->disk_bytes},
+        {"disk_busy_ms:", &out->disk_busy_ms},
+        {"disk_damaged_files:", &out->damaged_files},
+        {"loading_loaded_perc:", &out->loaded_percent},
+        {"recovery_waiting_slots:", &out->waiting_slots},
+        {"recovery_stuck_slots:", &out->stuck_slots},
     };
     const size_t field_count = sizeof(fields) / sizeof(fields[0]);
     for (size_t i = 0; i < field_count; i++) {
@@ -102,6 +110,10 @@ void info_read(struct node_info *out, struct bytes text)
             read_text(out->version, sizeof(out->version), line);
         } else if (take_prefix(&line, "memory_lacking_node:")) {
             read_text(out->lacking_node, sizeof(out->lacking_node), line);
+        } else if (take_prefix(&line, "disk_error:")) {
+            read_text(out->disk_error, sizeof(out->disk_error), line);
+        } else if (take_prefix(&line, "recovery_awaited_node:")) {
+            read_text(out->awaited_node, sizeof(out->awaited_node), line);
         } else if (take_prefix(&line, "runs_twice:")) {
             read_text(out->runs_twice, sizeof(out->runs_twice), line);
         } else if (take_prefix(&line, "node_id:") && node_id_parse(&out->id, line) != TORC_OK) {

@@ -13,6 +13,7 @@
 #define INFO_UNKNOWN UINT64_MAX /* the node does not say it */
 #define INFO_VERSION_SIZE 32
 #define INFO_NAME_SIZE 9
+#define INFO_ERROR_SIZE 25
 #define INFO_TWICE_SIZE 600 /* an id and two addresses */
 
 struct node_info {
@@ -40,6 +41,13 @@ struct node_info {
     uint64_t pause_us_p99;   /* of writes to a slot that changes hands */
     uint64_t pause_us_max;
     uint64_t rate_limit; /* bytes a second of its migrations; 0 = none */
+
+    uint64_t persist_age_ms, overdue_ms; /* of what the cluster has on disk */
+    uint64_t disk_bytes, disk_busy_ms, damaged_files;
+    char disk_error[INFO_ERROR_SIZE]; /* "" = none */
+    uint64_t loaded_percent;          /* unknown unless it is recovering */
+    uint64_t waiting_slots, stuck_slots;
+    char awaited_node[INFO_NAME_SIZE];
 };
 
 /* Reads a reply to INFO. All is unknown, and `answers` false, if it is none. */

@@ -32,7 +32,11 @@ static json_t *node_json(const struct summary *summary, size_t index)
                                (int)waits[WAIT_TO_BE_SERVED], "to_move", (int)waits[WAIT_TO_MOVE],
                                "for_a_copy", (int)waits[WAIT_FOR_COPY]);
     json_t *all = json_parts_join(json_parts_join(json_parts_identity(node), view), asked);
-    return json_parts_join(all, waited);
+    json_t *disk =
+        json_pack("{s:o, s:o, s:o}", "disk_bytes", json_parts_count(info->disk_bytes), "disk_error",
+                  info->disk_error[0] == '\0' ? json_null() : json_parts_text(info->disk_error),
+                  "loaded_percent", json_parts_count(info->loaded_percent));
+    return json_parts_join(json_parts_join(all, disk), waited);
 }
 
 static json_t *imbalance_json(const struct imbalance *imbalance)
@@ -81,6 +85,10 @@ json_t *render_status_json(const struct summary *summary)
                              imbalance_json(&summary->imbalance), "nodes", nodes, "warnings",
                              json_parts_lines(buf_bytes(&summary->warnings)));
     more = json_parts_join(more, json_pack("{s:o}", "advice", advice_json(summary)));
+    more = json_parts_join(more,
+                           json_pack("{s:s, s:o}", "persist",
+                                     persist_mode_name((enum persist_mode)view->persistence.mode),
+                                     "persist_age_ms", json_parts_count(summary->persist_age_ms)));
     more = json_parts_join(more, render_groups_json(view));
     return json_parts_join(out, more);
 }

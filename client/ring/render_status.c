@@ -214,6 +214,18 @@ static void render_advice(struct buf *out, const struct summary *summary, struct
     }
 }
 
+static void render_persistence(struct buf *out, const struct summary *summary)
+{
+    char age[CELL_SIZE];
+    char size[CELL_SIZE];
+    cells_duration(age, (double)summary->persist_age_ms / 1000);
+    cells_number(size, (double)summary->disk_bytes, 1024);
+    buf_append_format(out, "persist %s, %s bytes on disk",
+                      persist_mode_name((enum persist_mode)summary->view->persistence.mode), size);
+    buf_append_format(out, summary->persist_age_ms == INFO_UNKNOWN ? "\n" : ", as of %s ago\n",
+                      age);
+}
+
 static void render_head(struct buf *out, const struct summary *summary, struct look look)
 {
     const struct view *view = summary->view;
@@ -228,6 +240,9 @@ static void render_head(struct buf *out, const struct summary *summary, struct l
         out, "cluster %s\nepoch %llu, copies %u, nodes %zu (%zu up), voters %zu (%zu up)\n",
         view->cluster_name, (unsigned long long)view->epoch, view->copies, view->node_count, up,
         view->voter_count, voters_up);
+    if (persistence_is_on(&view->persistence)) {
+        render_persistence(out, summary);
+    }
     if (view->changing) {
         const struct change_progress *progress = &summary->progress;
         buf_append_format(out, "%sa change is %s: %u of %u slots have moved%s; follow it: watch\n",

@@ -152,11 +152,15 @@ static uint64_t known(uint64_t number)
 
 static void add_up(struct summary *summary)
 {
-    summary->ops_per_second = INFO_UNKNOWN;
+    summary->ops_per_second = summary->persist_age_ms = INFO_UNKNOWN;
     for (size_t i = 0; i < summary->view->node_count; i++) {
         const struct node_info *info = &summary->nodes[i].info;
         summary->keys += known(info->keys);
         summary->memory_bytes += known(info->memory_bytes);
+        summary->disk_bytes += known(info->disk_bytes);
+        if (info->persist_age_ms < summary->persist_age_ms) { /* news of it spreads */
+            summary->persist_age_ms = info->persist_age_ms;
+        }
         if (info->ops_per_second != INFO_UNKNOWN) {
             summary->ops_per_second = known(summary->ops_per_second) + info->ops_per_second;
         }

@@ -60,6 +60,8 @@ struct summary {
     uint64_t memory_bytes;
     uint64_t ops_per_second; /* INFO_UNKNOWN if nobody says */
     uint64_t clock_us;       /* what the clock in the middle shows; 0 if nobody says */
+    uint64_t disk_bytes;
+    uint64_t persist_age_ms; /* of what is on disk; INFO_UNKNOWN if nobody says */
     struct imbalance imbalance;
     struct buf warnings;  /* lines, each with its '\n' */
     size_t warning_count; /* of those that make status fail */

@@ -10,6 +10,8 @@
 
 #define OF_A_KIND_MAX 5 /* nodes named for one reason; of more it is said how many there are */
 #define CLOCK_OFF_MS 1000
+#define OVERDUE_MS_MAX 10000
+#define DISK_BUSY_MS_MAX 2000
 /* Less than that over its due is no reason to move slots, however few keys there are. */
 #define BYTES_OVER_MIN (64.0 * 1024 * 1024)
 
@@ -80,6 +82,35 @@ static void has_another_time(const struct summary *summary, size_t index, char *
         cells_duration(duration, fabs(off_ms) / 1000);
         (void)snprintf(text, TEXT_SIZE, "has a clock %s %s", duration,
                        off_ms > 0 ? "ahead" : "behind");
+    }
+}
+
+static bool is_above(uint64_t number, uint64_t limit)
+{
+    return number != INFO_UNKNOWN && number > limit;
+}
+
+static void has_bad_disk(const struct summary *summary, size_t index, char *text)
+{
+    const struct node_info *info = &summary->nodes[index].info;
+    if (info->disk_error[0] != '\0') {
+        (void)snprintf(text, TEXT_SIZE, "disk: %s", info->disk_error);
+    } else if (is_above(info->disk_busy_ms, DISK_BUSY_MS_MAX)) {
+        char duration[CELL_SIZE];
+        cells_duration(duration, (double)info->disk_busy_ms / 1000);
+        (void)snprintf(text, TEXT_SIZE, "has waited %s for its disk", duration);
+    } else if (is_above(info->damaged_files, 0)) {
+        (void)snprintf(text, TEXT_SIZE, "found damaged files: see its log");
+    }
+}
+
+static void is_loading(const struct summary *summary, size_t index, char *text)
+{
+    const struct node_info *info = &summary->nodes[index].info;
+    if (info->loaded_percent != INFO_UNKNOWN && info->waiting_slots == 0 &&
+        info->stuck_slots == 0) {
+        (void)snprintf(text, TEXT_SIZE, "is loading its files: %u %%",
+                       (unsigned)info->loaded_percent);
     }
 }
 
@@ -155,6 +186,28 @@ static void warn_of_evicted_queues(struct summary *summary)
     }
 }
 
+/* The first node that knows of it speaks for all. */
+static void warn_of_files(struct summary *summary)
+{
+    const size_t before = buf_size(&summary->warnings);
+    for (size_t i = 0; i < summary->view->node_count && buf_size(&summary->warnings) == before;
+         i++) {
+        const struct node_info *info = &summary->nodes[i].info;
+        if (is_above(info->stuck_slots, 0)) {
+            buf_append_format(&summary->warnings,
+                              "no files can give %u slots: see the log, and TORC.RECOVER\n",
+                              (unsigned)info->stuck_slots);
+        } else if (is_above(info->waiting_slots, 0)) {
+            buf_append_format(&summary->warnings, "%u slots wait for the files of node %s\n",
+                              (unsigned)info->waiting_slots, info->awaited_node);
+        } else if (is_above(info->overdue_ms, OVERDUE_MS_MAX) &&
+                   info->persist_age_ms == summary->persist_age_ms) {
+            buf_append_text(&summary->warnings, "what is on disk is older than the mode allows\n");
+        }
+    }
+    summary->warning_count += buf_size(&summary->warnings) > before;
+}
+
 static const char *plural(uint32_t count)
 {
     return count == 1 ? "slot has" : "slots have";
@@ -181,6 +234,9 @@ int warnings_collect(struct summary *summary)
     warn_of_nodes(summary, is_silent, "do not answer");
     warn_of_nodes(summary, has_no_lease, "have no lease");
     warn_of_nodes(summary, has_another_time, "have a clock that is wrong");
+    warn_of_nodes(summary, has_bad_disk, "have trouble with their disks");
+    warn_of_nodes(summary, is_loading, "are loading their files");
+    warn_of_files(summary);
     warn_of_versions(summary);
     warn_of_twins(summary);
     warn_of_evicted_queues(summary);

@@ -85,6 +85,42 @@ groups:
         annotations:
           summary: "A check found copies at {{ $labels.instance }} that differ from their primary."
 
+      - alert: TorcDiskFailing
+        expr: max_over_time(torc_disk_failing[2m]) == 1
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its disk."
+
+      - alert: TorcDiskSlow
+        expr: >-
+          rate(torc_disk_sync_seconds_total[5m]) / rate(torc_disk_syncs_total[5m]) > 0.5
+          or torc_disk_busy_seconds > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A sync at {{ $labels.instance }} takes {{ $value | humanizeDuration }}."
+
+      - alert: TorcFilesBehind
+        expr: max by (job) (torc_cluster_persist_overdue_seconds) > 10
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The files of {{ $labels.job }} are older than its mode allows."
+
+      - alert: TorcFilesDamaged
+        expr: torc_disk_damaged_files > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Damaged or missing data files at {{ $labels.instance }}: {{ $value }}."
+
+      - alert: TorcRecoveryWaits
+        expr: max by (job) (torc_recovery_waiting_slots + torc_recovery_stuck_slots) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.job }} cannot be loaded."
+
       - alert: TorcWritesRefusedForMemory
         expr: rate(redis_errors_total{err="OOM"}[2m]) > 0 and on (job, instance) torc_node_info
         for: 3m

@@ -6,6 +6,8 @@
 #include "node/config/config.h"
 #include "node/config/config_options.h"
 #include "node/config/config_shared.h"
+#include "node/config/persist_names.h"
+#include "node/control/persistence.h"
 #include "node/core/node.h"
 #include "node/memory/memory.h"
 #include "node/os/file_limit.h"
@@ -76,6 +78,36 @@ static bool named_before(const struct call *call, size_t index)
     return false;
 }
 
+/* ---- CONFIG SET ---- */
+
+/* What a CONFIG SET asks for. Names and values are borrowed from the call. */
+struct config_pairs {
+    struct setting_edit *own; /* of this node; owned */
+    size_t own_count;
+    struct setting_edit shared[CONFIG_SHARED_MAX]; /* of the cluster */
+    char shared_names[CONFIG_SHARED_MAX][64];
+    size_t shared_count;
+    struct persist_words persist;
+    bool sets_mode;
+    enum persist_mode mode;
+    char snapshot_every[NUMBER_INT64_SIZE];
+};
+
+/* Redis's names have had no effect in earlier releases. So that they fill no disk after an upgrade,
+ * they count only once somebody has said `persist`. */
+static bool chooses_persistence(struct node *node, struct bytes name)
+{
+    const enum persist_name found = persist_name_find(name);
+    if (found == NAME_PERSIST || found == PERSIST_NAMES) {
+        return found == NAME_PERSIST;
+    }
+    const struct view *view = node_view(node);
+    const bool was_said =
+        node->config.persist_given || (view != NULL && view->persistence.mode_epoch != 0);
+    view_release(view);
+    return was_said;
+}
+
 /* Raises the limit on open files if the pair asks for more clients. TORC_EINVAL if it cannot be
  * raised that far. */
 static int make_room(struct node *node, struct bytes name, struct bytes value, struct buf *reason)
@@ -97,11 +129,14 @@ static int make_room(struct node *node, struct bytes name, struct bytes value, s
 }
 
 /* Checks the pair at `index`. Otherwise replies with an error. */
-static bool check_pair(struct call *call, size_t index)
+static bool check_pair(struct call *call, size_t index, struct persist_words *persist)
 {
     struct bytes name = call->argv[index];
     struct buf reason = {0};
-    int status = config_check(name, call->argv[index + 1], &reason);
+    int status =
+        chooses_persistence(worker_node(call->worker), name)
+            ? persist_words_add(persist, persist_name_find(name), call->argv[index + 1], &reason)
+            : config_check(name, call->argv[index + 1], &reason);
     if (status == TORC_OK) {
         status = make_room(worker_node(call->worker), name, call->argv[index + 1], &reason);
     }
@@ -133,17 +168,6 @@ static bool check_pair(struct call *call, size_t index)
     return status == TORC_OK;
 }
 
-/* ---- CONFIG SET ---- */
-
-/* What a CONFIG SET asks for. Names and values are borrowed from the call. */
-struct config_pairs {
-    struct setting_edit *own; /* of this node; owned */
-    size_t own_count;
-    struct setting_edit shared[CONFIG_SHARED_MAX]; /* of the cluster */
-    char shared_names[CONFIG_SHARED_MAX][64];
-    size_t shared_count;
-};
-
 /* Of two names for one option the last counts, as it does where they are set one by one. */
 static void add_shared(struct config_pairs *pairs, const char *option, struct bytes value)
 {
@@ -161,6 +185,34 @@ static void add_shared(struct config_pairs *pairs, const char *option, struct by
         (struct setting_edit){.name = bytes_of(pairs->shared_names[at]), .value = value};
 }
 
+/* Otherwise replies with an error. */
+static bool choose_persistence(struct call *call, struct config_pairs *pairs)
+{
+    struct node *node = worker_node(call->worker);
+    const struct persist_choice present = persist_choice_of(&node->config);
+    struct persist_choice choice = present;
+    const char *wrong = persist_words_apply(&pairs->persist, &choice);
+    pairs->mode = choice.mode;
+    pairs->sets_mode = pairs->persist.given[NAME_PERSIST] || choice.mode != present.mode;
+    if (wrong != NULL) {
+        reply_error(call->reply, "ERR CONFIG SET failed - %s", wrong);
+        return false;
+    }
+    if (choice.snapshot_every_s != present.snapshot_every_s) {
+        const size_t size = format_uint64(pairs->snapshot_every, choice.snapshot_every_s);
+        add_shared(pairs, "snapshot-every", (struct bytes){pairs->snapshot_every, size});
+    }
+    wrong = !pairs->sets_mode
+                ? NULL
+                : node_level_error(
+                      node, PERSISTENCE_LEVEL,
+                      "ERR persistence can be used once all nodes of the cluster run this release");
+    if (wrong != NULL) {
+        reply_error(call->reply, "%s", wrong);
+    }
+    return wrong == NULL;
+}
+
 /* False without memory. */
 static bool sort_pairs(const struct call *call, struct config_pairs *pairs)
 {
@@ -169,9 +221,10 @@ static bool sort_pairs(const struct call *call, struct config_pairs *pairs)
     pairs->own = calloc(call->argc / 2, sizeof(*pairs->own));
     for (size_t i = 2; i < call->argc && pairs->own != NULL; i += 2) {
         const char *option = together ? config_shared_name(call->argv[i]) : NULL;
+        const enum persist_name name = persist_name_find(call->argv[i]);
         if (option != NULL) {
             add_shared(pairs, option, call->argv[i + 1]);
-        } else {
+        } else if (name == PERSIST_NAMES || !pairs->persist.given[name]) {
             pairs->own[pairs->own_count++] =
                 (struct setting_edit){.name = call->argv[i], .value = call->argv[i + 1]};
         }
@@ -187,8 +240,11 @@ static void set_here(struct node *node, const struct setting_edit *pairs, size_t
         int status = config_set(&node->config, pairs[i].name, pairs[i].value, &ignored);
         (void)status;
         if (config_has_no_effect(pairs[i].name)) {
-            log_info(&node->log, "CONFIG SET %.*s has no effect in Torc", shown(pairs[i].name),
-                     pairs[i].name.data);
+            log_info(&node->log, "CONFIG SET %.*s has no effect %s", shown(pairs[i].name),
+                     pairs[i].name.data,
+                     persist_name_find(pairs[i].name) == PERSIST_NAMES
+                         ? "in Torc"
+                         : "until persist has been set: nothing is written to disk");
         }
     }
     buf_deinit(&ignored);
@@ -210,6 +266,25 @@ static void on_agreed(struct node *node, struct bytes own)
     }
 }
 
+static void set_mode(struct node *node, struct async_reply *reply, int mode)
+{
+    buf_reset(&reply->bytes, 0);
+    persistence_set_mode(node, (enum persist_mode)mode, reply);
+}
+
+static void set_here_and_mode(struct call *call, const struct config_pairs *pairs)
+{
+    struct async_reply *reply = async_reply_begin(call);
+    if (reply == NULL) {
+        reply_error(
+            call->reply,
+            "ERR this command waits for the disk, which it cannot in a transaction or a script");
+        return;
+    }
+    set_here(worker_node(call->worker), pairs->own, pairs->own_count);
+    persistence_set_mode(worker_node(call->worker), pairs->mode, reply);
+}
+
 /* False without memory. */
 static bool set_everywhere(struct call *call, const struct config_pairs *pairs)
 {
@@ -223,6 +298,8 @@ static bool set_everywhere(struct call *call, const struct config_pairs *pairs)
     }
     bool failed = change->edits.failed || change->context.failed;
     change->made = on_agreed;
+    change->goes_on = pairs->sets_mode ? set_mode : NULL;
+    change->argument = (int)pairs->mode;
     change->reply = failed ? NULL : async_reply_begin(call);
     if (change->reply == NULL) {
         shared_change_destroy(change);
@@ -246,12 +323,17 @@ void config_set_command(struct call *call)
         return;
     }
     for (size_t i = 2; i < call->argc; i += 2) {
-        if (!check_pair(call, i)) {
+        if (!check_pair(call, i, &pairs.persist)) {
             return;
         }
     }
+    if (!choose_persistence(call, &pairs)) {
+        return;
+    }
     if (!sort_pairs(call, &pairs)) {
         call_reply_no_memory(call);
+    } else if (pairs.shared_count == 0 && pairs.sets_mode) {
+        set_here_and_mode(call, &pairs);
     } else if (pairs.shared_count == 0) {
         set_here(worker_node(call->worker), pairs.own, pairs.own_count);
         reply_ok(call->reply);

@@ -38,6 +38,7 @@ static void answer_ready(struct http_routes *routes, struct http_reply *reply)
         buf_append_text(&reply->body, "ready\n");
     } else {
         unavailable(reply, "not ready\n");
+        readiness_explain(routes->node, &reply->body);
     }
 }
 

@@ -216,30 +216,6 @@ static void write_memory(struct buf *out, struct node *node, const struct call *
     write_fragmentation(out, &report);
 }
 
-/* Nothing is stored on disk. Clients look here to see that the node is not loading, and monitoring
- * expects all that a Redis shows which has never saved: the time of its last save is its start. */
-static void write_persistence(struct buf *out, struct node *node, const struct call *call)
-{
-    (void)call;
-    buf_append_format(out,
-                      "loading:0\r\n"
-                      "async_loading:0\r\n"
-                      "rdb_changes_since_last_save:0\r\n"
-                      "rdb_bgsave_in_progress:0\r\n"
-                      "rdb_last_save_time:%llu\r\n"
-                      "rdb_last_bgsave_status:ok\r\n"
-                      "rdb_last_bgsave_time_sec:-1\r\n"
-                      "rdb_current_bgsave_time_sec:-1\r\n"
-                      "aof_enabled:0\r\n"
-                      "aof_rewrite_in_progress:0\r\n"
-                      "aof_rewrite_scheduled:0\r\n"
-                      "aof_last_rewrite_time_sec:-1\r\n"
-                      "aof_current_rewrite_time_sec:-1\r\n"
-                      "aof_last_bgrewrite_status:ok\r\n"
-                      "aof_last_write_status:ok\r\n",
-                      (unsigned long long)node->started_ms / 1000);
-}
-
 static double kilobytes(const _Atomic uint64_t *bytes)
 {
     return (double)stat_read(bytes) / 1024;
@@ -516,7 +492,7 @@ static const struct {
     {"server", "Server", write_server, false},
     {"clients", "Clients", write_clients, false},
     {"memory", "Memory", write_memory, false},
-    {"persistence", "Persistence", write_persistence, false},
+    {"persistence", "Persistence", info_write_persistence, false},
     {"stats", "Stats", write_stats, false},
     {"replication", "Replication", write_replication, false},
     {"cpu", "CPU", write_cpu, false},

@@ -20,6 +20,7 @@ const struct command *info_find_used(struct node *node, size_t number, struct co
 void info_write_commands(struct buf *out, struct node *node, const struct call *call);
 void info_write_errors(struct buf *out, struct node *node, const struct call *call);
 void info_write_latencies(struct buf *out, struct node *node, const struct call *call);
+void info_write_persistence(struct buf *out, struct node *node, const struct call *call);
 
 void info_write_keyspace(struct buf *out, struct node *node, const struct call *call);
 /* Adds up the keyspace lines of several nodes. */

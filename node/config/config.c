@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/log.h"
 #include "node/config/config_options.h"
+#include "node/config/persist_names.h"
 #include "node/config/redis_names.h"
 #include "node/resp/glob.h"
 #include "node/store/store.h"
@@ -68,8 +69,6 @@ static const struct config_alias aliases[] = {
 
 static const struct config_fixed fixed[] = {
     {"activedefrag", "yes", false},
-    {"appendfsync", "no", false},
-    {"appendonly", "no", false},
     {"cluster-enabled", "yes", true},
     {"cluster-require-full-coverage", "no", false},
     {"daemonize", "no", true},
@@ -85,7 +84,6 @@ static const struct config_fixed fixed[] = {
     {"proto-max-bulk-len", NULL, false}, /* REQUEST_BULK_SIZE_MAX */
     {"replica-read-only", "yes", false},
     {"replicaof", "", true},
-    {"save", "", false},
     {"stop-writes-on-bgsave-error", "no", false},
 };
 
@@ -199,6 +197,13 @@ void config_get(const struct config *config, struct bytes glob,
         if (glob_match(glob, bytes_of(fixed[i].name), true)) {
             char scratch[24];
             each(context, fixed[i].name, fixed_value(&fixed[i], scratch));
+        }
+    }
+    const struct persist_choice choice = persist_choice_of(config);
+    for (enum persist_name name = NAME_SAVE; name < PERSIST_NAMES; name++) {
+        if (glob_match(glob, bytes_of(persist_names[name]), true)) {
+            char scratch[24];
+            each(context, persist_names[name], persist_name_value(name, choice, scratch));
         }
     }
 }

@@ -74,6 +74,8 @@ void config_help(struct buf *out)
     }
     describe(out, "config", "FILE",
              "read options from FILE first: one \"name value\" a line, # starts a comment");
+    describe(out, "check-data", "DIR",
+             "as the first option: verify the data files in DIR, say what they hold, and exit");
     describe(out, "help", "", "print this and exit");
     describe(out, "version", "", "print the version and exit");
     buf_append_text(out, "\nExamples:\n"

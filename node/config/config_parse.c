@@ -51,6 +51,7 @@ struct file {
     struct buf idle;        /* names that have no effect, as a list of words */
     struct bytes idle_last; /* the last of them, which may be repeated */
     bool says_something;
+    bool asks_for_disk; /* in Redis's words */
 };
 
 static int shown(struct bytes text)
@@ -91,6 +92,9 @@ static bool leave_out(struct file *file, const struct config_line *line, struct 
             buf_append_format(&file->idle, " %.*s", shown(line->name), line->name.data);
         }
         file->idle_last = line->name;
+        file->asks_for_disk =
+            file->asks_for_disk || (!turned_off && (bytes_equal_nocase(line->name, "save") ||
+                                                    bytes_equal_nocase(line->name, "appendonly")));
         return true;
     case REDIS_NAME_NEEDED:
         buf_append_format(out,
@@ -341,6 +345,12 @@ static bool read_file(struct config *config, struct reading *reading, const char
     if (good) {
         list_idle(&file, out);
     }
+    if (good && file.asks_for_disk) {
+        buf_append_format(out,
+                          PROGRAM ": warning: %s: save and appendonly write nothing to disk; only "
+                                  "persist does, as in 'persist everysec'\n",
+                          path);
+    }
     if (good && !file.says_something) {
         buf_append_format(out, PROGRAM ": warning: %s sets no option\n", path);
     }
@@ -393,6 +403,10 @@ static bool apply_argument(struct config *config, const struct argument *argumen
 {
     bool names_file = bytes_equal(argument->name, BYTES_LITERAL("config"));
     const struct config_option *option = names_file ? NULL : config_option_find(argument->name);
+    if (bytes_equal(argument->name, BYTES_LITERAL("check-data"))) {
+        buf_append_text(out, PROGRAM ": --check-data must be the first option\n");
+        return false;
+    }
     if (option == NULL && !names_file) {
         buf_append_format(out, PROGRAM ": there is no option --%.*s; see " PROGRAM " --help\n",
                           (int)argument->name.size, argument->name.data);

@@ -376,6 +376,22 @@ static void ask_for_option(struct persistence_driver *driver, uint64_t now_ms)
     }
 }
 
+/* Only this thread changes driver->status, so it may read it without the lock. */
+static void follow_history(const struct persistence_driver *driver,
+                           struct persistence_status *status)
+{
+    struct save_history *history = &status->history;
+    const uint64_t changes = NODE_STAT(driver->node, changes); /* before the counter is read */
+    const uint64_t wall_ms = clock_wall_ms();
+    *history = driver->status.history;
+    save_history_count(history, changes, cuts_now(&driver->node->cuts), driver->news.saved);
+    history->saved_changes = status->saved_ms != 0 ? history->saved_changes : 0;
+    stopwatch_follow(&history->saves, status->is_saving, wall_ms);
+    stopwatch_follow(
+        &history->rewrites,
+        status->is_rewriting || (status->is_writing && status->mode > PERSIST_SNAPSHOT), wall_ms);
+}
+
 void persistence_publish(struct persistence_driver *driver)
 {
     struct disk *disk = &driver->node->disk;
@@ -414,6 +430,7 @@ void persistence_publish(struct persistence_driver *driver)
         .total_bytes = driver->total_bytes,
         .waiting_slots = driver->waiting_slots,
         .awaited = driver->awaited};
+    follow_history(driver, &status);
     spin_lock(&disk->lock);
     status.queued_bytes = disk->log->queued;
     spin_unlock(&disk->lock);

@@ -7,12 +7,13 @@
 #define TORC_NODE_CONTROL_PERSISTENCE_H
 
 #include "base/attributes.h"
+#include "node/control/save_history.h"
 #include "ring/view.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
-struct call;
+struct async_reply;
 struct control;
 struct node;
 
@@ -36,9 +37,9 @@ struct persistence_status {
     bool is_rewriting;     /* or a BGREWRITEAOF */
     bool save_has_failed;  /* the last cut could not become durable */
     bool files_are_needed; /* see struct capacity */
-    uint64_t
-        covered_ms; /* the cluster's files have all that was written before; wall clock; 0 = none */
-    uint64_t saved_ms; /* the same, once no node was still writing its copies: LASTSAVE */
+    uint64_t covered_ms;   /* the cluster's files have all before it; wall clock; 0 = none */
+    uint64_t saved_ms;     /* the same, once no node was still writing its copies: LASTSAVE */
+    struct save_history history;
 
     /* this node's disk */
     uint64_t file_bytes, queued_bytes, written_bytes;
@@ -52,6 +53,15 @@ struct persistence_status {
     unsigned waiting_slots;           /* RECOVERY_WAITING and RECOVERY_STUCK */
     struct node_id awaited;           /* RECOVERY_WAITING */
 };
+
+/* Of a recovery. The files are read twice, and the second time takes about four times as long. */
+static inline unsigned persistence_loaded_percent(const struct persistence_status *status)
+{
+    const uint64_t read =
+        status->read_bytes < status->total_bytes ? status->read_bytes : status->total_bytes;
+    const unsigned percent = read == 0 ? 0 : (unsigned)(read * 100 / status->total_bytes);
+    return status->stage == RECOVERY_LOADING ? 20 + percent * 4 / 5 : percent / 5;
+}
 
 /* TORC_ENOMEM. */
 int persistence_create(struct control *control) TORC_MUST_USE;
@@ -80,7 +90,8 @@ void persistence_discard(struct control *control);
 
 /* Any thread. */
 void persistence_status(struct node *node, struct persistence_status *out);
-/* A handler's worker. Changes the cluster's mode, and replies when the new promise holds. */
-void persistence_set_mode(struct call *call, enum persist_mode mode);
+/* Any thread, at PERSISTENCE_LEVEL. Changes the cluster's mode, and gives the reply when the new
+ * promise holds. */
+void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);
 
 #endif

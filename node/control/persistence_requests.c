@@ -152,16 +152,17 @@ void torc_recover_command(struct call *call)
     }
 }
 
-void persistence_set_mode(struct call *call, enum persist_mode mode)
+void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply)
 {
-    const char *error = node_level_error(
-        worker_node(call->worker), PERSISTENCE_LEVEL,
-        "ERR persistence can be used once all nodes of the cluster run this release");
-    if (error != NULL) {
-        reply_error(call->reply, "%s", error);
-    } else {
-        post_or_refuse(call, (struct persist_request){.kind = REQUEST_MODE, .mode = mode});
+    struct persist_request *request = malloc(sizeof(*request));
+    if (request == NULL) {
+        reply->bytes.failed = true;
+        async_reply_give(reply);
+        return;
     }
+    *request = (struct persist_request){.reply = reply, .kind = REQUEST_MODE, .mode = mode};
+    mailbox_post(&node->control->persistence->posted, &request->mail);
+    ev_async_send(node->control->loop, &node->control->persistence->wake);
 }
 
 /* ---- the control thread; each step returns true once it has replied ---- */

@@ -1,6 +1,7 @@
 #include "node/control/readiness.h"
 
 #include "node/control/control.h"
+#include "node/control/persistence.h"
 #include "node/control/stop_check.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
@@ -38,6 +39,57 @@ bool readiness_look(const struct node *node)
            clock_lease_ms() < atomic_load(&node->lease_until_ms);
 }
 
+static void explain_waiting(struct node *node, const struct persistence_status *status,
+                            struct buf *out)
+{
+    const struct view *view = node_view(node);
+    const int index = view == NULL ? -1 : view_find(view, &status->awaited);
+    char id[NODE_ID_TEXT_SIZE];
+    node_id_format(&status->awaited, id);
+    buf_append_format(out, "%u slots wait for the files of node %.8s", status->waiting_slots, id);
+    if (index >= 0) {
+        buf_append_format(out, " (%s:%u)", view->nodes[index].host, view->nodes[index].client_port);
+    }
+    buf_append_text(out, "\n");
+    view_release(view);
+}
+
+void readiness_explain(struct node *node, struct buf *out)
+{
+    struct persistence_status status;
+    persistence_status(node, &status);
+    switch ((enum recovery_stage)status.stage) {
+    case RECOVERY_NONE: return;
+    case RECOVERY_READING:
+    case RECOVERY_LOADING:
+        buf_append_format(out, "this node is loading its files: %u %%\n",
+                          persistence_loaded_percent(&status));
+        return;
+    case RECOVERY_ASKING:
+        buf_append_text(out, "this node waits to hear what the files of the others hold\n");
+        return;
+    case RECOVERY_WAITING: explain_waiting(node, &status, out); return;
+    case RECOVERY_STUCK:
+        buf_append_format(out, "%u slots are damaged or missing in all files: see the log\n",
+                          status.waiting_slots);
+        return;
+    }
+}
+
+static void check_files(struct node *node, struct buf *reasons)
+{
+    struct persistence_status status;
+    persistence_status(node, &status);
+    if (status.files_are_needed) {
+        buf_append_text(reasons,
+                        "slots that have moved are not yet in the files of their new owners\n");
+    }
+    if (status.save_has_failed) {
+        buf_append_text(reasons, "some slots are only on nodes that cannot write to their disks\n");
+    }
+    readiness_explain(node, reasons);
+}
+
 void readiness_of_stop(struct node *node, struct buf *reasons)
 {
     const struct view *view = node_view(node);
@@ -52,5 +104,6 @@ void readiness_of_stop(struct node *node, struct buf *reasons)
         buf_append_text(reasons, "this node is still taking slots over\n");
     }
     stop_check(view, reasons);
+    check_files(node, reasons);
     view_release(view);
 }

@@ -17,6 +17,8 @@ struct node;
 void readiness_update(struct control *control, bool complete);
 /* Any thread. */
 bool readiness_look(const struct node *node);
+/* Any thread. Appends a line on how far the recovery from files has come, if there is one. */
+void readiness_explain(struct node *node, struct buf *out);
 /* Any thread. Appends a line for each reason why no node of the cluster should be stopped now. */
 void readiness_of_stop(struct node *node, struct buf *reasons);
 

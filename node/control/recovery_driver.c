@@ -10,6 +10,7 @@
 #include "node/control/persistence_state.h"
 #include "node/control/takeover_driver.h"
 #include "node/core/node.h"
+#include "node/disk/slot_text.h"
 #include "node/os/clock.h"
 
 #include <stdio.h>
@@ -19,7 +20,6 @@
 #define PLAN_AGAIN_MS 1000
 #define SAY_PROGRESS_MS 2000
 #define SAY_WAITING_MS 30000
-#define RANGES_SHOWN 6
 
 /* ---- what this node holds ---- */
 
@@ -156,36 +156,13 @@ static bool ask_all(struct persistence_driver *driver, uint64_t now_ms)
 
 /* ---- for the operator ---- */
 
-/* "12 slots (0-9, 40, 77)". */
-static void describe_slots(const struct slot_set *slots, struct buf *out)
-{
-    unsigned ranges = 0;
-    buf_append_format(out, "%u slots (", slot_set_count(slots));
-    for (unsigned first = 0; first < SLOT_COUNT && ranges <= RANGES_SHOWN; first++) {
-        unsigned last = first;
-        if (!slot_set_has(slots, first)) {
-            continue;
-        }
-        while (last + 1 < SLOT_COUNT && slot_set_has(slots, last + 1)) {
-            last++;
-        }
-        if (ranges++ == RANGES_SHOWN) {
-            buf_append_text(out, ", ...");
-        } else {
-            buf_append_format(out, last > first ? "%s%u-%u" : "%s%u%.0u", ranges > 1 ? ", " : "",
-                              first, last > first ? last : 0);
-        }
-        first = last;
-    }
-    buf_append(out, ")", sizeof(")"));
-}
-
 static void say_slots(struct persistence_driver *driver, enum log_level level,
                       const struct slot_set *slots, const char *text)
 {
     struct buf described = {0};
     if (slot_set_count(slots) > 0) {
-        describe_slots(slots, &described);
+        slot_text_write(slots, &described);
+        buf_append(&described, "", 1);
         log_write(&driver->node->log, level, "%s %s",
                   described.failed ? "some slots" : buf_head(&described), text);
     }

@@ -86,7 +86,11 @@ static void answer(struct node *node, struct shared_change *change, const char *
     } else if (change->made != NULL) {
         change->made(node, buf_bytes(&change->context));
     }
-    async_reply_give(change->reply);
+    if (error == NULL && change->goes_on != NULL) {
+        change->goes_on(node, change->reply, change->argument);
+    } else {
+        async_reply_give(change->reply);
+    }
     shared_change_destroy(change);
 }
 

@@ -12,7 +12,6 @@
 
 #define NAME_DIGITS 8
 #define NAME_ENDING ".data"
-#define SEGMENTS_MAX 4096 /* a node has a few */
 
 static const struct checked_format manifest_format = {
     .magic = 0x4d445254 /* "TRDM" */, .version = 1, .size_max = 4096};
@@ -115,16 +114,16 @@ void folder_source_deinit(struct folder_source *files)
 
 /* ---- the manifest ---- */
 
-static void manifest_path(const struct config *config, char path[SEGMENT_PATH_SIZE])
+static void manifest_path(const char *state_dir, char path[SEGMENT_PATH_SIZE])
 {
-    snprintf(path, SEGMENT_PATH_SIZE, "%s/manifest", config->state_dir);
+    snprintf(path, SEGMENT_PATH_SIZE, "%s/manifest", state_dir);
 }
 
 int manifest_write(const struct config *config, const struct manifest *manifest)
 {
     char path[SEGMENT_PATH_SIZE];
     struct buf content = {0};
-    manifest_path(config, path);
+    manifest_path(config->state_dir, path);
     write_u64(&content, manifest->on_epoch);
     write_u32(&content, manifest->first);
     write_u32(&content, manifest->last);
@@ -137,13 +136,12 @@ int manifest_write(const struct config *config, const struct manifest *manifest)
     return result;
 }
 
-static int manifest_read(const struct config *config, const struct log *log,
-                         struct manifest *manifest)
+int manifest_read(const char *state_dir, struct manifest *manifest)
 {
     char path[SEGMENT_PATH_SIZE];
     struct buf content = {0};
     struct reader reader;
-    manifest_path(config, path);
+    manifest_path(state_dir, path);
     int result = checked_file_read(path, &manifest_format, &content);
     *manifest = (struct manifest){.first = 1};
     if (result == TORC_OK) {
@@ -159,12 +157,6 @@ static int manifest_read(const struct config *config, const struct log *log,
                      : reader_finish(&reader);
     }
     buf_deinit(&content);
-    if (result != TORC_OK && result != TORC_ENOTFOUND) {
-        log_error(log,
-                  "%s, the list of the data files, %s. Without it the node takes the files as it "
-                  "finds them, as after a crash",
-                  path, segment_error_text(result));
-    }
     return result;
 }
 
@@ -205,16 +197,20 @@ int folder_examine(const struct config *config, const struct node_id *node, cons
 {
     uint32_t first;
     uint32_t last;
-    const int listed = manifest_read(config, log, manifest);
+    const int listed = manifest_read(config->state_dir, manifest);
     if (listed != TORC_OK && listed != TORC_ENOTFOUND) {
+        log_error(log,
+                  "%s/manifest, the list of the data files, %s. Without it the node takes the "
+                  "files as it finds them, as after a crash",
+                  config->state_dir, segment_error_text(listed));
         return listed;
     }
     if (folder_list(config->data_dir, &first, &last) != TORC_OK) {
         log_error(log, "cannot read %s (--data-dir): %s", config->data_dir, strerror(errno));
         return TORC_EIO;
     }
-    if (last > 0 && (last - first > SEGMENTS_MAX ||
-                     (listed == TORC_OK && last > manifest->last + SEGMENTS_MAX))) {
+    if (last > 0 && (last - first > FOLDER_SEGMENTS_MAX ||
+                     (listed == TORC_OK && last > manifest->last + FOLDER_SEGMENTS_MAX))) {
         log_error(log,
                   "%s (--data-dir) has files that do not belong together: move %08u" NAME_ENDING
                   " or %08u" NAME_ENDING " away",

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 
 #define SEGMENT_PATH_SIZE (CONFIG_PATH_SIZE_MAX + 32)
+#define FOLDER_SEGMENTS_MAX 4096 /* a node has a few */
 #define WHOLE_BY_STOP UINT64_MAX
 
 struct manifest {
@@ -38,6 +39,8 @@ const char *segment_error_text(int error);
 
 /* Durably. TORC_EIO, with errno; TORC_ENOMEM. */
 int manifest_write(const struct config *config, const struct manifest *manifest) TORC_MUST_USE;
+/* Errors are those of checked_file_read. */
+int manifest_read(const char *state_dir, struct manifest *manifest) TORC_MUST_USE;
 /* At the start: finds the node's files. *oldest is the lowest segment that may be there; those
  * before manifest->first are left over. It refuses files of another node or a later version, and
  * logs why. */

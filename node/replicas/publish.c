@@ -18,6 +18,7 @@ void slot_publish(struct worker *worker, struct slot *slot, struct effects *effe
     effects->text = buf_bytes(&worker->effects);
     copy_publish(&slot->copy, &worker->adapter->copies, effects);
     stat_add(&worker->stats.effects_sent, slot->copy.member_count);
+    stat_add(&worker->stats.changes, 1);
     buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
     slot_guard_events(worker, slot);
 }

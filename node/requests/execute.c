@@ -271,7 +271,10 @@ static inline void publish(struct worker *worker, struct slot *slot,
 {
     if (!TORC_LIKELY(copy_publish_unread(&slot->copy, write_name))) {
         tell_members(worker, slot, execution, call, write_name, before);
-    } else if (TORC_UNLIKELY(worker->events != NULL)) {
+        return;
+    }
+    stat_add(&worker->stats.changes, 1);
+    if (TORC_UNLIKELY(worker->events != NULL)) {
         slot_guard_events(worker, slot);
     }
 }

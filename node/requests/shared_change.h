@@ -29,9 +29,12 @@ struct shared_change {
     struct mail mail;
     struct buf edits;          /* setting_edits_encode */
     struct async_reply *reply; /* for when every node that is up has the change; or NULL */
-    struct buf context;        /* for these two: */
+    struct buf context;        /* for `made` and `outdated` */
     /* Called then, on the control thread; NULL = nothing else is to be done. */
     void (*made)(struct node *node, struct bytes context);
+    /* Called after that. It takes the reply over, to give it later; NULL = it is given now. */
+    void (*goes_on)(struct node *node, struct async_reply *reply, int argument);
+    int argument;
     /* The edits rest on the set `after`; another change came first. Takes the change over. Called
      * on the control thread. */
     void (*outdated)(struct node *node, struct shared_change *change);

@@ -434,6 +434,7 @@ bool slot_decide(struct worker *worker, struct slot *slot, const struct transact
     const bool decided = copy_decide(&slot->copy, &worker->adapter->copies, &head->name, head->hold,
                                      decision->prepared, decision->write_name, decision->reply);
     if (decided) {
+        stat_add(&worker->stats.changes, 1);
         note_turnover(slot);
         if (head->mode == LOCK_EXCLUSIVE) { /* else they are of a writer beside it */
             held_events_release(worker, slot);

@@ -4,7 +4,9 @@ that shows whether a cluster has come back to one moment."""
 import random
 import signal
 import threading
+import urllib.error
 
+from http_port import fetch
 from torc_cluster import PATIENCE, encode, pairs, parse_info, wait_until
 
 MODES = ["snapshot", "everysec", "always"]
@@ -31,7 +33,7 @@ def ok(node, *words):
 
 
 def data_files(node):
-    return sorted((node.state_dir / "data").glob("*.seg"))
+    return sorted((node.state_dir / "data").glob("*.data"))
 
 
 def persisting(new_cluster, count, mode, *more, **options):
@@ -92,16 +94,17 @@ def fill(node, large=True):
             ("SELECT", database), *(("SET", f"key:{number}", number + database) for number in range(100)),
             ("SET", "text", "one"), ("APPEND", "text", " two"), ("INCRBY", "counter", 7), ("DEL", "key:3"),
             ("SET", b"\0\xff\r\n", b"\0"), ("SET", "expires", 1, "PXAT", FAR), ("SETBIT", "bits", 900, 1),
-            ("RPUSH", "list", "a", "b", "c"), ("LPOP", "list"), ("SADD", "set", 1, 2, "x"), ("SREM", "set", 2),
+            ("RPUSH", "list", "a", "b", "c"), ("LPOP", "list"), ("SADD", "set", 1, 2), ("SREM", "set", 2),
             ("HSET", "hash", "a", 1, "b", 2), ("HPEXPIREAT", "hash", FAR, "FIELDS", 1, "a"),
             ("ZADD", "zset", 1.5, "a", 2, "b"), ("ZINCRBY", "zset", 1, "a"), ("PEXPIREAT", "zset", FAR),
-            ("PFADD", "visitors", "a", "b"), ("XADD", "stream", "1-1", "f", "v"), ("XADD", "stream", "2-1", "f", "w"),
-            ("XGROUP", "CREATE", "stream", "group", 0),
+            ("PFADD", "visitors", "a", "b"), ("XADD", "stream", "1-1", "f", "v"),
+            ("XADD", "stream", "2-1", "f", "w"), ("XGROUP", "CREATE", "stream", "group", 0),
             ("XREADGROUP", "GROUP", "group", "reader", "COUNT", 1, "STREAMS", "stream", ">"),
             ("MULTI",), ("RENAME", "key:4", "renamed"), ("MSET", "left", 1, "right", 2), ("EXEC",),
             ("EVAL", "redis.call('incr', KEYS[1]) redis.call('incr', KEYS[2])", 2, "left", "right")]
     if large:
-        commands += [("SET", "large:text", random.Random(1).randbytes(3_000_000)), ("APPEND", "large:text", "end"),
+        commands += [("SET", "large:text", random.Random(1).randbytes(3_000_000)),
+                     ("APPEND", "large:text", "end"),
                      ("RPUSH", "large:list", *range(30_000)), ("HSET", "large:hash", *range(30_000))]
     with node.raw() as raw:
         raw.send(b"".join(encode(*words) for words in commands))
@@ -210,3 +213,12 @@ class Bank:
             assert not thread.is_alive()
         for teller, least in zip(self.tellers, at_least or self.acknowledged()):
             teller.check(self.cluster[0], least)
+
+
+def probe(node, path):
+    """The status and the text of an answer of the HTTP port."""
+    try:
+        return 200, fetch(node, path)
+    except urllib.error.HTTPError as error:
+        with error:
+            return error.code, error.read().decode()

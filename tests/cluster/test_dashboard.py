@@ -5,6 +5,7 @@ from selenium.webdriver import ActionChains, Keys
 
 from browser import Browser
 from http_port import repeat, scrape
+from persisted import kill_all, persisting, start, wait_ready
 from released import COMMITS, NEW, released
 from ring_tool import address, well
 from torc_cluster import slot_of, wait_until
@@ -110,6 +111,18 @@ def test_a_key_group_is_advised(new_cluster, browser):
     assert wait_until(is_advised, 30) in [[f"torc-ring -s {address(node)} {words}"] for node in cluster.nodes]
     assert browser.texts("#health") == ["Healthy"] and browser.texts("img:not(header *)") == []
     assert browser.get_log("browser") == []
+
+
+def test_a_recovery_names_the_node_that_it_waits_for(new_cluster, browser):
+    cluster = persisting(new_cluster, 3, "everysec")
+    kill_all(cluster)
+    start(cluster.nodes[:2])
+    browser.show(cluster[0])
+    browser.wait_for("#warnings", f"waits for the files of {address(cluster[2])}")
+    browser.wait_for(row(cluster[0]), "loading")
+    start([cluster[2]])
+    wait_ready(cluster)
+    browser.wait_for(row(cluster[2]), "on disk")
 
 
 def test_slots_move_and_nodes_fail(new_cluster, browser):

@@ -3,11 +3,11 @@ full disks, test_persistence_commands.py the commands, and test_persistence_powe
 
 import pytest
 
-from persisted import (MODES, Bank, arguments, contents, data_files, fill, info, kill_all, ok, persisting,
-                       setting, start, start_all, stop_all, wait_ready)
+from persisted import (MODES, Bank, arguments, contents, data_files, fill, kill_all, ok, persisting,
+                       setting, start, start_all, stop_all, is_ready)
 from released import COMMITS, NEW, each_of, released
 from ring_tool import well
-from torc_cluster import slot_of, wait_until
+from torc_cluster import wait_until
 
 
 @pytest.mark.parametrize("count", [1, 3])
@@ -55,7 +55,7 @@ def test_nodes_that_stop_one_after_the_other_lose_nothing(new_cluster):
     cluster = persisting(new_cluster, 3, "everysec")
     fill(cluster[0], large=False)
     assert cluster[2].terminate() == 0
-    ok(cluster[0], "DEL", *(f"key:{number}" for number in range(50)))  # the first node's files still have them
+    ok(cluster[0], "DEL", *(f"key:{number}" for number in range(50)))  # its files still have them
     written = contents(cluster[0])
     assert cluster[1].terminate(40) == 0 and cluster[0].terminate(40) == 0
     start_all(cluster)
@@ -144,9 +144,9 @@ def test_it_begins_when_the_last_node_is_upgraded(new_cluster, old):
         node.program = NEW.node
         node.arguments += ["--persist", "everysec"]
         start([node])
-        wait_until(lambda: "this node has all its copies" in node.log()[node.log_start:], 30)
+        wait_until(lambda: is_ready(node), 30)
         if node is cluster[0]:
-            assert "upgraded" in str(node.ask("CONFIG", "SET", "persist", "always"))
+            assert "all nodes" in str(node.ask("CONFIG", "SET", "persist", "always"))
             assert setting(node, "persist") == "off" and data_files(node) == []
     wait_until(lambda: setting(cluster[0], "persist") == "everysec")
     ok(cluster[0], "SAVE")

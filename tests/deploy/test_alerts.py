@@ -89,6 +89,26 @@ CASES = {
         2, NODE, "A check found copies at a that differ from their primary.",
         {"torc_check_ranges_differing_total": "0 0 " + steady(1)},
         [{"torc_check_ranges_differing_total": "4 4 " + steady(0)}]),  # a restart
+    "TorcDiskFailing": Case(
+        3, NODE, "a cannot write to its disk.", {"torc_disk_failing": steady(1)},
+        [{"torc_disk_failing": "1 " + steady(0)}]),
+    "TorcDiskSlow": Case(
+        6, NODE, "A sync at a takes 2s.",
+        {"torc_disk_sync_seconds_total": rising(60), "torc_disk_syncs_total": rising(30),
+         "torc_disk_busy_seconds": steady(1)},
+        [{"torc_disk_syncs_total": rising(6000)},
+         {"torc_disk_sync_seconds_total": steady(0), "torc_disk_syncs_total": steady(0)}]),
+    "TorcFilesBehind": Case(
+        5, JOB, "The files of JOB are older than its mode allows.",
+        {"torc_cluster_persist_overdue_seconds": steady(60)},
+        [{"torc_cluster_persist_overdue_seconds": "60 60 " + steady(0)}]),
+    "TorcFilesDamaged": Case(
+        3, NODE, "Damaged or missing data files at a: 2.", {"torc_disk_damaged_files": "0 0 0 " + steady(2)},
+        [{"torc_disk_damaged_files": steady(0)}]),
+    "TorcRecoveryWaits": Case(
+        2, JOB, "9 slots of JOB cannot be loaded.",
+        {"torc_recovery_waiting_slots": steady(0), "torc_recovery_stuck_slots": steady(9)},
+        [{"torc_recovery_waiting_slots": "5 " + steady(0), "torc_recovery_stuck_slots": steady(0)}]),
     "TorcWritesRefusedForMemory": Case(
         4, {**NODE, "err": "OOM"}, "a refuses writes for lack of memory.",
         {'redis_errors_total{err="OOM"}': rising(1)},

@@ -102,7 +102,8 @@ static void load_slots(const struct disk_index *index, const struct disk_source 
     struct loading loading = {.targets = targets};
     for (uint16_t slot = 0; slot < SLOTS; slot++) {
         const struct disk_target target = recovery_target(recovery, index, slot, kind);
-        targets[slot] = disk_index_needs(index, slot, target) != 0 ? target : (struct disk_target){0};
+        targets[slot] =
+            disk_index_needs(index, slot, target) != 0 ? target : (struct disk_target){0};
     }
     const int result = disk_index_visit(index, source, targets, load, &loading);
     assert(result == TORC_OK);

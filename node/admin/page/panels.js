@@ -53,7 +53,10 @@ export function tiles(history) {
 
 function healthCell(node) {
   const [word, severity] = healthOf(node);
-  return html('span', { class: `pill ${severity}` }, word);
+  const { figures } = node;
+  const detail = word === 'loading' ? format.percent(figures.value('loading_loaded_perc') / 100)
+    : figures.value('disk_bytes') > 0 && `${format.bytes(figures.value('disk_bytes'))} on disk`;
+  return [html('span', { class: `pill ${severity}` }, word), detail ? small(detail) : ''];
 }
 
 const NODE_COLUMNS = [

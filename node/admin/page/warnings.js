@@ -6,9 +6,12 @@ import * as format from './format.js';
 const SEVERITIES = ['critical', 'warning', 'notice'];
 const NODES_NAMED = 3; // for one cause
 const LAG_BYTES_MAX = 16 * 2 ** 20;
+const OVERDUE_MS_MAX = 10000;
+const DISK_BUSY_MS_MAX = 2000;
 const CERTIFICATE_SECONDS_MIN = 14 * 86400;
 
 const isSilent = (node) => node.status !== 'down' && node.figures.state === 'silent';
+const isRecovering = ({ figures }) => figures.value('loading') === 1;
 const lacksLease = (node) => node.status === 'up' && node.figures.value('lease_ms_left') === 0;
 
 // Returns a word and its severity.
@@ -16,6 +19,7 @@ export function healthOf(node) {
   if (node.status === 'down') return ['down', 'critical'];
   if (isSilent(node)) return ['silent', 'warning'];
   if (lacksLease(node)) return ['no lease', 'critical'];
+  if (isRecovering(node)) return ['loading', 'notice'];
   if (node.status === 'syncing') return ['syncing', 'notice'];
   return node.leaving ? ['leaving', 'notice'] : ['up', 'good'];
 }
@@ -26,6 +30,12 @@ const NODE_CHECKS = [
     'It cannot reach a majority of the voters. Check them and the network.'],
   ['warning', (node) => node.status === 'down', 'is down',
     'Start it again with its state directory, or add a new node.'],
+  ['critical', ({ figures }) => figures.value('disk_failing') === 1, 'cannot write to its disk',
+    'Make room, or replace the disk. Its log has the error.'],
+  ['warning', ({ figures }) => figures.value('disk_busy_ms') > DISK_BUSY_MS_MAX, 'has a slow disk',
+    'A write or sync has taken more than 2 seconds.'],
+  ['warning', ({ figures }) => figures.value('disk_damaged_files') > 0, 'has found damaged data files',
+    'Its log names them. Check the disk.'],
   ['warning', isSilent, 'does not answer', 'The totals below leave it out.'],
   ['warning', ({ figures }) => figures.itemRates('errorstat_OOM').count > 0, 'refuses writes for lack of memory',
     'Raise --memory, add a node, or allow eviction.'],
@@ -42,7 +52,7 @@ const NODE_CHECKS = [
   ['notice', ({ figures }) => figures.rate('acl_access_denied_auth') > 0, 'refuses logins', 'ACL LOG names the clients.'],
   ['notice', ({ figures }) => figures.rate('rate_limited_commands') > 0, 'refuses commands over a rate limit',
     'TORC.LIMIT LIST shows which limit.'],
-  ['notice', (node) => node.status === 'syncing', 'is being refilled', 'It comes up by itself.'],
+  ['notice', (node) => node.status === 'syncing' && !isRecovering(node), 'is being refilled', 'It comes up by itself.'],
 ];
 
 function* nodeWarnings(nodes) {
@@ -68,6 +78,26 @@ function* clusterWarnings({ nodes, unowned, belowCopies, copies }) {
   if (nodes.some(({ figures }) => figures.value('torc_feature_level') === 0)) {
     yield ['notice', 'Some nodes run an older release.',
       'Until all are upgraded, only the node that serves this page reports times, keys and commands.'];
+  }
+}
+
+function* persistenceWarnings(nodes) {
+  const fresh = nodes.filter(({ figures }) => figures.state === 'fresh');
+  const first = (field, above = 0) => fresh.find(({ figures }) => figures.value(field) > above)?.figures;
+  const stuck = first('recovery_stuck_slots');
+  const waiting = first('recovery_waiting_slots');
+  const overdue = first('persist_overdue_ms', OVERDUE_MS_MAX);
+  if (stuck) {
+    yield ['critical', `No files can give ${format.plural(stuck.value('recovery_stuck_slots'), 'slot')}.`,
+      'Put the files back and restart, or go on with what is left:', 'TORC.RECOVER ACCEPT-LOSS'];
+  }
+  if (waiting) {
+    const awaited = nodes.find((node) => node.id === waiting.now.recovery_awaited_node)?.address ?? 'a node';
+    yield ['critical', `The recovery waits for the files of ${awaited}.`, 'Start it, or forget it if it is gone for good.'];
+  }
+  if (overdue) {
+    yield ['warning', `What is on disk is ${format.seconds(overdue.value('persist_age_ms') / 1000)} old.`,
+      'A power cut would lose the writes since then. Check the disks.'];
   }
 }
 
@@ -98,6 +128,7 @@ function* groupAdvice(nodes) {
 
 // Returns [severity, problem, advice, command] for each, the gravest first. Most have no command.
 export function warningsOf(cluster) {
-  return [...nodeWarnings(cluster.nodes), ...clusterWarnings(cluster), ...groupAdvice(cluster.nodes)]
+  return [...nodeWarnings(cluster.nodes), ...clusterWarnings(cluster), ...persistenceWarnings(cluster.nodes),
+    ...groupAdvice(cluster.nodes)]
     .sort(([a], [b]) => SEVERITIES.indexOf(a) - SEVERITIES.indexOf(b));
 }

@@ -492,8 +492,11 @@ START_TEST(test_file_of_redis)
     ck_assert_str_eq(parse.config.state_dir, "/var/lib/redis");
     ck_assert_uint_eq(parse.config.memory_bytes_max, 100 << 20);
     ck_assert_int_eq(parse.config.eviction, EVICTION_VOLATILE_LRU);
-    expect_file_says(strchr(content, '\n'), "torc-node: %s: these have no effect in Torc:\n"
-                                            "    proc-title-template save\n");
+    expect_file_says(strchr(content, '\n'),
+                     "torc-node: %1$s: these have no effect in Torc:\n"
+                     "    proc-title-template save\n"
+                     "torc-node: warning: %1$s: save and appendonly write nothing to disk; only "
+                     "persist does, as in 'persist everysec'\n");
     parse_file(&parse, "bind * -::*\n", "", path);
     ck_assert_str_eq(parse.config.bind, "0.0.0.0");
 

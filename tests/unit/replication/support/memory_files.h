@@ -52,8 +52,8 @@ static inline uint64_t memory_add_batch(struct memory_files *files, enum batch_k
     const size_t offset = buf_size(file);
     buf_append(file, room, sizeof(room));
     buf_append(file, content.data, content.size);
-    batch_seal(buf_head(file) + offset, sizeof(room) + content.size, kind,
-               memory_seed(files->last), offset);
+    batch_seal(buf_head(file) + offset, sizeof(room) + content.size, kind, memory_seed(files->last),
+               offset);
     return disk_place(files->last, offset + sizeof(room));
 }
 

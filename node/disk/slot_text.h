@@ -1,0 +1,11 @@
+/* Slots, for messages. Pure. */
+#ifndef TORC_NODE_DISK_SLOT_TEXT_H
+#define TORC_NODE_DISK_SLOT_TEXT_H
+
+#include "base/buf.h"
+#include "ring/slot_set.h"
+
+/* Appends "12 slots (0-9, 40, 77)", with the first few ranges. */
+void slot_text_write(const struct slot_set *slots, struct buf *out);
+
+#endif

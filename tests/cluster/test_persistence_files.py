@@ -1,0 +1,272 @@
+"""Data files that are cut, flipped, missing, foreign, old or of another version, and disks that are full.
+None gives wrong data, none is overwritten, and torc-node --check-data says the same as the node."""
+
+import ast
+import ctypes
+import shutil
+import subprocess
+
+import pytest
+
+from data_samples import FOLDER as SAMPLES
+from disks import SmallDisk
+from http_port import scrape
+from persisted import (arguments, contents, data_files, fill, info, kill_all, ok, persisting, probe, start,
+                       start_all, stop_all, wait_ready)
+from ring_tool import PROBLEM, run, well
+from torc_cluster import PATIENCE, run_node, wait_until
+
+
+def check_data(node):
+    return run_node("--check-data", node.state_dir)
+
+
+def flip(path):
+    data = bytearray(path.read_bytes())
+    data[-len(data) // 1000] ^= 1
+    path.write_bytes(data)
+
+
+def cut(path):
+    path.write_bytes(path.read_bytes()[:-20])
+
+
+DAMAGES = {"flipped": (flip, "is damaged"), "cut": (cut, "is damaged or cut short"),
+           "missing": (lambda path: path.unlink(), "is missing")}
+
+
+def stopped(new_cluster, count):
+    """A cluster that has stopped in order, and what it had."""
+    cluster = persisting(new_cluster, count, "everysec")
+    fill(cluster[0], large=False)
+    written = contents(cluster[0])
+    ok(cluster[0], "SAVE")
+    stop_all(cluster)
+    return cluster, written
+
+
+def test_check_data_says_what_sound_files_hold(new_cluster, tmp_path):
+    cluster = new_cluster(1)
+    node = cluster[0]
+    node.client().mset({number: number for number in range(70)})
+    ok(node, "CONFIG", "SET", "persist", "always")
+    for number in range(5):
+        ok(node, "INCR", number)
+    name = ok(node, "CLUSTER", "MYID").decode()
+    stop_all(cluster)
+    before = [path.read_bytes() for path in data_files(node)]
+    for folder in (node.state_dir, f"{node.state_dir}/data/"):
+        code, text = run_node(f"--check-data={folder}")
+        assert code == 0 and name in text and "16384 slots (0-16383)" in text, text
+        assert "70 keys in the last checkpoint, and 5 writes" in text and "stopped in order" in text, text
+    assert [path.read_bytes() for path in data_files(node)] == before
+
+    elsewhere = shutil.copytree(node.state_dir / "data", tmp_path / "elsewhere")
+    assert "give --state-dir" in run_node("--check-data", elsewhere)[1]
+    assert "stopped in order" in run_node("--check-data", elsewhere, "--state-dir", node.state_dir)[1]
+    for words, said in [(["--check-data", tmp_path], "no data files"), (["--check-data"], "usage"),
+                        (["--check-data", elsewhere, "--port", 1], "usage"),
+                        (["--port", 1, "--check-data", elsewhere], "first option")]:
+        code, text = run_node(*words)
+        assert code == 2 and said in text
+
+
+@pytest.mark.parametrize("damage", DAMAGES)
+def test_damage_at_one_node_loses_nothing(new_cluster, damage):
+    cluster, written = stopped(new_cluster, 3)
+    path = data_files(cluster[1])[-1]
+    do, said = DAMAGES[damage]
+    do(path)
+    code, text = check_data(cluster[1])
+    assert code == 1 and f"{path} {said}" in text and "come from other nodes" in text, text
+    start_all(cluster)
+    assert contents(cluster[1]) == written
+    assert f"{path} {said}" in cluster[1].log() and scrape(cluster[1]).value("torc_disk_damaged_files") == 1
+    assert "found damaged files" in run(cluster, "status")[1]
+    well(cluster, "check")
+
+
+@pytest.mark.parametrize("damage", DAMAGES)
+def test_damage_of_the_only_copy_waits_for_the_operator(new_cluster, damage):
+    cluster, _ = stopped(new_cluster, 1)
+    node = cluster[0]
+    path = data_files(node)[-1]
+    DAMAGES[damage][0](path)
+    left = path.read_bytes() if path.exists() else None
+    node.arguments += ["--proxy-timeout-ms", 100]
+    start([node])
+    wait_until(lambda: info(node)["recovery_stage"] == "stuck")
+    assert isinstance(node.ask("GET", "text"), Exception)
+    assert str(path) in node.log() and "16384 slots (0-16383) are damaged or missing" in node.log()
+    assert probe(node, "/readyz") == (
+        503, "not ready\n16384 slots are damaged or missing in all files: see the log\n")
+    assert probe(node, "/healthz")[0] == 200 and "no files can give 16384 slots" in run(cluster, "status")[1]
+
+    assert ok(node, "TORC.RECOVER", "ACCEPT-LOSS") == b"OK"
+    wait_ready(cluster)
+    ok(node, "SET", "new", 1)
+    ok(node, "BGREWRITEAOF")
+    if left is not None:
+        wait_until(lambda: path.with_suffix(".data.damaged").read_bytes() == left)
+    salvaged = contents(node)
+    stop_all(cluster)
+    start_all(cluster)
+    assert contents(node) == salvaged
+
+
+def test_files_that_are_put_back_give_everything(new_cluster):
+    cluster, written = stopped(new_cluster, 1)
+    path = data_files(cluster[0])[-1]
+    sound = path.read_bytes()
+    cut(path)
+    assert "damaged   16384 slots" in check_data(cluster[0])[1]
+    start(cluster.nodes)
+    wait_until(lambda: info(cluster[0])["recovery_stage"] == "stuck")
+    stop_all(cluster)
+    path.write_bytes(sound)
+    start_all(cluster)
+    assert contents(cluster[0]) == written
+
+
+def test_an_older_copy_of_the_folder_does_not_pass_for_the_present(new_cluster, tmp_path):
+    cluster, _ = stopped(new_cluster, 1)
+    folder = cluster[0].state_dir / "data"
+    shutil.copytree(folder, tmp_path / "copy")
+    start_all(cluster)
+    ok(cluster[0], "DEL", "text")
+    stop_all(cluster)
+    shutil.rmtree(folder)
+    shutil.copytree(tmp_path / "copy", folder)
+    assert check_data(cluster[0])[0] == 1
+    start(cluster.nodes)
+    wait_until(lambda: info(cluster[0])["recovery_stage"] == "stuck")
+
+
+def make_later(path):
+    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
+    xxh3.restype = ctypes.c_uint64
+    data = bytearray(path.read_bytes())
+    data[8] += 1
+    data[128:136] = xxh3(bytes(data[:128]), ctypes.c_size_t(128)).to_bytes(8, "little")
+    path.write_bytes(data)
+
+
+def test_files_of_another_node_or_a_later_version_are_refused(new_cluster):
+    cluster, written = stopped(new_cluster, 2)
+    node = cluster[1]
+    path = data_files(node)[0]
+    sound = path.read_bytes()
+    foreign = data_files(cluster[0])[0]
+    for change, said in [(make_later, "was written by a later version"),
+                         (lambda path: shutil.copy(foreign, path), "belongs to another node")]:
+        change(path)
+        before = {each: each.read_bytes() for each in data_files(node)}
+        assert node.start().process.wait(10 * PATIENCE) == 1
+        node.expected_to_end = True
+        assert f"{path} {said}" in node.log()
+        assert {each: each.read_bytes() for each in data_files(node)} == before
+        path.write_bytes(sound)
+    make_later(path)
+    code, text = check_data(node)
+    assert code == 1 and "Install the version" in text
+    path.write_bytes(sound)
+    start_all(cluster)
+    assert contents(node) == written
+
+
+def test_after_a_crash_the_cluster_waits_for_every_holder_and_says_so(new_cluster):
+    cluster = persisting(new_cluster, 3, "everysec", "--replace-after", 1)
+    fill(cluster[0], large=False)
+    written = contents(cluster[0])
+    late = ok(cluster[2], "CLUSTER", "MYID").decode()
+    ok(cluster[0], "SAVE")
+    kill_all(cluster)
+    start(cluster.nodes[:2])
+    wait_until(lambda: info(cluster[0]).get("recovery_awaited_node") == late, 20)
+    named = f"files of node {late[:8]} (127.0.0.1:{cluster[2].port})"
+    wait_until(lambda: named in probe(cluster[0], "/readyz")[1])
+    assert "wait for the files of node" in probe(cluster[0], "/safe-to-stop")[1]
+    assert f"CLUSTER FORGET {late}" in cluster[0].log() and info(cluster[0])["loading"] == "1"
+    code, text, _ = run(cluster, "status")
+    assert code == PROBLEM and f"wait for the files of node {late[:8]}" in text
+    start([cluster[2]])
+    wait_ready(cluster)
+    assert contents(cluster[0]) == written
+
+
+def test_keys_that_do_not_fit_and_may_not_be_evicted_stay_in_their_files(new_cluster):
+    cluster = persisting(new_cluster, 1, "everysec", "--eviction", "none")
+    node = cluster[0]
+    for number in range(80):
+        ok(node, "SET", number, b"v" * 1_000_000)
+    stop_all(cluster)
+    node.arguments += ["--memory", "64mb"]
+    assert node.start().process.wait(30 * PATIENCE) == 1 and "do not fit --memory" in node.log()
+    del node.arguments[-2:]
+    start_all(cluster)
+    assert ok(node, "DBSIZE") == 80
+
+
+@pytest.fixture
+def small_disk(tmp_path):
+    disk = SmallDisk(tmp_path / "disk", "32m")
+    yield disk
+    disk.remove()
+
+
+def write_until_failing(node, through):
+    def fails():
+        through.ask("MSET", *range(100))
+        return info(node)["disk_failing"] == "1"
+
+    wait_until(fails)
+
+
+@pytest.mark.parametrize("mode", ["everysec", "always"])
+def test_a_full_disk_of_the_only_copy_is_loud_and_heals(new_cluster, small_disk, mode):
+    cluster = persisting(new_cluster, 1, mode, "--data-dir", small_disk.folder)
+    node = cluster[0]
+    small_disk.fill()
+    write_until_failing(node, node)
+    reply = node.ask("SET", "key", 1)
+    assert "MISCONF" in str(reply) if mode == "always" else reply == b"OK"
+    assert "MISCONF" in str(node.ask("SAVE"))
+    shown = info(node)
+    assert (shown["aof_last_write_status"], shown["rdb_last_bgsave_status"]) == ("err", "err")
+    assert scrape(node).value("torc_disk_failing") == 1 and "No space left on device" in node.log()
+    assert "disk: No space left on device" in run(cluster, "status")[1]
+    assert "cannot write to their disks" in probe(node, "/safe-to-stop")[1]
+
+    small_disk.empty()
+    wait_until(lambda: info(node)["disk_failing"] == "0", 20)
+    ok(node, "SET", "key", 2)
+    ok(node, "SAVE")
+    kill_all(cluster)
+    start_all(cluster)
+    assert ok(node, "GET", "key") == b"2"
+
+
+def test_with_always_the_others_take_the_slots_of_a_full_disk(new_cluster, small_disk):
+    cluster = persisting(new_cluster, 2, "always", room=3)
+    node = cluster.add("--data-dir", small_disk.folder)
+    cluster.wait_formed()
+    small_disk.fill()
+    write_until_failing(node, cluster[0])
+    wait_until(lambda: cluster[0].ask("MSET", *range(200)) == b"OK", 20)
+    kill_all(cluster)
+    small_disk.empty()
+    start_all(cluster)
+    assert ok(node, "MGET", *range(0, 200, 2)) == [b"%d" % number for number in range(1, 200, 2)]
+
+
+@pytest.mark.parametrize("sample", sorted(SAMPLES.glob("*.tar.xz")), ids=lambda path: path.name)
+def test_the_files_of_every_format_are_opened(new_cluster, sample):
+    cluster = new_cluster(1, arguments(None))
+    node = cluster[0]
+    stop_all(cluster)
+    shutil.rmtree(node.state_dir)
+    node.state_dir.mkdir()
+    subprocess.run(["tar", "-xJf", sample, "--no-same-owner", "-C", node.state_dir], check=True)
+    assert check_data(node)[0] == 0
+    start_all(cluster)
+    assert contents(node) == ast.literal_eval((node.state_dir / "contents.txt").read_text())
