@@ -28,6 +28,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/blocking.h"
+#include "node/requests/bundle.h"
 #include "node/requests/bus_server.h"
 #include "node/requests/client_batch.h"
 #include "node/requests/client_socket.h"
@@ -699,6 +700,7 @@ void worker_follow_view(struct worker *worker)
 {
     if (worker_take_view(worker)) {
         requests_follow_view(worker);
+        bundles_follow_view(worker);
         remote_reads_follow_view(worker);
         remote_changes_tick(worker, clock_monotonic_ms());
         pubsub_follow_view(worker);

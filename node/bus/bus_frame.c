@@ -37,7 +37,7 @@ int frame_decode(struct bytes input, struct frame *out, size_t *consumed)
     out->flags = read_u8(&reader);
     out->slot = read_u16(&reader);
     out->id = read_u64(&reader);
-    if (out->kind < FRAME_HELLO || out->kind > FRAME_TAKEN || size > BUS_FRAME_SIZE_MAX ||
+    if (out->kind < FRAME_HELLO || out->kind > FRAME_BUNDLE || size > BUS_FRAME_SIZE_MAX ||
         (out->kind <= FRAME_REFUSED && size > HELLO_SIZE_MAX) ||
         ((out->kind == FRAME_CANCEL || out->kind == FRAME_WORKING || out->kind == FRAME_TAKEN) &&
          size > 0) ||
@@ -202,6 +202,36 @@ static void end_frame(struct buf *out, size_t at)
     for (unsigned i = 0; i < sizeof(size); i++) {
         head[i] = (uint8_t)(size >> (8 * i));
     }
+}
+
+void bundle_table_encode(struct buf *out, const struct bundle_table *table)
+{
+    write_u8(out, (uint8_t)table->count);
+    for (size_t i = 0; i < table->count; i++) {
+        const struct bundle_entry *part = &table->parts[i];
+        write_u32(out, part->slot | (uint32_t)part->argc << 16 | (uint32_t)part->is_first << 24);
+    }
+}
+
+int bundle_table_decode(struct bytes *payload, struct bundle_table *out)
+{
+    struct reader reader;
+    reader_init(&reader, *payload);
+    out->count = read_u8(&reader);
+    if (out->count == 0 || out->count > BUNDLE_PARTS_MAX) {
+        return TORC_ECORRUPT;
+    }
+    for (size_t i = 0; i < out->count; i++) {
+        const uint32_t word = read_u32(&reader);
+        out->parts[i] = (struct bundle_entry){
+            .slot = (uint16_t)word, .argc = (uint8_t)(word >> 16), .is_first = word >> 24 != 0};
+        if (out->parts[i].slot >= SLOT_COUNT || out->parts[i].argc == 0 || word >> 24 > 1) {
+            return TORC_ECORRUPT; /* also if it is cut short */
+        }
+    }
+    const size_t left = reader_left(&reader);
+    *payload = (struct bytes){payload->data + payload->size - left, left};
+    return TORC_OK;
 }
 
 void hello_encode(struct buf *out, const struct hello *hello)

@@ -38,6 +38,7 @@ enum frame_kind {
     FRAME_WORKING = 8,    /* the request with this id takes long, and will be answered; level 1 */
     FRAME_PART = 9,       /* payload: a part of the large frame with this id; level 1 */
     FRAME_TAKEN = 10,     /* the receiver has read one more part; level 1 */
+    FRAME_BUNDLE = 11,    /* requests for several slots: see struct bundle_table; level 2 */
 };
 
 enum frame_flag {
@@ -126,6 +127,33 @@ struct key_terms {
 void key_terms_encode(struct buf *out, struct key_terms terms);
 /* Takes them from the front of a payload. 0 or TORC_ECORRUPT. */
 int key_terms_decode(struct bytes *payload, struct key_terms *out) TORC_MUST_USE;
+
+/* A bundle stands for one request in each of its slots. Its payload has the fields of a request,
+ * this table, and one command with the keys of all these requests, in the order of the table. */
+#define LEVEL_BUNDLES 2 /* feature level */
+#define BUNDLE_PARTS_MAX 32
+struct bundle_table {
+    size_t count;
+    struct bundle_entry {
+        uint16_t slot;
+        uint8_t argc;  /* without the name of the command; not 0 */
+        bool is_first; /* as FRAME_FLAG_FIRST */
+    } parts[BUNDLE_PARTS_MAX];
+};
+void bundle_table_encode(struct buf *out, const struct bundle_table *table);
+/* Takes it from the front of a payload. 0 or TORC_ECORRUPT. */
+int bundle_table_decode(struct bytes *payload, struct bundle_table *out) TORC_MUST_USE;
+
+/* The id of the request for which a part of a bundle stands. */
+static inline uint64_t bundle_part_id(uint64_t bundle_id, size_t part)
+{
+    return bundle_id + ((uint64_t)part << 32);
+}
+/* The reverse; SIZE_MAX or any other large number if the id is that of no part. */
+static inline size_t bundle_part_of(uint64_t bundle_id, uint64_t id)
+{
+    return (uint32_t)id == (uint32_t)bundle_id ? (size_t)((id - bundle_id) >> 32) : SIZE_MAX;
+}
 
 struct hello {
     uint16_t version;

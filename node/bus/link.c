@@ -34,6 +34,18 @@ static uint32_t index_of(uint64_t id)
     return id % (1u << FRAME_CLIENT_SHIFT);
 }
 
+/* How many ids it has: see bundle_part_id. */
+static uint32_t id_count(const struct link_request *request)
+{
+    return request->bundled > 0 ? request->bundled : 1;
+}
+
+/* `request` may be NULL. */
+static bool has_id(const struct link_request *request, uint64_t id)
+{
+    return request != NULL && bundle_part_of(request->id, id) < id_count(request);
+}
+
 static int table_grow(struct link *link)
 {
     uint32_t size = link->table_size == 0 ? 64 : 2 * link->table_size;
@@ -79,12 +91,12 @@ static int register_request(struct link *link, struct link_request *request)
     return TORC_OK;
 }
 
-static void unregister_request(struct link *link, struct link_request *request)
+void link_forget(struct link *link, struct link_request *request)
 {
     uint32_t index = index_of(request->id);
     assert(link->table[index] == request);
     link->table[index] = NULL;
-    link->generations[index]++;
+    link->generations[index] += id_count(request);
     link->unused[link->unused_count++] = index;
     LIST_REMOVE(link->first, request, next, previous);
     if (TORC_UNLIKELY(link->outgoing.first != NULL)) {
@@ -96,7 +108,7 @@ static void unregister_request(struct link *link, struct link_request *request)
 static void finish(struct link *link, struct link_request *request, int result,
                    const struct frame *frame)
 {
-    unregister_request(link, request);
+    link_forget(link, request);
     request->done(request, result, frame);
 }
 
@@ -122,7 +134,7 @@ static void link_break(struct link *link, int result)
     for (struct link_request *at = orphans; at != NULL; at = at->next) {
         uint32_t index = index_of(at->id);
         link->table[index] = NULL;
-        link->generations[index]++;
+        link->generations[index] += id_count(at);
         link->unused[link->unused_count++] = index;
     }
     link->first = NULL;
@@ -183,7 +195,7 @@ static int send_large(struct link *link, struct link_request *request, struct fr
 {
     int result = outgoing_add(&link->outgoing, frame, command);
     if (result != TORC_OK) {
-        unregister_request(link, request);
+        link_forget(link, request);
     }
     request->end = UINT64_MAX;
     return result;
@@ -203,14 +215,17 @@ int link_send(struct link *link, struct link_request *request, uint16_t slot, ui
         return result;
     }
     transport_want_send(&link->transport);
-    struct frame frame = {
-        .kind = FRAME_REQUEST, .flags = flags, .slot = slot, .id = request->id, .payload = before};
+    struct frame frame = {.kind = request->bundled > 0 ? FRAME_BUNDLE : FRAME_REQUEST,
+                          .flags = flags,
+                          .slot = slot,
+                          .id = request->id,
+                          .payload = before};
     if (TORC_UNLIKELY(command.size >= REQUEST_LARGE) && node_feature_level(link->node) >= 1) {
         return send_large(link, request, &frame, command);
     }
     if (buf_reserve(&link->out, FRAME_HEADER_SIZE + before.size + command.size) != TORC_OK) {
         link->out.failed = false;
-        unregister_request(link, request);
+        link_forget(link, request);
         return TORC_ENOMEM;
     }
     frame_header_encode(&link->out, &frame, before.size + command.size);
@@ -248,7 +263,8 @@ void link_give_up(struct link *link,
     struct link_request *request = link->first;
     while (request != NULL) {
         if (gone(context, request)) {
-            finish(link, request, TORC_ECLOSED, NULL);
+            request->bundled > 0 ? request->done(request, TORC_EAGAIN, NULL)
+                                 : finish(link, request, TORC_ECLOSED, NULL);
             request = link->first;
         } else {
             request = request->next;
@@ -335,7 +351,7 @@ static bool accept_part(struct link *link, const struct frame *part)
         parts_drop(&link->parts, id);
         return open;
     }
-    if (request != NULL && request->id == part->id) {
+    if (has_id(request, part->id)) {
         extend_deadline(link, request);
     }
     return true;
@@ -410,9 +426,14 @@ static bool accept_frame(struct link *link, const struct frame *frame)
         return false;
     }
     struct link_request *request = link->table[index];
-    if (request != NULL && request->id == frame->id && working) {
+    if (!has_id(request, frame->id)) {
+        return true; /* it was given up */
+    }
+    if (working) {
         extend_deadline(link, request);
-    } else if (request != NULL && request->id == frame->id) {
+    } else if (request->bundled > 0) {
+        request->done(request, TORC_OK, frame);
+    } else {
         finish(link, request, TORC_OK, frame);
     }
     return true;
@@ -509,7 +530,7 @@ static bool is_moving(const struct link *link, struct link_request *request, uin
 
 bool link_crashed_peer(const struct link *link, const struct link_request *request)
 {
-    return request->id == atomic_load(&link->peer->crashed_request);
+    return has_id(request, atomic_load(&link->peer->crashed_request));
 }
 
 void link_expire(struct link *link, uint64_t now_ms)

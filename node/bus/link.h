@@ -11,6 +11,9 @@
  *      TORC_ECLOSED     the connection broke: it may have been executed
  *      TORC_ETIMEOUT    no response by the deadline: it may have been executed
  *
+ * A bundle stays in flight after a response: `done` is called for each, until link_forget or an
+ * error. It is also called with TORC_EAGAIN, by link_give_up.
+ *
  * While a large request or response is on its way, the deadlines of everything behind it move: they
  * count from when bytes last moved.
  */
@@ -37,6 +40,7 @@ struct link_request {
     uint64_t deadline_ms; /* monotonic */
     void (*done)(struct link_request *request, int result, const struct frame *frame);
     uint16_t client; /* goes into the id: see FRAME_CLIENT_SHIFT */
+    uint8_t bundled; /* the parts of a FRAME_BUNDLE; 0 = it is a single request */
     /* for the link alone */
     uint64_t id;
     uint64_t end; /* of its bytes, in all that the connection sends; UINT64_MAX: not known yet */
@@ -92,8 +96,10 @@ int link_send(struct link *link, struct link_request *request, uint16_t slot, ui
 bool link_is_open(struct link *link);
 /* Asks the peer to answer a request in flight soon. The response may already be on its way. */
 void link_cancel(struct link *link, const struct link_request *request);
+/* Ends a bundle that needs no further response. */
+void link_forget(struct link *link, struct link_request *request);
 /* Ends with TORC_ECLOSED every request for which `gone` returns true. Responses that come later are
- * ignored. */
+ * ignored. A bundle has to end the parts itself that make it true. */
 void link_give_up(struct link *link,
                   bool (*gone)(void *context, const struct link_request *request), void *context);
 /* True if the peer has said that it crashed while it executed this request; also in `done`. */

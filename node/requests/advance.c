@@ -520,8 +520,7 @@ static inline bool commit(struct request *request, enum ack_state acks)
 static inline bool step_executed(struct request *request)
 {
     if (TORC_UNLIKELY(answer_is_incomplete(&request->answer))) {
-        return fail_uncertain(request, "UNCERTAIN a node had no memory for the reply; a write "
-                                       "may or may not have been made");
+        return fail_uncertain(request, REQUEST_REPLY_LOST);
     }
     const enum ack_state acks = answer_state(&request->answer, request->worker, true);
     if (acks != ACKS_PENDING) {
@@ -657,6 +656,13 @@ static void on_response(struct link_request *sent, int result, const struct fram
     advance_if(request, take_response(request, result, frame));
 }
 
+void request_take_response(struct request *request, int result, const struct frame *frame)
+{
+    request->link_request.done = on_response;
+    request_wait(request, WAIT_PEER);
+    on_response(&request->link_request, result, frame);
+}
+
 static bool is_null(struct bytes reply)
 {
     return reply.size > 1 && (*reply.data == '_' || (*reply.data == '*' && reply.data[1] == '-'));
@@ -696,19 +702,14 @@ static bool is_misplaced(void *context, const struct link_request *sent)
 {
     struct worker *worker = context;
     const struct request *request = request_of_link_request(sent);
-    uint16_t owners[COPIES_MAX];
-    const struct view *view = worker->view;
     if (sent->done != on_response) {
-        return false; /* a PING: see remote_reads.c */
+        return false; /* a bundle; or a PING: see remote_reads.c */
     }
     if (request->blocked != NULL && request->blocked->slots != NULL) {
         return blocking_has_moved_slot(request);
     }
-    if (request->slot == FRAME_NO_SLOT || view_owners(view, request->slot, owners) == 0) {
-        return false;
-    }
-    const struct peer *peer = peers_at(worker->node->peers, request->target_sent);
-    return !node_id_equal(&view->nodes[owners[0]].id, &peer->id);
+    return request->slot != FRAME_NO_SLOT &&
+           forward_is_misplaced(worker, request->slot, request->target_sent);
 }
 
 void requests_follow_view(struct worker *worker)

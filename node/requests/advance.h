@@ -22,6 +22,8 @@ void request_finish(struct request *request);
 void request_finish_untracked(struct request *request);
 /* It gets this error instead of each of its replies. */
 void request_fail(struct request *request, const char *error);
+/* It was sent in a bundle, and this has become of it: see `done` in bus/link.h. */
+void request_take_response(struct request *request, int result, const struct frame *frame);
 /* A helper or the coordinator of a transaction gives it back, with its reply or unexecuted. */
 void request_returned(struct request *request, bool executed);
 

@@ -7,9 +7,7 @@
 #include "node/commands/messages.h"
 #include "node/core/filter.h"
 #include "node/core/listener.h"
-#include "node/core/long_hold.h"
 #include "node/core/peers.h"
-#include "node/core/prefetch.h"
 #include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/memory/intake.h"
@@ -21,11 +19,14 @@
 #include "node/requests/asker.h"
 #include "node/requests/blocking.h"
 #include "node/requests/bus_greeting.h"
+#include "node/requests/bus_prefetch.h"
+#include "node/requests/bus_working.h"
 #include "node/requests/execute.h"
 #include "node/requests/long_command.h"
 #include "node/requests/peer_intake.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
+#include "node/resp/request_text.h"
 #include "ring/slot.h"
 
 #include <stdlib.h>
@@ -33,7 +34,6 @@
 #define KEEP_BYTES (64u * 1024)
 #define HEAD_ARGUMENTS 5 /* the key of a script is the last of them */
 #define READ_SIZE (64u * 1024)
-#define WORKING_PERIOD_MS 25   /* less than a quarter of the shortest --proxy-timeout-ms */
 #define GREETING_LIMIT_MS 5000 /* peers send their hello at once, port scanners do not */
 
 static const struct transport_owner bus_owner;
@@ -338,6 +338,8 @@ static void hold_request(struct bus_connection *bus, const struct frame *frame,
     } else {
         if (frame->whole != NULL) {
             frame_take_payload(frame, &request->text);
+        } else if (frame->kind == FRAME_BUNDLE) {
+            request_append(&request->text, execution->argc, execution->argv);
         } else {
             buf_append_consuming(&request->text, frame->payload.data, frame->payload.size);
         }
@@ -390,20 +392,21 @@ static void cancel_request(struct bus_connection *bus, uint64_t id)
     }
 }
 
-/* The command of a request. Its arguments are in worker->replayed. NULL if the request is
+/* The command of a request, whose arguments are put into the list. NULL if the request is
  * invalid. */
 static const struct command *parse_command(struct bus_connection *bus, const struct frame *frame,
-                                           const struct bytes **argv, size_t *argc)
+                                           struct argument_list *list, const struct bytes **argv,
+                                           size_t *argc)
 {
     struct worker *worker = bus->worker;
     /* The payload is in a buffer of this connection, so the parser may write to it. */
     const struct buf *in = frame->whole != NULL ? frame->whole : &bus->in;
     char *text = buf_head(in) + (frame->payload.data - buf_head(in));
-    if (!request_parse_whole(text, frame->payload.size, &worker->replayed)) {
+    if (!request_parse_whole(text, frame->payload.size, list)) {
         return NULL;
     }
-    *argv = worker->replayed.items;
-    *argc = worker->replayed.count;
+    *argv = list->items;
+    *argc = list->count;
     const struct command *command = command_find(worker->node->commands, **argv);
     command = command == NULL ? NULL : command_resolve(command, *argv, *argc);
     return command != NULL && command->handler != NULL && command_arity_ok(command, *argc) ? command
@@ -486,26 +489,14 @@ static bool may_be_in_slot(const struct node *node, struct bytes key, uint16_t s
     return node_groups(node) != NULL ? slot < SLOT_COUNT : slot_of_key(key) == slot;
 }
 
-/* False: the peer has sent something invalid. */
-static bool serve_request(struct bus_connection *bus, const struct frame *received)
+/* `frame` is without the fields before its command. False: the peer has sent something invalid. */
+static inline __attribute__((always_inline)) bool
+serve_command(struct bus_connection *bus, const struct frame *frame,
+              const struct request_head *fields, const struct command *command,
+              const struct bytes *argv, size_t argc)
 {
     struct worker *worker = bus->worker;
-    struct bytes head[HEAD_ARGUMENTS];
-    const struct bytes *argv = head;
-    size_t argc = 2;
-    struct frame bare = *received; /* without the name and the terms */
-    const struct frame *frame = &bare;
-    struct request_head fields = {0};
-    const bool waits = (bare.flags & FRAME_FLAG_WAIT) != 0;
-    if (!request_head_take(&bare, &fields)) {
-        return false;
-    }
-    const struct command *command =
-        request_is_large(bare.payload.size) ? peek_command(worker->node, frame, head) : NULL;
-    command = command != NULL ? command : parse_command(bus, frame, &argv, &argc);
-    if (command == NULL) {
-        return false;
-    }
+    const bool waits = (frame->flags & FRAME_FLAG_WAIT) != 0;
     bool keyed = command->first_key > 0;
     const bool has_slots = keyed || (command->flags & COMMAND_INTERNAL) != 0;
     if (waits != (has_slots && (command->flags & COMMAND_BLOCKING) != 0) ||
@@ -519,17 +510,17 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
         .argv = argv,
         .argc = argc,
         .slot = frame->slot,
-        .database = fields.keys.database,
-        .no_touch = fields.keys.no_touch,
+        .database = fields->keys.database,
+        .no_touch = fields->keys.no_touch,
         .session = &bus->session,
         .protocol = bus->session.protocol,
-        .write_name = (bare.flags & FRAME_FLAG_NAMED) != 0 ? &fields.write_name : NULL,
+        .write_name = (frame->flags & FRAME_FLAG_NAMED) != 0 ? &fields->write_name : NULL,
         .answer = &worker->chunk,
-        .writer = fields.writer,
+        .writer = fields->writer,
         .tracked = is_tracked(bus, frame, command)};
     count_request(worker, command);
     if (TORC_UNLIKELY(waits)) {
-        begin_blocking(bus, frame, &execution, &fields.terms);
+        begin_blocking(bus, frame, &execution, &fields->terms);
         return true;
     }
     if (keyed && follows_a_refused(bus, frame)) {
@@ -538,7 +529,7 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
     }
     /* This node's part would lack the slots that it is taking over, or that it will take over by
      * the peer's view. Under a newer view it would not fit the other parts. The peer asks again. */
-    if (!keyed && ((fields.epoch != 0 && atomic_load(&worker->node->epoch) != fields.epoch) ||
+    if (!keyed && ((fields->epoch != 0 && atomic_load(&worker->node->epoch) != fields->epoch) ||
                    lacks_slots(worker, command))) {
         bus_respond(bus, frame->id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
         return true;
@@ -548,13 +539,63 @@ static bool serve_request(struct bus_connection *bus, const struct frame *receiv
     return true;
 }
 
-/* The same; a crash meanwhile is blamed on this request. */
+static bool serve_request(struct bus_connection *bus, struct frame frame)
+{
+    struct bytes head[HEAD_ARGUMENTS];
+    const struct bytes *argv = head;
+    size_t argc = 2;
+    struct request_head fields = {0};
+    if (!request_head_take(&frame, &fields)) {
+        return false;
+    }
+    const struct command *command =
+        request_is_large(frame.payload.size) ? peek_command(bus->worker->node, &frame, head) : NULL;
+    if (command == NULL) {
+        command = parse_command(bus, &frame, &bus->worker->replayed, &argv, &argc);
+    }
+    return command != NULL && serve_command(bus, &frame, &fields, command, argv, argc);
+}
+
+/* Serves each part as if it had come in a frame of its own. */
+static bool serve_bundle(struct bus_connection *bus, struct frame frame)
+{
+    struct request_head fields = {0};
+    struct bundle_table table;
+    struct argument_list words = {0}; /* a part that has to wait uses the worker's list */
+    const struct bytes *argv;
+    size_t argc;
+    const struct command *command =
+        request_head_take(&frame, &fields) && bundle_table_decode(&frame.payload, &table) == TORC_OK
+            ? parse_command(bus, &frame, &words, &argv, &argc)
+            : NULL;
+    bool lawful = command != NULL && route_is_split(command->route) && frame.whole == NULL &&
+                  !request_is_large(frame.payload.size) &&
+                  bus_prefetch_bundle(bus->worker->node, &table, command, &words);
+    struct bytes *next = words.items;
+    for (size_t i = 0; lawful && i < table.count; next += table.parts[i++].argc) {
+        const struct frame part = {.kind = FRAME_BUNDLE,
+                                   .flags =
+                                       (uint8_t)((frame.flags & ~FRAME_FLAG_FIRST) |
+                                                 (table.parts[i].is_first ? FRAME_FLAG_FIRST : 0)),
+                                   .slot = table.parts[i].slot,
+                                   .id = bundle_part_id(frame.id, i)};
+        bus->worker->activity.origin.id = part.id;
+        *next = *argv; /* the name takes the place of the last argument that was served */
+        lawful = serve_command(bus, &part, &fields, command, next, 1u + table.parts[i].argc);
+    }
+    argument_list_deinit(&words);
+    return lawful;
+}
+
+/* A crash meanwhile is blamed on this request. False: it is invalid. */
 static bool take_request(struct bus_connection *bus, const struct frame *frame)
 {
     struct activity *activity = &bus->worker->activity;
     const struct request_origin outer =
         activity_serve(activity, (struct request_origin){bus->peer, frame->id});
-    const bool lawful = frame->kind == FRAME_REQUEST && serve_request(bus, frame);
+    const bool lawful = frame->kind == FRAME_REQUEST
+                            ? serve_request(bus, *frame)
+                            : frame->kind == FRAME_BUNDLE && serve_bundle(bus, *frame);
     activity_serve(activity, outer);
     return lawful;
 }
@@ -587,31 +628,6 @@ static bool take_frame(struct bus_connection *bus, const struct frame *frame)
 
 /* ---- reading ---- */
 
-/* Prefetches the keys of the batch of frames that begins at `at`. Returns where that ends. */
-static size_t look_ahead(const struct worker *worker, struct bytes input, size_t at)
-{
-    const struct node *node = worker->node;
-    struct prefetch keys;
-    keys.count = 0;
-    for (size_t i = 0; i < CONNECTION_BATCH_MAX; i++) {
-        struct frame frame;
-        struct write_name name;
-        size_t size = 0;
-        if (frame_decode((struct bytes){input.data + at, input.size - at}, &frame, &size) !=
-            TORC_OK) {
-            break;
-        }
-        at += size;
-        __builtin_prefetch(&worker->routes[frame.slot % SLOT_COUNT]);
-        if ((frame.flags & FRAME_FLAG_NAMED) == 0 ||
-            write_name_decode(&frame.payload, &name) == TORC_OK) {
-            prefetch_add_command(&keys, node, frame.slot, frame.payload);
-        }
-    }
-    prefetch_finish(&keys, node);
-    return at;
-}
-
 static size_t serve_frames(struct bus_connection *bus, bool *broken)
 {
     size_t used = 0;
@@ -631,7 +647,7 @@ static size_t serve_frames(struct bus_connection *bus, bool *broken)
             break;
         }
         if (used >= prefetched && used + consumed < all.size) {
-            prefetched = look_ahead(bus->worker, all, used);
+            prefetched = bus_prefetch_frames(bus->worker, all, used);
         }
         if (result != TORC_OK && bus->state == BUS_GREETING) {
             bus_greeting_refuse(bus, BUS_NOT_TORC);
@@ -717,52 +733,13 @@ static const struct transport_owner bus_owner = {.room = find_room,
                                                  .sent = on_sent,
                                                  .urgent = true};
 
-/* True if the request waits for a long command, or for replicas that may be receiving something
- * large. This node itself notices if they are silent. */
-static bool takes_long(const struct request *request, uint64_t now_ms)
-{
-    const struct node *node = request->worker->node;
-    if (request->slot == FRAME_NO_SLOT && request->blocked != NULL) {
-        return request->blocked->until_ms < now_ms; /* its children have their own deadlines */
-    }
-    if (request->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[request->slot])) {
-        return true; /* a helper may be writing its answer, so that must not be read */
-    }
-    /* This node says when a wait for a transaction has been too long. */
-    return request->answer.acks.count > 0 || request->wait == WAIT_SLOT ||
-           request->wait == WAIT_EARLIER || request->wait == WAIT_TRANSACTION ||
-           slot_makes_progress(&node->slots[request->slot]);
-}
-
-/* Tells the peer which of its requests take long, so that it goes on waiting. */
-static void tell_of_long_requests(struct bus_connection *bus, uint64_t now_ms)
-{
-    if (now_ms < bus->reported_ms + WORKING_PERIOD_MS ||
-        node_feature_level(bus->worker->node) < 1) {
-        return;
-    }
-    const uint64_t old =
-        bus->reported_sequence; /* most others are answered before they are told of */
-    bus->reported_ms = now_ms;
-    bus->reported_sequence = bus->worker->last_sequence;
-    for (const struct request *at = bus->first; at != NULL; at = at->next) {
-        if (at->sequence <= old && takes_long(at, now_ms)) {
-            struct frame frame = {
-                .kind = FRAME_WORKING, .slot = FRAME_NO_SLOT, .id = at->peer_request_id};
-            frame_encode(&bus->out, &frame);
-            transport_want_send(&bus->transport);
-        }
-    }
-    peer_intake_tell(bus);
-}
-
 void bus_connections_tick(struct worker *worker, uint64_t now_ms)
 {
     struct bus_connection *bus = worker->bus_connections;
     while (bus != NULL) {
         struct bus_connection *next = bus->next;
         if (TORC_UNLIKELY(bus->first != NULL || buf_size(&bus->taken) > 0)) {
-            tell_of_long_requests(bus, now_ms);
+            bus_report_long_requests(bus, now_ms);
             peer_intake_go_on(bus);
         }
         if (bus->state == BUS_RECEIVING_STREAM) {

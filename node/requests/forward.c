@@ -38,7 +38,8 @@ static uint64_t make_origin(const struct request *request)
 static bool needs_name(const struct request *request)
 {
     return request->write_name.id == 0 && !asker_is_peer(request->asker) &&
-           request->slot != FRAME_NO_SLOT && (request->command->flags & COMMAND_WRITE) != 0;
+           (request->slot != FRAME_NO_SLOT || route_is_split(request->command->route)) &&
+           (request->command->flags & COMMAND_WRITE) != 0;
 }
 
 /* Gives a write its name if it has none, and notes in the name which others are settled. */
@@ -116,7 +117,9 @@ static uint8_t write_head(struct request *request, struct buf *before)
     return flags;
 }
 
-bool forward_send(struct request *request, struct peer *peer)
+/* `table`: NULL unless it is a bundle. */
+static inline bool send_to(struct request *request, const struct bundle_table *table,
+                           struct peer *peer)
 {
     struct worker *worker = request->worker;
     struct link *link = peer == NULL ? NULL : links_get(worker->links, peer->index);
@@ -130,17 +133,43 @@ bool forward_send(struct request *request, struct peer *peer)
     request->link_request.client = request->client;
     request->target_sent = peer->index;
     const uint8_t flags = write_head(request, before);
+    if (table != NULL) {
+        request->link_request.bundled = (uint8_t)table->count;
+        bundle_table_encode(before, table);
+    }
     const bool sent =
         !before->failed && link_send(link, &request->link_request, request->slot, flags,
                                      buf_bytes(before), buf_bytes(&request->text)) == TORC_OK;
     buf_reset(before, SIZE_MAX);
     if (sent) {
-        stat_add(&worker->stats.commands_proxied, 1);
+        stat_add(&worker->stats.commands_proxied, table != NULL ? table->count : 1);
     }
     if (sent && request->blocked != NULL) {
         request->blocked->again = true;
     }
     return sent;
+}
+
+bool forward_send(struct request *request, struct peer *peer)
+{
+    return send_to(request, NULL, peer);
+}
+
+bool forward_send_bundle(struct request *request, struct request *parent,
+                         const struct bundle_table *table, struct peer *peer)
+{
+    name_write(parent);
+    request->write_name = parent->write_name;
+    request->named_ms = parent->named_ms;
+    return send_to(request, table, peer);
+}
+
+bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t peer)
+{
+    const struct view *view = worker->view;
+    uint16_t owners[COPIES_MAX];
+    return view_owners(view, slot, owners) > 0 &&
+           !node_id_equal(&view->nodes[owners[0]].id, &peers_at(worker->node->peers, peer)->id);
 }
 
 /* ---- and back ---- */

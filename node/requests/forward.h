@@ -26,6 +26,12 @@ void request_set_name(struct request *request, const struct write_name *write_na
 /* Sends the request; link_request.done is called with the response. False: the peer, which may be
  * NULL, cannot be asked now. */
 bool forward_send(struct request *request, struct peer *peer) TORC_MUST_USE;
+/* The same for a bundle (bundle.h). All bundles of a write have the name of `parent`: it lasts
+ * until no part can be sent again, and each slot sees it once. */
+bool forward_send_bundle(struct request *request, struct request *parent,
+                         const struct bundle_table *table, struct peer *peer) TORC_MUST_USE;
+/* True if the worker's view says that another node than this peer leads the slot. */
+bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t peer);
 /* Makes the response of a peer that has executed it its answer. `noted`: the peer tracks what it
  * has read. False: the response is malformed. */
 bool forward_take_reply(struct request *request, const struct frame *frame,

@@ -10,6 +10,7 @@
 #include "node/os/clock.h"
 #include "node/requests/admit.h"
 #include "node/requests/advance.h"
+#include "node/requests/bundle.h"
 #include "node/requests/connection.h"
 #include "node/requests/execute.h"
 #include "node/requests/join.h"
@@ -30,6 +31,7 @@
 
 #define TURN_BYTES (64u * 1024)  /* of requests: about a millisecond of work */
 #define REPLIES_BYTES_FIRST 1024 /* for the parts that are executed at once */
+#define OUTBOUND_MAX 256         /* parts that are sorted by node at a time */
 #define ROUNDS_MIN 3             /* of a command on all keys, however long each takes */
 
 struct gather {
@@ -41,8 +43,8 @@ struct gather {
     bool failed;        /* the reply of a part is an error */
     /* By slot. */
     struct split split;
-    struct answer here; /* of the parts that were executed at once */
-    size_t missing;     /* the other parts */
+    struct answer here; /* of the parts that have needed no child */
+    size_t missing;     /* parts that were not executed at once */
     /* In turns. Until a part is started, its item has its request. */
     size_t unstarted; /* parts */
     /* On all keys. Parts fit together only under one view, so a newer one begins another round. */
@@ -51,7 +53,7 @@ struct gather {
     uint64_t epoch;                /* of this round */
     uint64_t until_ms;             /* no round begins later, after the first ROUNDS_MIN */
     unsigned rounds;
-    struct buf items[]; /* of `parts`. One without a capacity lies in `here` */
+    struct buf items[]; /* of `parts`. One without a capacity is a range of `here` */
 };
 
 static void free_replies(struct gather *gather)
@@ -79,12 +81,28 @@ void gather_destroy(struct gather *gather)
 
 /* ---- replies ---- */
 
+static void merge_into(struct gather *gather, struct buf *out, int protocol)
+{
+    struct reply_writer writer = {.out = out, .protocol = protocol};
+    const struct buf *here = &gather->here.bytes;
+    if (TORC_UNLIKELY(here->failed)) {
+        reply_error(&writer, "ERR out of memory");
+        return;
+    }
+    assert(here->start == 0);
+    for (size_t i = 0; here->data != NULL && i < gather->parts.count; i++) {
+        if (gather->items[i].capacity == 0) {
+            gather->items[i].data = here->data;
+        }
+    }
+    reply_merge(&gather->parts, &writer);
+}
+
 static void merge(struct gather *gather)
 {
     struct request *request = gather->request;
-    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
-    gather->parts.groups = gather->request->groups;
-    reply_merge(&gather->parts, &writer);
+    gather->parts.groups = request->groups;
+    merge_into(gather, &request->answer.bytes, request->protocol);
 }
 
 static void merge_on_helper(struct offload *work, struct worker *helper, bool stopping)
@@ -156,6 +174,9 @@ static void take_reply(void *owner, struct request *child)
 {
     struct gather *gather = owner;
     const bool had_failed = gather->failed;
+    if (child->part == BUNDLE_ITSELF) {
+        return;
+    }
     keep_reply(gather, child->part, &child->answer.bytes);
     /* The part of a node that was deposed does not count, and the next round makes up for it. */
     if (gather->command != NULL && child->uncertain) {
@@ -180,8 +201,9 @@ static struct gather *gather_create(struct worker *worker, enum command_route ro
 }
 
 /* A child without its request. NULL: there is no memory, and the part's reply stays empty. */
-static struct request *add_child(struct gather *gather, size_t index, uint16_t slot)
+static struct request *add_child(void *owner, size_t index, uint16_t slot)
 {
+    struct gather *gather = owner;
     const struct request *request = gather->request;
     struct request *child = join_add(&gather->join, index);
     if (child == NULL) {
@@ -294,14 +316,8 @@ struct gather *gather_execute(struct connection *connection, const struct execut
     for (size_t next = 0; next < gather->parts.count;) {
         next = execute_batch(gather, &part, next, connection->first == NULL);
     }
-    assert(replies->start == 0);
-    for (size_t i = 0; i < gather->parts.count; i++) {
-        gather->items[i].data = replies->data;
-    }
-    if (TORC_UNLIKELY(replies->failed)) { /* one empty reply says so */
-        gather->parts.count = 1;
-        gather->items[0] = (struct buf){0};
-        gather->missing = 0;
+    if (TORC_UNLIKELY(replies->failed)) {
+        gather->missing = 0; /* it cannot tell which parts were executed */
     }
     gather->reply_bytes = buf_size(replies);
     return gather;
@@ -313,27 +329,88 @@ bool gather_reply_at_once(struct gather *gather, const struct execution *executi
         return false;
     }
     struct answer *answer = execution->answer;
-    reply_merge(&gather->parts,
-                &(struct reply_writer){.out = &answer->bytes, .protocol = execution->protocol});
+    merge_into(gather, &answer->bytes, execution->protocol);
     answer_join(answer, &gather->here);
     gather_destroy(gather);
     return true;
 }
 
+static void take_bundled_reply(void *owner, size_t index, struct bytes reply)
+{
+    struct gather *gather = owner;
+    struct buf *replies = &gather->here.bytes;
+    gather->items[index].start = replies->end;
+    buf_append(replies, reply.data, reply.size);
+    gather->items[index].end = replies->end;
+    gather->reply_bytes += reply.size;
+}
+
+static const struct bundle_owner bundle_owner = {.add_child = add_child,
+                                                 .take_reply = take_bundled_reply};
+
+static void take_part(struct gather *gather, size_t index, struct execution *part)
+{
+    part->argv = split_arguments_of(&gather->split, index, &part->argc);
+    part->slot = gather->split.parts[index].slot;
+}
+
+/* Parts that may leave in bundles. */
+struct outbound {
+    size_t count;
+    uint32_t indexes[OUTBOUND_MAX];
+    uint16_t peers[OUTBOUND_MAX];
+};
+
+static void send_outbound(struct gather *gather, struct outbound *all, struct execution *part)
+{
+    while (all->count > 0) {
+        const uint16_t peer = all->peers[0];
+        uint32_t taken[BUNDLE_PARTS_MAX];
+        size_t count = 0;
+        for (size_t i = 0; i < all->count; i++) {
+            if (all->peers[i] == peer && count < BUNDLE_PARTS_MAX) {
+                taken[count++] = all->indexes[i];
+            } else {
+                all->indexes[i - count] = all->indexes[i];
+                all->peers[i - count] = all->peers[i];
+            }
+        }
+        all->count -= count;
+        if (count > 1 && bundle_send(gather->request, &bundle_owner, gather, &gather->split, taken,
+                                     count, peer)) {
+            continue;
+        }
+        for (size_t i = 0; i < count; i++) {
+            take_part(gather, taken[i], part);
+            start_child(gather, part, taken[i], PEER_NONE);
+        }
+    }
+}
+
 void gather_keys(struct gather *gather, struct request *request, const struct execution *execution)
 {
     struct execution part = *execution;
+    struct outbound outbound;
+    outbound.count = 0;
     gather->request = request;
     answer_join(&request->answer, &gather->here); /* the whole waits for what a part does */
     for (size_t i = 0; gather->missing > 0; i++) {
-        if (buf_size(&gather->items[i]) == 0) {
-            gather->missing--;
-            gather->items[i] = (struct buf){0};
-            part.argv = split_arguments_of(&gather->split, i, &part.argc);
-            part.slot = gather->split.parts[i].slot;
-            part.hash = key_hash(part.argv[1]);
-            order_note_if_read(request->connection, request, &part);
+        if (buf_size(&gather->items[i]) > 0) {
+            continue;
+        }
+        gather->missing--;
+        take_part(gather, i, &part);
+        part.hash = key_hash(part.argv[1]);
+        order_note_if_read(request->connection, request, &part);
+        const uint16_t peer = bundle_peer_for(request, &part);
+        if (peer == PEER_NONE) {
             start_child(gather, &part, i, PEER_NONE);
+        } else {
+            outbound.indexes[outbound.count] = (uint32_t)i;
+            outbound.peers[outbound.count++] = peer;
+        }
+        if (outbound.count == OUTBOUND_MAX || gather->missing == 0) {
+            send_outbound(gather, &outbound, &part);
         }
     }
     join_wait(&gather->join);

@@ -1,8 +1,8 @@
 /*
  * Commands over several slots or all nodes. Each part is executed here at once, or is a child of a
- * join (join.h). Their replies are merged into that of the request (reply_merge.h), a request
- * that stands in its client's queue. There is none if all parts are executed at once. One thread:
- * the request's worker.
+ * join (join.h), or shares one with others (bundle.h). Their replies are merged into that of the
+ * request (reply_merge.h), a request that stands in its client's queue. There is none if all parts
+ * are executed at once. One thread: the request's worker.
  */
 #ifndef TORC_NODE_REQUESTS_GATHER_H
 #define TORC_NODE_REQUESTS_GATHER_H

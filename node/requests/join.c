@@ -53,7 +53,7 @@ static const struct asker at_most_once_asker = {
 struct request *join_add(struct join *join, size_t index)
 {
     assert(!join->worker->is_helper);
-    assert(!join->waiting);
+    assert(!join->waiting || join->children != NULL);
     struct request *child =
         request_create(join->worker, join->at_most_once ? &at_most_once_asker : &child_asker);
     if (child != NULL) {

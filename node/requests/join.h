@@ -33,7 +33,7 @@ struct join {
 };
 
 /* Creates a child, with `index` as its `part`. The caller gives it a request and starts it, or
- * fails it. NULL without memory. */
+ * fails it. NULL without memory. After join_wait, only while another child has not replied. */
 struct request *join_add(struct join *join, size_t index);
 /* All children are started. Calls `done`, now or later. A parent that polls `children` needs
  * neither. */

@@ -99,12 +99,13 @@ static void place_key(struct split *split, uint32_t *table, size_t mask, uint32_
         at = (at + 1) & mask;
     }
     if (table[at] == 0) {
-        split->parts[split->part_count] = (struct split_part){key, key, slot};
+        split->parts[split->part_count] = (struct split_part){key, key, 1, slot};
         table[at] = (uint32_t)++split->part_count;
     } else {
         struct split_part *part = &split->parts[table[at] - 1];
         split->next[part->last] = key;
         part->last = key;
+        part->count++;
     }
     split->part_of[key] = table[at] - 1;
 }

@@ -29,6 +29,7 @@ bool keys_in_one_slot(const struct key_groups *groups, const struct command *com
 /* The keys of one slot, in a command like MGET, DEL or MSET. */
 struct split_part {
     uint32_t first, last; /* indexes among the command's keys */
+    uint32_t count;
     uint16_t slot;
 };
 
@@ -36,8 +37,7 @@ struct split_part {
 struct split {
     struct split_part *parts;
     size_t key_count, part_count;
-    uint32_t *part_of; /* by key */
-    /* for the split alone */
+    uint32_t *part_of;             /* by key */
     const struct bytes *arguments; /* borrowed while the commands of parts are asked for */
     size_t step;
     uint32_t *next;     /* by key, the next of its part */

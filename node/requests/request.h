@@ -152,6 +152,8 @@ struct request {
 
 #define REQUEST_STOPPING "CLUSTERDOWN the node is stopping"
 #define REQUEST_UNREADABLE "ERR the request is invalid, or there is no memory for its arguments"
+#define REQUEST_REPLY_LOST                                                                         \
+    "UNCERTAIN a node had no memory for the reply; a write may or may not have been made"
 #define REQUEST_BUFFER_KEPT 2048 /* by a request that has ended, for the next one */
 
 /* NULL if there is no memory. */
@@ -222,6 +224,17 @@ static inline struct request **list_of_wait(struct wait_lists *waits, enum wait_
                                      : &waits->others;
 }
 
+/* A request for the slot leaves (1), or has come back (-1). */
+static inline void worker_count_sent(struct worker *worker, uint16_t slot, int change)
+{
+    struct slot_route *route = &worker->routes[slot];
+    worker->sent_total += (uint32_t)change;
+    route->sent += (uint32_t)change;
+    if (change < 0 && route->sent == 0) {
+        route->recalled = false;
+    }
+}
+
 /* Keeps the worker's counts of what waits. `change` is 1 or -1. */
 static inline void request_count_wait(const struct request *request, enum wait_reason reason,
                                       int change)
@@ -241,15 +254,10 @@ static inline void request_count_wait(const struct request *request, enum wait_r
                request->blocked == NULL) {
         /* Later requests for the slot stay behind it. A blocking command may be away for long, and
          * its connection executes nothing meanwhile. */
-        struct slot_route *route = &worker->routes[slot];
-        worker->sent_total += (uint32_t)change;
-        route->sent += (uint32_t)change;
+        worker_count_sent(worker, slot, change);
         if (reason == WAIT_TRANSACTION) {
             worker->coordinated[slot] += (uint32_t)change;
             worker->client_waits[request->client] += (uint32_t)change;
-        }
-        if (change < 0 && route->sent == 0) {
-            route->recalled = false;
         }
     }
 }

@@ -1,14 +1,16 @@
 """MGET, MSET, DEL and their kind, whose keys are in many slots at all nodes."""
 
 import random
+import struct
 import threading
 
 import pytest
 
+from bus import REQUESTS, bus_hello
 from recovery import fast_arguments
 from test_debug_requests import requests_at
 from test_locked_slots import WRITER, is_silent, running, tags_of, waiting
-from torc_cluster import encode, slot_of, wait_until
+from torc_cluster import Raw, encode, slot_of, wait_until
 
 
 def flat(pairs):
@@ -58,6 +60,56 @@ def test_the_reply_of_a_write_at_one_node_waits_for_the_replicas(new_cluster):
         finally:
             cluster[1].resume()
         assert client.reply() == b"OK"
+
+
+def test_the_keys_of_another_node_need_one_request(new_cluster):
+    cluster = new_cluster(2, ["--copies", "1", "--lease-ms", "20000", "--proxy-timeout-ms", "60000"])
+    keys = [str(n) for n in range(30)]
+    assert cluster[0].ask("MSET", *flat(zip(keys, keys))) == b"OK"
+    with cluster[0].raw() as client:
+        assert client.command("EXISTS", *keys) == 30  # its worker learns who leads the slots
+        cluster[1].pause()
+        try:
+            client.send(encode("MGET", *keys) + encode("UNLINK", *keys))
+            wait_until(lambda: requests_at(cluster[0]))
+            assert sorted(request["wait"] for request in requests_at(cluster[0])) == ["children", "peer"]
+        finally:
+            cluster[1].resume()
+        assert [client.reply(), client.reply()] == [[key.encode() for key in keys], 30]
+
+
+def read_frame(raw):
+    size, kind, status, _, number = struct.unpack("<IBBHQ", raw._take(16))
+    return kind, status, number, raw._take(size)
+
+
+def send_bundle(cluster, entries, *words):
+    """Returns the connection, as that of a peer."""
+    raw = Raw(cluster[0].bus_port)
+    table = b"".join(struct.pack("<HBB", *entry) for entry in entries)
+    payload = bytes([len(entries)]) + table + encode(*words)
+    raw.send(bus_hello(cluster[1], REQUESTS, 2 ** 62, 0, 0))
+    assert read_frame(raw)[0] == 2
+    raw.send(struct.pack("<IBBHQ", len(payload), 11, 0, 65535, 7) + payload)
+    return raw
+
+
+def test_bundles_as_the_protocol_has_them(new_cluster):
+    cluster = new_cluster(2, ["--copies", "1"])
+    own, other = (tag + "key" for tag in tags_of(cluster))
+    here, there = slot_of(own), slot_of(other)
+    assert cluster[0].ask("SET", own, "x") == b"OK"
+    with send_bundle(cluster, [(there, 1, 1), (here, 2, 1)], "MGET", other, own + "2", own) as raw:
+        responses = {read_frame(raw), read_frame(raw)}
+    assert responses == {(5, 1, 7, b""), (5, 0, 7 + 2 ** 32, b"*2\r\n$-1\r\n$1\r\nx\r\n")}
+    for entries, words in [([], ["MGET", own]), ([(here, 1, 1)] * 33, ["MGET"] + [own] * 33),
+                           ([(here, 2, 1)], ["MGET", own]), ([(here, 1, 1)], ["MGET", own, own]),
+                           ([(here, 0, 1), (here, 1, 1)], ["MGET", own]), ([(16384, 1, 1)], ["MGET", own]),
+                           ([(there, 1, 1)], ["MGET", own]), ([(here, 1, 1)] * 2, ["MSET", own, own]),
+                           ([(here, 1, 1)], ["GET", own]), ([(here, 1, 1)], ["ECHO", own])]:
+        with send_bundle(cluster, entries, *words) as raw:
+            assert raw.rest() == b"", (entries, words)
+    assert cluster[0].ask("GET", own) == b"x"
 
 
 def test_clients_lose_and_repeat_nothing_while_a_node_dies(new_cluster):

@@ -5,6 +5,7 @@
 #include "node/groups/mover.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/snapshot.h"
+#include "node/requests/advance.h"
 #include "node/requests/blocking.h"
 #include "node/requests/forward.h"
 #include "node/requests/key_check.h"
@@ -37,6 +38,7 @@ enum {
     SWITCH_EARLY,
     OLD_KEYS_STAY,
     KEYS_UNCHECKED,
+    PART_RENAMED,
     FAULTS
 };
 
@@ -62,6 +64,7 @@ const struct planted_fault planted_faults[] = {
     [SWITCH_EARLY] = {"switch-early", "key-groups"},
     [OLD_KEYS_STAY] = {"old-keys-stay", "key-groups"},
     [KEYS_UNCHECKED] = {"keys-unchecked", "group-before-a-late-write"},
+    [PART_RENAMED] = {"part-renamed", "lost-responses"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -117,6 +120,15 @@ bool __real_blocking_has_moved_slot(const struct request *request);
 REPLACE(bool, blocking_has_moved_slot, const struct request *request)
 {
     return !is_planted(STAY_AT_NODE) && __real_blocking_has_moved_slot(request);
+}
+
+void __real_request_take_response(struct request *request, int result, const struct frame *frame);
+REPLACE(void, request_take_response, struct request *request, int result, const struct frame *frame)
+{
+    if (is_planted(PART_RENAMED) && request->write_name.id != 0) {
+        request->write_name.id += 1000;
+    }
+    __real_request_take_response(request, result, frame);
 }
 
 void __real_link_cancel(struct link *link, const struct link_request *request);

@@ -113,6 +113,8 @@ static const struct pair {
       "EVAL `redis.call('del', ARGV[1])` 1 home m"},
      0,
      7},
+    {"n", {"MGET {a}other {b}other n", "DEL n"}, 0, 7}, /* these two are sent in bundles */
+    {"o", {"DEL {a}other {b}other o"}, 0, 1},
 };
 
 static void check_pair(struct client *client, const struct pair *pair)
@@ -160,6 +162,18 @@ static void lose_responses(struct client *client)
     }
     back->delay = 0;
     scenario_start_node(host_at(1));
+    scenario_end_load(client);
+}
+
+static void with_busy_clients(void)
+{
+    scenario = (struct scenario){.node_count = 3, .copies = 2, .threads = 2, .pause_max = 100 * MS};
+}
+
+static void many_keys_under_faults(struct client *client)
+{
+    many_keys_workload.start(client);
+    faults_happen();
     scenario_end_load(client);
 }
 
@@ -357,6 +371,7 @@ const struct script scripts[] = {
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"lost-responses", with_three_nodes, lose_responses},
+    {"many-keys-under-faults", with_busy_clients, many_keys_under_faults},
     {"scan-during-a-restart", with_one_node, scan_during_a_restart},
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
