@@ -24,6 +24,7 @@
 #define SEND_AGAIN_MS 3000 /* a slot that was promised and did not come */
 /* For what the old primary had under way, in a stream that lives; then the slot is sent for. */
 #define CATCH_UP_MS 1000
+#define BACKOFF_MS_MAX 100 /* added to ASK_AGAIN_MS, for a node that has long lacked the view */
 #define STANDING_SIZE 17
 
 enum request_kind { REQUEST_QUERY = 1, REQUEST_SEND = 2, REQUEST_STOP = 3 };
@@ -41,9 +42,10 @@ struct ask {
     bool acting;  /* by its answer it serves some of the slots */
     bool behind;  /* by its answer it is to get more from whoever led a slot before: ask again */
     uint64_t again_ms;
-    size_t count;      /* of the send under way */
-    uint16_t *slots;   /* the same; owned */
-    struct buf answer; /* to the query, or the stop: a standing for each of takeover->slots */
+    uint64_t refused_ms; /* when it first gave no answer under this view; 0 = never */
+    size_t count;        /* of the send under way */
+    uint16_t *slots;     /* the same; owned */
+    struct buf answer;   /* to the query, or the stop: a standing for each of takeover->slots */
 };
 
 struct takeover {
@@ -196,6 +198,7 @@ int takeover_begin(struct takeover *takeover, const struct copy_view *installed)
             takeover->asks[i]->asked =
                 false; /* an answer to an older request is not taken for one */
             takeover->asks[i]->again_ms = 0;
+            takeover->asks[i]->refused_ms = 0;
             takeover->asks[i]->count = 0;
             buf_reset(&takeover->asks[i]->answer, 0);
         }
@@ -333,6 +336,11 @@ void takeover_answered(struct takeover *takeover, uint16_t peer, uint64_t epoch,
             if (!ask->acting || ask->kind == REQUEST_QUERY) {
                 ask->again_ms = 0; /* otherwise a long command goes on there */
             }
+        } else {
+            /* All new primaries ask it, and would keep it from catching up. */
+            ask->refused_ms = ask->refused_ms == 0 ? now_ms : ask->refused_ms;
+            const uint64_t backoff_ms = (now_ms - ask->refused_ms) / 4;
+            ask->again_ms += backoff_ms < BACKOFF_MS_MAX ? backoff_ms : BACKOFF_MS_MAX;
         }
         return;
     }

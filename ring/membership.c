@@ -385,16 +385,15 @@ static bool move_ready(const struct membership_input *input, struct view *next)
     bool leaves[NODES_MAX];
     bool moved = false;
     note_leavers(view, leaves);
-    for (size_t i = 0; i < view->node_count; i++) {
-        const uint8_t *ready = input->states[i].ready;
-        for (uint32_t slot = 0; ready != NULL && slot < SLOT_COUNT; slot++) {
-            uint16_t owners[COPIES_MAX];
-            if ((ready[slot / 8] >> slot % 8 & 1) != 0 && !view_slot_moved(view, (uint16_t)slot) &&
-                view_owners(view, (uint16_t)slot, owners) > 0 && owners[0] == i &&
-                is_awaited(view, leaves, (uint16_t)slot)) {
-                view_set_slot_moved(next, (uint16_t)slot);
-                moved = true;
-            }
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        const bool waits =
+            !view_slot_moved(view, (uint16_t)slot) && view_owners(view, (uint16_t)slot, owners) > 0;
+        const uint8_t *ready = waits ? input->states[owners[0]].ready : NULL;
+        if (ready != NULL && (ready[slot / 8] >> slot % 8 & 1) != 0 &&
+            is_awaited(view, leaves, (uint16_t)slot)) {
+            view_set_slot_moved(next, (uint16_t)slot);
+            moved = true;
         }
     }
     return moved;

@@ -12,6 +12,7 @@
 
 #define LEASE_ASKS 8        /* requests in the time of a lease: some may be lost */
 #define REPORT_PERIOD_MS 50 /* while there is something to report */
+#define READY_AGAIN_MS 500  /* the same, while it is only slots that were reported ready before */
 #define WISH_PERIOD_MS 200
 #define FINISH_DELAY_MS                                                                            \
     100                  /* for whoever began a decision to end it; again for each lower voter     \
@@ -112,6 +113,15 @@ bool quorum_may_vote(const struct quorum *quorum)
     return quorum_is_voter(quorum) && quorum->now_ms >= quorum->vote_at_ms;
 }
 
+void quorum_note_proposal(struct quorum *quorum, const struct view *view)
+{
+    if (view != NULL && view->epoch > quorum->view->epoch) {
+        const struct view *before = quorum->proposal;
+        quorum->proposal = view_retain(view);
+        view_release(before);
+    }
+}
+
 bool quorum_may_accept(const struct quorum *quorum, const struct view *next)
 {
     return quorum->options.break_lease_wait ||
@@ -208,6 +218,8 @@ static void install(struct quorum *quorum, const struct view *view)
     view_release(before);
     view_release(quorum->withheld_for);
     quorum->withheld_for = NULL;
+    view_release(quorum->proposal);
+    quorum->proposal = NULL;
     quorum->pending_since_ms = 0;
     quorum->asked_prefer = (struct node_id){0};
     quorum->asked_persistence = (struct persistence_wish){0};
@@ -321,6 +333,7 @@ static void handle_agreement(struct quorum *quorum, const struct quorum_wire *wi
 {
     const struct agreement_message *message = &wire->agreement;
     bool asks = message->kind == AGREEMENT_PREPARE || message->kind == AGREEMENT_ACCEPT;
+    quorum_note_proposal(quorum, message->view);
     if (message->instance <= quorum->view->epoch && !asks) {
         return; /* a late answer */
     }
@@ -407,10 +420,12 @@ int quorum_set_report(struct quorum *quorum, const struct quorum_report *report)
     quorum->leaving = report->leaving;
     quorum->capacity = report->capacity;
     bool had = quorum->has_ready || quorum->slow_count > 0;
-    quorum->has_ready = report->ready != NULL;
-    if (report->ready != NULL) {
+    if (report->ready != NULL &&
+        (!quorum->has_ready || memcmp(quorum->ready, report->ready, sizeof(quorum->ready)) != 0)) {
         memcpy(quorum->ready, report->ready, sizeof(quorum->ready));
+        quorum->ready_at_ms = 0;
     }
+    quorum->has_ready = report->ready != NULL;
     quorum->slow_count =
         report->slow_count < QUORUM_SLOW_MAX ? report->slow_count : QUORUM_SLOW_MAX;
     if (quorum->slow_count > 0) {
@@ -539,7 +554,8 @@ int quorum_receive(struct quorum *quorum, struct bytes message, uint64_t now_ms)
 {
     struct quorum_wire wire;
     quorum->now_ms = now_ms;
-    int result = quorum_wire_decode(&wire, message, quorum_view(quorum));
+    const struct view *known = quorum->proposal != NULL ? quorum->proposal : quorum->view;
+    int result = quorum_wire_decode(&wire, message, known);
     if (result == TORC_OK) {
         result =
             wire.cluster_tag == cluster_tag(quorum->view) ? handle(quorum, &wire) : TORC_EINVAL;
@@ -562,7 +578,9 @@ void quorum_tick(struct quorum *quorum, uint64_t now_ms)
         quorum_ask_lease(quorum, false);
     }
     if (now_ms >= quorum->report_at_ms &&
-        (quorum->has_ready || quorum->slow_count > 0 || now_ms < quorum->reports_until_ms)) {
+        ((quorum->has_ready && now_ms >= quorum->ready_at_ms) || quorum->slow_count > 0 ||
+         now_ms < quorum->reports_until_ms)) {
+        quorum->ready_at_ms = now_ms + READY_AGAIN_MS;
         quorum->report_at_ms = now_ms + REPORT_PERIOD_MS;
         send_report(quorum);
     }
@@ -749,6 +767,7 @@ void quorum_destroy(struct quorum *quorum)
     queue_deinit(&quorum->plain);
     queue_deinit(&quorum->sealed);
     view_release(quorum->withheld_for);
+    view_release(quorum->proposal);
     view_release(quorum->view);
     ring_wish_deinit(&quorum->ring);
     ring_wish_deinit(&quorum->asked_ring);

@@ -39,6 +39,11 @@ struct quorum {
     const struct view *withheld_for; /* retained; NULL = none */
     uint64_t withheld_until_ms;
 
+    /* The proposal for the next view that was last made or heard here. Proposals are repeated until
+     * they are answered. If each repetition had its placements computed anew, a voter of a large
+     * cluster would fall behind for good. */
+    const struct view *proposal; /* retained; NULL = none */
+
     /* What this node reports: see struct quorum_report. */
     uint64_t complete_epoch;
     bool leaving;
@@ -69,6 +74,7 @@ struct quorum {
     uint64_t now_ms;                                /* of the last call */
     uint64_t vote_at_ms;                            /* this node takes part in votes from then on */
     uint64_t lease_at_ms, report_at_ms, wish_at_ms; /* when to send the next one */
+    uint64_t ready_at_ms;                           /* when to repeat `ready` */
     uint64_t reports_until_ms;                      /* empty ones are sent too, until then */
     uint64_t answered_ms[VOTERS_MAX]; /* [voter of the view]: when it last answered; 0 = never */
     uint64_t ready_epoch;             /* the epoch in which slots were reported ready to move */
@@ -90,6 +96,8 @@ struct quorum_wire quorum_wire_begin(const struct quorum *quorum, enum quorum_ki
 void quorum_send(struct quorum *quorum, const struct node_id *to, const struct quorum_wire *wire);
 /* Notes that a node knows a view of that epoch, which may be newer than this node's. */
 void quorum_note_ahead(struct quorum *quorum, const struct node_id *who, uint64_t epoch);
+/* Remembers a sealed view as `proposal`, if it is newer than the present one. NULL is allowed. */
+void quorum_note_proposal(struct quorum *quorum, const struct view *view);
 /* True if this node is a voter of its view. */
 bool quorum_is_voter(const struct quorum *quorum);
 /* The same, and it takes part in votes already: see quorum_options.vote_wait_ms. */

@@ -35,6 +35,9 @@ static size_t count_accusers(const struct quorum *quorum, const struct node_id *
     size_t count = 0;
     for (size_t i = 0; i < quorum->peers.count; i++) {
         const struct quorum_peer *peer = quorum->peers.items[i];
+        if (peer->slow_count == 0) {
+            continue; /* as nearly all; this runs for each pair of nodes */
+        }
         int index = view_find(quorum->view, &peer->id);
         bool up = index >= 0 && quorum->view->nodes[index].status == NODE_UP;
         count += up && peer->report_ms != 0 && peer->report_epoch == quorum->view->epoch &&
@@ -244,11 +247,24 @@ struct shortage quorum_shortage(const struct quorum *quorum)
     return stands ? quorum->shortage : (struct shortage){0};
 }
 
+/* False if this voter may not accept it, or has no memory. */
+static bool seal_proposal(struct quorum *quorum, struct view *next)
+{
+    if (!quorum_may_accept(quorum, next)) {
+        return false;
+    }
+    if (quorum->proposal != NULL) {
+        view_expect_like(next, quorum->proposal);
+    }
+    const bool sealed = view_seal_proposal(next) == TORC_OK;
+    quorum_note_proposal(quorum, sealed ? next : NULL);
+    return sealed;
+}
+
 /* A majority that comes back must not decide what was right before it went away. */
 static void renew_proposal(struct quorum *quorum, struct view *next)
 {
-    const bool proposes =
-        next != NULL && quorum_may_accept(quorum, next) && view_seal_proposal(next) == TORC_OK;
+    const bool proposes = next != NULL && seal_proposal(quorum, next);
     agreement_renew(&quorum->agreement, proposes ? next : NULL, quorum->now_ms);
     view_release(next);
 }
@@ -273,7 +289,7 @@ void quorum_consider(struct quorum *quorum, const struct member_fact *facts, siz
         quorum->pending_since_ms = now_ms;
     }
     bool turn = now_ms >= quorum->pending_since_ms + RANK_DELAY_MS * quorum_rank(quorum);
-    if (turn && quorum_may_accept(quorum, next) && view_seal_proposal(next) == TORC_OK) {
+    if (turn && seal_proposal(quorum, next)) {
         quorum->counters.proposals++;
         agreement_propose(&quorum->agreement, next, now_ms);
     }

@@ -44,8 +44,9 @@ static bool is_sealed(const struct view *view)
 
 void view_expect_like(struct view *view, const struct view *known)
 {
-    assert(view->like == NULL);
+    const struct view *before = view->like;
     view->like = view_retain(known);
+    view_release(before);
 }
 
 struct view *view_create(void)

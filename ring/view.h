@@ -117,7 +117,7 @@ void view_finish_change(struct view *view);
 /* Turns a ring change back: exchanges the two rings, and inverts the moved bits. So every slot
  * stays where it is, and the slots that have moved go back. Before sealing. */
 void view_turn_back(struct view *view);
-/* Before sealing, at most once: names a sealed view that may be much the same. view_seal then
+/* Before sealing: names a sealed view that may be much the same. view_seal then
  * copies from it what it would compute alike, which saves most of the time. Retains `known`. */
 void view_expect_like(struct view *view, const struct view *known);
 /*

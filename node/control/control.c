@@ -27,9 +27,11 @@
 #include <unistd.h>
 
 #define TICK_SECONDS 0.01
-#define CHANGING_TICK_SECONDS 0.002 /* while slots move, because clients wait for that */
-#define REST_MS_MAX 250             /* between two ticks of a node that rests: see rest.h */
-#define CALM_MS_MAX 90              /* the same while it serves clients in a calm cluster */
+#define TAKEOVER_TICK_SECONDS                                                                      \
+    0.002               /* while it begins to take slots over, which clients wait for              \
+                         */
+#define REST_MS_MAX 250 /* between two ticks of a node that rests: see rest.h */
+#define CALM_MS_MAX 90  /* the same while it serves clients in a calm cluster */
 #define CATCH_UP_PERIOD_MS 100
 #define SERVE_FIRST_MS 100 /* after a view */
 #define HOUSEKEEPING_PERIOD_MS 1000
@@ -318,7 +320,7 @@ static void set_tick(struct control *control, bool ticked)
         return;
     }
     const double usual =
-        quorum_view(control->quorum)->changing ? CHANGING_TICK_SECONDS : TICK_SECONDS;
+        control_serves_first(control, clock_monotonic_ms()) ? TAKEOVER_TICK_SECONDS : TICK_SECONDS;
     const double wanted = usual + (double)rest_ms(control) / 1000;
     if (ticked ? control->tick.repeat != wanted
                : ev_timer_remaining(control->loop, &control->tick) > wanted) {
@@ -395,7 +397,8 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     (void)events;
     struct control *control = watcher->data;
     transports_serve(&control->transports);
-    if (control->tick.repeat > TICK_SECONDS) {
+    if (control->tick.repeat > TICK_SECONDS ||
+        (control->quorum != NULL && takeover_driver_is_busy(control->takeover))) {
         set_tick(control, false);
     }
 }

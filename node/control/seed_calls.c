@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define CALLS_PER_PERIOD 8 /* on average, after the first call to each seed */
 #define CALL_LIMIT_MS 2000
 #define COMPLAIN_MS 10000 /* between log lines about the same seed */
 #define READ_SIZE 16384
@@ -259,6 +260,12 @@ static void call(struct seed *seed, uint32_t period_ms, uint64_t now_ms)
         return; /* the next tick looks again */
     }
     seed->due_ms = now_ms + period_ms;
+    if (calls->count > CALLS_PER_PERIOD) {
+        /* Each node may name all others, and calls most while the cluster is in trouble. */
+        const uint64_t spread_ms =
+            2 * (calls->count - CALLS_PER_PERIOD) * period_ms / CALLS_PER_PERIOD;
+        seed->due_ms += prng_below(&calls->control->prng, spread_ms + 1);
+    }
     if (result == TORC_OK) {
         seed->tls_failure[0] = '\0';
         connect_from(seed, 0);

@@ -11,6 +11,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Finds the peer of each node of the view; PEER_NONE for this node. */
 static void map_peers(struct node *node, const struct view *view, uint16_t *peers)
@@ -249,18 +250,29 @@ void view_install_late(struct node *node, const struct copy_adapter *adapter, co
     }
 }
 
-struct view_progress view_progress_look(struct node *node)
+struct view_progress view_progress_look_at(struct node *node, uint64_t slots[SLOT_COUNT / 64])
 {
     struct view_progress state = {0};
-    for (unsigned i = 0; i < SLOT_COUNT; i++) {
-        struct slot *slot = &node->slots[i];
-        if (!slot_try_lock(slot)) {
-            state.busy++;
-            continue;
+    for (unsigned i = 0; i < SLOT_COUNT / 64; i++) {
+        for (uint64_t left = slots[i]; left != 0; left &= left - 1) {
+            const unsigned bit = (unsigned)__builtin_ctzll(left);
+            struct slot *slot = &node->slots[i * 64 + bit];
+            if (!slot_try_lock(slot)) {
+                state.busy++;
+                continue;
+            }
+            state.unready += !copy_is_ready(&slot->copy);
+            state.unserved += slot->copy.role == COPY_PRIMARY && !slot_leads(slot);
+            slots[i] &= ~((uint64_t)(slot->copy.role == COPY_NONE) << bit);
+            slot_unlock(slot);
         }
-        state.unready += !copy_is_ready(&slot->copy);
-        state.unserved += slot->copy.role == COPY_PRIMARY && !slot_leads(slot);
-        slot_unlock(slot);
     }
     return state;
+}
+
+struct view_progress view_progress_look(struct node *node)
+{
+    uint64_t all[SLOT_COUNT / 64];
+    memset(all, 0xff, sizeof(all));
+    return view_progress_look_at(node, all);
 }

@@ -33,5 +33,8 @@ struct view_progress {
     size_t busy;     /* slots that a long command holds: nothing is known of them */
 };
 struct view_progress view_progress_look(struct node *node);
+/* The same for the slots of a bitmap. It takes those out in which this node has no role, and will
+ * have none before the next view: in a large cluster nearly all. */
+struct view_progress view_progress_look_at(struct node *node, uint64_t slots[SLOT_COUNT / 64]);
 
 #endif

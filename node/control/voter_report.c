@@ -58,7 +58,7 @@ static void look(struct control *control, uint64_t now_ms)
         return;
     }
     uint64_t began_us = clock_monotonic_us();
-    struct view_progress state = view_progress_look(node);
+    struct view_progress state = view_progress_look_at(node, report->watched);
     report->look_at_ms = now_ms + rest_after(began_us);
     atomic_store(&node->unserved_slots, state.unserved);
     if (complete && state.unready > 0) {
@@ -227,11 +227,13 @@ static void find_slow(struct control *control, uint64_t now_ms)
         report->slow[report->slow_count++] = node->id;
     }
     const struct view *view = quorum_view(control->quorum);
-    for (size_t i = 0; i < view->node_count; i++) {
-        struct peer *peer = peers_find(node->peers, &view->nodes[i].id);
-        if (peer != NULL && !node_id_equal(&peer->id, &node->id) &&
+    const size_t peer_count = atomic_load(&node->peers->count);
+    for (size_t i = 0; i < peer_count; i++) {
+        struct peer *peer = peers_at(node->peers, (uint16_t)i);
+        const int index = view_find(view, &peer->id);
+        if (index >= 0 && !node_id_equal(&peer->id, &node->id) &&
             ((is_slow(control, peer, now_ms) &&
-              is_waited_for(node, view->nodes[i].status, peer->index)) ||
+              is_waited_for(node, view->nodes[index].status, peer->index)) ||
              keeps_refusing(control, peer, now_ms)) &&
             report->slow_count < REPORT_SLOW_MAX) {
             report->slow[report->slow_count++] = peer->id;
@@ -262,6 +264,7 @@ void voter_report_update(struct control *control, uint64_t now_ms)
 void voter_report_view_changed(struct control *control)
 {
     struct voter_report *report = &control->report;
+    memset(report->watched, 0xff, sizeof(report->watched));
     report->look_at_ms = 0;
     report->any_ready = false;
     report->moves_at_ms = 0;

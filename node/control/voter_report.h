@@ -30,6 +30,7 @@ struct voter_report {
     uint64_t ready_since_ms; /* since when some slots have been ready to move; 0 = none are */
     bool any_ready;          /* `ready` is reported */
     uint8_t ready[SLOT_COUNT / 8];
+    uint64_t watched[SLOT_COUNT / 64]; /* see view_progress_look_at */
     struct node_id slow[REPORT_SLOW_MAX];
     size_t slow_count;
     struct peer_progress progress[NODES_MAX];

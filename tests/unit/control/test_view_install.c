@@ -52,6 +52,19 @@ static void expect_state(struct fake_node *fake, size_t unready, size_t unserved
     struct view_progress state = view_progress_look(&fake->node);
     ck_assert_uint_eq(state.unready, unready);
     ck_assert_uint_eq(state.unserved, unserved);
+
+    uint64_t watched[SLOT_COUNT / 64];
+    memset(watched, 0xff, sizeof(watched));
+    for (int again = 0; again < 2; again++) {
+        state = view_progress_look_at(&fake->node, watched);
+        ck_assert_uint_eq(state.unready, unready);
+        ck_assert_uint_eq(state.unserved, unserved);
+    }
+    size_t wrong = 0;
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        wrong += (watched[i / 64] >> i % 64 & 1) != (fake->node.slots[i].copy.role != COPY_NONE);
+    }
+    ck_assert_uint_eq(wrong, 0);
 }
 
 START_TEST(test_first_view)

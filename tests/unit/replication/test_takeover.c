@@ -493,6 +493,21 @@ START_TEST(answers_that_are_late_or_wrong_are_not_taken)
 }
 END_TEST
 
+START_TEST(who_lacks_the_view_is_asked_less_and_less_often)
+{
+    struct view *next = next_with(0, NODE_DOWN);
+    begin(1, next, false);
+    size_t counts[2] = {0};
+    for (size_t ms = 0; ms < 2000; ms++, now_ms++) {
+        counts[ms / 1000] += ask(1, 2);
+    }
+    ck_assert_uint_lt(counts[0], 40);
+    ck_assert_uint_ge(counts[1], 9);
+    ck_assert_uint_le(counts[1], 10);
+    view_release(next);
+}
+END_TEST
+
 START_TEST(strange_requests_are_refused)
 {
     static const char unknown[9] = {4, 5};
@@ -564,6 +579,7 @@ int main(void)
     tcase_add_test(tcase, numbers_that_the_old_primary_has_used_are_not_used_again);
     tcase_add_test(tcase, who_lacks_what_is_on_its_way_is_asked_again);
     tcase_add_test(tcase, answers_that_are_late_or_wrong_are_not_taken);
+    tcase_add_test(tcase, who_lacks_the_view_is_asked_less_and_less_often);
     tcase_add_test(tcase, strange_requests_are_refused);
     tcase_add_test(tcase, the_syncing_leader_takes_what_another_holder_has);
     suite_add_tcase(suite, tcase);
