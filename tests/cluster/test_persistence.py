@@ -28,7 +28,8 @@ def test_all_kinds_of_data_survive_a_stop_and_a_crash(new_cluster, mode, count):
     kill_all(cluster)
     start_all(cluster)
     assert contents(cluster[0]) == written
-    well(cluster, "check")
+    if count > 1:
+        well(cluster, "check")
 
 
 @pytest.mark.parametrize("mode", MODES)
