@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "node/control/control.h"
+#include "node/control/persistence.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
@@ -219,6 +220,10 @@ static void look(struct control *control, uint64_t now_ms)
     }
     control->search_period_ms = ALONE_PERIOD_MS;
     control->introduce_at_ms = 0; /* their names may lead somewhere else by now */
+    /* A node that recovers has no lease, however many it hears. */
+    if (persistence_is_recovering(control) && 2 * missing <= count_others(control)) {
+        control->alone_say_ms = now_ms + ALONE_SAY_MS;
+    }
     if (now_ms >= control->alone_say_ms && !twins_is_replaced(control)) {
         control->alone_say_ms = now_ms + SAY_PERIOD_MS;
         log_warning(&node->log,

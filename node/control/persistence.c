@@ -290,6 +290,11 @@ bool persistence_steps_down(const struct control *control)
            driver->is_spare;
 }
 
+bool persistence_is_recovering(const struct control *control)
+{
+    return control->persistence->stage != RECOVERY_NONE;
+}
+
 bool persistence_files_are_needed(const struct control *control)
 {
     const struct persistence_driver *driver = control->persistence;

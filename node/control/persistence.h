@@ -79,6 +79,8 @@ void persistence_install(struct control *control, const struct view *view);
 bool persistence_may_complete(struct control *control);
 /* True if the node holds up writes because its disk fails, and others could do without it. */
 bool persistence_steps_down(const struct control *control);
+/* True during a recovery from files, which says in the log what it waits for. */
+bool persistence_is_recovering(const struct control *control);
 bool persistence_files_are_needed(const struct control *control);
 /* True once the cluster's files have all that this node has seen up to the first call, or if it
  * has no persistence. *count is 0 for the first call. */

@@ -1,6 +1,7 @@
 #include "node/control/wait_log.h"
 
 #include "node/control/control.h"
+#include "node/control/persistence.h"
 #include "node/control/takeover_driver.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -101,7 +102,7 @@ void wait_log_tick(struct control *control, uint64_t now_ms)
     struct waited found = find_waited(control, view);
     const struct node_id none = {{0}};
     const struct node_id *id = found.index < 0 ? &none : &view->nodes[found.index].id;
-    if (!node_id_equal(id, &log->node)) {
+    if (!node_id_equal(id, &log->node) || persistence_is_recovering(control)) {
         log->node = *id;
         log->say_at_ms = now_ms + FIRST_MS;
     } else if (found.index >= 0 && now_ms >= log->say_at_ms) {

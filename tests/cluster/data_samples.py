@@ -2,8 +2,8 @@
 
     /usr/bin/python3 tests/cluster/data_samples.py NAME
 
-Each is that of one node after a crash. It has a checkpoint, a recovery and a log of every kind of value,
-and what the node had in `contents.txt`."""
+Then name it in test_persistence_files.py. Each is that of one node after a crash. It has a checkpoint,
+a recovery and a log, and what the node had in `contents.txt`."""
 
 import pathlib
 import sys

@@ -84,6 +84,19 @@ def test_keys_expire_while_the_node_is_down_but_not_in_the_middle_of_its_log(new
     assert cluster[0].ask("GET", "{a}kept") == kept
 
 
+def test_flushed_and_swapped_databases_stay_so(new_cluster):
+    cluster = persisting(new_cluster, 2, "always")
+    node = cluster[0]
+    node.client().mset({number: number for number in range(50)})
+    ok(node, "FLUSHALL")
+    node.client().mset({"moved": 1, "swapped": 2})
+    ok(node, "MOVE", "moved", 5)
+    ok(node, "SWAPDB", 0, 5)
+    kill_all(cluster)
+    start_all(cluster)
+    assert contents(node) == {(0, b"moved"): (b"1", -1), (5, b"swapped"): (b"2", -1)}
+
+
 def test_a_key_group_comes_back_with_its_keys(new_cluster):
     cluster = persisting(new_cluster, 3, "everysec")
     fill(cluster[0], large=False)

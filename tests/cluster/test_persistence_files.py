@@ -174,7 +174,8 @@ def test_files_of_another_node_or_a_later_version_are_refused(new_cluster):
     assert contents(node) == written
 
 
-def test_after_a_crash_the_cluster_waits_for_every_holder_and_says_so(new_cluster):
+@pytest.mark.parametrize("returns", [True, False])
+def test_after_a_crash_the_cluster_waits_for_every_holder_and_says_so(new_cluster, returns):
     cluster = persisting(new_cluster, 3, "everysec", "--replace-after", 1)
     fill(cluster[0], large=False)
     written = contents(cluster[0])
@@ -189,7 +190,10 @@ def test_after_a_crash_the_cluster_waits_for_every_holder_and_says_so(new_cluste
     assert f"CLUSTER FORGET {late}" in cluster[0].log() and info(cluster[0])["loading"] == "1"
     code, text, _ = run(cluster, "status")
     assert code == PROBLEM and f"wait for the files of node {late[:8]}" in text
-    start([cluster[2]])
+    if returns:
+        start([cluster[2]])
+    else:
+        ok(cluster[0], "CLUSTER", "FORGET", late)
     wait_ready(cluster)
     assert contents(cluster[0]) == written
 
@@ -259,14 +263,15 @@ def test_with_always_the_others_take_the_slots_of_a_full_disk(new_cluster, small
     assert ok(node, "MGET", *range(0, 200, 2)) == [b"%d" % number for number in range(1, 200, 2)]
 
 
-@pytest.mark.parametrize("sample", sorted(SAMPLES.glob("*.tar.xz")), ids=lambda path: path.name)
+@pytest.mark.parametrize("sample", ["version-1"])
 def test_the_files_of_every_format_are_opened(new_cluster, sample):
     cluster = new_cluster(1, arguments(None))
     node = cluster[0]
     stop_all(cluster)
     shutil.rmtree(node.state_dir)
     node.state_dir.mkdir()
-    subprocess.run(["tar", "-xJf", sample, "--no-same-owner", "-C", node.state_dir], check=True)
+    subprocess.run(["tar", "-xJf", SAMPLES / f"{sample}.tar.xz", "--no-same-owner", "-C", node.state_dir],
+                   check=True)
     assert check_data(node)[0] == 0
     start_all(cluster)
     assert contents(node) == ast.literal_eval((node.state_dir / "contents.txt").read_text())

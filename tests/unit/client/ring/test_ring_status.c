@@ -251,6 +251,26 @@ START_TEST(warns_once_of_two_processes_with_one_identity)
 }
 END_TEST
 
+START_TEST(warns_of_disks_and_of_old_files)
+{
+    begin_answered(made_view(3, 4, 2, 0));
+    view->persistence.mode = PERSIST_EVERYSEC;
+    answer(0, "disk_error:No space left on device\r\ndisk_bytes:1024\r\n");
+    answer(1, "disk_busy_ms:2500\r\ndisk_bytes:2048\r\n");
+    answer(2, "persist_age_ms:30000\r\npersist_overdue_ms:28000\r\n");
+    answer(3, "loading_loaded_perc:40\r\nrecovery_waiting_slots:0\r\nrecovery_stuck_slots:0\r\n");
+    const char *shown = render(false);
+    ck_assert_uint_eq(summary.warning_count, 4);
+    shown_expect(shown, "persist everysec, 3.0k bytes on disk, as of 30 s ago\n");
+    shown_expect(shown, "node 01ab0000 (n1:7001) disk: No space left on device\n");
+    shown_expect(shown, "node 02ab0000 (n2:7002) has waited 2.5 s for its disk\n");
+    shown_expect(shown, "node 04ab0000 (n4:7004) is loading its files: 40 %\n");
+    shown_expect(shown, "what is on disk is older than the mode allows\n");
+    shown_expect_fits(shown);
+    end();
+}
+END_TEST
+
 START_TEST(warns_of_leases_versions_and_clocks)
 {
     begin_answered(made_view(3, 3, 2, 0));
@@ -511,6 +531,7 @@ int main(void)
     tcase_add_test(tests, shows_what_each_node_has);
     tcase_add_test(tests, who_answers_for_a_dead_node_is_counted_once);
     tcase_add_test(tests, warns_once_of_two_processes_with_one_identity);
+    tcase_add_test(tests, warns_of_disks_and_of_old_files);
     tcase_add_test(tests, warns_of_leases_versions_and_clocks);
     tcase_add_test(tests, warns_of_bytes_only_where_there_are_many);
     tcase_add_test(tests, due_is_the_weight_in_the_ring_or_the_one_asked_for);

@@ -9,6 +9,7 @@
 #include "node/commands/command.h"
 #include "node/control/cluster_text.h"
 #include "node/control/control.h"
+#include "node/control/persistence.h"
 #include "node/core/filter.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
@@ -91,6 +92,7 @@ static inline void make_threads(struct fixture *fixture)
     node->listeners = node_listeners;
     node->filters = node_filters;
     node->control = &fixture->control;
+    ck_assert_int_eq(persistence_create(node->control), 0);
 }
 
 static inline struct fixture *fixture_create(void)
@@ -150,6 +152,7 @@ static inline void fixture_destroy(struct fixture *fixture)
     pthread_mutex_destroy(&fixture->control.offer_lock);
     ev_async_stop(fixture->control.loop, &node->control_wake);
     ev_loop_destroy(fixture->control.loop);
+    persistence_destroy(node->control);
     cluster_text_destroy(node->cluster_text);
     for (unsigned i = 0; i < WORKERS; i++) {
         command_stats_deinit(&fixture->workers[i].command_stats);
