@@ -31,6 +31,8 @@
 #define BEGIN_LIMIT_MS 3000      /* for attempts to begin */
 #define BEGIN_PAUSE_MS 100       /* between two of them, at most */
 #define IDLE_PAUSE_MS 1          /* after a round without records, or while the client lags */
+#define BUSY_PAUSE_MS 1          /* after each round, while clients need the processors too */
+#define BUSY_FOR_MS 20           /* after their last request */
 #define ALIVE_MS (SNAPSHOT_IDLE_MS / 10)
 #define STALL_LIMIT_MS 60000 /* as Redis's repl-timeout */
 #define NUMBERS_MAX 5        /* arguments of a request to a node */
@@ -60,6 +62,7 @@ struct export
     uint64_t crc;
     uint64_t size;                           /* of the file so far */
     uint64_t started_ms, asked_ms, moved_ms; /* monotonic clock */
+    uint64_t activity, active_ms; /* a count of the node's other work; when it last grew */
     char mark[RDB_SYNC_MARK_SIZE + 1];
     char failure[FAILURE_SIZE]; /* the first of this attempt; "" = none */
     bool is_hopeless;           /* another attempt would fail too */
@@ -318,11 +321,28 @@ static void begin(struct export *export)
 
 /* ---- reading ---- */
 
+/* The other nodes are likely to be as busy as this one. */
+static bool has_clients_at_work(struct export *export)
+{
+    const struct node *node = export->join.worker->node;
+    const uint64_t now_ms = clock_monotonic_ms();
+    uint64_t activity = 0;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        const struct worker_stats *stats = &node->workers[i]->stats;
+        activity += stat_read(&stats->bytes_in) + stat_read(&stats->commands_from_peers) +
+                    stat_read(&stats->effects_applied);
+    }
+    export->active_ms = activity != export->activity ? now_ms : export->active_ms;
+    export->activity = activity;
+    return now_ms < export->active_ms + BUSY_FOR_MS;
+}
+
 static void after_read(void *owner)
 {
     struct export *export = owner;
     const uint64_t size = export->size;
     bool is_whole = true;
+    bool is_behind = false; /* old values wait at a node, and take its memory */
     if (export->failure[0] != '\0') {
         finish(export);
         return;
@@ -331,10 +351,17 @@ static void after_read(void *owner)
     const size_t first = export->within == NULL ? 0 : (size_t)(export->within - export->sources);
     for (size_t i = 0; i < export->source_count; i++) {
         struct source *source = &export->sources[(first + i) % export->source_count];
+        is_behind = is_behind || buf_size(&source->records) >= READ_SIZE / 2;
         send_records(export, source);
         is_whole = is_whole && source->progress == SNAPSHOT_DONE && buf_size(&source->records) == 0;
     }
-    is_whole ? finish(export) : pause_for(export, export->size > size ? 0 : IDLE_PAUSE_MS);
+    if (is_whole) {
+        finish(export);
+    } else if (export->size == size) {
+        pause_for(export, IDLE_PAUSE_MS);
+    } else {
+        pause_for(export, !is_behind && has_clients_at_work(export) ? BUSY_PAUSE_MS : 0);
+    }
 }
 
 static void read_on(struct export *export)
