@@ -251,20 +251,25 @@ static int parse(struct link *link, redisReply **reply)
                                          link->name, link->reader->errstr);
 }
 
+/* Apart from link_take, which mostly finds a reply, and would probe this stack each time. */
+__attribute__((noinline)) static int receive_reply(struct link *link, redisReply **reply)
+{
+    char received[RECEIVE_SIZE];
+    int result = TORC_OK;
+    for (size_t size = 1; result == TORC_OK && *reply == NULL && size > 0;) {
+        result = receive(link, received, &size);
+        if (size > 0) {
+            (void)redisReaderFeed(link->reader, received, size); /* a failure shows below */
+            result = parse(link, reply);
+        }
+    }
+    return result;
+}
+
 int link_take(struct link *link, redisReply **reply)
 {
-    for (;;) {
-        char received[RECEIVE_SIZE];
-        size_t size = 0;
-        int result = parse(link, reply);
-        if (result == TORC_OK && *reply == NULL) {
-            result = receive(link, received, &size);
-        }
-        if (size == 0) {
-            return result;
-        }
-        (void)redisReaderFeed(link->reader, received, size); /* a failure shows above */
-    }
+    const int result = parse(link, reply);
+    return result == TORC_OK && *reply == NULL ? receive_reply(link, reply) : result;
 }
 
 struct pollfd link_events(const struct link *link)

@@ -157,7 +157,9 @@ void restore_command(struct call *call)
     if (!restore_options_parse(call, &options)) {
         return;
     }
-    if (call_find(call, call->argv[1], call->hash) != NULL && !options.replace) {
+    /* The look also deletes a key that has expired, which is not for a replica to do. */
+    if (!(call->applying && options.replace) &&
+        call_find(call, call->argv[1], call->hash) != NULL && !options.replace) {
         reply_error(call->reply, "BUSYKEY Target key name already exists.");
         return;
     }

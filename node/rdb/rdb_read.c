@@ -19,6 +19,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#define SMALL_DUMP_SIZE ((size_t)512) /* most are, and then take one allocation */
+
 /* The values of a container, one after the other. */
 struct values {
     struct buf *out; /* as sized values */
@@ -301,6 +303,9 @@ int rdb_to_object(struct bytes dump, struct buf *out)
         return TORC_EUNSUPPORTED;
     }
     size_t begin = buf_size(out);
+    if (dump.size < SMALL_DUMP_SIZE && buf_reserve(out, 2 * SMALL_DUMP_SIZE) != TORC_OK) {
+        return TORC_ENOMEM;
+    }
     dump_begin(out, form->type);
     const bool whole = form->read(&in, form, out);
     int result = reader_finish(&in);
