@@ -325,6 +325,19 @@ def test_a_cluster_that_fills_up(new_cluster, tmp_path, eviction, message):
     assert code == UNFINISHED and message in err and "which is too little" in out and "NOT FINISHED" in out
 
 
+def test_a_file_that_may_replace_keys_outlives_a_lost_connection(new_cluster, tmp_path):
+    cluster = new_cluster(1, ["--proxy-timeout-ms", 200])
+    (tmp_path / "file").write_bytes(b"REDIS0011\0\1a\1x\0\1b\1y\xff" + bytes(8))
+    with cluster[0].raw() as raw:
+        ask(raw, "CLIENT PAUSE 60000 WRITE")
+        process = begin(cluster, "import", tmp_path / "file", "--replace")
+        wait_until(lambda: b"blocked_clients:1" in ask(raw, "INFO clients"))
+        ask(raw, "CLIENT KILL TYPE normal", "CLIENT UNPAUSE")
+        code, out, _ = end(process)
+        assert code == WELL and "connecting to the cluster again" in out and rows(out)["string"][0] == 2
+        assert ask(raw, "MGET a b") == [b"x", b"y"]
+
+
 # ---- running servers
 
 @pytest.mark.parametrize("diskless", ["yes", "no"])
@@ -421,13 +434,13 @@ def test_follow_fetches_what_it_cannot_replay(control_program, target):
 
 @pytest.mark.parametrize("fault", ["kill", "pause"])
 def test_follow_outlives_a_node_and_applies_each_write_once(source, new_cluster, fault):
-    cluster = new_cluster(3, ["--proxy-timeout-ms", 500])
+    cluster = new_cluster(3, ["--proxy-timeout-ms", 500 if fault == "kill" else 3000])
     lost = cluster[2]
 
     def write(round):
-        ask(source, *(words for i in range(30) for words in (
-            f"INCR count{i}", f"SET last{i} {round}", "MULTI", f"RPUSH list{i} {round}",
-            f"LMOVE list{i} list{i + 1} LEFT RIGHT", "EXEC")))
+        ask(source, *(words for i in range(30) for words in (f"INCR count{i}", f"RPUSH log{i} {round}")),
+            *(words for i in range(30) for words in (
+                "MULTI", f"RPUSH list{i} {round}", f"LMOVE list{i} list{i + 1} LEFT RIGHT", "EXEC")))
 
     def is_equal():
         return run(cluster, "compare", source.url)[0] == WELL
