@@ -1,107 +1,122 @@
 #!/usr/bin/python3
-"""Moving in: ./dev bench imports. The time of torc-ring import into three nodes with two copies, against
-the time in which the source loads the same file; the lag of --follow; and the memory of the tool.
+"""Moving in and out of three nodes with two copies.
+
+The time of torc-ring import, against the time in which the source loads the
+same file; what clients notice of an export; the lag of --follow; and the
+memory of the tool.
 """
 
-import argparse
+import contextlib
 import os
 import re
 import shutil
 import statistics
 import subprocess
-import sys
-import tempfile
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import rows
+import harness
 import servers
-from rows import Row
-from servers import torc_cluster
+from report import Report
+from servers import Figures, torc_cluster
 
 RING = torc_cluster.BUILD / "client" / "torc-ring"
-NODES = 3
 MB = 10**6
-TIME_TARGET, LAG_TARGET_MS, MEMORY_TARGET_MB = 2, 100, 100
 PROBE_PAUSE_S = 0.005
-PATIENCE_S = 600
-
-
-class Source(servers.Server):
-    """It answers while it loads a file."""
-
-
-def start_source(program: str, file: Path | None = None) -> Source:
-    folder = Path(tempfile.mkdtemp(prefix="torc-bench."))
-    port = torc_cluster.free_port_base(1)
-    if file is not None:
-        (folder / "dump.rdb").symlink_to(file)
-    return Source([program, "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", folder,
-                   "--repl-diskless-sync-delay", 0], port, folder, servers.ALL_CORES)
+QUANTILES = {"p50": "p50_us", "p99": "p99_us", "p99.9": "p999_us"}
 
 
 def new_cluster() -> torc_cluster.Cluster:
-    return torc_cluster.Cluster(NODES, ["--threads", 1, "--copies", 2])
+    return torc_cluster.Cluster(3, servers.cluster_options())
 
 
-def start_ring(cluster: torc_cluster.Cluster, *arguments: object) -> subprocess.Popen[str]:
-    return subprocess.Popen([RING, "-s", f"127.0.0.1:{cluster[0].port}", *map(str, arguments)], text=True,
-                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+def start_source(options: harness.Options, *arguments: object) -> servers.Server:
+    return servers.start_release(next(iter(options.releases.values())), *arguments, cores=servers.ALL_CORES)
 
 
-def await_ring(process: subprocess.Popen[str]) -> dict[str, float]:
+@contextlib.contextmanager
+def running_ring(cluster: torc_cluster.Cluster, *arguments: object) -> Iterator[servers.Process]:
+    with subprocess.Popen([RING, "-s", f"127.0.0.1:{cluster[0].port}", *map(str, arguments)], text=True,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def await_ring(process: servers.Process) -> dict[str, float]:
     """Its CPU time, and its most memory. The latter is at least that of this script, which has forked it."""
-    out = process.stdout.read()
+    out = "".join(process.stdout or ())
     _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
     if process.returncode != 0:
         raise servers.Failed(f"torc-ring: {out[-500:]}")
-    return {"tool_cpu_s": usage.ru_utime + usage.ru_stime, "tool_mb": usage.ru_maxrss * 1024 / MB}
+    return {"CPU seconds of the tool": usage.ru_utime + usage.ru_stime,
+            "MB of the tool": usage.ru_maxrss * 1024 / MB}
 
 
-def load(program: str, file: Path) -> dict[str, float]:
+def run_ring(cluster: torc_cluster.Cluster, *arguments: object) -> dict[str, float]:
+    nodes = servers.cluster_target(cluster)
+    before_ns, began = nodes.cpu_ns(), time.monotonic()
+    with running_ring(cluster, *arguments) as process:
+        figures = await_ring(process)
+    return {"seconds": time.monotonic() - began,
+            "CPU seconds of servers": (nodes.cpu_ns() - before_ns) / 1e9} | figures
+
+
+def load(options: harness.Options, file: Path) -> dict[str, float]:
     """The time is the one that the server logs, without its start."""
-    with start_source(program, file) as source:
+    with start_source(options, "--dir", file.parent) as source:
         found = torc_cluster.wait_until(
-            lambda: re.search(r"DB loaded from disk: ([\d.]+)", source.log.read_text()), PATIENCE_S)
-        return {"seconds": max(float(found[1]), 0.001), "servers_cpu_s": source.cpu_ns() / 1e9}
+            lambda: re.search(r"DB loaded from disk: ([\d.]+)", source.log.read_text()),
+            servers.LIMIT_SECONDS)
+        return {"seconds": float(found[1]), "CPU seconds of servers": source.cpu_ns() / 1e9}
 
 
-def import_file(file: Path, keys: int) -> dict[str, float]:
+def import_file(options: harness.Options, file: Path) -> dict[str, float]:
     with new_cluster() as cluster:
-        def cpu_s() -> float:
-            return sum(servers.cpu_ns(node.process) for node in cluster.nodes) / 1e9
-
-        before, began = cpu_s(), time.monotonic()
-        figures = await_ring(start_ring(cluster, "import", file))
-        figures |= {"seconds": time.monotonic() - began, "servers_cpu_s": cpu_s() - before}
-        if cluster[0].ask("DBSIZE") != keys:
+        figures = run_ring(cluster, "import", file)
+        if cluster[0].ask("DBSIZE") != options.keys:
             raise servers.Failed("keys are missing after the import")
         return figures
 
 
-def file_rows(options: argparse.Namespace, file: Path) -> list[Row]:
-    with start_source(options.server) as source:
-        servers.run_bench(source, "--keys", options.keys, "--size", options.size, "--load", "--seconds", 0,
-                          "--clients", 4, "--pipeline", 64)
-        with torc_cluster.Raw(source.port, PATIENCE_S) as raw:
-            raw.command("SAVE")
-        shutil.move(source.folder / "dump.rdb", file)
-    seen = rows.medians(options.rounds, {"source": lambda: load(options.server, file),
-                                         "torc": lambda: import_file(file, options.keys)})
-    names = ("seconds", "servers_cpu_s", "tool_cpu_s")
-    table = [[f"{file.stat().st_size / MB:.0f} MB", "seconds", "CPU s of servers", "of the tool"]] + [
-        [who, *(f"{one.get(name, 0):.2f}" for name in names)] for who, one in seen.items()]
-    return [Row("time", f"import of {options.keys} keys, to loading them",
-                seen["torc"]["seconds"] / seen["source"]["seconds"], target=TIME_TARGET, table=table,
-                figures=seen),
-            memory_row("file", "for that file", seen["torc"]["tool_mb"])]
+def measure_file(options: harness.Options, report: Report, folder: Path) -> None:
+    file = folder / "dump.rdb"
+    with start_source(options, "--dir", folder) as source:
+        source.fill(options.keys)
+        source.command("SAVE")
+    seen = harness.take_turns(options.rounds, {
+        f"{next(iter(options.releases))} loads it": lambda: load(options, file),
+        "`torc-ring import`": lambda: import_file(options, file)})
+    report.table(f"a file of {options.keys} keys", seen["`torc-ring import`"][0])
+    for who, rounds in seen.items():
+        report.medians(who, {name: [one[name] for one in rounds] for name in rounds[0]})
 
 
-def memory_row(name: str, what: str, megabytes: float) -> Row:
-    return Row(f"memory {name}", f"tool's memory {what}", megabytes, unit=" MB", form=".0f",
-               target=MEMORY_TARGET_MB)
+def measure_export(options: harness.Options, report: Report, folder: Path) -> None:
+    keys = min(options.keys, 2_000_000)
+    words = ["--keys", keys, "--clients", 50, "--rate", options.rate // 5]
+    seen: dict[str, list[Figures]] = {"before": [], "during": []}
+    speeds = []
+    with new_cluster() as cluster:
+        nodes = servers.cluster_target(cluster)
+        nodes.fill(keys)
+        for _ in range(options.rounds):
+            seen["before"].append(nodes.bench(*words, "--seconds", options.seconds / 5))
+            with nodes.under_load(*words) as during:
+                seconds = run_ring(cluster, "export", folder / "export.rdb", "--replace")["seconds"]
+            seen["during"].append(during)
+            speeds.append((folder / "export.rdb").stat().st_size / MB / seconds)
+    report.table(f"latency at {options.rate // 5} requests a second", QUANTILES)
+    for phase, rounds in seen.items():
+        report.medians(f"{phase} an export", {
+            head: [max(kind[name] for kind in one["latency"].values()) / 1000 for one in rounds]
+            for head, name in QUANTILES.items()}, "ms")
+    report.note(f"The export wrote {statistics.median(speeds):.0f} MB a second.")
 
 
 def probe_ms(source: torc_cluster.Raw, target: torc_cluster.Raw) -> float:
@@ -115,74 +130,58 @@ def probe_ms(source: torc_cluster.Raw, target: torc_cluster.Raw) -> float:
     return 1000 * (time.monotonic() - began)
 
 
-def lag_rows(options: argparse.Namespace) -> list[Row]:
-    lags = []
-    with start_source(options.server) as source, new_cluster() as cluster, ThreadPoolExecutor(1) as pool, \
-            torc_cluster.Raw(source.port, 60) as at_source, cluster[0].raw(limit=60) as at_target:
-        process = start_ring(cluster, "import", f"redis://127.0.0.1:{source.port}", "--follow")
-        try:
-            if not any(line.startswith("caught up") for line in process.stdout):
-                raise servers.Failed("torc-ring has not caught up")
-            writes = pool.submit(servers.run_bench, source, "--keys", options.keys, "--size", options.size,
-                                 "--ratio", "1:0", "--rate", options.rate, "--seconds", options.seconds,
-                                 "--clients", 4, "--pipeline", 256)
-            while not writes.done() or not lags:
-                lags.append(probe_ms(at_source, at_target))
-                time.sleep(PROBE_PAUSE_S)
-            figures = {"writes_a_second": writes.result()["operations_per_second"],
-                       "median_ms": statistics.median(lags), "max_ms": max(lags),
-                       "nodes_cpu_s": sum(servers.cpu_ns(node.process) for node in cluster.nodes) / 1e9}
-        finally:
-            process.terminate()
-        figures |= await_ring(process)
-        syncs = sum(int(source.info()[name]) for name in ("sync_full", "sync_partial_ok"))
-    table = [["writes a second", "median ms", "CPU s of nodes", "of the tool"],
-             [f"{figures['writes_a_second']:.0f}",
-              *(f"{figures[name]:.2f}" for name in ("median_ms", "nodes_cpu_s", "tool_cpu_s"))]]
-    return [Row("lag", f"longest lag behind {options.rate} writes a second", max(lags), unit=" ms",
-                form=".0f", target=LAG_TARGET_MS, table=table, figures=figures),
-            Row("drops", "times that the source dropped the tool", syncs - 1, form=".0f", target=0),
-            memory_row("follow", "meanwhile", figures["tool_mb"])]
+def measure_lag(options: harness.Options, report: Report) -> None:
+    lags: list[float] = []
+    with start_source(options) as source, new_cluster() as cluster, ThreadPoolExecutor(1) as pool, \
+            source.connect() as at_source, cluster[0].raw(limit=60) as at_target, \
+            running_ring(cluster, "import", f"redis://127.0.0.1:{source.port}", "--follow") as process:
+        if not any(line.startswith("caught up") for line in process.stdout or ()):
+            raise servers.Failed("torc-ring has not caught up")
+        writes = pool.submit(source.bench, "--keys", options.keys, "--ratio", "1:0", "--rate", options.rate,
+                             "--seconds", options.seconds, "--clients", 4, "--pipeline", 256)
+        while not writes.done() or not lags:
+            lags.append(probe_ms(at_source, at_target))
+            time.sleep(PROBE_PAUSE_S)
+        process.terminate()
+        megabytes = await_ring(process)["MB of the tool"]
+        if sum(int(source.info()[name]) for name in ("sync_full", "sync_partial_ok")) != 1:
+            raise servers.Failed("the source has dropped torc-ring")
+    figures = {"writes a second": writes.result()["operations_per_second"],
+               "median ms": statistics.median(lags), "longest ms": max(lags), "MB of the tool": megabytes}
+    report.table("lag", figures)
+    report.row("`--follow`", figures)
 
 
-def large_value_row(options: argparse.Namespace) -> Row:
+def measure_large_value(options: harness.Options, report: Report) -> None:
     """A switch copies the value, and compares it."""
-    with start_source(options.server) as source, new_cluster() as cluster:
+    with start_source(options) as source, new_cluster() as cluster:
         for _ in range(options.large):
             source.command("APPEND", "large", os.urandom(MB))
-        url = f"redis://127.0.0.1:{source.port}"
-        figures = await_ring(start_ring(cluster, "import", url, "--switch", "--yes"))
-    return memory_row("large", f"besides a value of {options.large} MB", figures["tool_mb"] - options.large)
+        figures = run_ring(cluster, "import", f"redis://127.0.0.1:{source.port}", "--switch", "--yes")
+    report.table(f"a value of {options.large} MB", figures)
+    report.row("`--switch`", figures)
 
 
-def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="./dev bench imports", description=__doc__)
-    parser.add_argument("--server", metavar="PROGRAM", help="the source (valkey-server, or redis-server)",
-                        default=shutil.which("valkey-server") or "redis-server")
-    parser.add_argument("--keys", type=rows.count, help="keys in the file (10000000)")
-    parser.add_argument("--size", type=rows.count, default=64, help="bytes of a value (64)")
-    parser.add_argument("--rate", type=rows.count, help="writes a second at the source (50000)")
-    parser.add_argument("--seconds", type=rows.seconds, help="for so long (20)")
-    parser.add_argument("--large", type=rows.count, metavar="MB", help="size of the large value (200)")
-    rows.add_run_options(parser, 3)
-    options = parser.parse_args()
-    for name, quick, full in (("keys", 2000, 10_000_000), ("rate", 1000, 50_000), ("seconds", 0.2, 20),
-                              ("large", 1, 200), ("rounds", 1, 3)):
-        setattr(options, name, getattr(options, name) or (quick if options.quick else full))
-    return options
-
-
-def main() -> None:
-    options = parse()
-    with tempfile.TemporaryDirectory(prefix="torc-bench.") as folder:
-        shown = file_rows(options, Path(folder) / "dump.rdb")
-    shown += [*lag_rows(options), large_value_row(options)]
-    rows.print_group(f"From {options.server}", shown)
-    rows.finish(options, servers.machine(), shown)
+def measure(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
+    folder = servers.new_folder()
+    stack.callback(shutil.rmtree, folder)
+    if report.wants("torc-ring import"):
+        measure_file(options, report, folder)
+    if report.wants("during an export"):
+        measure_export(options, report, folder)
+    if report.wants("--follow"):
+        measure_lag(options, report)
+    if report.wants("--switch"):
+        measure_large_value(options, report)
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except (servers.Failed, OSError) as error:
-        sys.exit(f"imports.py: {error}")
+    benchmark = harness.Benchmark(__doc__)
+    benchmark.peers(servers.VALKEY)
+    benchmark.only()
+    benchmark.rounds(3, 1)
+    benchmark.seconds(20, 10)
+    benchmark.keys(10_000_000, 10_000_000)
+    benchmark.size("rate", "writes a second at the source", 50_000, 50_000, 1000)
+    benchmark.size("large", "megabytes of the large value", 200, 200, 1)
+    benchmark.run(measure)

@@ -144,11 +144,11 @@ def test_the_default_eviction_misses_less_than_redis(tables, control_program):
     assert ours < min(theirs) and ours <= 1.03 * 0.1950  # the simulated S3-FIFO of bench/traces/README.md
 
 
-def test_an_import_is_measured(tmp_path):
-    done = run_verb("imports", "--json", tmp_path / "all.json")
-    assert done.returncode == 0, done.stderr
-    rows = {row["row"]: row for row in json.loads((tmp_path / "all.json").read_text())["rows"]}
-    assert rows["time"]["value"] > 0 and rows["lag"]["value"] > 0 and rows["drops"]["verdict"] == "pass"
+def test_an_import_is_measured(tables, control_program):
+    shown = tables("imports", "--server", control_program)
+    rows = {label: figures for table in shown for label, figures in table.items()}
+    assert rows["torc-ring import"]["seconds"] > 0 and rows["during an export"]["p99"] > 0
+    assert rows["--follow"]["longest ms"] > 0 and rows["--switch"]["MB of the tool"] > 0
 
 
 @pytest.mark.parametrize("words, said", [
