@@ -68,7 +68,7 @@ void job_forget_signals(void)
     }
 }
 
-static bool is_interrupted(void)
+bool job_is_interrupted(void)
 {
     sigset_t pending;
     return sigpending(&pending) == 0 &&
@@ -78,7 +78,7 @@ static bool is_interrupted(void)
 
 int job_check(struct job *job)
 {
-    if (is_interrupted()) {
+    if (job_is_interrupted()) {
         return job_fail(job, JOB_INTERRUPTED, "interrupted");
     }
     if (job->tick == NULL || clock_now_ms() < job->next_tick_ms) {

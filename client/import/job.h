@@ -55,6 +55,7 @@ int job_check(struct job *job) TORC_MUST_USE;
 
 /* While SIGINT, SIGTERM and SIGHUP are held, they only make job_check fail. */
 void job_hold_signals(bool held);
+bool job_is_interrupted(void);
 /* Forgets those that have come, so that the job can clean up until the next one. */
 void job_forget_signals(void);
 

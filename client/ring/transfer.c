@@ -44,6 +44,7 @@ void transfer_forget_failure(struct transfer *transfer)
 
 enum exit_code transfer_fail(struct transfer *transfer, enum exit_code code)
 {
+    code = job_is_interrupted() ? EXIT_UNFINISHED : code;
     transfer_say(transfer, "%s", "");
     (void)session_refuse(code, "%s", transfer->job.failure);
     transfer_forget_failure(transfer);

@@ -41,7 +41,7 @@ void transfer_say(struct transfer *transfer, const char *format, ...) TORC_PRINT
 void transfer_print(struct transfer *transfer, struct buf *text);
 /* Forgets the job's failure and the signals so far, so that cleaning up can begin. */
 void transfer_forget_failure(struct transfer *transfer);
-/* Prints the failure, then forgets it. Returns `code`. */
+/* Prints the failure, then forgets it. Returns `code`, or after Ctrl-C EXIT_UNFINISHED. */
 enum exit_code transfer_fail(struct transfer *transfer, enum exit_code code);
 
 /* Compares, and prints the result. *equal is set if it returns 0. */

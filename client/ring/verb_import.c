@@ -358,8 +358,7 @@ static enum exit_code run(struct import *import)
         return code;
     }
     if (make_plan(import) != TORC_OK || show_plan(import) != TORC_OK) {
-        (void)transfer_fail(transfer, EXIT_BAD_SOURCE);
-        return session_refuse(EXIT_BAD_SOURCE, "nothing is changed");
+        return session_refuse(transfer_fail(transfer, EXIT_BAD_SOURCE), "nothing is changed");
     }
     if (request->dry_run) {
         transfer_say(transfer, "dry run: nothing is changed\n");
