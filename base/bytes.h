@@ -25,6 +25,11 @@ static inline bool bytes_equal(struct bytes a, struct bytes b)
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
 }
 
+static inline bool bytes_begin_with(struct bytes text, struct bytes start)
+{
+    return text.size >= start.size && bytes_equal((struct bytes){text.data, start.size}, start);
+}
+
 /* Byte by byte; of two that begin alike the shorter one comes first. */
 static inline int bytes_compare(struct bytes a, struct bytes b)
 {

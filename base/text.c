@@ -11,8 +11,7 @@
 
 static bool begins_with(struct bytes text, const char *start)
 {
-    const size_t size = strlen(start);
-    return text.size >= size && memcmp(text.data, start, size) == 0;
+    return bytes_begin_with(text, bytes_of(start));
 }
 
 static bool ends_with(struct bytes text, const char *end)

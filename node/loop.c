@@ -8,7 +8,6 @@
 #include "node/disk/checkpoint.h"
 #include "node/export/export.h"
 #include "node/groups/group_steps.h"
-#include "node/groups/mover.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/maintenance.h"
 #include "node/memory/memory.h"
@@ -653,7 +652,7 @@ static void close_everything(struct worker *worker)
     async_replies_collect(worker);
     helpers_collect(worker);
     requests_abandon(worker); /* among them are those of the coordinators */
-    mover_destroy(worker);
+    group_steps_stop(worker);
     coordinators_destroy(worker);
     pubsub_end_worker(worker); /* all of these may have left messages */
     remote_reads_deinit(worker->tracking.remote_reads);

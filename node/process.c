@@ -116,7 +116,7 @@ static void destroy_parts(struct node *node)
     disk_destroy(node);
     credentials_destroy(node->credentials);
     view_release(node->view);
-    node_release_groups(node);
+    node_release_groups(node, UINT64_MAX);
     settings_release(node->settings);
     peers_destroy(node->peers);
     cluster_text_destroy(node->cluster_text);

@@ -32,14 +32,9 @@ void key_groups_release(const struct key_groups *groups)
 
 /* ---- where keys are ---- */
 
-static bool begins_with(struct bytes text, struct bytes start)
-{
-    return text.size >= start.size && memcmp(text.data, start.data, start.size) == 0;
-}
-
 static bool overlap(struct bytes a, struct bytes b)
 {
-    return begins_with(a, b) || begins_with(b, a);
+    return bytes_begin_with(a, b) || bytes_begin_with(b, a);
 }
 
 const struct group_prefix *key_groups_find(const struct key_groups *groups, struct bytes key)
@@ -70,11 +65,32 @@ bool key_groups_move_key(const struct key_groups *groups, struct bytes key)
 {
     for (size_t i = 0; key_groups_step(groups) != GROUPS_STEADY && i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];
-        if (prefix->moving && begins_with(key, group_prefix_text(prefix))) {
+        if (prefix->moving && bytes_begin_with(key, group_prefix_text(prefix))) {
             return true;
         }
     }
     return false;
+}
+
+bool key_groups_move_any(const struct key_groups *groups, struct bytes start)
+{
+    for (size_t i = 0; groups != NULL && i < groups->count; i++) {
+        if (groups->prefixes[i].moving && overlap(start, group_prefix_text(&groups->prefixes[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t key_groups_list_moving(const struct key_groups *groups, struct bytes out[GROUP_PREFIXES_MAX])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < groups->count; i++) {
+        if (groups->prefixes[i].moving) {
+            out[count++] = group_prefix_text(&groups->prefixes[i]);
+        }
+    }
+    return count;
 }
 
 const struct group_prefix *key_groups_moving(const struct key_groups *groups)
@@ -117,7 +133,7 @@ size_t key_groups_former_slots(const struct key_groups *groups, struct bytes key
     size_t count = 0;
     for (size_t i = 0; groups != NULL && i < groups->count; i++) {
         const struct group_prefix *prefix = &groups->prefixes[i];
-        if (!prefix->recent || !begins_with(key, group_prefix_text(prefix))) {
+        if (!prefix->recent || !bytes_begin_with(key, group_prefix_text(prefix))) {
             continue;
         }
         const uint16_t ends[] = {prefix->slot, slot_of_key(key)};
@@ -333,7 +349,9 @@ int key_groups_begin(const struct key_groups *groups, const struct group_wish *w
             next->prefixes[i].keep = keep;
         }
     }
-    next->step = key_groups_moving(next) != NULL ? GROUPS_DRAIN : GROUPS_STEADY;
+    next->step = key_groups_moving(next) == NULL ? GROUPS_STEADY
+                 : wish->prefix_count > 0        ? GROUPS_MEASURE
+                                                 : GROUPS_DRAIN;
     next->failure = GROUPS_NO_FAILURE;
     *out = seal(next);
     return TORC_OK;
@@ -343,14 +361,17 @@ const struct key_groups *key_groups_next(const struct key_groups *groups,
                                          enum key_groups_failure failure)
 {
     const enum key_groups_step step = groups->step;
-    assert(failure == GROUPS_NO_FAILURE || step == GROUPS_DRAIN || step == GROUPS_COPY);
+    assert(failure == GROUPS_NO_FAILURE || (step >= GROUPS_MEASURE && step <= GROUPS_COPY));
     struct key_groups *next = copy_for_next(groups, 0);
     if (next == NULL) {
         return NULL;
     }
     if (failure != GROUPS_NO_FAILURE) {
-        next->step = GROUPS_SWITCH;
+        next->step = step == GROUPS_MEASURE ? GROUPS_STEADY : GROUPS_SWITCH;
         next->failure = failure;
+        for (size_t i = 0; i < next->count && step == GROUPS_MEASURE; i++) {
+            next->prefixes[i].moving = false;
+        }
         return seal(next);
     }
     next->step = step == GROUPS_STEADY || step == GROUPS_CLEAN ? GROUPS_STEADY : step + 1;
@@ -369,7 +390,7 @@ const struct key_groups *key_groups_next(const struct key_groups *groups,
 
 const char *key_groups_step_name(enum key_groups_step step)
 {
-    static const char *const names[] = {"steady", "drain", "copy", "switch", "clean"};
+    static const char *const names[] = {"steady", "measure", "drain", "copy", "switch", "clean"};
     return names[step];
 }
 
@@ -380,7 +401,8 @@ const char *key_groups_failure_text(enum key_groups_failure failure)
         [GROUPS_NO_OWNER] = "a slot had no owner that was up",
         [GROUPS_NO_MEMORY] = "a node had no memory for the keys",
         [GROUPS_NO_DRAIN] = "requests that were under way did not end in time",
-        [GROUPS_NO_COPY] = "the keys of a slot could not be copied"};
+        [GROUPS_NO_COPY] = "the keys of a slot could not be copied",
+        [GROUPS_NO_ROOM] = "the keys would not fit a node that owns the group's slot"};
     return texts[failure];
 }
 
@@ -442,7 +464,7 @@ int key_groups_read(struct reader *reader, const struct key_groups **out)
     const uint8_t step = read_u8(reader);
     const uint8_t failure = read_u8(reader);
     const size_t count = read_u8(reader);
-    if (reader->failed || version == 0 || step > GROUPS_CLEAN || failure > GROUPS_NO_COPY ||
+    if (reader->failed || version == 0 || step > GROUPS_CLEAN || failure > GROUPS_NO_ROOM ||
         count > GROUP_PREFIXES_MAX) {
         return TORC_ECORRUPT;
     }

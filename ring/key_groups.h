@@ -5,8 +5,10 @@
  *
  * A change moves the keys of some prefixes into one group, or out of it. Each step is a view:
  *
- *      STEADY ─► DRAIN ─► COPY ─► SWITCH ─► CLEAN ─► STEADY
- *                  └────────┴──────► (the same without the switch, if the change is undone)
+ *      STEADY ─► MEASURE ─► DRAIN ─► COPY ─► SWITCH ─► CLEAN ─► STEADY
+ *                             └────────┴──────► (the same without the switch, if it is undone)
+ *
+ * A removal begins with DRAIN. A change that fails in MEASURE ends at once.
  */
 #ifndef TORC_RING_KEY_GROUPS_H
 #define TORC_RING_KEY_GROUPS_H
@@ -28,19 +30,21 @@
 
 enum key_groups_step {
     GROUPS_STEADY,
-    GROUPS_DRAIN,  /* nodes hold new requests for the moving keys, and finish those under way */
-    GROUPS_COPY,   /* slots refuse these keys, which are copied to their next slots */
-    GROUPS_SWITCH, /* they are in their next slots; requests are held until all nodes know that */
-    GROUPS_CLEAN,  /* they are served again, and deleted where they no longer belong */
+    GROUPS_MEASURE, /* whether the keys fit the owners of the group's slot; no request waits */
+    GROUPS_DRAIN,   /* nodes hold new requests for the moving keys, and finish those under way */
+    GROUPS_COPY,    /* slots refuse these keys, which are copied to their next slots */
+    GROUPS_SWITCH,  /* they are in their next slots; requests are held until all nodes know that */
+    GROUPS_CLEAN,   /* they are served again, and deleted where they no longer belong */
 };
 
 /* Why the last change was undone. */
 enum key_groups_failure {
     GROUPS_NO_FAILURE,
     GROUPS_NO_OWNER,  /* a slot had no owner that was up */
-    GROUPS_NO_MEMORY, /* a node had no room for the keys */
+    GROUPS_NO_MEMORY, /* a node ran out of memory for the keys */
     GROUPS_NO_DRAIN,  /* requests under way did not end */
     GROUPS_NO_COPY,   /* a slot did not answer, or refused a key */
+    GROUPS_NO_ROOM,   /* the keys would not fit an owner of the group's slot */
 };
 
 struct group_prefix {
@@ -102,10 +106,17 @@ static inline uint16_t key_groups_slot(const struct key_groups *groups, struct b
 /* True from GROUPS_DRAIN until GROUPS_SWITCH, while requests for the moving keys wait. */
 static inline bool key_groups_hold_keys(const struct key_groups *groups)
 {
-    return key_groups_step(groups) != GROUPS_STEADY && groups->step != GROUPS_CLEAN;
+    return key_groups_step(groups) >= GROUPS_DRAIN && groups->step != GROUPS_CLEAN;
+}
+/* True while the moving keys may be in their old and their new slots. */
+static inline bool key_groups_double_keys(const struct key_groups *groups)
+{
+    return key_groups_step(groups) >= GROUPS_COPY;
 }
 /* True if the change under way is about this key. */
 bool key_groups_move_key(const struct key_groups *groups, struct bytes key);
+/* True if it may be about some key that begins with `start`. */
+bool key_groups_move_any(const struct key_groups *groups, struct bytes start);
 /* One of the prefixes that the change under way is about; NULL = there is none. */
 const struct group_prefix *key_groups_moving(const struct key_groups *groups);
 /* Before GROUPS_SWITCH: where a moving key goes. */
@@ -128,6 +139,19 @@ struct group_wish {
     bool keep;
 };
 #define GROUPS_WHY_SIZE 256
+
+/* A node's reply to TORC.GROUP SIZE, in this order. */
+struct group_size {
+    uint64_t keys, bytes; /* with the prefixes, in the slots that it leads */
+    uint64_t scanned;     /* all keys of these slots */
+    uint64_t room;        /* bytes that the group may add, if the node owns its slot */
+};
+#define GROUP_SIZE_FIELDS 4
+#define GROUP_ROOM_UNLIMITED INT64_MAX
+/* Writes the prefixes that the change under way is about, which borrow from the groups. Returns
+ * how many. */
+size_t key_groups_list_moving(const struct key_groups *groups,
+                              struct bytes out[GROUP_PREFIXES_MAX]);
 
 /* True if nothing is left to do for the wish. */
 bool key_groups_grant(const struct key_groups *groups, const struct group_wish *wish);

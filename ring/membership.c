@@ -650,8 +650,9 @@ static bool turn_back(const struct membership_input *input, struct view *next)
 
 /* ---- key groups ---- */
 
-/* The next version of the groups; NULL = they stay. The steps in which keys are copied or deleted
- * end on the wish of the node that does it. The others end when all nodes have carried them out. */
+/* The next version of the groups; NULL = they stay. The steps in which keys are measured, copied or
+ * deleted end on the wish of the node that does it. The others end when all nodes have carried them
+ * out. */
 static const struct key_groups *next_groups(const struct membership_input *input, bool settled)
 {
     const struct view *view = input->view;
@@ -660,7 +661,7 @@ static const struct key_groups *next_groups(const struct membership_input *input
         view->level >= GROUPS_LEVEL && (step != GROUPS_STEADY || settled)) {
         return key_groups_retain(input->groups);
     }
-    if ((step == GROUPS_DRAIN || step == GROUPS_COPY) && !view_serves_all_slots(view)) {
+    if (step >= GROUPS_MEASURE && step <= GROUPS_COPY && !view_serves_all_slots(view)) {
         return key_groups_next(view->groups, GROUPS_NO_OWNER); /* or the keys would wait for it */
     }
     return settled && (step == GROUPS_DRAIN || step == GROUPS_SWITCH)

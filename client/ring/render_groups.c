@@ -9,23 +9,18 @@
 #define COPIED_KEYS_PER_SECOND 2e5
 #define COPIED_BYTES_PER_SECOND 1e8
 
-double group_wait_bound(const struct summary *summary)
+double group_plan_wait_seconds(const struct group_plan *plan)
 {
-    double scan = 0;
-    double copy_keys = 0;
-    double copy_bytes = 0;
-    for (size_t i = 0; i < summary->view->node_count; i++) {
-        const struct node_info *info = &summary->nodes[i].info;
-        if (info->answers) {
-            const double own_scan = (double)info->keys / SCANNED_KEYS_PER_SECOND;
-            scan = own_scan > scan ? own_scan : scan;
-            copy_keys += (double)info->keys / COPIED_KEYS_PER_SECOND;
-            copy_bytes += (double)info->memory_bytes / COPIED_BYTES_PER_SECOND;
-        } else if (summary->view->nodes[i].status == NODE_UP) {
-            return -1;
-        }
+    if (plan->next == NULL || key_groups_moving(plan->next) == NULL) {
+        return 0;
     }
-    return VIEWS_SECONDS + scan + (copy_keys > copy_bytes ? copy_keys : copy_bytes);
+    /* The keys of a group that is removed lie in one slot. Others have to be found. */
+    const double scan =
+        plan->wish->prefix_count == 0 ? 0 : (double)plan->moved.scanned / SCANNED_KEYS_PER_SECOND;
+    return !plan->is_measured
+               ? -1
+               : VIEWS_SECONDS + scan + (double)plan->moved.keys / COPIED_KEYS_PER_SECOND +
+                     (double)plan->moved.bytes / COPIED_BYTES_PER_SECOND;
 }
 
 static bool is_member(const struct group_prefix *prefix, const char *name)
@@ -151,19 +146,23 @@ static void render_moves(struct buf *out, const struct group_plan *plan)
     buf_append_text(out, "\n");
 }
 
-static void render_wait(struct buf *out, double seconds)
+static void render_wait(struct buf *out, const struct group_plan *plan)
 {
-    buf_append_text(out, "Requests for them wait meanwhile, like scripts that may use undeclared "
-                         "keys.\n");
-    if (seconds < 0) {
-        buf_append_text(out, "For how long is not known: a node does not say what it holds.\n");
-    } else {
-        char duration[CELL_SIZE];
-        cells_duration(duration, seconds);
-        buf_append_format(out, "That takes up to about %s: an upper bound, as if all keys moved.\n",
-                          duration);
+    if (!plan->is_measured) {
+        buf_append_text(out,
+                        "Requests for them wait meanwhile. A node does not say how many it has.\n");
+        return;
     }
-    buf_append_text(out, "KEYS, SCAN, DBSIZE, FLUSHDB and FLUSHALL wait about twice as long.\n");
+    char keys[CELL_SIZE];
+    char bytes[CELL_SIZE];
+    char duration[CELL_SIZE];
+    cells_number(keys, (double)plan->moved.keys, 1000);
+    cells_number(bytes, (double)plan->moved.bytes, 1024);
+    cells_duration(duration, group_plan_wait_seconds(plan));
+    buf_append_format(out,
+                      "These are %s keys, with %s bytes. Requests for them wait for about %s.\n"
+                      "Commands on all keys, such as DBSIZE, wait about twice as long.\n",
+                      keys, bytes, duration);
 }
 
 /* A prefix of the group as it is once the change has begun. */
@@ -190,7 +189,7 @@ void render_group_plan(struct buf *out, const struct group_plan *plan)
         buf_append_text(out, "No key moves, and no request waits.\n");
     } else {
         render_moves(out, plan);
-        render_wait(out, plan->wait_seconds);
+        render_wait(out, plan);
     }
     if (group->keep) {
         buf_append_text(out, removes ? "Its keys are no longer kept: they may be evicted.\n"
@@ -233,9 +232,11 @@ json_t *render_groups_json(const struct view *view)
 
 json_t *render_group_plan_json(const struct group_plan *plan, const char *outcome)
 {
-    json_t *out = json_pack("{s:s, s:s, s:o}", "change",
-                            plan->wish->prefix_count == 0 ? "group remove" : "group add", "outcome",
-                            outcome, "wait_seconds_max",
-                            plan->wait_seconds < 0 ? json_null() : json_real(plan->wait_seconds));
+    const double seconds = group_plan_wait_seconds(plan);
+    json_t *out =
+        json_pack("{s:s, s:s, s:I, s:I, s:o}", "change",
+                  plan->wish->prefix_count == 0 ? "group remove" : "group add", "outcome", outcome,
+                  "keys", (json_int_t)plan->moved.keys, "bytes", (json_int_t)plan->moved.bytes,
+                  "wait_seconds", seconds < 0 ? json_null() : json_real(seconds));
     return json_parts_join(out, group_json(plan->view, plan->next, planned_group(plan), true));
 }

@@ -5,7 +5,7 @@
 #define TORC_CLIENT_RING_RENDER_GROUPS_H
 
 #include "client/ring/cells.h"
-#include "client/ring/summary.h"
+#include "ring/view.h"
 
 #include <jansson.h>
 
@@ -13,12 +13,12 @@ struct group_plan {
     const struct view *view;       /* borrowed, like the next two */
     const struct group_wish *wish; /* not the removal of a group that does not exist */
     const struct key_groups *next; /* from key_groups_begin; NULL = nothing to do */
-    double wait_seconds;           /* of requests for the moving keys; negative = unknown */
+    struct group_size moved;       /* `scanned`: by the node that has the most keys */
+    bool is_measured;              /* all nodes that are up have added to `moved` */
 };
 
-/* How long requests would wait if all keys of the cluster moved; negative if a node that is up has
- * not said what it holds. */
-double group_wait_bound(const struct summary *summary);
+/* How long requests for the moving keys wait; negative = unknown. */
+double group_plan_wait_seconds(const struct group_plan *plan);
 
 /* These append; no memory shows in out->failed. */
 void render_groups(struct buf *out, const struct view *view, struct look look);

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #define MOVE_TIMEOUT_MS (3600 * 1000) /* then the next node is asked: repeating is safe */
+#define SIZE_TIMEOUT_MS 60000         /* a node looks at all its keys */
+#define WORDS_OF_SIZE 3               /* TORC.GROUP SIZE name */
 #define WORDS_BEFORE_PREFIXES 5       /* TORC.GROUP ADD name KEEP PREFIXES */
 
 /* Prints and frees the text. */
@@ -92,16 +94,74 @@ static enum exit_code carry_out(struct session *session, const struct group_plan
     return print(&done);
 }
 
-static enum exit_code estimate_wait(struct session *session, struct group_plan *plan)
+/* False: the node has given no such reply. */
+static bool read_size(const redisReply *reply, struct group_size *out)
 {
-    struct summary summary;
-    int result = summary_init(&summary, plan->view);
-    if (result == TORC_OK) {
-        result = session_ask_info(session, &summary);
-        plan->wait_seconds = group_wait_bound(&summary);
-        summary_deinit(&summary);
+    if (reply == NULL || reply->type != REDIS_REPLY_ARRAY || reply->elements != GROUP_SIZE_FIELDS) {
+        return false;
     }
-    return result == TORC_OK ? EXIT_WELL : session_fail(result);
+    *out = (struct group_size){.keys = (uint64_t)reply->element[0]->integer,
+                               .bytes = (uint64_t)reply->element[1]->integer,
+                               .scanned = (uint64_t)reply->element[2]->integer,
+                               .room = (uint64_t)reply->element[3]->integer};
+    return true;
+}
+
+/* The cluster checks that too, but can name neither the node nor the sizes to its client. */
+static enum exit_code refuse_without_room(const struct group_plan *plan,
+                                          const struct answers *answers)
+{
+    uint16_t owners[COPIES_MAX];
+    const size_t count = view_owners(plan->view, key_groups_moving(plan->next)->slot, owners);
+    struct group_size size;
+    for (size_t rank = 0; rank < count && plan->wish->prefix_count > 0; rank++) {
+        if (read_size(answers->replies[owners[rank]], &size) && size.room < plan->moved.bytes) {
+            char bytes[CELL_SIZE];
+            char room[CELL_SIZE];
+            char address[CELL_SIZE];
+            cells_number(bytes, (double)plan->moved.bytes, 1024);
+            cells_number(room, (double)size.room, 1024);
+            cells_address(address, &plan->view->nodes[owners[rank]], ADDRESS_WIDTH_MAX);
+            return session_refuse(
+                EXIT_REFUSED, "the keys have %s bytes, and %s has room for %s: raise its --memory",
+                bytes, address, room);
+        }
+    }
+    return EXIT_WELL;
+}
+
+static enum exit_code measure_keys(struct session *session, struct group_plan *plan)
+{
+    struct bytes argv[WORDS_OF_SIZE + GROUP_PREFIXES_MAX] = {
+        BYTES_LITERAL("TORC.GROUP"), BYTES_LITERAL("SIZE"), plan->wish->name};
+    bool is_up[NODES_MAX];
+    for (size_t i = 0; i < plan->view->node_count; i++) {
+        is_up[i] = plan->view->nodes[i].status == NODE_UP;
+    }
+    const struct question question = {
+        .view = plan->view,
+        .wanted = is_up,
+        .argv = argv,
+        .argc = WORDS_OF_SIZE + key_groups_list_moving(plan->next, argv + WORDS_OF_SIZE),
+        .timeout_ms = SIZE_TIMEOUT_MS};
+    struct answers answers;
+    const int result = session_ask(session, &question, &answers);
+    if (result != TORC_OK) {
+        return session_fail(result);
+    }
+    plan->is_measured = true;
+    for (size_t i = 0; i < answers.count; i++) {
+        struct group_size size = {0};
+        plan->is_measured =
+            (read_size(answers.replies[i], &size) || !is_up[i]) && plan->is_measured;
+        plan->moved.keys += size.keys;
+        plan->moved.bytes += size.bytes;
+        plan->moved.scanned =
+            size.scanned > plan->moved.scanned ? size.scanned : plan->moved.scanned;
+    }
+    const enum exit_code code = refuse_without_room(plan, &answers);
+    answers_deinit(&answers);
+    return code;
 }
 
 /* Sets plan->next, which the caller releases whatever the result. */
@@ -134,7 +194,7 @@ static enum exit_code make_plan(struct session *session, struct group_plan *plan
         return session_refuse(EXIT_REFUSED,
                               "a ring change is under way; one at a time: `watch` follows it");
     }
-    return key_groups_moving(plan->next) == NULL ? EXIT_WELL : estimate_wait(session, plan);
+    return key_groups_moving(plan->next) == NULL ? EXIT_WELL : measure_keys(session, plan);
 }
 
 enum exit_code verb_group_change(struct session *session)

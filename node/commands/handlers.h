@@ -445,6 +445,7 @@
     X(torc_group_list)                                                                             \
     X(torc_group_put)                                                                              \
     X(torc_group_remove)                                                                           \
+    X(torc_group_size)                                                                             \
     X(torc_ring_cancel)                                                                            \
     X(torc_ring_change)                                                                            \
     X(torc_settings)                                                                               \

@@ -5,7 +5,9 @@
 #include "node/commands/call.h"
 #include "node/control/control.h"
 #include "node/control/persistence.h"
+#include "node/core/helpers.h"
 #include "node/core/node.h"
+#include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/requests/async_reply.h"
 #include "node/requests/forward.h"
@@ -205,6 +207,20 @@ static bool has_ended_step(struct control *control, const struct key_groups *gro
            persistence_has_saved(control, &control->groups.ended_count);
 }
 
+/* A helper may have read any version since its task began. */
+static void free_old_versions(struct control *control, uint64_t oldest)
+{
+    struct node *node = control->node;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        const uint64_t used = atomic_load(&node->workers[i]->groups.oldest);
+        oldest = used < oldest ? used : oldest;
+    }
+    if (oldest > control->groups.kept_version && helpers_are_idle(node->helpers)) {
+        control->groups.kept_version = oldest;
+        node_release_groups(node, oldest);
+    }
+}
+
 void groups_driver_tick(struct control *control)
 {
     struct groups_driver *driver = &control->groups;
@@ -220,6 +236,7 @@ void groups_driver_tick(struct control *control)
     if (groups != NULL && groups->version != driver->seen_version) {
         note_version(control, groups, now_ms);
     }
+    free_old_versions(control, key_groups_version(groups));
     enum key_groups_failure failure = GROUPS_NO_FAILURE;
     if (groups != NULL && (has_ended_step(control, groups, &failure) ||
                            (driver->first == NULL && past_is_due(control, groups, now_ms)))) {

@@ -20,6 +20,7 @@ struct groups_driver {
     struct mailbox posted;
     struct group_request *first; /* they are carried out one after the other */
     uint64_t seen_version, seen_ms;
+    uint64_t kept_version; /* the oldest that is not freed */
     uint64_t wish_at_ms;
     uint64_t ended_count; /* see persistence_has_saved */
     size_t lines_read;    /* bytes of config.group_lines */

@@ -156,6 +156,14 @@ static void *help(void *context)
     return NULL;
 }
 
+bool helpers_are_idle(struct helpers *helpers)
+{
+    pthread_mutex_lock(&helpers->lock);
+    const bool idle = helpers->idle == helpers->started;
+    pthread_mutex_unlock(&helpers->lock);
+    return idle;
+}
+
 int helpers_start(struct helpers *helpers)
 {
     for (unsigned i = 0; i < HELPERS; i++) {

@@ -67,5 +67,7 @@ void helpers_collect(struct worker *worker);
 /* The same for refusable tasks that were posted before that time and still cannot begin, because
  * of what others do. */
 void helpers_refuse(struct worker *worker, uint64_t posted_before_ms);
+/* True if none of them runs a task. Any thread. */
+bool helpers_are_idle(struct helpers *helpers);
 
 #endif

@@ -36,6 +36,13 @@ void listeners_flushed(struct node *node, struct slot *slot, const struct worker
     CALL_EACH(node, flushed, node, slot, self)
 }
 
+void listeners_frozen(struct node *node, struct slot *slot, const struct key_groups *groups)
+{
+    if (slot_is_listened(node, slot)) {
+        CALL_EACH(node, frozen, node, slot, groups)
+    }
+}
+
 void listeners_flushed_all(struct node *node, const struct worker *self)
 {
     CALL_EACH(node, flushed_all, node, self)

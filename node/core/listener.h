@@ -44,6 +44,8 @@ struct key_listener {
     void (*flushed)(struct node *node, struct slot *slot, const struct worker *self);
     /* This node has stopped serving the slot. */
     void (*stopped)(struct node *node, struct slot *slot);
+    /* The keys that these groups move are frozen. Their next changes may be in other slots. */
+    void (*frozen)(struct node *node, struct slot *slot, const struct key_groups *groups);
 
     /* Called without a lock. */
 
@@ -71,6 +73,7 @@ void listeners_used(struct worker *worker, struct slot *slot, const struct key_l
 void listeners_gone(struct worker *worker, struct slot *slot, const struct keyspace *keys,
                     struct bytes key, uint64_t hash);
 void listeners_flushed(struct node *node, struct slot *slot, const struct worker *self);
+void listeners_frozen(struct node *node, struct slot *slot, const struct key_groups *groups);
 void listeners_flushed_all(struct node *node, const struct worker *self);
 void listeners_read_sent(struct request *request, const struct node *node);
 void listeners_read_answered(const struct node *node, const struct request *request,

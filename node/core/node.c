@@ -95,14 +95,19 @@ bool node_set_groups(struct node *node, const struct key_groups *groups)
     return !node->groups_kept.failed;
 }
 
-void node_release_groups(struct node *node)
+void node_release_groups(struct node *node, uint64_t version)
 {
+    struct buf *list = &node->groups_kept;
     const void *kept;
-    for (size_t at = 0; at < buf_size(&node->groups_kept); at += sizeof(kept)) {
-        memcpy((void *)&kept, buf_head(&node->groups_kept) + at, sizeof(kept));
+    while (buf_size(list) > 0) {
+        memcpy((void *)&kept, buf_head(list), sizeof(kept));
+        if (key_groups_version(kept) >= version) {
+            return;
+        }
         key_groups_release(kept);
+        buf_consume(list, sizeof(kept));
     }
-    buf_deinit(&node->groups_kept);
+    buf_deinit(list);
 }
 
 #define FAILURE_BITS 8

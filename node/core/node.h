@@ -160,8 +160,8 @@ struct node {
     const struct settings *settings; /* of the cluster, in force here; NULL = none yet */
     _Atomic uint64_t settings_count; /* how many there were; grows with each */
 
-    /* The key groups of the view. Every version stays until the node stops, so that requests and
-     * threads borrow them without a count; an operator's change leaves five small ones. */
+    /* The key groups of the view. Requests and threads borrow them without a count, so older
+     * versions are kept until no thread uses them. */
     _Atomic(const struct key_groups *) groups;
     struct buf groups_kept;          /* of pointers, each retained; control thread */
     _Atomic uint64_t group_step_end; /* see node_end_group_step */
@@ -326,15 +326,16 @@ static inline void node_note_transaction(struct node *node, const struct slot *s
  * thread. */
 const struct view *node_view(struct node *node);
 
-/* The key groups of the present view, valid until the node stops; NULL = there have never been any.
- * Any thread. */
+/* The key groups of the present view; NULL = there have never been any. Borrowed until a worker's
+ * next tick, or the end of a helper's task; request->groups as long as the request waits. */
 static inline const struct key_groups *node_groups(const struct node *node)
 {
     return atomic_load_explicit(&node->groups, memory_order_acquire);
 }
 /* Makes them the node's. False: there is no memory. Control thread. */
 bool node_set_groups(struct node *node, const struct key_groups *groups) TORC_MUST_USE;
-void node_release_groups(struct node *node);
+/* Frees the versions before that one. Control thread, or when the others have ended. */
+void node_release_groups(struct node *node, uint64_t version);
 /* Has the control thread ask for the version after `groups`. Any thread. */
 void node_end_group_step(struct node *node, const struct key_groups *groups,
                          enum key_groups_failure failure);

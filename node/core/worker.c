@@ -104,7 +104,8 @@ bool worker_take_view(struct worker *worker)
     view_release(worker->view);
     worker->view = view;
     const struct key_groups *groups = node_groups(worker->node);
-    if (groups != worker->groups.now) {
+    if (key_groups_version(groups) != worker->groups.version) {
+        worker->groups.version = key_groups_version(groups);
         worker->groups.now = groups;
         worker->groups.is_changing = key_groups_step(groups) != GROUPS_STEADY;
         worker->groups.steady = worker->groups.is_changing ? NULL : groups;
@@ -133,8 +134,7 @@ unsigned worker_index(const struct worker *worker)
 void worker_count_errors(struct worker *worker, struct bytes error, uint64_t count)
 {
     /* The alert on refused writes must also see those of transactions. */
-    const struct bytes full = BYTES_LITERAL("-" EXEC_ABORTED "OOM ");
-    if (error.size >= full.size && memcmp(error.data, full.data, full.size) == 0) {
+    if (bytes_begin_with(error, BYTES_LITERAL("-" EXEC_ABORTED "OOM "))) {
         error = BYTES_LITERAL("-OOM ");
     }
     stat_add(&worker->stats.error_replies, count);

@@ -121,13 +121,16 @@ struct worker_tracking {
 struct worker_groups {
     const struct key_groups *now;    /* they change with the worker's view, so never in a batch */
     const struct key_groups *steady; /* the same; NULL while a change is under way */
+    uint64_t version;                /* of `now`, which may be freed while a helper is idle */
     bool is_changing;
     bool is_cut_off;          /* it has long been without a lease, so it holds no client for them */
     uint64_t last_sequence;   /* of the requests that began before `now` */
     uint64_t begun, begun_ms; /* the version that it has begun to carry out, and when */
     uint64_t leased_ms;
-    _Atomic uint64_t carried_out; /* version; the control thread reads it */
-    struct mover *mover;          /* of worker 0; usually NULL */
+    _Atomic uint64_t carried_out;  /* version; the control thread reads it */
+    _Atomic uint64_t oldest;       /* version that it still uses; likewise */
+    struct room_check *room_check; /* of worker 0; usually NULL */
+    struct mover *mover;           /* likewise */
 };
 
 struct worker {

@@ -3,6 +3,7 @@
 #include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/groups/mover.h"
+#include "node/groups/room_check.h"
 #include "node/requests/advance.h"
 #include "node/requests/blocked.h"
 #include "node/requests/connection.h"
@@ -15,7 +16,7 @@ static bool has_older_request(const struct connection *connection, uint64_t sequ
 {
     for (const struct request *at = connection->unfinished; at != NULL; at = at->next) {
         if (at->sequence <= sequence && at->state < STATE_EXECUTED && at->blocked == NULL &&
-            at->wait != WAIT_NODE) {
+            at->wait != WAIT_NODE && at->wait != WAIT_GROUPS) {
             return true;
         }
     }
@@ -54,6 +55,21 @@ static bool drain(struct worker *worker)
     return is_drained;
 }
 
+/* Of the groups by which the requests of the list are routed. */
+static uint64_t oldest_version(const struct request *list, uint64_t oldest)
+{
+    for (const struct request *at = list; at != NULL; at = at->wait_next) {
+        oldest = at->groups != NULL && at->groups->version < oldest ? at->groups->version : oldest;
+    }
+    return oldest;
+}
+
+void group_steps_stop(struct worker *worker)
+{
+    room_check_destroy(worker);
+    mover_destroy(worker);
+}
+
 void group_steps_tick(struct worker *worker, uint64_t now_ms)
 {
     struct worker_groups *own = &worker->groups;
@@ -85,6 +101,11 @@ void group_steps_tick(struct worker *worker, uint64_t now_ms)
         }
     }
     if (worker->index == 0) {
+        room_check_tick(worker);
         mover_tick(worker, now_ms);
+    }
+    if (atomic_load(&own->oldest) != groups->version) {
+        const uint64_t oldest = oldest_version(worker->waits.held, groups->version);
+        atomic_store(&own->oldest, oldest_version(worker->waits.others, oldest));
     }
 }

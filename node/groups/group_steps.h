@@ -12,5 +12,7 @@ struct worker;
 
 /* At each tick, and when a view has come. */
 void group_steps_tick(struct worker *worker, uint64_t now_ms);
+/* When the worker ends. */
+void group_steps_stop(struct worker *worker);
 
 #endif

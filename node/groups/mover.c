@@ -1,5 +1,4 @@
 #include "node/groups/mover.h"
-#include "node/memory/memory.h"
 
 #include "node/core/worker.h"
 #include "node/os/clock.h"
@@ -11,7 +10,6 @@
 #include "node/resp/request_text.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define LANES 64          /* slots that are worked on at a time */
 #define TURN_REQUESTS 128 /* begun in one round of the worker, which has clients too */
@@ -42,8 +40,6 @@ struct mover {
     const struct key_groups *groups;
     uint32_t next_slot, end_slot;
     uint64_t progress_ms;
-    bool measures; /* a first pass adds up `bytes`, so that nothing is evicted in vain */
-    uint64_t bytes;
     bool lacks_memory;
     bool is_over;
     ev_timer soon;
@@ -107,12 +103,9 @@ static void take_reply(void *owner, struct request *child)
     struct mover *self = owner;
     struct lane *lane = &self->lanes[child->part];
     const struct bytes reply = buf_bytes(&child->answer.bytes);
-    const struct bytes no_memory = BYTES_LITERAL("-OOM ");
     if (reply.size == 0 || *reply.data == '-') {
         lane->failed = true;
-        self->lacks_memory =
-            self->lacks_memory || (reply.size > no_memory.size &&
-                                   memcmp(reply.data, no_memory.data, no_memory.size) == 0);
+        self->lacks_memory = self->lacks_memory || bytes_begin_with(reply, BYTES_LITERAL("-OOM "));
     } else if (lane->state == LANE_FINDING) {
         lane->found = child->answer.bytes;
         buf_init(&child->answer.bytes);
@@ -123,13 +116,13 @@ static void take_reply(void *owner, struct request *child)
 static void find(struct mover *self, struct lane *lane)
 {
     char cursor[NUMBER_INT64_SIZE];
-    struct bytes words[HEAD_WORDS + 2] = {
-        BYTES_LITERAL("torc.group.find"),
-        [HEAD_WORDS] = {cursor, format_uint64(cursor, lane->cursor)}, BYTES_LITERAL("size")};
+    struct bytes words[HEAD_WORDS + 1] = {
+        BYTES_LITERAL("torc.group.find"), [HEAD_WORDS] = {cursor,
+                                                          format_uint64(cursor, lane->cursor)}};
     lane->state = LANE_FINDING;
     lane->failed = false;
     lane->awaited = 1; /* a reply may come at once */
-    ask(self, lane, lane->slot, 0, words, HEAD_WORDS + 1 + self->measures);
+    ask(self, lane, lane->slot, 0, words, HEAD_WORDS + 1);
     note_answered(self, lane);
 }
 
@@ -152,7 +145,6 @@ static void send_keys(struct mover *self, struct lane *lane)
     (void)element_number(left, &left);
     lane->next_cursor = (uint64_t)element_number(left, &left);
     const uint16_t database = (uint16_t)element_number(left, &left);
-    self->bytes += self->measures ? (uint64_t)element_number(left, &left) : 0;
     size_t count = HEAD_WORDS;
     uint16_t slot = lane->slot;
     lane->state = LANE_SENDING;
@@ -186,28 +178,6 @@ static void end(struct mover *self, enum key_groups_failure failure)
     node_end_group_step(self->join.worker->node, self->groups, failure);
 }
 
-/* The slots that a node leads have only a share of its memory: the rest is for copies. */
-static bool has_room(const struct node *node, uint64_t bytes)
-{
-    const struct capacity room = memory_capacity(node);
-    const uint64_t share = room.bytes_max / 1000 * atomic_load(&node->ledger.led_permille);
-    return room.bytes_max == 0 || bytes == 0 ||
-           (bytes <= share && room.unevictable_bytes + bytes <= room.bytes_max);
-}
-
-static void end_pass(struct mover *self)
-{
-    if (!self->measures) {
-        end(self, GROUPS_NO_FAILURE);
-    } else if (!has_room(self->join.worker->node, self->bytes)) {
-        end(self, GROUPS_NO_MEMORY);
-    } else {
-        self->measures = false;
-        self->next_slot = 0;
-        go_on_soon(self);
-    }
-}
-
 static void go_on(struct mover *self)
 {
     const struct worker *worker = self->join.worker;
@@ -230,7 +200,7 @@ static void go_on(struct mover *self)
         is_busy = is_busy || lane->state != LANE_FREE;
     }
     if (!is_busy && !self->is_over) {
-        end_pass(self);
+        end(self, GROUPS_NO_FAILURE);
     }
 }
 
@@ -258,8 +228,6 @@ static struct mover *create(struct worker *worker, uint64_t now_ms)
     const bool in_one_slot = moving->in_force == (self->groups->step == GROUPS_COPY);
     self->next_slot = in_one_slot ? moving->slot : 0;
     self->end_slot = in_one_slot ? moving->slot + 1u : SLOT_COUNT;
-    self->measures = self->groups->step == GROUPS_COPY && !in_one_slot &&
-                     memory_capacity(worker->node).bytes_max != 0;
     ev_timer_init(&self->soon, on_soon, 0, 0);
     self->soon.data = self;
     return self;

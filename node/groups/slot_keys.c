@@ -2,10 +2,10 @@
  * A slot's part in moving the keys of a key group: the commands of mover.h. Each begins with a key
  * of the slot and the version of the groups, so one that was delayed changes nothing.
  *
- *      torc.group.find KEY VERSION CURSOR                  next cursor, database, and the keys;
- *                                                          while they are copied, with their values
- *      torc.group.find KEY VERSION CURSOR SIZE             next cursor, database, bytes of these
- * keys torc.group.put  KEY VERSION key expiry dump ... torc.group.drop KEY VERSION key ...
+ *      torc.group.find KEY VERSION CURSOR      next cursor, database, and the keys; while they
+ *                                              are copied, with their expiry times and values
+ *      torc.group.put  KEY VERSION key expiry dump ...
+ *      torc.group.drop KEY VERSION key ...
  *
  * No client has changed these keys, so there are no keyspace events.
  */
@@ -102,24 +102,21 @@ void torc_group_find_command(struct call *call)
         return;
     }
     if (cursor == 0 && search.groups->step == GROUPS_COPY) {
-        /* Those who watch or cache a key here would not hear of its next change. */
-        slot_stopped(call->worker->node, &call->worker->node->slots[call->copy->index]);
+        listeners_frozen(call->worker->node, &call->worker->node->slots[call->copy->index],
+                         search.groups);
     }
     uint64_t place = 0;
     struct keyspace *keys = filled_at(call->keys, (uint64_t)cursor, &place);
     search.keys = keys;
     const uint64_t next =
         keys == NULL ? 0 : keyspace_scan_bytes(keys, place, FIND_BYTES, visit, &search);
-    const bool measures = call->argc > FIRST + 1;
-    if (!measures && call_defer_copy(call, search.bytes)) {
+    if (call_defer_copy(call, search.bytes)) {
         return;
     }
-    reply_array(call->reply, 2 + (measures ? 1 : search.count));
+    reply_array(call->reply, 2 + search.count);
     reply_integer(call->reply, keys == NULL ? 0 : (int64_t)databases_cursor(keys, next));
     reply_integer(call->reply, keys == NULL ? 0 : keyspace_number(keys));
-    if (measures) {
-        reply_integer(call->reply, (int64_t)search.bytes);
-    } else if (search.count > 0) {
+    if (search.count > 0) {
         search.writer = call->reply;
         (void)keyspace_scan_bytes(keys, place, FIND_BYTES, visit, &search);
     }

@@ -8,6 +8,7 @@
 
 #include "node/core/worker.h"
 #include "node/requests/execute.h"
+#include "node/requests/group_search.h"
 #include "node/requests/pause.h"
 #include "node/requests/request.h"
 
@@ -48,18 +49,16 @@ static inline bool is_behind(const struct request *request)
              may_pass_others(request) && node_feature_level(worker->node) >= LEVEL_CLIENT_IN_ID);
 }
 
-/* True while keys that move to or from a key group may be in their old and their new slots. */
-static inline bool keys_are_in_two_slots(const struct worker *worker)
-{
-    return key_groups_step(node_groups(worker->node)) >= GROUPS_COPY;
-}
-
 /* True if this node's part of a command for all nodes would lack slots that it is taking over,
  * or would meet keys that are in two slots. */
-static inline bool lacks_slots(const struct worker *worker, const struct command *command)
+static inline bool lacks_slots(const struct worker *worker, const struct command *command,
+                               const struct bytes *argv, size_t argc)
 {
+    const struct key_groups *groups = node_groups(worker->node);
     return command_is_node_wide(command) &&
-           (atomic_load(&worker->node->unserved_slots) > 0 || keys_are_in_two_slots(worker));
+           (atomic_load(&worker->node->unserved_slots) > 0 ||
+            (key_groups_double_keys(groups) &&
+             group_search_meets_moving_keys(groups, command, argv, argc)));
 }
 
 /* Executes a request that has just come, if nothing stands before it. Unless that returns EXECUTED,
@@ -69,7 +68,8 @@ execute_at_once(struct worker *worker, const struct execution *execution, bool i
 {
     const struct command *command = execution->command;
     if (execution->slot == FRAME_NO_SLOT) {
-        return (command->flags & COMMAND_LONG) != 0 || lacks_slots(worker, command) ||
+        return (command->flags & COMMAND_LONG) != 0 ||
+                       lacks_slots(worker, command, execution->argv, execution->argc) ||
                        admit(worker, command, FRAME_NO_SLOT, is_first) != WAIT_NOTHING
                    ? EXECUTE_ELSEWHERE
                    : execute_local(worker, execution);

@@ -78,17 +78,26 @@ static bool wait_for(struct request *request, enum wait_reason reason)
     return false;
 }
 
-/* True if the former slot of its key has not made the write, which now goes to the present one. */
-static bool ends_detour(struct request *request)
+/* True if a slot has refused the request for its key groups, and it is to be tried again. */
+static bool is_rerouted(struct request *request)
 {
-    struct buf *reply = &request->answer.bytes;
-    request->detours = false;
-    if (!bytes_equal(buf_bytes(reply), BYTES_LITERAL("-" KEYS_MOVED_ERROR "\r\n"))) {
+    const bool at_once = request->reroute == REROUTE_AT_ONCE;
+    request->reroute = at_once ? REROUTE_NEVER : request->reroute;
+    if (!bytes_equal(buf_bytes(&request->answer.bytes),
+                     BYTES_LITERAL("-" KEYS_MOVED_ERROR "\r\n"))) {
         return false;
     }
-    if (!moving_keys_route_anew(request)) {
+    if (at_once && !moving_keys_route_anew(request)) {
         request->uncertain = true; /* an attempt may have been made as a transaction */
         return false;
+    }
+    if (!at_once) {
+        if (request->uncertain || request->slot == FRAME_NO_SLOT ||
+            (request->command->flags & (COMMAND_BATCH | COMMAND_TOGETHER)) == 0) {
+            return false;
+        }
+        request_forget_name(request); /* the slot may remember the refusal under it */
+        request->reroute = REROUTE_DUE;
     }
     answer_reset(&request->answer, 0);
     request->answer.count = 1;
@@ -99,9 +108,9 @@ static bool ends_detour(struct request *request)
 static inline bool replied(struct request *request, enum request_state state)
 {
     struct buf *reply = &request->answer.bytes;
-    if (TORC_UNLIKELY(request->detours) && request->state < STATE_EXECUTED &&
-        ends_detour(request)) {
-        return wait_for(request, WAIT_LEADER);
+    if (TORC_UNLIKELY(request->reroute != REROUTE_NEVER) && request->state < STATE_EXECUTED &&
+        is_rerouted(request)) {
+        return wait_for(request, request->reroute == REROUTE_DUE ? WAIT_GROUPS : WAIT_LEADER);
     }
     /* Whoever gave such an error has perhaps not looked for the outcome of an earlier attempt. */
     if (TORC_UNLIKELY(request->uncertain) && reply_says_unexecuted(buf_bytes(reply))) {
@@ -175,6 +184,11 @@ static bool give_up(struct request *request)
                  request->slot);
     }
     return fail(request, error);
+}
+
+static bool is_out_of_time(const struct blocked *blocked)
+{
+    return blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms();
 }
 
 /* Ends the wait of a blocking command without a value. */
@@ -301,6 +315,7 @@ static void start_timer(struct blocked *blocked, double seconds)
 static bool wait_for_value(struct request *request)
 {
     const uint64_t until_ms = request->blocked->until_ms;
+    request->blocked->has_looked = true;
     if (until_ms != 0) {
         const uint64_t now_ms = clock_monotonic_ms();
         start_timer(request->blocked, until_ms > now_ms ? (double)(until_ms - now_ms) / 1000 : 0);
@@ -385,6 +400,16 @@ static bool has_lost_target(const struct request *request)
     return peer != NULL && worker->view != NULL && view_find(worker->view, &peer->id) < 0;
 }
 
+/* True if this node's part of a command on all keys has to wait. */
+static bool part_must_wait(struct request *request)
+{
+    size_t argc = 0;
+    const struct bytes *argv = command_is_node_wide(request->command)
+                                   ? request_arguments(request, request->worker, &argc)
+                                   : NULL;
+    return lacks_slots(request->worker, request->command, argv, argc) || lacks_nodes(request);
+}
+
 /* It was admitted. */
 static bool route(struct request *request)
 {
@@ -410,7 +435,7 @@ static bool route(struct request *request)
             return send_to_peer(request, peers_at(worker->node->peers, peer));
         }
     }
-    if (lacks_slots(worker, request->command) || lacks_nodes(request)) {
+    if (request->slot == FRAME_NO_SLOT && part_must_wait(request)) {
         return wait_for(request, WAIT_LEADER);
     }
     /* Execute nothing here while earlier requests for the slot are in flight to its old leader. */
@@ -458,11 +483,8 @@ static bool follow_groups(struct request *request)
         request_renew_deadline(request);
         return true;
     }
-    const struct key_groups *groups = request->worker->groups.now;
-    if (request->groups != groups) {
+    if (request->groups != request->worker->groups.now) {
         request->crosses = !moving_keys_route_anew(request) || request->crosses;
-        request->is_direct =
-            request->is_direct && !key_groups_use_slot(groups, request->slot, false);
     }
     return false;
 }
@@ -482,7 +504,8 @@ static inline bool step_ready(struct request *request)
             return end_empty(request);
         }
         if (request->connection != NULL && !blocked->gone && follow_groups(request)) {
-            return wait_for(request, WAIT_GROUPS); /* beyond its timeout: it may not have looked */
+            return blocked->has_looked && is_out_of_time(blocked) ? end_empty(request)
+                                                                  : wait_for(request, WAIT_GROUPS);
         }
         blocked->outdated = blocked->slots != NULL && blocking_has_moved_slot(request);
         if (blocked->gone || blocked->outdated || redirect_blocked(request)) {
@@ -601,8 +624,7 @@ static bool nothing_came(struct request *request)
     const struct blocked *blocked = request->blocked;
     request->uncertain = false;
     request_forget_name(request);
-    if (blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms() && !blocked->gone &&
-        !blocked->recalled) {
+    if (is_out_of_time(blocked) && !blocked->gone && !blocked->recalled) {
         return end_empty(request);
     }
     request_enter(request, STATE_READY);
@@ -632,6 +654,7 @@ static inline bool take_response(struct request *request, int result, const stru
                    : fail(request, "UNCERTAIN the response of another node is malformed");
     }
     if (status == RESPONSE_NOTHING && request->blocked != NULL) {
+        request->blocked->has_looked = request->blocked->has_looked || frame->payload.size > 0;
         return nothing_came(request);
     }
     struct link *link = request->worker->links->by_peer[request->target_sent];
@@ -933,6 +956,23 @@ static bool waits_too_long(const struct request *request, uint64_t now_ms)
            is_locked(&node->slots[request->slot]);
 }
 
+/* For a request that has met a frozen key. After the switch, only one on all keys is refused. */
+static bool reroute_after_move(struct request *request)
+{
+    const bool needs_all = key_groups_step(request->groups) == GROUPS_CLEAN;
+    if (moving_keys_hold_lasts(request->worker, needs_all ? HOLD_ALL_KEYS : HOLD_MOVING_KEYS)) {
+        request_renew_deadline(request);
+        return wait_for(request, WAIT_GROUPS);
+    }
+    if (clock_monotonic_ms() >= request->deadline_ms || !moving_keys_route_anew(request)) {
+        request->reroute = REROUTE_NEVER;
+        return fail(request, KEYS_MOVED_ERROR);
+    }
+    request->reroute = REROUTE_AFTER_MOVE;
+    request->crosses = false; /* the script says so again if it does */
+    return true;
+}
+
 /* Fails a held request if it has waited long enough. */
 static bool check_deadline(struct request *request, uint64_t now_ms)
 {
@@ -971,7 +1011,8 @@ void requests_tick(struct worker *worker, uint64_t now_ms)
     for (struct request *at = wake_held(&worker->waits); at != NULL; at = next) {
         next = at->wait_next;
         /* If it is held again, later ones for the same slot are held behind it. */
-        advance_if(at, check_deadline(at, now_ms));
+        advance_if(at, at->reroute == REROUTE_DUE ? reroute_after_move(at)
+                                                  : check_deadline(at, now_ms));
     }
     expire_unacknowledged(worker, now_ms);
 }

@@ -70,7 +70,8 @@ struct blocked {
     bool collected; /* its mail has come */
     void (*recall)(struct request *request); /* ends a wait in several slots */
     bool recalled;                           /* it is to begin again: see blocking_recall */
-    bool gone;                               /* nobody wants the reply any more */
+    bool has_looked; /* and found nothing, so it may time out while its keys are frozen */
+    bool gone;       /* nobody wants the reply any more */
     enum unblock_reason reason;
     ev_timer timer;
 };

@@ -683,5 +683,15 @@ static void on_stopped(struct node *node, struct slot *slot)
     try_all_again(slot);
 }
 
-const struct key_listener blocking_listener = {
-    .used = on_used, .gone = on_gone, .flushed = on_flushed, .stopped = on_stopped};
+/* The clients of a node that is cut off may still wait for such keys. */
+static void on_frozen(struct node *node, struct slot *slot, const struct key_groups *groups)
+{
+    (void)groups;
+    on_stopped(node, slot);
+}
+
+const struct key_listener blocking_listener = {.used = on_used,
+                                               .gone = on_gone,
+                                               .flushed = on_flushed,
+                                               .stopped = on_stopped,
+                                               .frozen = on_frozen};

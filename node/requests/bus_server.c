@@ -22,6 +22,7 @@
 #include "node/requests/bus_prefetch.h"
 #include "node/requests/bus_working.h"
 #include "node/requests/execute.h"
+#include "node/requests/key_check.h"
 #include "node/requests/long_command.h"
 #include "node/requests/peer_intake.h"
 #include "node/requests/replies.h"
@@ -221,8 +222,10 @@ static void refuse_request(struct request *request)
 static void nothing_came(struct request *request)
 {
     if (request->bus != NULL) {
+        const bool tells =
+            request->blocked->has_looked && node_groups(request->worker->node) != NULL;
         bus_respond(request->bus, request->peer_request_id, RESPONSE_NOTHING,
-                    (struct bytes){NULL, 0});
+                    bytes_of(tells ? "1" : ""));
     }
     destroy(request);
 }
@@ -483,12 +486,6 @@ static void count_request(struct worker *worker, const struct command *command)
     }
 }
 
-/* The peer may have other key groups. Then the slot refuses: see key_check.h. */
-static bool may_be_in_slot(const struct node *node, struct bytes key, uint16_t slot)
-{
-    return node_groups(node) != NULL ? slot < SLOT_COUNT : slot_of_key(key) == slot;
-}
-
 /* `frame` is without the fields before its command. False: the peer has sent something invalid. */
 static inline __attribute__((always_inline)) bool
 serve_command(struct bus_connection *bus, const struct frame *frame,
@@ -501,7 +498,8 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
     const bool has_slots = keyed || (command->flags & COMMAND_INTERNAL) != 0;
     if (waits != (has_slots && (command->flags & COMMAND_BLOCKING) != 0) ||
         keyed != (frame->slot != FRAME_NO_SLOT) ||
-        (keyed && !may_be_in_slot(worker->node, argv[command->first_key], frame->slot))) {
+        (keyed &&
+         !key_check_routing(node_groups(worker->node), argv[command->first_key], frame->slot))) {
         return false;
     }
     bus->session.protocol = (frame->flags & FRAME_FLAG_RESP3) != 0 ? 3 : 2;
@@ -530,7 +528,7 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
     /* This node's part would lack the slots that it is taking over, or that it will take over by
      * the peer's view. Under a newer view it would not fit the other parts. The peer asks again. */
     if (!keyed && ((fields->epoch != 0 && atomic_load(&worker->node->epoch) != fields->epoch) ||
-                   lacks_slots(worker, command))) {
+                   lacks_slots(worker, command, argv, argc))) {
         bus_respond(bus, frame->id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
         return true;
     }

@@ -83,7 +83,8 @@ static const struct command *rewritten_script(const struct execution *execution)
 static bool is_direct(const struct connection *connection, const struct execution *execution)
 {
     return connection->session.access == ACCESS_DIRECT &&
-           !moving_keys_any_grouped(connection->worker->groups.now, execution);
+           !moving_keys_any_grouped(connection->worker->groups.now, execution->command,
+                                    execution->argv, execution->argc);
 }
 
 /* Creates a request, still without its text. NULL if there is no memory. */
@@ -111,6 +112,7 @@ static struct request *make_empty_request(struct connection *connection,
         if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
             large_logs_remember(request, execution->sent);
             request->script = rewritten_script(execution);
+            request->reroute = execution->asker != NULL ? REROUTE_AFTER_MOVE : REROUTE_NEVER;
         }
     }
     return request;
@@ -311,12 +313,9 @@ static inline bool is_forwarded(const struct connection *connection, uint16_t sl
 /* True if the client's commands may have keys in several slots. */
 static bool may_cross(const struct connection *connection, const struct execution *execution)
 {
-    const bool has_tagged_patterns =
-        (execution->command->flags & (COMMAND_KEY_PATTERNS | COMMAND_ANY_SLOT)) ==
-        COMMAND_KEY_PATTERNS;
     return (connection->session.access == ACCESS_ANY ||
-            moving_keys_any_grouped(connection->worker->groups.now, execution) ||
-            (has_tagged_patterns && key_groups_exist(connection->worker->groups.now))) &&
+            moving_keys_excuse_crossing(connection->worker->groups.now, execution->command,
+                                        execution->argv, execution->argc)) &&
            node_feature_level(connection->worker->node) >= LEVEL_TOGETHER;
 }
 
@@ -510,6 +509,16 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
     }
 }
 
+/* The asker of what a command is rewritten to. While keys move, a fence needs one: it may use keys
+ * that it does not name, so its reply must be seen before the client gets it. See moving_keys.h. */
+static const struct asker *asker_for(const struct connection *connection,
+                                     const struct execution *execution, const struct asker *wanted)
+{
+    return wanted == NULL && execution->rank == RANK_FENCE && connection->worker->groups.is_changing
+               ? &client_asker
+               : wanted;
+}
+
 /* Carries out a command that has turned out to be a fence. */
 static void carry_out_first(struct connection *connection, struct execution *execution)
 {
@@ -539,6 +548,7 @@ static void carry_out_together(struct connection *connection, const struct execu
     next.command = command_find(worker->node->commands, argv[0]);
     next.argv = argv;
     next.argc = execution->argc + 2;
+    next.asker = asker_for(connection, execution, execution->asker);
     next.is_rewritten = true;
     carry_out_first(connection, &next);
     free(argv);
@@ -552,7 +562,9 @@ static void carry_out_rewrite(struct connection *connection, const struct execut
     next.command = rewrite->command;
     next.argv = rewrite->argv;
     next.argc = rewrite->argc;
-    next.asker = rewrite->asker;
+    next.asker = (next.command->flags & COMMAND_BATCH) != 0
+                     ? asker_for(connection, execution, rewrite->asker)
+                     : rewrite->asker;
     next.is_rewritten = true;
     if (TORC_UNLIKELY(rewrite->complete != NULL)) {
         carry_out_large(connection, &next, rewrite);
@@ -601,7 +613,7 @@ static bool carry_out_by_detour(struct connection *connection, struct execution 
         refuse_without_memory(connection, execution);
         return true;
     }
-    request->detours = true;
+    request->reroute = REROUTE_AT_ONCE;
     replies_push(connection, request);
     order_fence(connection, FRAME_NO_SLOT);
     request_start(request);

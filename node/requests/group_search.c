@@ -16,23 +16,33 @@ static struct bytes literal_start(struct bytes pattern)
     return (struct bytes){pattern.data, size};
 }
 
-static struct bytes pattern_of(const struct execution *execution)
+/* Empty if the command has none. */
+static struct bytes pattern_of(const struct command *command, const struct bytes *argv, size_t argc)
 {
-    struct bytes pattern = {0};
-    if (execution->command->handler == keys_command) {
-        return execution->argv[1];
+    if (command->handler == keys_command) {
+        return argv[1];
     }
-    for (size_t i = 2; execution->command->handler == scan_command && i + 1 < execution->argc;
-         i += 2) {
-        pattern =
-            bytes_equal_nocase(execution->argv[i], "match") ? execution->argv[i + 1] : pattern;
+    const size_t options =
+        command->handler == torc_scan_command                                         ? 4
+        : command->handler == scan_command || command->handler == clusterscan_command ? 2
+                                                                                      : argc;
+    struct bytes pattern = {0};
+    for (size_t i = options; i + 1 < argc; i += 2) {
+        pattern = bytes_equal_nocase(argv[i], "match") ? argv[i + 1] : pattern;
     }
     return pattern;
 }
 
+bool group_search_meets_moving_keys(const struct key_groups *groups, const struct command *command,
+                                    const struct bytes *argv, size_t argc)
+{
+    return key_groups_move_any(groups, literal_start(pattern_of(command, argv, argc)));
+}
+
 struct rewrite *group_search_rewrite(struct worker *worker, const struct execution *execution)
 {
-    const struct bytes start = literal_start(pattern_of(execution));
+    const struct bytes start =
+        literal_start(pattern_of(execution->command, execution->argv, execution->argc));
     if (key_groups_find(worker->groups.now, start) == NULL) {
         return NULL;
     }

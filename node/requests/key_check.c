@@ -14,7 +14,7 @@ bool key_check_command(const struct key_groups *groups, const struct execution *
     if ((command->flags & COMMAND_TOGETHER) != 0) {
         return true; /* each of its steps asks */
     }
-    if (((command->flags & COMMAND_ANY_KEY) != 0 && key_groups_step(groups) >= GROUPS_COPY) ||
+    if (((command->flags & COMMAND_ANY_KEY) != 0 && key_groups_double_keys(groups)) ||
         command_leaves_slot(command->flags, groups)) {
         return false;
     }

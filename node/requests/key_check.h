@@ -1,7 +1,7 @@
 /*
  * The slot has the last word on key groups (ring/key_groups.h). Under its lock it refuses a key
- * that is frozen or belongs elsewhere. Clients' nodes hold such requests back (moving_keys.h), so
- * only a node that was cut off, or a repeated write, gets so far. Pure.
+ * that is frozen or belongs elsewhere. The client's node then has the request wait: see
+ * moving_keys.h. Pure.
  */
 #ifndef TORC_NODE_REQUESTS_KEY_CHECK_H
 #define TORC_NODE_REQUESTS_KEY_CHECK_H
@@ -13,6 +13,12 @@
 
 #define KEYS_MOVED_ERROR "TRYAGAIN keys are moving to or from a key group; nothing was executed"
 
+/* False if a peer that sends this key to this slot is at fault. It may have other key groups. */
+static inline bool key_check_routing(const struct key_groups *groups, struct bytes key,
+                                     uint16_t slot)
+{
+    return groups != NULL ? slot < SLOT_COUNT : slot_of_key(key) == slot;
+}
 /* True if the slot may execute the command. `groups` are the node's, read under the
  * slot's lock. */
 bool key_check_command(const struct key_groups *groups, const struct execution *execution);

@@ -1,6 +1,7 @@
 #include "node/requests/keys_by_slot.h"
 
 #include "base/limits.h"
+#include "node/resp/number.h"
 #include "ring/slot.h"
 
 #include <assert.h>
@@ -165,4 +166,12 @@ size_t keys_in_slot(const struct key_groups *groups, const struct command *comma
     }
     memcpy(out + end, argv + keys_end, (argc - keys_end) * sizeof(*out));
     return end + argc - keys_end;
+}
+
+const struct bytes *script_declared_keys(const struct bytes *argv, size_t argc, size_t *count)
+{
+    const size_t first = 3; /* EVAL script count key ... */
+    uint64_t declared = 0;
+    *count = parse_uint64(argv[first - 1], &declared) && declared <= argc - first ? declared : 0;
+    return argv + first;
 }

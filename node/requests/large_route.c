@@ -5,6 +5,7 @@
 #include "node/requests/gather.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/large_copy.h"
+#include "node/requests/moving_keys.h"
 #include "node/requests/offload.h"
 #include "node/requests/order.h"
 #include "node/requests/replies.h"
@@ -84,7 +85,8 @@ static const char *route(struct large_route *self, struct worker *helper)
         buf_init(&self->request);
         return NULL;
     }
-    if (crosses && !self->may_cross && !key_groups_exist(request->groups)) {
+    if (crosses && !self->may_cross &&
+        !moving_keys_excuse_crossing(request->groups, command, argv, argc)) {
         return CROSSSLOT_ERROR;
     }
     if (!headroom_await(helper, arguments_size(argv, argc), 0)) {

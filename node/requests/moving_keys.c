@@ -4,25 +4,31 @@
 #include "node/core/filter.h"
 #include "node/core/worker.h"
 #include "node/requests/connection.h"
+#include "node/requests/group_search.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/named_write.h"
 #include "node/requests/prepared.h"
 #include "node/requests/request.h"
-#include "node/resp/number.h"
 
-#define SCRIPT_KEYS_AT 3 /* EVAL script count key ... */
-
-bool moving_keys_any_grouped(const struct key_groups *groups, const struct execution *execution)
+bool moving_keys_any_grouped(const struct key_groups *groups, const struct command *command,
+                             const struct bytes *argv, size_t argc)
 {
-    const struct command *command = execution->command;
-    const size_t end =
-        groups == NULL ? 0 : command_keys_end(command, execution->argv, execution->argc);
+    const size_t end = groups == NULL ? 0 : command_keys_end(command, argv, argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
-        if (key_groups_find(groups, execution->argv[i]) != NULL) {
+        if (key_groups_find(groups, argv[i]) != NULL) {
             return true;
         }
     }
     return false;
+}
+
+bool moving_keys_excuse_crossing(const struct key_groups *groups, const struct command *command,
+                                 const struct bytes *argv, size_t argc)
+{
+    const bool has_tagged_patterns =
+        (command->flags & (COMMAND_KEY_PATTERNS | COMMAND_ANY_SLOT)) == COMMAND_KEY_PATTERNS;
+    return (has_tagged_patterns && key_groups_exist(groups)) ||
+           moving_keys_any_grouped(groups, command, argv, argc);
 }
 
 static bool has_moving_key(const struct key_groups *groups, const struct command *command,
@@ -34,23 +40,19 @@ static bool has_moving_key(const struct key_groups *groups, const struct command
             return true;
         }
     }
-    return (command->flags & COMMAND_KEY_PATTERNS) != 0;
+    return false;
 }
 
-static bool script_may_use_moving_key(struct worker *worker, const struct prepared *prepared)
+static bool declares_moving_key(const struct key_groups *groups, const struct prepared *script)
 {
-    const size_t argc = prepared->request.count;
-    uint64_t count = 0;
-    if (!parse_uint64(prepared->argv[SCRIPT_KEYS_AT - 1], &count) ||
-        count > argc - SCRIPT_KEYS_AT) {
-        return false; /* it gets an error */
-    }
+    size_t count = 0;
+    const struct bytes *keys = script_declared_keys(script->argv, script->request.count, &count);
     for (size_t i = 0; i < count; i++) {
-        if (key_groups_move_key(worker->groups.now, prepared->argv[SCRIPT_KEYS_AT + i])) {
+        if (key_groups_move_key(groups, keys[i])) {
             return true;
         }
     }
-    return !worker->node->script_is_confined(worker, prepared->command, prepared->argv, argc);
+    return false;
 }
 
 static bool is_on_all_keys(const struct command *command)
@@ -59,16 +61,16 @@ static bool is_on_all_keys(const struct command *command)
            command->handler == clusterscan_command;
 }
 
-/* A repeated write does not wait: its slot would forget what has become of the first attempt. */
-static bool may_use_moving_key(const struct connection *connection, const struct prepared *prepared)
+/* A repeated write does not wait: its slot would forget what has become of the first attempt. A
+ * blocking command waits as a request, so that its time runs. */
+static bool waits_in_input(const struct key_groups *groups, const struct prepared *prepared)
 {
     const struct command *command = prepared->command;
     if ((command->flags & COMMAND_SCRIPT) != 0) {
-        return script_may_use_moving_key(connection->worker, prepared);
+        return declares_moving_key(groups, prepared);
     }
-    return !named_write_is_repeated(prepared) &&
-           has_moving_key(connection->worker->groups.now, command, prepared->argv,
-                          prepared->request.count);
+    return (command->flags & COMMAND_BLOCKING) == 0 && !named_write_is_repeated(prepared) &&
+           has_moving_key(groups, command, prepared->argv, prepared->request.count);
 }
 
 enum client_hold moving_keys_hold(const struct connection *connection,
@@ -86,16 +88,21 @@ enum client_hold moving_keys_hold(const struct connection *connection,
                    ? HOLD_MOVING_KEYS
                    : HOLD_NONE;
     }
-    return is_on_all_keys(prepared->command)                        ? HOLD_ALL_KEYS
-           : holds_keys && may_use_moving_key(connection, prepared) ? HOLD_MOVING_KEYS
-                                                                    : HOLD_NONE;
+    if (is_on_all_keys(prepared->command)) {
+        return group_search_meets_moving_keys(worker->groups.now, prepared->command, prepared->argv,
+                                              prepared->request.count)
+                   ? HOLD_ALL_KEYS
+                   : HOLD_NONE;
+    }
+    return holds_keys && waits_in_input(worker->groups.now, prepared) ? HOLD_MOVING_KEYS
+                                                                      : HOLD_NONE;
 }
 
 bool moving_keys_hold_lasts(const struct worker *worker, enum client_hold hold)
 {
     const struct key_groups *groups = worker->groups.now;
     return !worker->groups.is_cut_off &&
-           (hold == HOLD_ALL_KEYS ? key_groups_step(groups) != GROUPS_STEADY
+           (hold == HOLD_ALL_KEYS ? key_groups_step(groups) >= GROUPS_DRAIN
                                   : key_groups_hold_keys(groups));
 }
 
@@ -116,5 +123,7 @@ bool moving_keys_route_anew(struct request *request)
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
     request->groups = request->worker->groups.now;
     request->slot = key_groups_slot(request->groups, argv[request->command->first_key]);
+    request->is_direct =
+        request->is_direct && !key_groups_use_slot(request->groups, request->slot, false);
     return keys_in_one_slot(request->groups, request->command, argv, argc, request->slot);
 }

@@ -1,14 +1,18 @@
 /*
  * Clients' requests while keys move to or from a key group (ring/key_groups.h). The client's node
- * holds a request for such keys in the client's input, and finishes those that are under way before
- * the keys are frozen. So no request sees a key in two slots, and the order on a connection needs
- * no rule of its own. A blocking command is recalled, and begins again. One thread: the worker.
+ * holds a request that names such keys in the client's input, and finishes those that are under way
+ * before the keys are frozen. So the order on a connection needs no rule of its own. A blocking
+ * command is recalled, and begins again.
+ *
+ * A script, a transaction or SORT may use keys that it does not name. It goes ahead, and nothing
+ * follows it on its connection. If it meets a frozen key, it is undone and refused (key_check.h),
+ * and waits as a request until the keys have moved. One thread: the worker.
  */
 #ifndef TORC_NODE_REQUESTS_MOVING_KEYS_H
 #define TORC_NODE_REQUESTS_MOVING_KEYS_H
 
 #include "node/requests/client_hold.h"
-#include "node/requests/execution.h"
+#include "node/requests/prepared.h"
 #include "ring/key_groups.h"
 
 #include <stdbool.h>
@@ -18,7 +22,12 @@ struct request;
 struct worker;
 
 /* True if a key of the command is in a group. */
-bool moving_keys_any_grouped(const struct key_groups *groups, const struct execution *execution);
+bool moving_keys_any_grouped(const struct key_groups *groups, const struct command *command,
+                             const struct bytes *argv, size_t argc);
+/* True if key groups may have put the command's keys into several slots. A cluster client cannot
+ * know that, so it gets no CROSSSLOT. Any thread. */
+bool moving_keys_excuse_crossing(const struct key_groups *groups, const struct command *command,
+                                 const struct bytes *argv, size_t argc);
 
 /* Why the client's next command has to wait; and whether that still holds. */
 enum client_hold moving_keys_hold(const struct connection *connection,

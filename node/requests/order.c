@@ -4,14 +4,12 @@
 #include "node/requests/advance.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/last_reads.h"
-#include "node/resp/number.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define ARGUMENTS_LOOKED_AT 1024 /* a command with more is a fence over all slots */
-#define SCRIPT_KEYS_AT 3         /* EVAL script count key ... */
 
 #define NOWHERE SLOT_COUNT /* the slot of a request that uses no key */
 
@@ -33,10 +31,10 @@ static bool waits_for_data(struct place place, uint16_t data)
 
 static struct place place_of_script(struct worker *worker, const struct prepared *prepared)
 {
-    const struct bytes *keys = prepared->argv + SCRIPT_KEYS_AT;
-    uint64_t count = 0;
-    if (!parse_uint64(keys[-1], &count) || count == 0 ||
-        count > prepared->request.count - SCRIPT_KEYS_AT) {
+    size_t count = 0;
+    const struct bytes *keys =
+        script_declared_keys(prepared->argv, prepared->request.count, &count);
+    if (count == 0) {
         return everywhere;
     }
     const uint16_t slot = key_groups_slot(worker->groups.now, keys[0]);

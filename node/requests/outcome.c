@@ -5,8 +5,6 @@
 #include "node/core/worker.h"
 #include "node/replicas/publish.h"
 
-#include <string.h>
-
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer)
 {
@@ -43,7 +41,7 @@ bool reply_says_unexecuted(struct bytes reply)
     static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY "};
     const bool is_error = reply.size > 0 && *reply.data == '-';
     for (size_t i = 0; is_error && i < sizeof(codes) / sizeof(*codes); i++) {
-        if (reply.size >= strlen(codes[i]) && memcmp(reply.data, codes[i], strlen(codes[i])) == 0) {
+        if (bytes_begin_with(reply, bytes_of(codes[i]))) {
             return true;
         }
     }

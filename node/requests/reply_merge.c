@@ -19,8 +19,7 @@ static int64_t take_number(struct buf *reply)
 
 static bool begins_with(const struct buf *reply, const char *prefix)
 {
-    return buf_size(reply) >= strlen(prefix) &&
-           memcmp(buf_head(reply), prefix, strlen(prefix)) == 0;
+    return bytes_begin_with(buf_bytes(reply), bytes_of(prefix));
 }
 
 static void append(struct reply_writer *writer, const struct buf *reply)

@@ -78,6 +78,14 @@ enum wait_reason {
     WAIT_REASONS
 };
 
+/* What becomes of a client's request that a slot refuses for its key groups: see moving_keys.h. */
+enum reroute {
+    REROUTE_NEVER,      /* the client gets the error */
+    REROUTE_AT_ONCE,    /* a repeated write asks the former slot of its key first */
+    REROUTE_AFTER_MOVE, /* nothing follows it on its connection, so it can wait */
+    REROUTE_DUE,        /* it does */
+};
+
 struct request {
     struct worker *worker;
     enum request_state state;
@@ -137,9 +145,9 @@ struct request {
     struct request *named_next, *named_previous; /* in the worker's list, by id */
     uint32_t invalidation_stamp;                 /* remote_reads_stamp when it was sent */
     uint16_t target_sent;                        /* the peer to which it was last sent */
-    bool detours;   /* a repeated write asks the former slot of its key first */
-    bool listed;    /* the name was given by this worker */
-    bool uncertain; /* it may have been executed */
+    uint8_t reroute;                             /* enum reroute */
+    bool listed;                                 /* the name was given by this worker */
+    bool uncertain;                              /* it may have been executed */
     uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
 
     /* These stand last: the next request takes their memory over. */

@@ -111,7 +111,8 @@ static bool check_keys(struct execution_of_script *execution, const struct comma
     const size_t end = command_keys_end(command, argv, argc);
     for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
         if (!key_check_one(execution->groups, argv[i], execution->slot)) {
-            execution->wants_group = key_groups_find(execution->groups, argv[i]) != NULL;
+            execution->wants_group = key_groups_find(execution->groups, argv[i]) != NULL ||
+                                     key_groups_move_key(execution->groups, argv[i]);
             reply_error(reply, "%s", leave_slot(execution));
             return false;
         }

@@ -19,6 +19,10 @@ static const struct command torc_group_subcommands[] = {
      "Returns the key groups.", "7.0.0", "O(N) where N is the number of prefixes.", NULL},
     {"torc.group|remove", 3, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_group_remove_command,
      "Spreads the keys of a key group over the slots again.", "7.0.0", O_N_KEYS, .syntax = "name"},
+    {"torc.group|size", -4, ADMIN | COMMAND_LONG, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
+     torc_group_size_command,
+     "Measures this node's keys with these prefixes, and its room for a group.", "7.0.0", O_N_KEYS,
+     .syntax = "name prefix ..."},
     {0},
 };
 
@@ -250,7 +254,7 @@ const struct command cluster_rows[] = {
      "Commands about key groups.", "7.0.0", O_SUBCOMMAND, torc_group_subcommands},
     {"torc.group.drop", -4, WRITE | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
      torc_group_drop_command, "Deletes keys that have moved.", "7.0.0", O_N_ARGUMENTS, NULL},
-    {"torc.group.find", -4, READ | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
+    {"torc.group.find", 4, READ | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
      torc_group_find_command, "Returns some keys of a slot that move.", "7.0.0", "O(1)", NULL},
     {"torc.group.put", -6, WRITE | COMMAND_DENYOOM | MOVES_KEYS, ROUTE_SLOT, ONE_KEY, GROUP_CLUSTER,
      torc_group_put_command, "Takes keys that move to a slot.", "7.0.0", O_N_ARGUMENTS, NULL},

@@ -512,6 +512,32 @@ void tracking_slot_lost(struct node *node, struct slot *slot)
     empty_slot(node, NULL, slot, few ? TELL_KEYS : TELL_ALL);
 }
 
+static bool is_moving(void *groups, const struct tracked_key *key)
+{
+    return key_groups_move_key(*(const struct key_groups **)groups, tracked_key_bytes(key));
+}
+
+void tracking_keys_frozen(struct node *node, struct slot *slot, const struct key_groups *groups)
+{
+    struct posting posting;
+    struct tracked_key *key = tracked_take_where(&slot->tracked, is_moving, (void *)&groups);
+    follow_tracked(slot);
+    while (key != NULL) {
+        struct tracked_key *next = key->next;
+        posting_init(&posting, node, NULL, tracked_key_bytes(key));
+        add_watchers(&posting, key, 0);
+        posting_send(&posting);
+        forget_key(node->tracking, key);
+        key = next;
+    }
+    /* Nobody knows which keys a BCAST client has. It is told once, not for each slot. */
+    if (atomic_exchange(&node->tracking->frozen_version, groups->version) != groups->version) {
+        posting_init(&posting, node, NULL, (struct bytes){NULL, 0});
+        add_broadcast(node->tracking, &posting, 0);
+        posting_send(&posting);
+    }
+}
+
 void tracking_drop(struct node *node, struct slot *slot)
 {
     empty_slot(node, NULL, slot, TELL_NOTHING);

@@ -34,6 +34,7 @@ struct keyspace;
 struct node;
 struct session;
 struct slot;
+struct key_groups;
 struct tracker;
 struct worker;
 
@@ -46,9 +47,10 @@ struct tracking {
     _Atomic uint32_t peers;        /* connections of other nodes that track for their clients */
     _Atomic uint32_t broadcasting; /* clients with BCAST */
     _Atomic uint64_t keys, items, prefixes;
-    _Atomic bool all_invalidated; /* the lease was lost, all clients were told, and nothing was
-                                     noted since */
-    pthread_mutex_t invalidating; /* held while all clients are told that */
+    _Atomic uint64_t frozen_version; /* of the key groups of which BCAST clients were told */
+    _Atomic bool all_invalidated;    /* the lease was lost, all clients were told, and nothing was
+                                        noted since */
+    pthread_mutex_t invalidating;    /* held while all clients are told that */
 };
 
 struct tracking *tracking_create(void);           /* NULL without memory */
@@ -118,6 +120,7 @@ void tracking_key_gone(struct worker *worker, struct slot *slot, const struct ke
 void tracking_slot_flushed(struct node *node, struct slot *slot, const struct worker *self);
 /* This node has stopped serving the slot, and will not see later changes of its keys. */
 void tracking_slot_lost(struct node *node, struct slot *slot);
+void tracking_keys_frozen(struct node *node, struct slot *slot, const struct key_groups *groups);
 
 /* ---- any thread, no lock held ---- */
 

@@ -13,6 +13,10 @@ void key_state_write(struct buf *out, const struct key_state *state)
     write_u16(out, state->database);
     write_u8(out, state->present);
     write_u64(out, state->field_expiry_ms);
+    if (state->slot != SLOT_COUNT) {
+        write_u16(out, state->slot);
+        write_u32(out, state->switches);
+    }
 }
 
 /* False if it is malformed. */
@@ -27,6 +31,9 @@ static bool read_state(struct bytes encoded, struct key_state *out)
     out->database = read_u16(&reader);
     out->present = read_u8(&reader) != 0;
     out->field_expiry_ms = read_u64(&reader);
+    const bool has_groups = reader_left(&reader) > 0;
+    out->slot = has_groups ? read_u16(&reader) : SLOT_COUNT;
+    out->switches = has_groups ? read_u32(&reader) : 0;
     return reader_finish(&reader) == TORC_OK && out->database < DATABASES_MAX;
 }
 

@@ -4,6 +4,7 @@
 #include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/requests/inner_command.h"
+#include "node/requests/key_check.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/batch.h"
 
@@ -81,6 +82,7 @@ struct survey {
     size_t count, bytes;
     bool has_scripts; /* they may run for ever */
     bool needs_coordinator;
+    bool clears; /* the slot, whatever keys it has */
 };
 
 /* False: the batch is malformed. */
@@ -99,6 +101,7 @@ static bool survey_batch(const struct call *call, struct batch_reader reader, st
         out->bytes += arguments_size(argv, argc);
         if (command != NULL && command->first_key > 0) {
             out->has_scripts = out->has_scripts || (command->flags & COMMAND_SCRIPT) != 0;
+            out->clears = out->clears || command->handler == torc_clearslot_command;
         } else if (command != NULL && (command = command_resolve(command, argv, argc)) != NULL) {
             out->needs_coordinator =
                 out->needs_coordinator || command_scope(command) >= SCOPE_COORDINATOR;
@@ -159,6 +162,10 @@ void torc_batch_command(struct call *call)
     if (!survey_batch(call, reader, &survey) ||
         (survey.needs_coordinator && (call->keys == NULL || call->clock != NULL))) {
         reply_error(call->reply, "ERR malformed batch");
+        return;
+    }
+    if (survey.clears && key_groups_double_keys(node_groups(call->worker->node))) {
+        reply_error(call->reply, KEYS_MOVED_ERROR);
         return;
     }
     if (survey.needs_coordinator && call->from_replica) {

@@ -17,6 +17,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/execute.h"
 #include "node/requests/fingerprint.h"
+#include "node/requests/key_check.h"
 #include "node/requests/long_command.h"
 #include "node/requests/request.h"
 #include "node/transactions/coordinator_state.h"
@@ -37,6 +38,10 @@
 #define QUEUED_MS 50     /* between two checks that it still has its place in the queue */
 #define SILENCE_MS 1000  /* without an answer the transaction begins again */
 #define ROUNDS_AT_ONCE 2 /* that need no other node, however late the worker is */
+/* A transaction on all keys waits so long for a move of keys, whose end the client's node may have
+ * seen already. Then that node is to wait (requests/moving_keys.h): here it would hold up the move.
+ */
+#define VIEW_LAG_MS 200
 
 struct coordinators {
     struct worker *worker;
@@ -375,11 +380,17 @@ static void take_reply(void *owner, struct request *child)
     }
 }
 
+static bool meets_moving_keys(const struct coordinator *self)
+{
+    return self->uses_all_keys && key_groups_double_keys(node_groups(self->worker->node));
+}
+
 /* `is_last`: the request for the votes may follow. */
 static void ask_step(struct coordinator *self, struct step *step, bool is_last)
 {
-    if (step->command != NULL && keys_are_in_two_slots(self->worker)) {
-        self->lost = self->awaits_groups = true; /* that ends only if it gives its slots back */
+    self->uses_all_keys = self->uses_all_keys || step->command != NULL;
+    if (meets_moving_keys(self)) {
+        self->lost = true; /* the move ends only if it gives its slots back */
         return;
     }
     const struct transaction_head head = step_head(self, step);
@@ -635,22 +646,13 @@ static const char *find_failure(const struct coordinator *self, uint64_t now_ms)
     if (open_script_is_killed(&self->scripts)) {
         return SCRIPT_KILLED;
     }
+    if (self->stage == STAGE_HOME && meets_moving_keys(self) &&
+        (now_ms > self->request->began_ms + VIEW_LAG_MS || now_ms > self->deadline_ms)) {
+        return KEYS_MOVED_ERROR;
+    }
     return now_ms > self->deadline_ms
                ? "TRYAGAIN the slots of these keys were not free in time; nothing was executed"
                : NULL;
-}
-
-/* True until the keys have moved that a step on all keys has met. That time does not count. */
-static bool waits_for_groups(struct coordinator *self, uint64_t now_ms)
-{
-    self->awaits_groups = self->awaits_groups && keys_are_in_two_slots(self->worker);
-    if (self->awaits_groups) {
-        self->next_ms = now_ms + QUEUED_MS;
-        if (!self->worker->groups.is_cut_off) {
-            extend_deadline(self);
-        }
-    }
-    return self->awaits_groups;
 }
 
 static void go_on(struct coordinator *self, uint64_t now_ms)
@@ -670,6 +672,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     }
     if (self->stage == STAGE_STEPS && self->help == HELP_NONE) {
         look_at_home(self);
+        self->lost = self->lost || meets_moving_keys(self); /* what the nodes have said is old */
     }
     /* Long RPCs need no watch: they time out when their node stops working on them. */
     if (self->help == HELP_RUNS || self->stage == STAGE_OVER || now_ms < self->next_ms ||
@@ -694,7 +697,9 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
         begin_again(self, now_ms);
         self->answer_ms = now_ms;
     }
-    if (self->stage == STAGE_HOME && !self->lost && !waits_for_groups(self, now_ms)) {
+    if (self->stage == STAGE_HOME && !self->lost && meets_moving_keys(self)) {
+        self->next_ms = now_ms + AGAIN_MS;
+    } else if (self->stage == STAGE_HOME && !self->lost) {
         take_home(self, now_ms);
     }
     go_on_with_steps(self, now_ms);

@@ -228,16 +228,11 @@ enum plan_state plan_fail(struct plan *plan, const char *error)
     return PLAN_FAILED;
 }
 
-static bool has_code(struct bytes error, struct bytes code)
-{
-    return error.size > code.size && memcmp(error.data, code.data, code.size) == 0;
-}
-
 void plan_explain_failure(struct plan *plan)
 {
     const struct bytes error = buf_bytes(&plan->reply);
-    if (plan->is_batch && (has_code(error, BYTES_LITERAL("-OOM ")) ||
-                           has_code(error, BYTES_LITERAL("-NOREPLICAS ")))) {
+    if (plan->is_batch && (bytes_begin_with(error, BYTES_LITERAL("-OOM ")) ||
+                           bytes_begin_with(error, BYTES_LITERAL("-NOREPLICAS ")))) {
         struct buf reply = {0};
         buf_append_text(&reply, "-" EXEC_ABORTED);
         buf_append(&reply, error.data + 1, error.size - 1);

@@ -15,6 +15,7 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execute.h"
+#include "node/requests/key_check.h"
 #include "node/requests/min_replicas.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator.h"
@@ -150,8 +151,7 @@ static void end_guarded(struct call *call, struct slot *slot)
     slot_leave(call->worker, slot);
 }
 
-/* The command that follows the head. NULL: it is none for this slot. With key groups the slot
- * checks that itself: see requests/key_check.h. */
+/* The command that follows the head. NULL: it is none for this slot. */
 static const struct command *find_command(const struct call *call, uint16_t slot)
 {
     const struct bytes *argv = call->argv + 2;
@@ -161,7 +161,7 @@ static const struct command *find_command(const struct call *call, uint16_t slot
     const bool lawful =
         command != NULL && command->handler != NULL && command->first_key > 0 &&
         (size_t)command->first_key < argc && command_arity_ok(command, argc) &&
-        (node_groups(call->worker->node) != NULL || slot_of_key(argv[command->first_key]) == slot);
+        key_check_routing(node_groups(call->worker->node), argv[command->first_key], slot);
     return lawful ? command : NULL;
 }
 

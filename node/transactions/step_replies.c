@@ -6,7 +6,6 @@
 #include "node/transactions/rpc.h"
 
 #include <assert.h>
-#include <string.h>
 
 #define WORKER_BYTES_MAX (REQUEST_LARGE / 4) /* of replies that a worker combines */
 
@@ -75,9 +74,7 @@ static void count_reply(struct coordinator *self, struct step *step, size_t size
 /* An error about the arguments is the command's reply. Any other means that a part is missing. */
 static bool is_failure(struct bytes reply)
 {
-    const struct bytes code = BYTES_LITERAL("-ERR ");
-    return *reply.data == '-' &&
-           (reply.size < code.size || memcmp(reply.data, code.data, code.size) != 0);
+    return *reply.data == '-' && !bytes_begin_with(reply, BYTES_LITERAL("-ERR "));
 }
 
 static void take_reply_of_nodes(struct coordinator *self, struct step *step, struct request *child)

@@ -160,18 +160,13 @@ static void take_ids(struct stream_waits *waits, const struct slot_reply *reply)
     }
 }
 
-static bool is_wrong_type(struct bytes reply)
-{
-    const struct bytes code = BYTES_LITERAL("-WRONGTYPE ");
-    return reply.size >= code.size && memcmp(reply.data, code.data, code.size) == 0;
-}
-
 /* An error is the client's reply, unless it rests on a hint: the transaction will confirm that. */
 static void take_slot_reply(void *owner, const struct slot_reply *reply)
 {
     struct stream_waits *waits = owner;
     const bool is_error = *reply->bytes.data == '-';
-    if (waits->phase == PHASE_WAIT && (!is_error || is_wrong_type(reply->bytes))) {
+    if (waits->phase == PHASE_WAIT &&
+        (!is_error || bytes_begin_with(reply->bytes, BYTES_LITERAL("-WRONGTYPE ")))) {
         waits->has_entries = true;
     } else if (is_error) {
         buf_append(&waits->parent.reply, reply->bytes.data, reply->bytes.size);
@@ -203,8 +198,11 @@ static void end_phase(void *owner)
     if (buf_size(&parent->reply) > 0 || parent->reply.failed) {
         request_finish_untracked(wait_parent_end(parent));
     } else if (waits->phase == PHASE_IDS) {
+        parent->request->blocked->has_looked =
+            waits->query.key_count == waits->count; /* all are $ */
         begin_reading(waits);
     } else if (waits->phase == PHASE_READ) {
+        parent->request->blocked->has_looked = true;
         begin_phase(waits, PHASE_WAIT);
     } else {
         waits->has_entries ? begin_phase(waits, PHASE_READ) : wait_parent_time_out(parent);

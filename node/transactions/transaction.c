@@ -306,11 +306,10 @@ static bool has_moving_key(const struct transaction *transaction, const struct k
     return false;
 }
 
-bool transaction_may_use_moving_key(const struct transaction *transaction,
-                                    const struct key_groups *groups)
+bool transaction_names_moving_key(const struct transaction *transaction,
+                                  const struct key_groups *groups)
 {
-    return result_of(transaction) != TORC_OK || transaction->needs_home || transaction->is_fence ||
-           transaction->kept_size > 0 || (transaction->flags & COMMAND_KEY_PATTERNS) != 0 ||
+    return result_of(transaction) != TORC_OK || transaction->postpones_keys ||
            has_moving_key(transaction, groups, &transaction->keys, 1) ||
            has_moving_key(transaction, groups, &transaction->watched, 2);
 }

@@ -64,9 +64,9 @@ int transaction_place(struct transaction *transaction, struct bytes key) TORC_MU
 /* The slot of all keys that it names or watches. FRAME_NO_SLOT: there are none, or several, or too
  * many to look at. */
 uint16_t transaction_slot(const struct transaction *transaction, const struct key_groups *groups);
-/* True if it may use a key that moves to or from a key group. */
-bool transaction_may_use_moving_key(const struct transaction *transaction,
-                                    const struct key_groups *groups);
+/* True if it names or watches a key that moves to or from a key group, or too many to look at. */
+bool transaction_names_moving_key(const struct transaction *transaction,
+                                  const struct key_groups *groups);
 /* The name of the batch, by what its commands do. */
 const char *transaction_batch_name(const struct transaction *transaction);
 /* The arguments of the batch, whose name is `name`; free the array, not the arguments. NULL if

@@ -306,7 +306,7 @@ static bool place_exec(const struct worker *worker, const struct session *sessio
     const bool anywhere = transaction->selects || transaction->needs_home ||
                           command_leaves_slot(transaction->flags, groups);
     place->moves =
-        key_groups_hold_keys(groups) && transaction_may_use_moving_key(transaction, groups);
+        key_groups_hold_keys(groups) && transaction_names_moving_key(transaction, groups);
     place->slot = anywhere ? FRAME_NO_SLOT : transaction_slot(transaction, groups);
     place->rank =
         transaction->is_fence || place->slot == FRAME_NO_SLOT ? RANK_FENCE : RANK_REFERENCE;

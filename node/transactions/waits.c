@@ -137,6 +137,8 @@ static void ask_slots(struct waits *waits, enum phase phase)
         words[1] = wanted_word(waits, !waits->leaves_kept || skips_look, waits->wanted);
         memcpy(words + 2, argv + command->first_key, count * sizeof(*words));
     }
+    request->blocked->has_looked =
+        request->blocked->has_looked || (phase == PHASE_WAIT && !skips_look && !waits->passed_over);
     waits->phase = phase;
     waits->failed = false;
     waits->has_waited = waits->has_waited || phase == PHASE_WAIT;
@@ -323,9 +325,8 @@ static void end_phase(void *owner)
 /* There is no group among no keys. */
 static bool is_refusal(struct bytes reply)
 {
-    const struct bytes no_group = BYTES_LITERAL("-NOGROUP");
     return reply.size > 0 && *reply.data == '-' &&
-           (reply.size < no_group.size || memcmp(reply.data, no_group.data, no_group.size) != 0);
+           !bytes_begin_with(reply, BYTES_LITERAL("-NOGROUP"));
 }
 
 /* Executes the command as if no key had a value. True: that is an error, which was replied. */

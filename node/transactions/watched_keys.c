@@ -160,7 +160,10 @@ bool watched_keys_look(struct call *call, struct bytes key, struct key_state *ou
     }
     watched->until_ms[index] = call->now_ms + KEPT_MS;
     const struct object *object = call_find(call, key, key_hash(key));
-    *out = (struct key_state){.node = node_run(node),
+    const struct key_groups *groups = node_groups(node);
+    *out = (struct key_state){.switches = groups == NULL ? 0 : groups->switches,
+                              .slot = groups == NULL ? SLOT_COUNT : index,
+                              .node = node_run(node),
                               .at = atomic_load_explicit(&watched->last, memory_order_relaxed),
                               .database = (uint16_t)keyspace_number(call->keys),
                               .present = object != NULL,
@@ -184,8 +187,21 @@ static const struct object *find_in(struct call *call, unsigned database, struct
     return object;
 }
 
+/* True if the key has gone to or from a key group. After two changes it may be back. */
+static bool may_have_moved(const struct call *call, struct bytes key,
+                           const struct key_state *before)
+{
+    const struct key_groups *groups = node_groups(call->worker->node);
+    return groups != NULL &&
+           ((before->slot == SLOT_COUNT ? slot_of_key(key) : before->slot) != call->copy->index ||
+            groups->switches > before->switches + 1);
+}
+
 bool watched_keys_changed(struct call *call, struct bytes key, const struct key_state *before)
 {
+    if (may_have_moved(call, key, before)) {
+        return true;
+    }
     const uint64_t hash = key_hash(key);
     const struct object *object = find_in(call, before->database, key, hash);
     if ((object != NULL) != before->present ||

@@ -23,6 +23,8 @@ struct key_state {
     uint64_t at;                     /* the number of the moment */
     uint64_t effect_epoch, sequence; /* how far the slot had come: see struct standing */
     uint64_t field_expiry_ms;        /* when its first field expires; 0 = never */
+    uint32_t switches;               /* of the key groups; 0 if there are none */
+    uint16_t slot;                   /* SLOT_COUNT if there are no key groups */
     uint16_t database;
     bool present; /* there was such a key */
 };

@@ -17,7 +17,7 @@ import server_dumps
 from ring_tool import (BAD_SOURCE, PROBLEM, REFUSED, UNFINISHED, UNREACHABLE, USAGE, WELL, begin, end, run,
                        well)
 from server_dumps import LATER_MS, value_of
-from torc_cluster import ROOT, Raw, encode, listening_socket, running_server, wait_until
+from torc_cluster import ROOT, Raw, encode, listening_socket, running_server, slot_of, wait_until
 
 # Real servers have written these from the values of fill(); they are also the fuzzer's seeds.
 KEPT = ROOT / "tests" / "fuzz" / "corpus" / "file"
@@ -471,6 +471,23 @@ def test_follow_stops_if_a_lost_node_had_the_only_copy(source, new_cluster):
         cluster[2].kill()
         code, out, err = end(process)
     assert code == UNFINISHED and "may have lost keys" in err and "NOT FINISHED" in out
+
+
+def test_keys_of_a_key_group_arrive_in_its_slot_also_if_it_is_added_meanwhile(source, new_cluster):
+    target = new_cluster(3)
+    fill(source)
+    fill_mass(source)
+    well(target, "group", "add", "jobs", "key:", "stream", "--yes")
+    with following(target, source.url, "--follow") as process:
+        ask(source, "MULTI", "INCR count", "RENAME key:1 text", "XADD stream 3-1 f x", "EXEC")
+        well(target, "group", "add", "more", "count", "text", "--yes")
+        ask(source, "MULTI", "INCR count", "RENAME text key:1", "EXEC", "INCR count", "SET last 1")
+        wait_until(lambda: target[0].ask("GET", "last"))
+        process.terminate()
+        assert end(process)[::2] == (WELL, "")
+    assert_same(source, target)
+    assert max(target.copies(slot_of("jobs"))) == MASS + 1
+    well(target, "compare", source.url)
 
 
 def test_follow_stops_where_the_source_cannot_resume(source, target):

@@ -1,12 +1,14 @@
 """Key groups: keys with a prefix live in one slot, and move there and back while they are used."""
 
-import concurrent.futures
+import contextlib
 import itertools
 import os
-import threading
 
 import pytest
 
+import tracking_client
+from ring_tool import REFUSED, run
+from test_client import Shell, seeds_of
 from torc_cluster import PATIENCE, encode, key_for, parse_info, run_node, slot_of, wait_until
 
 SLOT = slot_of("jobs")
@@ -80,38 +82,65 @@ def test_keys_of_all_types_and_databases_move_in_and_out(new_cluster):
         assert token > last
 
 
-def test_clients_notice_nothing_while_their_keys_move(new_cluster):
-    cluster = new_cluster(3)
-    stop = threading.Event()
+def test_only_requests_for_moving_keys_wait(new_cluster):
+    cluster = new_cluster(3, ["--proxy-timeout-ms", int(LIMIT * 1000)])
+    owner = cluster.primary("jobs")
+    node = next(node for node in cluster.nodes if node is not owner)
+    node.client().mset({"q:a": 1, "other": 2})
+    node.ask("RPUSH", "names", "a")
+    elsewhere = key_for(lambda slot, primaries=cluster.primaries(): primaries[slot] is not node, "q:")
+    here = key_for(lambda slot, primaries=cluster.primaries(): primaries[slot] is node, "q:")
+    read = ("EVAL_RO", "return redis.call('get', ARGV[1])", 0)
+    pops = [("BLPOP", here, 2), ("BLPOP", elsewhere, 2), ("BLPOP", here, elsewhere, 2),
+            ("XREAD", "BLOCK", 2000, "STREAMS", elsewhere, "$")]
+    waiting = [((*read, "q:a"), b"1"), (("SORT_RO", "names", "BY", "nosort", "GET", "q:*"), [b"1"]),
+               (("EVAL_RO", "return {redis.call('get', KEYS[1]), redis.call('get', 'q:a')}", 1, "other"),
+                [b"2", b"1"]),
+               (("EVAL_RO", "redis.call('get', 'other') return redis.call('dbsize')", 0), 3),
+               (("BLPOP", "q:late", 0.001), None)]
+    with contextlib.ExitStack() as stack:
+        def begin(*commands):
+            raw = stack.enter_context(node.raw(limit=LIMIT))
+            raw.send(b"".join(encode(*words) for words in commands))
+            return raw
 
-    def count(client, name):
-        for i in itertools.takewhile(lambda _: not stop.is_set(), itertools.count(1)):
-            pipeline = client.pipeline(transaction=i % 2 == 0)
-            pipeline.incr(f"q:{name}").incr(f"other:{name}").mset({f"q:a{name}": i, f"rq:b{name}": i})
-            pipeline.eval("return redis.call('incr', ARGV[1])", 0, f"rq:undeclared{name}")
-            pipeline.mget(f"q:a{name}", f"rq:b{name}").rpush("q:in", f"{name} {i}")
-            assert pipeline.execute()[:5] == [i, i, True, i, [b"%d" % i] * 2]
-        return [b"%d %d" % (name, n) for n in range(1, i + 1)]
+        cache = tracking_client.resp3(node.port, "ON")
+        assert (cache.value("other"), cache.value("q:a"), cache.value("q:absent")) == ("2", "1", None)
+        watchers = [begin(("WATCH", key)) for key in ("other", "q:absent")]
+        assert [raw.reply() for raw in watchers] == [b"OK"] * 2
+        node.ask("SET", "{other}neighbour", 1)
+        node.ask("DEL", "{other}neighbour")
+        poppers = [begin(words) for words in pops]
+        wait_blocked(node, len(pops))
+        assert owner.ask("CLIENT", "PAUSE", int(LIMIT * 1000), "WRITE") == b"OK"  # it holds the copying up
+        adder = begin(("TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:"))
+        wait_until(lambda: all("step copy" in each.log() for each in cluster.nodes), 60)
 
-    def consume(client):
-        got = []
-        while (job := client.blmove("q:in", "rq:out", 0)) != b"end":
-            got.append(job)
-        return got
+        assert [raw.reply() for raw in poppers] == [None] * len(pops)
+        waiters = [begin(words, ("GET", "other")) for words, _ in waiting]
+        wait_until(lambda: node.ask("DEBUG", "REQUESTS").count(b"wait=groups") == len(waiting))
+        assert node.ask(*read, "other") == b"2"
+        assert node.client().pipeline().execute_command(*read, "other").execute() == [b"2"]
+        assert node.ask("SORT_RO", "names", "BY", "nosort", "GET", "o*") == [None]
+        assert node.ask("KEYS", "o*") == list(node.client().scan_iter("o*")) == [b"other"]
+        assert not any("step switch" in each.log() for each in cluster.nodes)
 
-    with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        counters = [pool.submit(count, node.client(socket_timeout=LIMIT), i)
-                    for i, node in enumerate(cluster.nodes)]
-        consumer = pool.submit(consume, cluster[1].client(socket_timeout=LIMIT))
-        try:
-            wait_until(lambda: cluster[0].ask("EXISTS", "q:0", "q:1", "q:2") == 3)
-            for move in (add, remove, add):
-                move(cluster)
-        finally:
-            stop.set()
-            concurrent.futures.wait(counters)
-            cluster[0].ask("RPUSH", "q:in", "end")
-        assert sorted(consumer.result()) == sorted(job for counter in counters for job in counter.result())
+        assert owner.ask("CLIENT", "UNPAUSE") == b"OK" == adder.reply()
+        assert [(raw.reply(), raw.reply()) for raw in waiters] == [(reply, b"2") for _, reply in waiting]
+        assert [[raw.command(name) for name in ("MULTI", "PING", "EXEC")][2] for raw in watchers] == [
+            [b"PONG"], None]
+        assert "other" not in tracking_client.wait_told(cache, "q:a", "q:absent")
+
+
+def test_a_watcher_aborts_if_its_key_was_away(new_cluster):
+    cluster = new_cluster(2)
+    key = key_for(lambda slot, primaries=cluster.primaries(): primaries[slot] is not primaries[SLOT], "q:")
+    with cluster[0].raw() as watcher:
+        assert watcher.command("WATCH", key) == b"OK"
+        add(cluster)
+        assert (cluster[0].ask("INCR", key), cluster[0].ask("DEL", key)) == (1, 1)
+        remove(cluster)
+        assert [watcher.command(name) for name in ("MULTI", "PING", "EXEC")][2] is None
 
 
 def test_waiters_follow_watchers_abort_and_a_repeated_write_counts_once(new_cluster):
@@ -144,6 +173,28 @@ def test_waiters_follow_watchers_abort_and_a_repeated_write_counts_once(new_clus
             assert {b"q:stream", b"q:once"} <= set(seen)
 
 
+def test_libtorc_follows_and_goes_straight_to_the_group(new_cluster):
+    cluster = new_cluster(3)
+    keys = [f"q:{i}" for i in range(30)]
+
+    def forwarded():
+        return sum(int(parse_info(node.ask("INFO", "all"))["commands_proxied"]) for node in cluster.nodes)
+
+    with Shell(seeds_of(cluster)) as shell:
+        counts = itertools.count(1)
+
+        def goes_straight():
+            before, count = forwarded(), next(counts)
+            assert shell.pipeline(*(f"INCR {key}" for key in keys))[2] == [f"({count})"] * len(keys)
+            assert shell.ask(".mget " + " ".join(keys)).count(str(count)) == len(keys)
+            return forwarded() == before
+
+        wait_until(goes_straight)
+        for move in (add, remove):
+            move(cluster)
+            wait_until(goes_straight, 30)
+
+
 def test_a_cluster_client_is_served_at_any_node(new_cluster):
     cluster = new_cluster(3)
     add(cluster)
@@ -154,6 +205,9 @@ def test_a_cluster_client_is_served_at_any_node(new_cluster):
         assert node.ask("RPUSH", "q:list", "a", direct=True) == 1
         assert node.ask("SORT", "q:list", "BY", "nosort", "GET", "q:{tag}*", direct=True) == [b"%d" % i]
         assert node.ask("BLPOP", "q:list", 0, direct=True) == [b"q:list", b"a"]
+    many = [f"{i:0100}" for i in range(9000)]  # a helper routes so many
+    assert str(cluster[0].ask("EXISTS", *many, direct=True)).startswith("CROSSSLOT ")
+    assert cluster[0].ask("EXISTS", *many, "q:{tag}a", direct=True) == 1
     elsewhere = key_for(lambda slot, primaries=cluster.primaries(): primaries[slot] is not cluster[0])
     assert str(cluster[0].ask("GET", elsewhere, direct=True)).startswith("MOVED ")
     assert cluster[1].ask("TORC.GROUP", "LIST") == [
@@ -200,27 +254,34 @@ def test_a_node_that_dies_while_keys_are_copied_loses_none(new_cluster, is_mover
     assert max(cluster.copies(SLOT)) == len(values)
 
 
-def test_a_group_without_room_is_undone(new_cluster):
+def test_a_group_without_room_beside_its_keys_is_refused(new_cluster):
     cluster = new_cluster(1, ["--memory", 64 << 20, "--threads", 1, "--copies", 1, "--eviction", "none"])
     client = cluster[0].client()
     values = {f"q:{i}": b"%010d" % i * 1000 for i in range(3400)}
     for key, value in values.items():
         client.set(key, value)
-    assert "undone, and no key has moved: a node had no memory" in str(
+    assert "no key has moved: the keys would not fit" in str(
         change(cluster[0], "ADD", "jobs", "PREFIXES", "q:"))
     assert cluster[0].ask("TORC.GROUP", "LIST") == []
     assert client.dbsize() == len(values)
     assert [key for key, value in values.items() if client.get(key) != value] == []
 
 
-def test_a_group_that_would_not_fit_evicts_nothing(new_cluster):
-    cluster = new_cluster(2, ["--memory", 64 << 20, "--threads", 1, "--copies", 1])
+@pytest.mark.parametrize("is_primary", [True, False])
+def test_a_group_that_would_not_fit_an_owner_freezes_and_evicts_nothing(new_cluster, is_primary):
+    cluster = new_cluster(3, ["--memory", 256 << 20, "--threads", 1])
     client = cluster[0].client()
-    for i in range(6800):
-        client.set(f"q:{i}" if i % 50 else f"cache:{i}", "x" * 10_000)
-    before = client.dbsize()
-    assert "a node had no memory" in str(change(cluster[0], "ADD", "jobs", "PREFIXES", "q:"))
-    assert client.dbsize() == before == 6800
+    for i in range(2400):
+        client.set(f"q:{i}", "x" * 10_000)
+    client.set("{jobs}", 1)
+    cluster.wait_copied(["{jobs}"])
+    small = next(node for node in cluster.nodes if node.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) > 0 and
+                 (node is cluster.primary("jobs")) == is_primary)
+    assert small.ask("CONFIG", "SET", "maxmemory", 64 << 20) == b"OK"
+    code, _, error = run(cluster, "group", "add", "jobs", "q:", "--yes")
+    assert code == REFUSED and f"127.0.0.1:{small.port} has room for" in error
+    assert "the keys would not fit" in str(change(cluster[0], "ADD", "jobs", "PREFIXES", "q:"))
+    assert client.dbsize() == 2401 and not any("step drain" in node.log() for node in cluster.nodes)
 
 
 def test_a_config_file_adds_its_groups(new_cluster, tmp_path):

@@ -31,7 +31,7 @@ def test_a_group_is_added_extended_and_removed(new_cluster):
 
     out = well(cluster, "group", "add", "jobs", "bull:", "--yes")
     assert f"They go to slot {slot}, on 127.0.0.1:" in out and out.endswith("The change is made.\n")
-    assert "(primary)" in out and "(replica)" in out
+    assert "(primary)" in out and "(replica)" in out and "These are 20 keys" in out
     assert all(len(line) <= 80 for line in out.splitlines()), out
     await_groups(cluster, [("jobs", False, ["bull:"])])
     assert well(cluster, "group", "add", "jobs", "bull:", "--yes").startswith("Nothing to do")

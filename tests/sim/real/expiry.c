@@ -96,9 +96,9 @@ static void watch(struct client *client, const struct timed_key *key)
     if (outcome_of(client, reply) != OUTCOME_DONE || scenario.wall_skew_max > 0) {
         return; /* with clocks that differ, a key may be gone for one node and not for the next */
     }
-    if (reply->type == REPLY_NIL
-            ? had_expired && scenario.is_calm && !groups_have_changed_since(began)
-            : reply->items[1].number != before->number) {
+    if (reply->type == REPLY_NIL ? had_expired && scenario.is_calm &&
+                                       !groups_may_have_moved("timed:", began, world_now())
+                                 : reply->items[1].number != before->number) {
         fail("expiry", "EXEC is wrong about the watched key timed:%u", key->number);
     }
 }

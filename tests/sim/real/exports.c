@@ -206,7 +206,8 @@ static void export(struct client *client)
     const bool may_vanish = chance(0.15);
     const uint64_t began = world_now();
     if (export_count++ < EXPORTS_MAX && !export_once(client, may_vanish) && !may_vanish &&
-        scenario.is_calm && !scenario.memory_is_limited && !groups_have_changed_since(began)) {
+        scenario.is_calm && !scenario.memory_is_limited &&
+        !groups_may_have_moved(NULL, began, world_now())) {
         fail("exports", "an export fails, with no fault");
     }
 }

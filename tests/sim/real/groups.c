@@ -27,6 +27,7 @@ enum presence { ABSENT, PRESENT, UNKNOWN };
 
 static enum presence presence[COUNT_OF(groups)];
 static struct span changes[CHANGES_MAX];
+static const struct group *changed[CHANGES_MAX];
 static size_t change_count;
 
 /* ---- the operator ---- */
@@ -58,6 +59,7 @@ static void change(struct client *client)
     }
     const unsigned index = draw_index(COUNT_OF(groups));
     const bool adds = chance(presence[index] == ABSENT ? 0.95 : 0.2);
+    changed[change_count] = &groups[index];
     struct span *span = &changes[change_count++];
     *span = span_begin();
     if (adds) {
@@ -87,20 +89,27 @@ void groups_await_changes(void)
     }
 }
 
-bool groups_have_changed_within(uint64_t began, uint64_t ended)
+static bool has_key(const struct group *group, const char *key)
 {
-    for (size_t i = 0; i < change_count; i++) {
-        if (changes[i].began <= ended &&
-            (changes[i].ended == NEVER || changes[i].ended + SPREAD_TIME >= began)) {
+    for (size_t i = 0; group->prefixes[i] != NULL; i++) {
+        if (bytes_begin_with(bytes_of(key), bytes_of(group->prefixes[i]))) {
             return true;
         }
     }
     return false;
 }
 
-bool groups_have_changed_since(uint64_t time)
+bool groups_may_have_moved(const char *key, uint64_t began, uint64_t ended)
 {
-    return groups_have_changed_within(time, world_now());
+    size_t count = 0;
+    for (size_t i = 0; i < change_count; i++) {
+        if (changes[i].began <= ended &&
+            (changes[i].ended == NEVER || changes[i].ended + SPREAD_TIME >= began) &&
+            (key == NULL || has_key(changed[i], key) || ++count == 2)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- on the healed cluster ---- */

@@ -15,10 +15,9 @@ void groups_await_steady(struct client *client);
  */
 void groups_check(struct client *client);
 
-/* True if keys may have been moving at some moment since `time`. */
-bool groups_have_changed_since(uint64_t time);
-/* The same, from `began` until `ended`. */
-bool groups_have_changed_within(uint64_t began, uint64_t ended);
+/* True if the key may have moved in that time; NULL = any key. After two changes of any groups a
+ * slot cannot tell. */
+bool groups_may_have_moved(const char *key, uint64_t began, uint64_t ended);
 
 /* Scripted scenarios, for three nodes. */
 void groups_beside_all_keys(struct client *client);

@@ -112,14 +112,15 @@ static void check_replies(const struct transaction *transaction)
     }
 }
 
-/* Without a fault, EXEC may reply nil only if a watched list has changed, or keys have moved. */
+/* Without a fault, EXEC may reply nil only if a watched list has changed or moved. */
 static void check_abort(const struct transaction *transaction)
 {
-    if (groups_have_changed_within(transaction->watched_at, transaction->span.ended)) {
-        return;
-    }
     for (size_t i = 0; i < transaction->step_count; i++) {
         const struct step *step = &transaction->steps[i];
+        if (step->is_watch && groups_may_have_moved(list_key(step->list), transaction->watched_at,
+                                                    transaction->span.ended)) {
+            return;
+        }
         for (size_t length = 1; step->is_watch && length <= lists[step->list].count; length++) {
             const struct span *write = &lists_transaction(writer_of(step->list, length))->span;
             if (write->ended >= transaction->watched_at &&

@@ -169,11 +169,9 @@ START_TEST(each_step_says_what_happens_to_a_key)
     static const struct {
         const char *name;
         bool holds, moves, has_switched;
-    } steps[] = {{"drain", true, true, false},
-                 {"copy", true, true, false},
-                 {"switch", true, true, true},
-                 {"clean", false, true, true},
-                 {"steady", false, false, true}};
+    } steps[] = {{"measure", false, true, false}, {"drain", true, true, false},
+                 {"copy", true, true, false},     {"switch", true, true, true},
+                 {"clean", false, true, true},    {"steady", false, false, true}};
     const bool removes = _i == 1;
     const struct bytes key = BYTES_LITERAL("q:{tag}");
     const uint16_t ends[] = {own_slot("tag"), own_slot("jobs")};
@@ -182,7 +180,7 @@ START_TEST(each_step_says_what_happens_to_a_key)
     const struct key_groups *groups =
         removes ? groups_stepped(groups_changed(NULL, "jobs q:"), GROUPS_NO_FAILURE) : NULL;
     groups = groups_begun(groups, words);
-    for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+    for (size_t i = removes; i < sizeof(steps) / sizeof(*steps); i++) {
         uint16_t former = 0;
         ck_assert_str_eq(key_groups_step_name(groups->step), steps[i].name);
         ck_assert(key_groups_hold_keys(groups) == steps[i].holds);
@@ -190,6 +188,9 @@ START_TEST(each_step_says_what_happens_to_a_key)
         ck_assert(key_groups_move_key(groups, key) == steps[i].moves);
         ck_assert(key_groups_grant(groups, wish_of(&wish, words)) == !steps[i].moves);
         ck_assert(!key_groups_move_key(groups, BYTES_LITERAL("q")));
+        ck_assert(key_groups_move_any(groups, BYTES_LITERAL("q")) == steps[i].moves);
+        ck_assert(key_groups_move_any(groups, key) == steps[i].moves);
+        ck_assert(!key_groups_move_any(groups, BYTES_LITERAL("q;")));
         ck_assert_uint_eq(key_groups_slot(groups, key), ends[removes != steps[i].has_switched]);
         ck_assert_uint_eq(groups->switches, (unsigned)removes + steps[i].has_switched);
         ck_assert_uint_eq(key_groups_former_slots(groups, key, &former), steps[i].has_switched);

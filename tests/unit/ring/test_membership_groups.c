@@ -49,7 +49,9 @@ START_TEST(steps_end_when_all_have_carried_them_out_or_on_a_wish)
 {
     struct rig rig;
     begin(&rig, 3, NULL);
-    ck_assert(grant(&rig, groups_begun(NULL, "jobs q:"))->groups->step == GROUPS_DRAIN);
+    ck_assert(grant(&rig, groups_begun(NULL, "jobs q:"))->groups->step == GROUPS_MEASURE);
+    expect_nothing(&rig);
+    (void)grant(&rig, key_groups_next(rig.view->groups, GROUPS_NO_FAILURE));
     for (enum key_groups_step step = GROUPS_COPY; step <= GROUPS_CLEAN; step += 2) {
         rig.states[2].complete_epoch--;
         expect_nothing(&rig);
@@ -93,7 +95,9 @@ START_TEST(a_slot_without_an_owner_undoes_a_change_until_the_switch)
     });
     ck_assert(!view_serves_all_slots(rig.view));
     const struct key_groups *groups = next_of(&rig)->groups;
-    ck_assert(groups->step == (step == GROUPS_SWITCH ? GROUPS_CLEAN : GROUPS_SWITCH));
+    ck_assert(groups->step == (step == GROUPS_SWITCH    ? GROUPS_CLEAN
+                               : step == GROUPS_MEASURE ? GROUPS_STEADY
+                                                        : GROUPS_SWITCH));
     ck_assert(groups->failure == (step == GROUPS_SWITCH ? GROUPS_NO_FAILURE : GROUPS_NO_OWNER));
     ck_assert_uint_eq(groups->in_force, step == GROUPS_SWITCH);
     rig_deinit(&rig);
@@ -137,8 +141,8 @@ START_TEST(the_voters_hear_a_wish_of_any_node)
     for (size_t repeat = 0; repeat < 2; repeat++) {
         quorum_wish_groups(nodes[_i], wish, now_ms);
         run(nodes, &now_ms, 2000);
-        ck_assert(key_groups_step(quorum_view(nodes[1])->groups) == GROUPS_COPY);
-        ck_assert_uint_eq(quorum_view(nodes[1])->epoch, rig.view->epoch + 2);
+        ck_assert(key_groups_step(quorum_view(nodes[1])->groups) == GROUPS_MEASURE);
+        ck_assert_uint_eq(quorum_view(nodes[1])->epoch, rig.view->epoch + 1);
     }
     key_groups_release(wish);
     quorum_destroy(nodes[0]);
@@ -156,7 +160,7 @@ int main(void)
     tcase_add_test(tests, steps_end_when_all_have_carried_them_out_or_on_a_wish);
     tcase_add_test(tests, a_wish_waits_for_the_level_and_for_all_nodes_and_counts_once);
     tcase_add_loop_test(tests, a_slot_without_an_owner_undoes_a_change_until_the_switch,
-                        GROUPS_DRAIN, GROUPS_CLEAN);
+                        GROUPS_MEASURE, GROUPS_CLEAN);
     tcase_add_loop_test(tests, the_voters_hear_a_wish_of_any_node, 0, 2);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -483,13 +483,16 @@ START_TEST(key_groups_are_shown_while_they_change)
     char why[GROUPS_WHY_SIZE];
     begin(made_view(3, 3, 2, 0));
     ck_assert_int_eq(key_groups_begin(NULL, &wish, &view->groups, why), 0);
-    render_group_plan(&text, &(struct group_plan){view, &wish, view->groups, 12});
+    render_group_plan(
+        &text,
+        &(struct group_plan){view, &wish, view->groups, {2000000, 100000000, 3000000, 0}, true});
+    step_groups();
     step_groups();
     render_groups(&text, view, (struct look){0});
     step_groups();
     render_groups(&text, view, (struct look){0});
     const char *shown = render(false);
-    shown_expect(shown, "up to about 12 s: an upper bound");
+    shown_expect(shown, "Requests for them wait for about 12 s.");
     shown_expect(shown, "no key groups.\nthe key group jobs is changing (step: copy)\n");
     shown_expect(shown, " yes  'a b'\n  one-prefix-");
     shown_expect(shown, "\nkey groups: jobs\nthe key group jobs is changing (step: switch)\n");
@@ -499,19 +502,6 @@ START_TEST(key_groups_are_shown_while_they_change)
     ck_assert_str_eq(json_string_value(json_object_get(change, "step")), "switch");
     ck_assert_uint_eq(json_array_size(json_object_get(change, "prefixes")), 2);
     json_decref(json);
-    end();
-}
-END_TEST
-
-START_TEST(the_wait_for_a_key_group_is_bounded_by_keys_or_bytes)
-{
-    begin(made_view(3, 3, 2, 0));
-    summary.nodes[0].info.keys = 3000000;
-    ck_assert_double_eq_tol(group_wait_bound(&summary), 0.3 + 1 + 15, 0.01);
-    summary.nodes[1].info.memory_bytes = 4000000000;
-    ck_assert_double_eq_tol(group_wait_bound(&summary), 0.3 + 1 + 40, 0.01);
-    summary.nodes[2].info.answers = false;
-    ck_assert_double_lt(group_wait_bound(&summary), 0);
     end();
 }
 END_TEST
@@ -539,7 +529,6 @@ int main(void)
     tcase_add_test(tests, many_nodes_fit_and_are_in_order);
     tcase_add_test(tests, a_change_under_way_is_shown);
     tcase_add_test(tests, key_groups_are_shown_while_they_change);
-    tcase_add_test(tests, the_wait_for_a_key_group_is_bounded_by_keys_or_bytes);
     tcase_add_test(tests, slots_of_keys);
     tcase_add_test(tests, json_of_the_status);
     tcase_add_test(tests, json_of_slots);

@@ -1,0 +1,130 @@
+#include "node/groups/room_check.h"
+
+#include "node/bus/broadcast.h"
+#include "node/core/peers.h"
+#include "node/core/worker.h"
+#include "node/requests/advance.h"
+#include "node/requests/join.h"
+#include "node/requests/request.h"
+#include "node/resp/element.h"
+#include "node/resp/request_text.h"
+
+#include <stdlib.h>
+
+#define HEAD_WORDS 3 /* TORC.GROUP SIZE name */
+
+struct room_check {
+    struct join join; /* a child's `part` is 1 if its node owns the slot */
+    uint64_t epoch;   /* of the view whose nodes are asked */
+    uint64_t bytes;   /* of all nodes */
+    uint64_t room;    /* the least of the owners */
+    bool failed;
+};
+
+static void take_reply(void *owner, struct request *child)
+{
+    struct room_check *self = owner;
+    struct bytes left = buf_bytes(&child->answer.bytes);
+    if (left.size == 0 || *left.data != '*' || element_number(left, &left) != GROUP_SIZE_FIELDS) {
+        self->failed = true;
+        return;
+    }
+    struct group_size size;
+    size.keys = (uint64_t)element_number(left, &left);
+    size.bytes = (uint64_t)element_number(left, &left);
+    size.scanned = (uint64_t)element_number(left, &left);
+    size.room = (uint64_t)element_number(left, &left);
+    self->bytes += size.bytes;
+    self->room = child->part == 1 && size.room < self->room ? size.room : self->room;
+}
+
+static void judge(void *owner)
+{
+    const struct room_check *self = owner;
+    struct worker *worker = self->join.worker;
+    const struct key_groups *groups = worker->groups.now;
+    if (self->failed || self->epoch != worker->view_epoch) {
+        return; /* the next tick asks again */
+    }
+    if (self->bytes > self->room) {
+        log_warning(&worker->node->log,
+                    "key group '%s' is refused: its keys have %llu bytes, and an owner of its slot "
+                    "has room for %llu",
+                    key_groups_moving(groups)->name, (unsigned long long)self->bytes,
+                    (unsigned long long)self->room);
+    }
+    node_end_group_step(worker->node, groups,
+                        self->bytes > self->room ? GROUPS_NO_ROOM : GROUPS_NO_FAILURE);
+}
+
+static bool is_owner(const struct view *view, uint16_t slot, const struct node_id *id)
+{
+    uint16_t owners[COPIES_MAX];
+    for (size_t rank = view_owners(view, slot, owners); rank > 0; rank--) {
+        if (node_id_equal(&view->nodes[owners[rank - 1]].id, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void ask_nodes(struct room_check *self)
+{
+    struct worker *worker = self->join.worker;
+    struct node *node = worker->node;
+    const struct group_prefix *group = key_groups_moving(worker->groups.now);
+    struct bytes words[HEAD_WORDS + GROUP_PREFIXES_MAX] = {
+        BYTES_LITERAL("torc.group"), BYTES_LITERAL("size"), bytes_of(group->name)};
+    const size_t count =
+        HEAD_WORDS + key_groups_list_moving(worker->groups.now, words + HEAD_WORDS);
+    struct recipients all = {.node = node, .view = view_retain(worker->view), .scope = TO_ALL_UP};
+    while (!self->failed && recipients_next(&all)) {
+        struct request *child = all.peer != NULL || node_id_equal(all.id, &node->id)
+                                    ? join_add(&self->join, is_owner(all.view, group->slot, all.id))
+                                    : NULL;
+        if (child == NULL) {
+            self->failed = true;
+            break;
+        }
+        child->command = command_resolve(command_find(node->commands, words[0]), words, count);
+        child->target = all.peer != NULL ? all.peer->index : PEER_NONE;
+        child->protocol = 2;
+        request_append(&child->text, count, words);
+        request_start(child);
+    }
+    view_release(all.view);
+    join_wait(&self->join);
+}
+
+void room_check_destroy(struct worker *worker)
+{
+    struct room_check *self = worker->groups.room_check;
+    if (self != NULL) {
+        join_cancel(&self->join);
+        free(self);
+        worker->groups.room_check = NULL;
+    }
+}
+
+void room_check_tick(struct worker *worker)
+{
+    const struct key_groups *groups = worker->groups.now;
+    struct room_check *self = worker->groups.room_check;
+    if (self != NULL && self->epoch == worker->view_epoch &&
+        (!self->failed || self->join.children != NULL)) {
+        return;
+    }
+    room_check_destroy(worker);
+    if (groups->step != GROUPS_MEASURE ||
+        !view_is_primary(worker->view, key_groups_moving(groups)->slot, &worker->node->id)) {
+        return;
+    }
+    self = worker->groups.room_check = malloc(sizeof(*self));
+    if (self != NULL) {
+        *self = (struct room_check){
+            .join = {.worker = worker, .owner = self, .take_reply = take_reply, .done = judge},
+            .epoch = worker->view_epoch,
+            .room = GROUP_ROOM_UNLIMITED};
+        ask_nodes(self);
+    }
+}
