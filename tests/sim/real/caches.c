@@ -6,6 +6,7 @@
 /* How long after a write's reply its invalidation may come. */
 #define STALE_WHEN_CALM (100 * MS)
 #define STALE_UNDER_FAULTS (5 * SECOND)
+#define SPLIT_TIME_MAX (20 * MS) /* between the parts into which the network cuts one send */
 #define READS_MAX 300
 
 static struct entry {
@@ -20,15 +21,17 @@ static struct entry {
 struct cache {
     struct entry *kept[LISTS];
     bool opts_in;
-    const struct span *last_read; /* NULL = none yet */
+    const struct span *last_read; /* that was answered; NULL = none yet */
 };
 
 static void drop(struct cache *cache, const char *key)
 {
     /* An invalidation waits behind the reply that the client waits for. That time does not count.
-     */
+     * It is sent with the reply, but may arrive a little later. */
     const struct span *read = cache->last_read;
-    const uint64_t now = read != NULL && read->ended == world_now() ? read->began : world_now();
+    const bool has_waited =
+        read != NULL && read->ended <= world_now() && world_now() - read->ended <= SPLIT_TIME_MAX;
+    const uint64_t now = world_now() - (has_waited ? read->ended - read->began : 0);
     for (unsigned list = 0; list < LISTS; list++) {
         if (cache->kept[list] != NULL && (key == NULL || strcmp(key, list_key(list)) == 0)) {
             cache->kept[list]->dropped_at = now;
@@ -66,8 +69,8 @@ static void read_missing(struct client *client, struct cache *cache)
         return;
     }
     lists_send(client, read);
-    cache->last_read = &read->span;
     const bool is_done = lists_receive(client, read);
+    cache->last_read = &read->span;
     for (size_t i = 0; i < read->step_count && is_done; i++) {
         struct entry *entry = world_allocate(sizeof(*entry));
         const struct step *step = &read->steps[i];
