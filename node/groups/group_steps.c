@@ -4,6 +4,7 @@
 #include "node/core/worker.h"
 #include "node/groups/mover.h"
 #include "node/groups/room_check.h"
+#include "node/hotkeys/key_stats.h"
 #include "node/requests/advance.h"
 #include "node/requests/blocked.h"
 #include "node/requests/connection.h"
@@ -100,8 +101,11 @@ void group_steps_tick(struct worker *worker, uint64_t now_ms)
             node_end_group_step(worker->node, groups, GROUPS_NO_DRAIN);
         }
     }
+    if (is_new && groups->step == GROUPS_SWITCH) {
+        group_advice_forget(&worker->node->key_stats->advice); /* it may have been taken */
+    }
     if (worker->index == 0) {
-        room_check_tick(worker);
+        room_check_tick(worker, now_ms);
         mover_tick(worker, now_ms);
     }
     if (atomic_load(&own->oldest) != groups->version) {

@@ -11,7 +11,8 @@
 
 #include <stdlib.h>
 
-#define HEAD_WORDS 3 /* TORC.GROUP SIZE name */
+#define FAILED_TIMEOUTS 3 /* of a request; so long a node that fails is asked again */
+#define HEAD_WORDS 3      /* TORC.GROUP SIZE name */
 
 struct room_check {
     struct join join; /* a child's `part` is 1 if its node owns the slot */
@@ -106,12 +107,17 @@ void room_check_destroy(struct worker *worker)
     }
 }
 
-void room_check_tick(struct worker *worker)
+void room_check_tick(struct worker *worker, uint64_t now_ms)
 {
     const struct key_groups *groups = worker->groups.now;
     struct room_check *self = worker->groups.room_check;
     if (self != NULL && self->epoch == worker->view_epoch &&
         (!self->failed || self->join.children != NULL)) {
+        return;
+    }
+    if (self != NULL && self->epoch == worker->view_epoch &&
+        now_ms > worker->groups.begun_ms + FAILED_TIMEOUTS * request_timeout_ms(worker)) {
+        node_end_group_step(worker->node, groups, GROUPS_NO_COPY);
         return;
     }
     room_check_destroy(worker);

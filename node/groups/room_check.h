@@ -5,9 +5,11 @@
 #ifndef TORC_NODE_GROUPS_ROOM_CHECK_H
 #define TORC_NODE_GROUPS_ROOM_CHECK_H
 
+#include <stdint.h>
+
 struct worker;
 
-void room_check_tick(struct worker *worker);
+void room_check_tick(struct worker *worker, uint64_t now_ms);
 void room_check_destroy(struct worker *worker);
 
 #endif

@@ -108,6 +108,13 @@ void group_advice_add(struct group_advice *advice, struct crossing *sample, uint
     spin_unlock(&advice->lock);
 }
 
+void group_advice_forget(struct group_advice *advice)
+{
+    spin_lock(&advice->lock);
+    memset(advice->entries, 0, sizeof(advice->entries));
+    spin_unlock(&advice->lock);
+}
+
 /* ---- groups ---- */
 
 /* All entries that are connected with the first. Prefixes that overlap must be in one group too. */

@@ -39,6 +39,8 @@ struct group_advice {
 /* Finishes the sample, which stands for `weight` transactions. `now_ms` is the monotonic clock. */
 void group_advice_add(struct group_advice *advice, struct crossing *sample, uint64_t weight,
                       uint64_t now_ms);
+/* Drops all samples. */
+void group_advice_forget(struct group_advice *advice);
 /* Appends a line for each group: "group_advice0:name=rq,per_minute=90,prefixes=rq: 'a*b'". The
  * prefixes are words for a shell, in visible ASCII without ',' and '='. So no key can add an item
  * or a line, or do anything in a terminal. */

@@ -4,6 +4,7 @@
 
 #include "node/commands/call.h"
 #include "node/commands/command.h"
+#include "node/core/worker.h"
 #include "node/replicas/publish.h"
 #include "node/requests/execution.h"
 
@@ -19,11 +20,13 @@ static inline bool names_one_key(const struct command *command)
 static inline uint64_t hash_of_only_key(const struct execution *execution)
 {
     const struct command *command = execution->command;
-    return (command->flags & (OTHER_KEYS | COMMAND_KEY_STORE)) == 0 && names_one_key(command) ? execution->hash : 0;
+    return (command->flags & (OTHER_KEYS | COMMAND_KEY_STORE)) == 0 && names_one_key(command)
+               ? execution->hash
+               : 0;
 }
 
 static inline void collect_acks_of_keys(const struct slot *slot, const struct call *call,
-                                 struct ack_set *acks)
+                                        struct ack_set *acks)
 {
     const struct command *command = call->command;
     const size_t end = command_keys_end(command, call->argv, call->argc);
@@ -35,14 +38,16 @@ static inline void collect_acks_of_keys(const struct slot *slot, const struct ca
 /* A read rests on the last writes of its keys, all else on all that the members were sent. So does
  * a read in a pause, which may take a key for expired without deleting it. */
 static inline __attribute__((always_inline)) void
-call_collect_acks(const struct slot *slot, const struct execution *execution, const struct call *call)
+call_collect_acks(const struct slot *slot, const struct execution *execution,
+                  const struct call *call)
 {
     const unsigned flags = execution->command->flags;
     struct ack_set *acks = &execution->answer->acks;
     if (call->changes > 0 || (flags & (COMMAND_READONLY | OTHER_KEYS)) != COMMAND_READONLY ||
         TORC_UNLIKELY(call->paused || execution->write_name != NULL)) {
-        TORC_UNLIKELY((flags & COMMAND_ALL_ACKS) != 0)
-        ? slot_collect_all_acks(slot, acks) : slot_collect_acks(call->worker, slot, acks);
+        const bool needs_all = TORC_LIKELY(call->worker->node->config.acks != ACKS_PRIMARY) ||
+                               (flags & COMMAND_ALL_ACKS) != 0;
+        needs_all ? slot_collect_all_acks(slot, acks) : slot_collect_acks(call->worker, slot, acks);
     } else if (names_one_key(execution->command)) {
         slot_collect_key_acks(call->worker, slot, execution->hash, acks);
     } else if (!slot_is_acknowledged(slot)) {

@@ -36,7 +36,10 @@ static struct bytes pattern_of(const struct command *command, const struct bytes
 bool group_search_meets_moving_keys(const struct key_groups *groups, const struct command *command,
                                     const struct bytes *argv, size_t argc)
 {
-    return key_groups_move_any(groups, literal_start(pattern_of(command, argv, argc)));
+    /* INFO's totals are for monitoring, which must not stall. */
+    return (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0 &&
+           command->handler != torc_totals_command &&
+           key_groups_move_any(groups, literal_start(pattern_of(command, argv, argc)));
 }
 
 struct rewrite *group_search_rewrite(struct worker *worker, const struct execution *execution)

@@ -68,3 +68,6 @@ def test_queues_get_advice_and_caches_none(new_cluster):
                     raw.command("GET", key)
                 raw.command("INFO", "advice")
                 assert raw.command("EXEC")[-1] == b""
+
+    ring_tool.well(cluster, "group", "add", "mail", "mail:", "--yes")
+    assert "mail" not in commands(cluster)

@@ -123,6 +123,7 @@ def test_only_requests_for_moving_keys_wait(new_cluster):
         assert node.client().pipeline().execute_command(*read, "other").execute() == [b"2"]
         assert node.ask("SORT_RO", "names", "BY", "nosort", "GET", "o*") == [None]
         assert node.ask("KEYS", "o*") == list(node.client().scan_iter("o*")) == [b"other"]
+        assert node.ask("PUBSUB", "CHANNELS") == []
         assert not any("step switch" in each.log() for each in cluster.nodes)
 
         assert owner.ask("CLIENT", "UNPAUSE") == b"OK" == adder.reply()
