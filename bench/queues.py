@@ -1,31 +1,36 @@
 #!/usr/bin/python3
-"""Job queues in key groups: ./dev bench queues. Each figure has its target.
+"""Job queues in key groups, and what groups cost other requests.
 
-Jobs a second with three nodes that keep two copies, beside one server with a replica. Both are found through
-Sentinel, by the lines of docs/frameworks.md. One producer adds jobs one by one, and one worker does them.
-The client's node leads the group's slot in one of three rounds. Dramatiq is measured if Python finds it.
+Three nodes that keep two copies, beside one server with a replica. Both are found through Sentinel,
+by the lines of docs/frameworks.md. One producer adds jobs one by one, and one worker does them. The
+client's node leads the group's slot in one of three rounds, so the mean of the rounds is shown.
+Dramatiq is measured if Python finds it. Instructions are those that parse and execute a request.
 """
 
-import argparse
 import contextlib
 import importlib.util
 import itertools
 import pathlib
+import re
 import statistics
+import string
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Iterator
 
-import rows
+import harness
 import servers
-from rows import Row
+from report import Report
 from servers import torc_cluster
 
 import frameworks  # found through servers
 
 BATCH = 1000  # of jobs that the pipes to and from the programs hold
+GROUPS = string.ascii_lowercase[:20]  # each has the prefix "NAME-queue:"
+REQUESTS = {f"`{name}` of a key {where}": (name, prefix)
+            for where, prefix in (("outside", "key:0000"), ("in a group", "k-queue:"))
+            for name in ("SET", "GET")}
 
 
 @contextlib.contextmanager
@@ -75,55 +80,71 @@ def run(name: str, sentinels: list[int], jobs: int) -> dict[str, float]:
         if name == "bullmq":
             for _ in range(0, jobs, 1000):
                 seconds(queue, ["fill"])
-            figures |= {f"{verb}, ms": 1000 * seconds(queue, [verb]) for verb in ("drain", "clean")}
+            figures |= {f"ms for `{verb}`": 1000 * seconds(queue, [verb]) for verb in ("drain", "clean")}
         return figures
 
 
-def measure(options: argparse.Namespace, name: str) -> list[Row]:
-    if name == "dramatiq" and importlib.util.find_spec(name) is None:
-        return [Row(name, f"{name}: jobs a second", None, at_least=0.7, missing="not found")]
-    ours, theirs = [], []
+def compare(options: harness.Options, report: Report, name: str) -> None:
+    (release, program), *_ = options.releases.items()
+    seen: dict[str, list[dict[str, float]]] = {release: [], "Torc": []}
     for number in range(options.rounds):
-        with replicated(options.server) as sentinels:
-            theirs.append(run(name, sentinels, options.jobs))
+        with replicated(program) as sentinels:
+            seen[release].append(run(name, sentinels, options.jobs))
         with nodes(name, number, not options.no_group) as sentinels:
-            ours.append(run(name, sentinels, options.jobs))
-    shown = []
-    for figure in ours[0]:
-        means = {side: statistics.mean(each[figure] for each in seen)
-                 for side, seen in (("cluster", ours), ("server", theirs))}
-        table = [["", figure], *([side, f"{mean:.1f}"] for side, mean in means.items())]
-        row = Row(f"{name} {figure}", f"{name}: {figure}, of the server's",
-                  means["cluster"] / means["server"], figures=means, table=table)
-        if figure.startswith("jobs"):
-            row.at_least = 0.7
-        else:
-            row.target = 2
-        shown.append(row)
-    return shown
+            seen["Torc"].append(run(name, sentinels, options.jobs))
+    for figure in seen[release][0]:
+        means = {side: statistics.mean(each[figure] for each in runs) for side, runs in seen.items()}
+        report.row(f"{name}: {figure}", means | {"ratio": means["Torc"] / means[release]})
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(prog="./dev bench queues", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=frameworks.PROGRAMS, help="this framework (all)")
-    parser.add_argument("--server", default="redis-server", help="to compare with (redis-server)")
-    parser.add_argument("--jobs", type=rows.count, help="in each run (3000)")
-    parser.add_argument("--no-group", action="store_true", help="leave the keys in all slots")
-    rows.add_run_options(parser, 3, shown="mean")
-    options = parser.parse_args()
-    options.jobs = options.jobs or (50 if options.quick else 3000)
-    options.rounds = options.rounds or (1 if options.quick else 3)
-    shown = []
-    for name in [options.only] if options.only else frameworks.PROGRAMS:
-        measured = measure(options, name)
-        rows.print_group(name, measured)
-        shown += measured
-    rows.finish(options, servers.machine(), shown)
+def count_instructions(groups: str, requests: int) -> dict[str, float]:
+    """For each row of REQUESTS. The node adds its groups first, and starts again under callgrind."""
+    with servers.start_torc("--io", "poll", "--stuck-after-ms", -1, "--proxy-timeout-ms", 60000,
+                            cores=servers.ALL_CORES) as node:
+        torc_cluster.wait_until(lambda: node.command("DBSIZE") == 0)
+        for name in groups:
+            node.command("TORC.GROUP", "ADD", name, "PREFIXES", f"{name}-queue:")
+        node.process.terminate()
+        node.process.wait()
+        node.words = ["valgrind", "--tool=callgrind", "--fair-sched=yes", "--toggle-collect=client_batch_run",
+                      "--dump-before=time_command", "--callgrind-out-file=counts", *node.words]
+        node.start()
+        with node.connect() as raw:
+            torc_cluster.wait_until(lambda: raw.command("DBSIZE") == 0, 60)
+            assert len(raw.command("TORC.GROUP", "LIST")) == len(groups)
+            counts = {}
+            for number, (label, (name, prefix)) in enumerate(REQUESTS.items(), 1):
+                value = ["v" * servers.VALUE_SIZE] if name == "SET" else []
+                batch = b"".join(torc_cluster.encode(name, f"{prefix}{i:04}", *value) for i in range(64))
+                for repeats in (1, requests // 64):  # the first batch creates the keys
+                    for _ in range(repeats):
+                        raw.send(batch)
+                        assert not any(isinstance(raw.reply(), Exception) for _ in range(64))
+                    raw.command("TIME")
+                total = re.search(r"^totals: (\d+)", (node.folder / f"counts.{2 * number}").read_text(), re.M)
+                assert total is not None
+                counts[label] = int(total[1]) / (requests // 64 * 64)
+        return counts
+
+
+def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
+    report.table("in a key group", [next(iter(options.releases)), "Torc", "ratio"])
+    for name in frameworks.PROGRAMS:
+        if report.wants(name) and (name != "dramatiq" or importlib.util.find_spec(name) is not None):
+            compare(options, report, name)
+    if report.wants("instructions"):
+        report.table("instructions", ["no group", f"{len(GROUPS)} groups", "ratio"])
+        without, grouped = (count_instructions(groups, 6400) for groups in ("", GROUPS))
+        for label in REQUESTS:
+            report.row(label, dict(zip(report.columns, (without[label], grouped[label],
+                                                        grouped[label] / without[label]))))
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except (AssertionError, subprocess.SubprocessError, OSError) as error:
-        sys.exit(f"queues.py: {error}")
+    benchmark = harness.Benchmark(__doc__)
+    benchmark.rounds(3, 3)
+    benchmark.size("jobs", "in each run", 3000, 1000, 50)
+    benchmark.peers(servers.VALKEY)
+    benchmark.only()
+    benchmark.add_argument("--no-group", action="store_true", help="leave the keys in all slots")
+    benchmark.run(measure)

@@ -1,6 +1,6 @@
 """Libraries that are set up for Redis Sentinel survive their node.
 
-Each program in the folder programs gets the Sentinel ports. For each line of its input it writes
+Each program in the folder programs gets the sentinels' addresses. For each line of its input it writes
 something, tries again after errors, and prints the port of the node that it has used."""
 
 import contextlib
@@ -19,8 +19,8 @@ PROGRAMS = [["node", FOLDER / "sentinel_ioredis.mjs"], ["ruby", FOLDER / "sentin
 
 
 @contextlib.contextmanager
-def running(words, ports):
-    command = [*words, *map(str, ports)]
+def running(words, arguments):
+    command = [*words, *map(str, arguments)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as program:
         try:
             yield program
@@ -41,7 +41,7 @@ def test_clients_survive_their_node(new_cluster):
     cluster = new_cluster(3, ["--sentinel-port", SENTINEL_PORT])
     faults = ["kill", "terminate", "pause"]
     with contextlib.ExitStack() as stack:
-        sentinels = [node.sentinel_port for node in cluster.nodes]
+        sentinels = [f"{node.host}:{node.sentinel_port}" for node in cluster.nodes]
         programs = [stack.enter_context(running(words, sentinels)) for words in PROGRAMS]
         for fault in faults:
             port = min(write_with(programs, f"before {fault}"))

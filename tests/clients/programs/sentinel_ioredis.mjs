@@ -1,9 +1,9 @@
-// ioredis, set up for Sentinel. `node sentinel_ioredis.mjs PORT...`: see test_sentinel_clients.py.
+// ioredis, set up for Sentinel. `node sentinel_ioredis.mjs HOST:PORT...`: see test_sentinel_clients.py.
 import readline from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import Redis from 'ioredis';
 
-const sentinels = process.argv.slice(2).map((port) => ({ host: '127.0.0.1', port: Number(port) }));
+const sentinels = process.argv.slice(2).map((address) => address.split(':')).map(([host, port]) => ({ host, port: Number(port) }));
 const redis = new Redis({ sentinels, name: 'any', failoverDetector: true, sentinelCommandTimeout: 500, disconnectTimeout: 500 });
 redis.on('error', () => {});
 for await (const line of readline.createInterface({ input: process.stdin })) {

@@ -1,4 +1,4 @@
-"""redis-py or Celery, set up for Sentinel. `sentinel_python.py redis-py|celery PORT...`: see
+"""redis-py or Celery, set up for Sentinel. `sentinel_python.py redis-py|celery HOST:PORT...`: see
 test_sentinel_clients.py."""
 
 import sys
@@ -8,11 +8,11 @@ import celery
 import kombu.exceptions
 import redis.sentinel
 
-library, *ports = sys.argv[1:]
+library, *addresses = sys.argv[1:]
 TIMEOUTS = {"socket_timeout": 0.5, "socket_connect_timeout": 0.5}
-sentinels = [("127.0.0.1", int(port)) for port in ports]
+sentinels = [(address.split(":")[0], int(address.split(":")[1])) for address in addresses]
 master = redis.sentinel.Sentinel(sentinels, **TIMEOUTS).master_for("mymaster")
-app = celery.Celery(broker=";".join(f"sentinel://127.0.0.1:{port}" for port in ports))
+app = celery.Celery(broker=";".join(f"sentinel://{address}" for address in addresses))
 app.conf.broker_transport_options = {"master_name": "mymaster", **TIMEOUTS}
 
 

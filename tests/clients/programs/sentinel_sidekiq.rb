@@ -1,8 +1,8 @@
-# Sidekiq, set up for Sentinel. `sentinel_sidekiq.rb PORT...`: see test_sentinel_clients.py.
+# Sidekiq, set up for Sentinel. `sentinel_sidekiq.rb HOST:PORT...`: see test_sentinel_clients.py.
 require "sidekiq"
 
 Redis.silence_deprecations = true # Debian's Sidekiq is older than its redis-rb
-sentinels = ARGV.map { |port| { host: "127.0.0.1", port: port.to_i } }
+sentinels = ARGV.map { |address| address.split(":") }.map { |host, port| { host: host, port: port.to_i } }
 Sidekiq.configure_client do |config|
   config.redis = { url: "redis://any", sentinels: sentinels, role: :master, timeout: 0.5 }
 end
