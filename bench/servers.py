@@ -245,7 +245,3 @@ def cluster_target(cluster: torc_cluster.Cluster, direct: bool = False) -> Targe
     return Target([node.process for node in nodes],
                   [(node.host, node.direct_port if direct else node.port) for node in nodes],
                   ["--mode", "direct"] if direct else [])
-
-
-def run_bench(server: Target, *arguments: object) -> Figures:
-    return server.bench(*arguments)
