@@ -15,7 +15,7 @@ struct program {
 static const struct program programs[] = {
     {"bullmq", "bull:", {"bull:"}},
     {"rq", "rq:", {"rq:"}},
-    {"dramatiq", "dramatiq:", {"dramatiq:"}},
+    {"dramatiq", "dramatiq:", {"dramatiq"}}, /* its script declares the key of that name */
     {"celery", CELERY_BINDING, {"_kombu.", "unacked"}},
     {"sidekiq", "stat:processed", {"queue", "schedule", "retry", "dead", "processes", "stat:"}},
 };
@@ -129,7 +129,7 @@ void group_hints_write(const struct group_hints *hints, struct buf *out)
     bool written[GROUP_HINTS_MAX] = {0};
     if (hints->count > 0) {
         buf_append_text(out, "these look like queues; in a key group they are faster, and never "
-                             "evicted. Before the import:\n");
+                             "evicted. Before the import, with the same -s:\n");
     }
     for (size_t i = 0; i < hints->count; i++) {
         const char *program = hints->items[i].program;

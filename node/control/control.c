@@ -96,7 +96,7 @@ void control_adopt_view(struct control *control, const struct view *view)
     if (view_was_removed(view, &node->id)) {
         log_error(&node->log,
                   "this node was removed from the cluster: stopping. To have the machine "
-                  "join anew, empty its --state-dir");
+                  "join again, empty its --state-dir");
         control->exit_code = TORC_EINVAL;
         node_stop(node);
     }

@@ -149,7 +149,7 @@ static bool fits(const struct control *control, const struct view *view,
     }
     if (view_was_removed(view, &node->id)) {
         log_error(&node->log,
-                  "this node was removed from the cluster; to have the machine join anew, empty "
+                  "this node was removed from the cluster; to have the machine join again, empty "
                   "its state directory %s",
                   node->config.state_dir);
         return false;

@@ -432,7 +432,7 @@ const char *snapshot_begin(struct node *node, const struct snapshot_terms *terms
     if (view == NULL || view->epoch != terms->epoch || terms->reader >= view->node_count ||
         atomic_load(&node->unserved_slots) > 0) {
         view_release(view);
-        return "slots are changing hands";
+        return "slots are changing their primary";
     }
     const uint64_t now_ms = clock_monotonic_ms();
     spin_lock(&snapshot->lock);

@@ -4,7 +4,7 @@
 
 const struct command persistence_rows[] = {
     {"bgrewriteaof", 1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, bgrewriteaof_command,
-     "Has all nodes write their keys anew, and delete their older files.", "1.0.0", "O(1)", NULL},
+     "Rewrites the data files of all nodes.", "1.0.0", "O(1)", NULL},
     {"bgsave", -1, ADMIN, ROUTE_LOCAL, NO_KEY, GROUP_SERVER, bgsave_command,
      "Has the cluster's keys saved to disk, without waiting for it.", "1.0.0", "O(1)",
      .syntax = "[SCHEDULE]"},

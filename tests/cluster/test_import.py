@@ -231,7 +231,7 @@ def test_a_dry_run_names_the_prefixes_of_queues(source, target):
     commands = [shlex.split(line) for line in out.splitlines() if line.startswith("  torc-ring group add ")]
     assert all(words[-1] == "--keep" for words in commands)
     assert {words[3]: set(words[4:-1]) for words in commands} == {
-        "bullmq": {"bull:"}, "rq": {"rq:"}, "dramatiq": {"dramatiq:"}, "orders": {"orders:"},
+        "bullmq": {"bull:"}, "rq": {"rq:"}, "dramatiq": {"dramatiq"}, "orders": {"orders:"},
         "celery": {"_kombu.", "unacked", "celery"}, "annsjobs": {"Ann's $(jobs):"},
         "sidekiq": {"queue", "schedule", "retry", "dead", "processes", "stat:"}}
 
