@@ -101,7 +101,7 @@ def test_the_listed_log_lines_are_those_of_the_node():
 
 
 def test_the_listed_options_of_config_set_are_those_of_the_code():
-    options = {option.split('"')[0]: option
+    options = {option.split('"')[0]: option.split("\n};")[0]
                for option in sources("node/config/config_table_*.c").split('{.name = "')[1:]}
     shared = {name for name, option in options.items() if ".shared = true" in option}
     shared.add("requirepass")  # changes a user, and users belong to the cluster
