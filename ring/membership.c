@@ -760,8 +760,10 @@ struct view *membership_next(const struct membership_input *input)
     }
     bool settled = is_settled(input);
     bool changed = update_nodes(input, next);
-    changed =
-        changed || persistence_grant(&next->persistence, &input->persistence, next->epoch + 1);
+    /* It is switched on only when settled: by then all connections carry the counter of cuts. */
+    const bool may_persist = settled || persistence_is_on(&next->persistence);
+    changed = changed || (may_persist && persistence_grant(&next->persistence, &input->persistence,
+                                                           next->epoch + 1));
     /* Owners change for one reason at a time: who leads is then known to whoever takes over. */
     if (!changed && input->view->changing) {
         changed = turn_back(input, next) || move_slots(input, next);

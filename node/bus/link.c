@@ -117,6 +117,7 @@ static void finish(struct link *link, struct link_request *request, int result,
 static void link_break(struct link *link, int result)
 {
     transport_close(&link->transport);
+    trunks_note_closed(link->node, &link->is_bare);
     link->state = LINK_IDLE;
     link->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
     buf_reset(&link->in, 0);
@@ -171,7 +172,8 @@ static int link_connect(struct link *link)
                           .node_id = link->node->id,
                           .incarnation = link->node->incarnation};
     view_release(view);
-    if (trunks_connect(link->trunks, link->peer, &link->transport, &link_owner, link) != TORC_OK) {
+    if (trunks_connect(link->trunks, link->peer, &link->transport, &link_owner, link,
+                       &link->is_bare) != TORC_OK) {
         link->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
         return TORC_ECONNECT;
     }
@@ -535,7 +537,8 @@ bool link_crashed_peer(const struct link *link, const struct link_request *reque
 
 void link_expire(struct link *link, uint64_t now_ms)
 {
-    if (link->state == LINK_OPEN && is_outdated(link)) {
+    if ((link->state == LINK_OPEN && is_outdated(link)) ||
+        trunks_replace_bare(link->node, link->is_bare)) {
         link_break(link, TORC_ECLOSED);
         return;
     }

@@ -60,6 +60,7 @@ struct link {
     struct trunks *trunks;
     struct transport transport;
     enum link_state state;
+    bool is_bare; /* see trunks_connect */
     struct buf in;
     struct buf greeting; /* sent first; `out` is sent once the peer has answered it */
     struct buf out;

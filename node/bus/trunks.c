@@ -237,18 +237,31 @@ static struct trunk_connection *find(const struct trunks *trunks, const struct p
     return found;
 }
 
+bool trunks_replace_bare(const struct node *node, bool is_bare)
+{
+    return is_bare && node_feature_level(node) >= LEVEL_TRUNKS;
+}
+
+void trunks_note_closed(struct node *node, bool *is_bare)
+{
+    if (*is_bare) {
+        atomic_fetch_sub(&node->bare_links, 1);
+        *is_bare = false;
+    }
+}
+
 int trunks_connect(struct trunks *trunks, struct peer *peer, struct transport *transport,
-                   const struct transport_owner *owner, void *context)
+                   const struct transport_owner *owner, void *context, bool *is_bare)
 {
     struct gossip_address address;
     if (!peer_address(peer, &address)) {
         return TORC_ECONNECT;
     }
     if (trunks->accept == NULL || node_feature_level(trunks->node) < LEVEL_TRUNKS) {
-        if (trunks->accept != NULL) {
-            atomic_store(&trunks->node->has_bare_links, true);
-        }
-        return dial(trunks, &address, transport, owner, context);
+        const int result = dial(trunks, &address, transport, owner, context);
+        *is_bare = result == TORC_OK && trunks->accept != NULL;
+        atomic_fetch_add(&trunks->node->bare_links, *is_bare);
+        return result;
     }
     struct trunk_connection *connection = find(trunks, peer, &address);
     connection = connection != NULL ? connection : open_trunk(trunks, peer, &address);

@@ -28,9 +28,13 @@ struct trunks {
 };
 
 /* Opens `transport` to the peer's bus: as a channel, or with a socket of its own if the cluster has
- * nodes without trunks. 0 or TORC_ECONNECT. */
+ * nodes without trunks. Then it sets *is_bare, and the owner calls the next two. 0 or
+ * TORC_ECONNECT. */
 int trunks_connect(struct trunks *trunks, struct peer *peer, struct transport *transport,
-                   const struct transport_owner *owner, void *context) TORC_MUST_USE;
+                   const struct transport_owner *owner, void *context, bool *is_bare) TORC_MUST_USE;
+/* True if such a socket must make way for a channel, since all nodes have trunks now. */
+bool trunks_replace_bare(const struct node *node, bool is_bare);
+void trunks_note_closed(struct node *node, bool *is_bare);
 /* Takes over a socket whose hello has asked for a trunk, with its codec; that may be NULL. */
 void trunks_accept(struct trunks *trunks, struct peer *peer, const struct hello *hello, int fd,
                    struct transport_codec *codec);

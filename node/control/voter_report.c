@@ -67,6 +67,7 @@ static void look(struct control *control, uint64_t now_ms)
             atomic_store(&node->workers[i]->refills->due, true);
         }
     } else if (!complete && state.unready + state.busy == 0 && follow_groups(node) &&
+               !trunks_replace_bare(node, atomic_load(&node->bare_links) > 0) &&
                atomic_load(&node->forwarding) != FORWARD_LATER &&
                persistence_may_complete(control)) {
         report->complete_epoch = epoch;

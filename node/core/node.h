@@ -182,7 +182,7 @@ struct node {
     _Atomic uint64_t pause_all_until_ms;
     _Atomic uint64_t snapshot_cut; /* of the snapshot that runs; 0 = none */
     struct cuts cuts;
-    _Atomic bool has_bare_links; /* a worker has connected without a trunk, which carries `cuts` */
+    _Atomic uint32_t bare_links; /* of workers: connections without a trunk, which carries `cuts` */
     _Atomic uint64_t queue_warning_due_ms; /* see memory/evict.c; wall clock */
     _Atomic uint64_t http_warning_due_ms;  /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes;  /* times it learned of new users or limits late */

@@ -108,8 +108,9 @@ void torc_export_begin_command(struct call *call)
         call_reply_syntax_error(call);
         return;
     }
-    if (atomic_load(&node->has_bare_links)) {
-        reply_error(call->reply, "ERR it has run beside a node of release 0.1.0: restart it once");
+    if (atomic_load(&node->bare_links) > 0) {
+        reply_error(call->reply,
+                    "TRYAGAIN it is replacing the connections from before the upgrade");
         return;
     }
     const char *refusal =

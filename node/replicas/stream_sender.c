@@ -24,6 +24,7 @@ struct stream_sender {
     struct replica_stream *stream; /* the stream that the connection is for */
     enum sender_state state;
     bool replica_is_full; /* it counts in the ledger */
+    bool is_bare;         /* see trunks_connect */
     struct transport transport;
     struct buf in;
     struct buf out; /* the hello */
@@ -57,6 +58,7 @@ static void sender_close(struct stream_sender *sender)
 {
     note_full(sender, false); /* the replica says it again on the next connection */
     transport_close(&sender->transport);
+    trunks_note_closed(sender->worker->node, &sender->is_bare);
     sender->state = SENDER_IDLE;
     sender->retry_at_ms = clock_monotonic_ms() + RECONNECT_DELAY_MS;
     buf_reset(&sender->in, 0);
@@ -81,7 +83,7 @@ static void sender_connect(struct stream_sender *sender, uint64_t now_ms)
         return;
     }
     if (trunks_connect(&sender->worker->links->trunks, sender->peer, &sender->transport,
-                       &sender_owner, sender) != TORC_OK) {
+                       &sender_owner, sender, &sender->is_bare) != TORC_OK) {
         sender->retry_at_ms = now_ms + RECONNECT_DELAY_MS;
         return;
     }
@@ -154,7 +156,7 @@ void stream_sender_poll(struct stream_sender *sender, uint64_t now_ms)
         atomic_load_explicit(&stream->lazy, memory_order_relaxed)) {
         return;
     }
-    if (stream != sender->stream) {
+    if (stream != sender->stream || trunks_replace_bare(sender->worker->node, sender->is_bare)) {
         if (sender->state != SENDER_IDLE) {
             sender_close(sender);
         }
