@@ -22,6 +22,7 @@
 #define RETRY_MS_MAX 8000
 #define SEGMENTS_MAX 16 /* each start adds one; then a new generation replaces them */
 #define IDLE_LOOK_NS 1000000
+#define HANGS_LEASES 4 /* for one step of the writer */
 #ifndef DISK_GENERATION_BYTES_MIN
 #define DISK_GENERATION_BYTES_MIN (32u * 1024 * 1024)
 #endif
@@ -140,6 +141,14 @@ bool persistence_is_established(struct persistence_driver *driver)
              !withholds(&driver->node->disk)));
 }
 
+/* Disk lock held. With `always` the queue is bounded as a stream is: by refusing writes. */
+static void limit_queue(struct disk *disk)
+{
+    if (disk_gates(disk) || disk->log->queued == 0 || disk->log->queued_max == UINT64_MAX) {
+        disk->log->queued_max = disk_gates(disk) ? UINT64_MAX : DISK_QUEUE_BYTES_MAX;
+    }
+}
+
 /* Only while the writer is idle is the next segment's number known. */
 static void open_log(struct persistence_driver *driver)
 {
@@ -148,7 +157,7 @@ static void open_log(struct persistence_driver *driver)
     driver->is_open = driver->report.is_idle && disk->log->queued == 0 &&
                       driver->report.manifest.on_epoch == driver->orders.on_epoch;
     if (driver->is_open) {
-        disk->log->queued_max = DISK_QUEUE_BYTES_MAX;
+        limit_queue(disk);
         disk_log_open(disk->log, driver->report.manifest.last + 1);
         driver->era = disk->log->era;
     }
@@ -190,6 +199,7 @@ static bool is_broken(struct persistence_driver *driver)
 {
     struct disk *disk = &driver->node->disk;
     spin_lock(&disk->lock);
+    limit_queue(disk);
     const bool broken = driver->is_open && !disk->log->is_open;
     spin_unlock(&disk->lock);
     return broken || driver->report.error_count != driver->errors_seen;
@@ -286,8 +296,13 @@ bool persistence_may_complete(struct control *control)
 bool persistence_steps_down(const struct control *control)
 {
     const struct persistence_driver *driver = control->persistence;
-    return mode_of(driver) == PERSIST_ALWAYS && driver->is_failing && is_up(driver) &&
-           driver->is_spare;
+    if (mode_of(driver) != PERSIST_ALWAYS || !is_up(driver) || !driver->is_spare) {
+        return false;
+    }
+    const uint64_t since_ms = driver->report.busy_since_ms;
+    return driver->is_failing ||
+           (since_ms != 0 &&
+            clock_monotonic_ms() > since_ms + HANGS_LEASES * (uint64_t)driver->view->lease_ms);
 }
 
 bool persistence_is_recovering(const struct control *control)

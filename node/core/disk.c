@@ -7,6 +7,7 @@ void disk_unlock(struct disk *disk)
     const bool gates = disk_gates(disk);
     disk->withholds = disk->withholds || (gates && disk->log->is_broken);
     atomic_store_explicit(&disk->listens, disk->log->is_open || gates, memory_order_relaxed);
+    atomic_store_explicit(&disk->stream->backlog_size, disk->log->queued, memory_order_relaxed);
     spin_unlock(&disk->lock);
 }
 
@@ -18,6 +19,9 @@ uint64_t disk_add(struct disk *disk, const struct op *op, enum disk_cause cause)
     }
     struct disk_batch *large = op_size(op) >= LARGE_OP_SIZE ? disk_batch_create(op) : NULL;
     spin_lock(&disk->lock);
+    if (large != NULL && op_size(op) > disk->log->queued_max / 4) {
+        disk->log->queued_max += 2 * op_size(op); /* until the queue is empty: see limit_queue */
+    }
     disk_log_add(disk->log, op, cause, &large);
     const uint64_t position = disk->log->position;
     const bool is_due =

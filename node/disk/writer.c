@@ -12,8 +12,9 @@
 #include <string.h>
 
 #ifndef DISK_SYNC_BYTES
-#define DISK_SYNC_BYTES (4u * 1024 * 1024) /* at most so much is unsynced, so each sync is short   \
-                                            */
+#define DISK_SYNC_BYTES                                                                            \
+    (4u * 1024 * 1024) /* at most so much is unsynced, so each sync is short                       \
+                        */
 #endif
 #ifndef DISK_ROOM_KEPT
 #define DISK_ROOM_KEPT (8u * 1024 * 1024) /* for the node's votes and settings */
@@ -293,7 +294,7 @@ static int write_queue(struct disk_files *files, bool wants_sync)
         spin_lock(&disk->lock);
         was_crowded = was_crowded || disk->log->queued >= CHECKPOINT_QUEUE_BYTES;
         batch = disk_log_give_back(disk->log, batch);
-        spin_unlock(&disk->lock);
+        disk_unlock(disk);
         disk_batch_destroy(batch);
         batch = next;
     }

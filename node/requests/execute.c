@@ -167,6 +167,11 @@ static inline __attribute__((always_inline)) bool refuse_write(const struct slot
     if ((call->command->flags & COMMAND_WRITE) == 0) {
         return false;
     }
+    if (TORC_UNLIKELY(slot->copy.disk != NULL) &&
+        atomic_load(&slot->copy.disk->stream->backlog_size) > STREAM_BACKLOG_SIZE_MAX) {
+        reply_error(call->reply, "TRYAGAIN the disk is too far behind");
+        return true;
+    }
     if (TORC_UNLIKELY(replicas_overloaded(slot))) {
         reply_error(call->reply, "TRYAGAIN a replica of slot %u is too far behind",
                     slot->copy.index);

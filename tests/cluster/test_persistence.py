@@ -7,7 +7,7 @@ from persisted import (MODES, Bank, arguments, contents, data_files, fill, kill_
                        setting, start, start_all, stop_all, is_ready)
 from released import COMMITS, NEW, each_of, released
 from ring_tool import well
-from torc_cluster import wait_until
+from torc_cluster import encode, wait_until
 
 
 @pytest.mark.parametrize("count", [1, 3])
@@ -61,6 +61,16 @@ def test_nodes_that_stop_one_after_the_other_lose_nothing(new_cluster):
     assert cluster[1].terminate(40) == 0 and cluster[0].terminate(40) == 0
     start_all(cluster)
     assert contents(cluster[2]) == written
+
+
+@pytest.mark.parametrize("mode", ["everysec", "always"])
+def test_a_value_that_is_larger_than_the_queue_is_no_failure_of_the_disk(new_cluster, mode):
+    cluster = persisting(new_cluster, 1, mode)
+    with cluster[0].raw(limit=60) as raw:
+        raw.send(encode("SET", "{a}large", b"x" * (80 << 20)) + encode("INCR", "{a}count") * 200)
+        assert [raw.reply() for _ in range(201)][1:] == list(range(1, 201))
+    ok(cluster[0], "SAVE")
+    assert "cannot write" not in cluster[0].log()
 
 
 def test_without_persistence_nothing_is_written(new_cluster):
