@@ -2,7 +2,6 @@
 
 #include "base/error.h"
 #include "node/control/control.h"
-#include "node/control/persistence.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
@@ -204,6 +203,15 @@ bool find_members_is_alone(struct control *control)
            count_missing(control) == count_others(control);
 }
 
+/* True if the voters have taken this run of the node into a view, so it has reached them. */
+static bool is_syncing(const struct control *control)
+{
+    const struct view *view = quorum_view(control->quorum);
+    const int self = view_find(view, &control->node->id);
+    return self >= 0 && view->nodes[self].status == NODE_SYNCING &&
+           view->nodes[self].incarnation == control->node->incarnation;
+}
+
 /* Counts who is missing, and decides how often the seeds are asked. */
 static void look(struct control *control, uint64_t now_ms)
 {
@@ -220,8 +228,8 @@ static void look(struct control *control, uint64_t now_ms)
     }
     control->search_period_ms = ALONE_PERIOD_MS;
     control->introduce_at_ms = 0; /* their names may lead somewhere else by now */
-    /* A node that recovers has no lease, however many it hears. */
-    if (persistence_is_recovering(control) && 2 * missing <= count_others(control)) {
+    /* Until it is up a node has no lease, however many it hears. To load files may take long. */
+    if (is_syncing(control) && 2 * missing <= count_others(control)) {
         control->alone_say_ms = now_ms + ALONE_SAY_MS;
     }
     if (now_ms >= control->alone_say_ms && !twins_is_replaced(control)) {

@@ -111,7 +111,7 @@ static void *help(void *context)
     struct helpers *helpers = self->node->helpers;
     const unsigned index = index_of(self);
     thread_set_name("torc-helper");
-    thread_set_background();
+    bool is_background = false;
     void *signal_stack = signals_stack_create();
     uint64_t progress = 0; /* between tasks the watchdog sees 0, and does not watch */
     pthread_mutex_lock(&helpers->lock);
@@ -134,6 +134,11 @@ static void *help(void *context)
         *waiting = *waiting || waits;
         helpers->endless += endless;
         pthread_mutex_unlock(&helpers->lock);
+        /* A priority cannot be raised again, and loading files must not give way to anything. */
+        if (!is_background && !atomic_load(&self->node->disk.is_recovering)) {
+            thread_set_background();
+            is_background = true;
+        }
         atomic_store(&self->activity.progress, progress + 1);
         (void)worker_take_view(self); /* a helper has no requests in flight */
         worker_begin(self);

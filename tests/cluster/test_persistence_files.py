@@ -227,7 +227,7 @@ def write_until_failing(node, through):
 
 
 @pytest.mark.parametrize("mode", ["everysec", "always"])
-def test_a_full_disk_of_the_only_copy_is_loud_and_heals(new_cluster, small_disk, mode):
+def test_a_full_disk_of_the_only_copy_is_loud_and_heals(small_disk, new_cluster, mode):
     cluster = persisting(new_cluster, 1, mode, "--data-dir", small_disk.folder)
     node = cluster[0]
     small_disk.fill()
@@ -250,7 +250,7 @@ def test_a_full_disk_of_the_only_copy_is_loud_and_heals(new_cluster, small_disk,
     assert ok(node, "GET", "key") == b"2"
 
 
-def test_with_always_the_others_take_the_slots_of_a_full_disk(new_cluster, small_disk):
+def test_with_always_the_others_take_the_slots_of_a_full_disk(small_disk, new_cluster):
     cluster = persisting(new_cluster, 2, "always", room=3)
     node = cluster.add("--data-dir", small_disk.folder)
     cluster.wait_formed()

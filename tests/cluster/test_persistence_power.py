@@ -22,6 +22,7 @@ ROUNDS = int(os.environ.get("TORC_POWER_CUTS", "2"))
 
 @pytest.fixture
 def move_to_disks(tmp_path):
+    """Named before new_cluster, so that the disks outlast the nodes."""
     disks = []
 
     def move(cluster):
@@ -51,7 +52,7 @@ def cut_power(cluster, disks):
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_the_cluster_comes_back_to_one_moment(new_cluster, move_to_disks, mode):
+def test_the_cluster_comes_back_to_one_moment(move_to_disks, new_cluster, mode):
     """The pauses only choose where the cut falls: in a round of syncs, a checkpoint or a recovery."""
     choice = random.Random(f"{SEED}/{mode}")
     cluster = persisting(new_cluster, 3, mode, "--snapshot-every", 1)
