@@ -23,6 +23,7 @@ void command_stats_restart(struct command_stats *stats)
         struct command_cost *cost = stats->cost[i];
         command_stats_time_next(stats, i);
         if (cost != NULL) {
+            cost->inner_uses = 0;
             cost->first_calls = cost->timed_calls = stat_read(&stats->counts[i].calls);
         }
     }
@@ -75,6 +76,28 @@ uint64_t command_stats_time(struct command_stats *stats, const struct command *c
     atomic_store_explicit(&count->timed_at, calls + next_weight(calls - cost->first_calls, time_ns),
                           memory_order_relaxed);
     return weight;
+}
+
+uint64_t command_stats_inner_ns(struct command_stats *stats, const struct command *command)
+{
+    struct command_cost *cost =
+        atomic_load_explicit(&stats->cost[command->number], memory_order_relaxed);
+    if (cost == NULL || cost->inner_uses == 0) {
+        return 0;
+    }
+    cost->inner_uses--;
+    return cost->inner_ns;
+}
+
+void command_stats_time_inner(struct command_stats *stats, const struct command *command,
+                              uint64_t time_ns)
+{
+    struct command_cost *cost = cost_of(stats, command);
+    if (cost != NULL) {
+        cost->inner_ns = time_ns;
+        cost->inner_uses =
+            next_weight(stat_read(&stats->counts[command->number].calls), time_ns) - 1u;
+    }
 }
 
 void command_stats_failed(struct command_stats *stats, const struct command *command)

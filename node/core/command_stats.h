@@ -32,6 +32,8 @@ struct command_cost {
     _Atomic uint64_t latency[LATENCY_BUCKETS]; /* number of calls that took so long */
     uint64_t timed_calls;                      /* number of calls before the last timed one */
     uint64_t first_calls; /* number of calls when the first ones began to be timed */
+    uint64_t inner_ns;    /* the last time of a call inside a transaction or script, */
+    unsigned inner_uses;  /* and how many more of those it stands for */
 };
 
 #define ERROR_NAMES_MAX 128 /* as in Redis */
@@ -88,6 +90,11 @@ static inline void command_stats_called(struct command_stats *stats, const struc
  * number of calls that it stands for. */
 uint64_t command_stats_time(struct command_stats *stats, const struct command *command,
                             uint64_t time_ns, bool keep);
+/* Calls inside transactions and scripts are sampled too. Returns the time that stands for the next
+ * one; 0: time it, and call command_stats_time_inner. */
+uint64_t command_stats_inner_ns(struct command_stats *stats, const struct command *command);
+void command_stats_time_inner(struct command_stats *stats, const struct command *command,
+                              uint64_t time_ns);
 void command_stats_failed(struct command_stats *stats, const struct command *command);
 void command_stats_refused(struct command_stats *stats, const struct command *command);
 /* Counts each call with the mean time of those that were timed. This has no influence on which

@@ -32,12 +32,15 @@
 #define UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
 
 /* True if any call of the command may reach `slow_us`, so that a sample would miss slow ones. A
- * worker hands long commands on keys to a helper: see call_defer. */
+ * worker hands long commands on keys to a helper (see call_defer), and long scripts too. EXEC only
+ * hands its commands on. */
 static bool may_be_slow(const struct worker *worker, const struct command *command,
                         uint64_t slow_us)
 {
-    const bool unbounded = (command->flags & COMMAND_BATCH) != 0 ||
-                           (command->first_key == 0 && (command->flags & COMMAND_FAST) == 0);
+    const unsigned flags = command->flags;
+    const bool unbounded =
+        (flags & (COMMAND_SCRIPT | COMMAND_IN_MULTI)) == 0 &&
+        ((flags & COMMAND_BATCH) != 0 || (command->first_key == 0 && (flags & COMMAND_FAST) == 0));
     return slow_us != CONFIG_OFF && (worker->is_helper || unbounded || slow_us < UNDEFERRED_US_MAX);
 }
 

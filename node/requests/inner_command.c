@@ -76,10 +76,18 @@ void inner_command_run_tallied(struct call *call, struct call_tally *tally,
 {
     const struct reply_writer before = *reply;
     const size_t at = buf_size(reply->out);
-    const bool is_timed = call->clock == NULL && call_tally_is_due(tally, command);
-    const uint64_t started_ns = is_timed ? clock_monotonic_ns() : 0;
+    struct command_stats *stats = &call->worker->command_stats;
+    const bool needs_time = call->clock == NULL && call_tally_is_due(tally, command);
+    /* What a helper executes may take any time, so an earlier call says nothing about it. */
+    uint64_t time_ns =
+        needs_time && !call->worker->is_helper ? command_stats_inner_ns(stats, command) : 0;
+    const uint64_t started_ns = needs_time && time_ns == 0 ? clock_monotonic_ns() : 0;
     inner_command_run(call, command, argv, argc, reply, may_defer);
-    call_tally_called(tally, command, is_timed ? clock_monotonic_ns() - started_ns : 0);
+    if (started_ns != 0) {
+        time_ns = clock_monotonic_ns() - started_ns;
+        command_stats_time_inner(stats, command, time_ns);
+    }
+    call_tally_called(tally, command, time_ns);
     if (reply->errors != before.errors && buf_size(reply->out) > at &&
         buf_head(reply->out)[at] == '-') {
         call_tally_failed(tally, command,

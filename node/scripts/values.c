@@ -10,10 +10,14 @@
 /* The number in a line, with the position behind it. */
 static int64_t read_line_number(const char **at)
 {
-    const char *end = strchr(*at, '\r');
-    const int64_t number = strtoll(*at, NULL, 10);
-    *at = end + 2;
-    return number;
+    const bool negative = **at == '-';
+    const char *digit = *at + negative;
+    uint64_t number = 0;
+    for (; *digit != '\r'; digit++) {
+        number = 10 * number + (uint64_t)(*digit - '0');
+    }
+    *at = digit + 2;
+    return (int64_t)(negative ? 0 - number : number);
 }
 
 /* Puts the rest of a line on the stack. */

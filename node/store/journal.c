@@ -9,7 +9,8 @@
 
 #include <stdlib.h>
 
-#define LOOK_BACK 16 /* notes that are searched for one that makes another needless */
+#define OVERWRITTEN_SIZE_MAX 128 /* of key and value */
+#define LOOK_BACK 16             /* notes that are searched for one that makes another needless */
 
 struct keyspace_journal {
     struct note *last;
@@ -87,15 +88,15 @@ static void note_absence(struct keyspace *keys, struct bytes key, uint64_t hash)
     (void)add_note(keys, NOTE_DELETE, key, hash, NOTE_NOTHING, NOTE_NOTHING);
 }
 
-/* Takes out what the key holds. False if it is absent. */
-static bool take(struct keyspace *keys, struct bytes key, uint64_t hash)
+/* Moves the object at that place into a note, or a copy of it. False if there is none. */
+static bool put_aside(struct keyspace *keys, struct place place, uint64_t hash, bool stays)
 {
-    uint64_t expire_at_ms;
-    struct object *object = keyspace_find_with_expiry(keys, key, hash, &expire_at_ms);
+    struct object *object = place_object(place);
     if (object == NULL) {
         return false;
     }
-    keyspace_take_out(keys, keyspace_place(keys, key, hash), hash);
+    const uint64_t expire_at_ms = object_expires(object) ? place_expire_at_ms(place) : 0;
+    object = stays ? journal_must(object_clone(object)) : keyspace_take_out(keys, place, hash);
     note_object(keys, object, hash, expire_at_ms);
     return true;
 }
@@ -105,15 +106,22 @@ bool journal_replace(struct keyspace *keys, struct bytes key, uint64_t hash)
     if (is_covered(keys, key, hash)) {
         return false;
     }
-    if (!take(keys, key, hash)) {
+    /* A short string, such as a counter, stays: it is overwritten in place, and the table is not
+     * changed twice. */
+    const struct place place = keyspace_place(keys, key, hash);
+    const struct object *old = place_object(place);
+    const bool stays = old != NULL && object_type(old) == OBJECT_STRING &&
+                       key.size + object_value(old).size <= OVERWRITTEN_SIZE_MAX;
+    if (!put_aside(keys, place, hash, stays)) {
         note_absence(keys, key, hash);
     }
-    return true;
+    return !stays;
 }
 
 bool journal_delete(struct keyspace *keys, struct bytes key, uint64_t hash)
 {
-    return !is_covered(keys, key, hash) && take(keys, key, hash);
+    return !is_covered(keys, key, hash) &&
+           put_aside(keys, keyspace_place(keys, key, hash), hash, false);
 }
 
 void journal_renamed(struct keyspace *keys, struct bytes key, struct bytes to_key)

@@ -16,6 +16,7 @@ struct span {
     const char *kept; /* NULL: see `offset` */
 };
 
+#define FIRST_BYTES 768  /* of room in the two large lists, so that few commands need no more */
 #define POSTPONED_HEAD 2 /* arguments that are copied at once: those of EVALSHA are replaced */
 
 /* A command with so many arguments that they got no spans when it was queued. */
@@ -89,10 +90,12 @@ static void add(struct transaction *transaction, struct buf *list, struct bytes 
     buf_append(list, &span, sizeof(span));
 }
 
-static void add_number(struct transaction *transaction, struct buf *list, size_t number)
+static struct span keep_number(struct transaction *transaction, size_t number)
 {
     char text[NUMBER_INT64_SIZE];
-    add(transaction, list, (struct bytes){text, format_uint64(text, number)});
+    const struct span span = {buf_size(&transaction->bytes), format_uint64(text, number), NULL};
+    buf_append(&transaction->bytes, text, span.size);
+    return span;
 }
 
 /* Appends a command behind its number of arguments. Returns where the spans of the arguments are;
@@ -107,8 +110,9 @@ static const struct span *add_command(struct transaction *transaction, const str
     for (size_t i = 0; i < argc; i++) {
         size += is_copied(kept, argv[i], borrowed_min) ? argv[i].size : 0;
     }
-    if (buf_reserve(bytes, size) != TORC_OK ||
-        buf_reserve(list, (argc + 1) * sizeof(struct span)) != TORC_OK) {
+    const size_t spare = transaction->command_count == 0 ? FIRST_BYTES : 0;
+    if (buf_reserve(bytes, size + spare) != TORC_OK ||
+        buf_reserve(list, (argc + 1) * sizeof(struct span) + spare) != TORC_OK) {
         return NULL;
     }
     struct span *spans = (struct span *)(void *)buf_tail(list);
@@ -178,7 +182,8 @@ int transaction_postpone(struct transaction *transaction, const struct command *
                          struct argument_list *arguments, const struct bytes *last)
 {
     struct buf *list = &transaction->commands;
-    add_number(transaction, list, arguments->count + (last != NULL));
+    const struct span count = keep_number(transaction, arguments->count + (last != NULL));
+    buf_append(list, &count, sizeof(count));
     for (size_t i = 0; i < POSTPONED_HEAD; i++) {
         add(transaction, list, arguments->items[i]);
     }
@@ -334,29 +339,24 @@ struct bytes *transaction_arguments(struct transaction *transaction, const char 
         insert_postponed(transaction, true);
         insert_postponed(transaction, false);
     }
-    struct buf numbers = {0}; /* behind everything else, so that they last as long */
     const size_t keys = buf_size(&transaction->keys) / sizeof(struct span);
-    add_number(transaction, &numbers, keys + transaction->watched_count);
-    add_number(transaction, &numbers, transaction->watched_count);
+    const struct span counts[] = {keep_number(transaction, keys + transaction->watched_count),
+                                  keep_number(transaction, transaction->watched_count)};
     const size_t most = 3 + keys + 3 * transaction->watched_count +
                         buf_size(&transaction->commands) / sizeof(struct span);
-    struct bytes *argv =
-        numbers.failed || result_of(transaction) != TORC_OK ? NULL : malloc(most * sizeof(*argv));
+    struct bytes *argv = result_of(transaction) != TORC_OK ? NULL : malloc(most * sizeof(*argv));
     if (argv != NULL) {
-        struct bytes counts[2];
-        (void)take(transaction, &numbers, counts);
         argv[0] = bytes_of(name);
-        argv[1] = counts[0];
+        argv[1] = bytes_of_span(transaction, &counts[0]);
         *argc = 2 + take(transaction, &transaction->keys, argv + 2);
         const size_t watches = *argc + transaction->watched_count + 1;
         (void)take(transaction, &transaction->watched, argv + watches);
         for (size_t i = 0; i < transaction->watched_count; i++) {
             argv[(*argc)++] = argv[watches + 2 * i]; /* they have to be in the same slot */
         }
-        argv[*argc] = counts[1];
+        argv[*argc] = bytes_of_span(transaction, &counts[1]);
         *argc = watches + 2 * transaction->watched_count;
         *argc += take(transaction, &transaction->commands, argv + *argc);
     }
-    buf_deinit(&numbers);
     return argv;
 }

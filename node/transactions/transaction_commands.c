@@ -84,7 +84,7 @@ static const char *find_fault(const struct node *node, const struct transaction 
 
 static bool is_by_name(const struct command *command)
 {
-    return strncmp(command->name, "evalsha", 7) == 0;
+    return (command->flags & COMMAND_SCRIPT) != 0 && strncmp(command->name, "evalsha", 7) == 0;
 }
 
 /* The caller's name follows the arguments of a script. EVALSHA becomes EVAL, because the node that
@@ -221,7 +221,8 @@ static bool selects(const struct node *node, const struct session *session,
                     const struct command *command, const struct bytes *argv, uint16_t *database)
 {
     int64_t number;
-    if (strcmp(command->name, "select") != 0 || !parse_int64(argv[1], &number) || number < 0 ||
+    if (command->first_key != 0 || strcmp(command->name, "select") != 0 ||
+        !parse_int64(argv[1], &number) || number < 0 ||
         number >= (int64_t)atomic_load(&node->config.databases) ||
         (number != 0 && session->access == ACCESS_DIRECT)) {
         return false;
