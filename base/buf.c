@@ -17,7 +17,9 @@ void buf_init(struct buf *buf)
 
 void buf_deinit(struct buf *buf)
 {
-    free(buf->data);
+    if (buf->data != NULL) { /* most buffers of a transaction or an answer stay empty */
+        free(buf->data);
+    }
     *buf = (struct buf){0};
 }
 
@@ -117,7 +119,9 @@ void buf_append(struct buf *buf, const void *data, size_t size)
 
 void buf_append_consuming(struct buf *buf, const void *data, size_t size)
 {
-    if (buf_reserve(buf, size) == TORC_OK) {
+    if (size < CONSUME_SIZE_MIN) {
+        buf_append(buf, data, size);
+    } else if (buf_reserve(buf, size) == TORC_OK) {
         bytes_consume(buf_tail(buf), data, size);
         buf->end += size;
     }

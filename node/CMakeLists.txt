@@ -49,14 +49,20 @@ add_room(control torc_tracking torc_disk PkgConfig::JANSSON)
 add_room(sentinel torc_control PkgConfig::XXHASH)
 add_room(admin torc_sentinel torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgConfig::JANSSON)
 
-# GET and SET pass through these files, and a canary in each function that takes the address of a local
-# variable would cost them 3 %. Here only functions with an array of characters get one.
+# GET and SET pass through these files.
+set(hot_sources
+  commands/call.c commands/common.c commands/string_get.c commands/string_set.c core/headroom.c
+  core/prefetch.c replicas/copy_adapter.c requests/advance.c requests/dispatch.c requests/execute.c
+  requests/forward.c requests/request.c store/keyspace.c store/object.c)
+# A canary in each function that takes the address of a local variable would cost them 3 %. Here only
+# functions with an array of characters get one.
 if(TORC_HARDEN)
-  set_source_files_properties(
-    commands/call.c commands/common.c core/headroom.c core/prefetch.c replicas/copy_adapter.c
-    requests/advance.c requests/dispatch.c requests/execute.c requests/forward.c requests/request.c
-    store/object.c
-    PROPERTIES COMPILE_OPTIONS -fstack-protector)
+  set_property(SOURCE ${hot_sources} APPEND PROPERTY COMPILE_OPTIONS -fstack-protector)
+endif()
+# GCC clears a struct of 100 bytes with `rep stos`, which takes as long as a lookup to start.
+# Only in a release: clang-tidy, which may read the flags of other builds, does not know the option.
+if(TORC_HARDEN AND CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  set_property(SOURCE ${hot_sources} APPEND PROPERTY COMPILE_OPTIONS -mstringop-strategy=libcall)
 endif()
 
 # The dashboard's files are part of the program.

@@ -169,12 +169,9 @@ uint16_t crc16(struct bytes bytes)
     return (uint16_t)crc;
 }
 
-struct bytes slot_hash_tag(struct bytes key)
+static inline struct bytes tag_or_key(struct bytes key)
 {
-    if (key.size == 0) {
-        return key;
-    }
-    const char *open = memchr(key.data, '{', key.size);
+    const char *open = key.size == 0 ? NULL : memchr(key.data, '{', key.size);
     if (open == NULL) {
         return key;
     }
@@ -186,10 +183,14 @@ struct bytes slot_hash_tag(struct bytes key)
     return (struct bytes){tag, (size_t)(close - tag)};
 }
 
+struct bytes slot_hash_tag(struct bytes key)
+{
+    return tag_or_key(key);
+}
+
 uint16_t slot_of_key(struct bytes key)
 {
-    const bool tagged = key.size > 0 && memchr(key.data, '{', key.size) != NULL;
-    return crc16(tagged ? slot_hash_tag(key) : key) & (SLOT_COUNT - 1);
+    return crc16(tag_or_key(key)) & (SLOT_COUNT - 1);
 }
 
 void slot_make_key(uint16_t slot, char key[SLOT_KEY_SIZE])

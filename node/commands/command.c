@@ -370,7 +370,7 @@ size_t command_keys_end(const struct command *command, const struct bytes *argv,
         return 0;
     }
     size_t step = (size_t)command->key_step;
-    return first + (last - first) / step * step + 1;
+    return step == 1 || last == first ? last + 1 : first + (last - first) / step * step + 1;
 }
 
 size_t command_subcommand_count(const struct command *command)

@@ -10,12 +10,13 @@
 
 void get_command(struct call *call)
 {
-    bool wrong;
-    struct object *object = find_string_read(call, call->argv[1], call->hash, &wrong);
-    if (TORC_LIKELY(object != NULL)) {
-        (void)reply_string_or_defer(call, object);
-    } else if (!wrong) {
+    const struct object *object = call_find_read(call, call->argv[1], call->hash);
+    if (object == NULL) {
         reply_null(call->reply);
+    } else if (TORC_LIKELY(object_type(object) == OBJECT_STRING)) {
+        (void)reply_string_or_defer(call, object);
+    } else {
+        call_reply_wrong_type(call);
     }
 }
 

@@ -15,7 +15,8 @@
 
 /* For a large value, which is an argument. Its memory in the request is given back while it is
  * copied, and the replicas are sent the copy: so it never takes memory twice. */
-static bool store_large(struct call *call, struct bytes value, uint64_t expire_at_ms)
+static __attribute__((noinline)) bool store_large(struct call *call, struct bytes value,
+                                                  uint64_t expire_at_ms)
 {
     struct object *object;
     char *data;

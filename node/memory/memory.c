@@ -332,8 +332,9 @@ bool memory_make_room(struct worker *worker)
     return has_room;
 }
 
-bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv, size_t argc,
-                  uint64_t reserved)
+static __attribute__((noinline)) bool admit_within_limits(struct worker *worker, uint16_t slot,
+                                                          const struct bytes *argv, size_t argc,
+                                                          uint64_t reserved)
 {
     const struct node *node = worker->node;
     if (TORC_UNLIKELY(reserved > 0) && memory_never_holds(node, reserved, false)) {
@@ -347,6 +348,14 @@ bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv
     }
     return TORC_LIKELY(!ledger_any_is_full(&node->ledger)) ||
            replica_room_admit(worker, slot, arguments_size(argv, argc));
+}
+
+bool memory_admit(struct worker *worker, uint16_t slot, const struct bytes *argv, size_t argc,
+                  uint64_t reserved)
+{
+    const struct node *node = worker->node;
+    return (limit_of(node) == 0 && !ledger_any_is_full(&node->ledger)) ||
+           admit_within_limits(worker, slot, argv, argc, reserved);
 }
 
 /* True if the node has to evict although nobody writes. Led slots may exceed their part while all

@@ -13,7 +13,8 @@ static inline void count_failure(struct worker *worker, const struct call *call,
 }
 
 /* What became of keys. */
-static inline void count_keys(struct worker *worker, const struct call *call)
+static inline __attribute__((always_inline)) void count_keys(struct worker *worker,
+                                                             const struct call *call)
 {
     struct worker_stats *stats = &worker->stats;
     if (call->hits != 0) {
@@ -29,7 +30,8 @@ static inline void count_keys(struct worker *worker, const struct call *call)
 }
 
 /* Counts a command that was executed. `before`: where its reply begins. */
-static inline void count_call(struct worker *worker, const struct call *call, size_t before)
+static inline __attribute__((always_inline)) void count_call(struct worker *worker,
+                                                             const struct call *call, size_t before)
 {
     command_stats_called(&worker->command_stats, call->command);
     count_keys(worker, call);

@@ -33,12 +33,15 @@ static inline char *put_bytes(char *at, const char *data, size_t size)
     return at + size;
 }
 
-/* "<type><number>\r\n"; lengths below ten are what most replies have. */
+/* "<type><number>\r\n"; most lengths have one or two digits. */
 static inline char *put_number_line(char *at, char type, uint64_t number)
 {
     *at++ = type;
     if (TORC_LIKELY(number < 10)) {
         *at++ = (char)('0' + number);
+    } else if (number < 100) {
+        *at++ = (char)('0' + (unsigned)number / 10);
+        *at++ = (char)('0' + (unsigned)number % 10);
     } else {
         at += format_uint64(at, number);
     }

@@ -438,7 +438,7 @@ static inline __attribute__((always_inline)) bool parse_array_fast(const char *i
                                                                    struct argument_list *list,
                                                                    struct parsed_request *out)
 {
-    if (size < ARRAY_LINE_SIZE_MIN + ARGUMENT_SIZE_MIN) {
+    if (size < ARRAY_LINE_SIZE_MIN + ARGUMENT_SIZE_MIN || *input != '*') {
         return false;
     }
     const char *end = input + size;
@@ -462,18 +462,16 @@ static inline __attribute__((always_inline)) bool parse_array_fast(const char *i
     return true;
 }
 
-enum request_status request_parse(struct request_parser *parser, char *input, size_t size,
-                                  struct argument_list *list, struct parsed_request *out)
+/* Not inlined, so that the fast path needs few registers. */
+static __attribute__((noinline)) enum request_status parse_slowly(struct request_parser *parser,
+                                                                  char *input, size_t size,
+                                                                  struct argument_list *list,
+                                                                  struct parsed_request *out)
 {
-    *out = (struct parsed_request){0};
-    if (TORC_UNLIKELY(size == 0)) {
+    if (size == 0) {
         return more(out, 1);
     }
-    bool fresh = parser->offset == 0 && parser->scanned == 0;
-    if (TORC_LIKELY(input[0] == '*')) {
-        if (TORC_LIKELY(fresh) && TORC_LIKELY(parse_array_fast(input, size, list, out))) {
-            return REQUEST_COMPLETE;
-        }
+    if (input[0] == '*') {
         assert(size >= parser->offset + parser->scanned);
         return parse_array(parser, input, size, list, out);
     }
@@ -481,11 +479,21 @@ enum request_status request_parse(struct request_parser *parser, char *input, si
     return parse_inline(parser, input, size, list, out);
 }
 
+enum request_status request_parse(struct request_parser *parser, char *input, size_t size,
+                                  struct argument_list *list, struct parsed_request *out)
+{
+    *out = (struct parsed_request){0};
+    const bool fresh = parser->offset == 0 && parser->scanned == 0;
+    return TORC_LIKELY(fresh && parse_array_fast(input, size, list, out))
+               ? REQUEST_COMPLETE
+               : parse_slowly(parser, input, size, list, out);
+}
+
 bool request_parse_whole(char *input, size_t size, struct argument_list *list)
 {
     struct parsed_request request;
     list->count = 0;
-    if (TORC_LIKELY(size > 0 && *input == '*' && parse_array_fast(input, size, list, &request))) {
+    if (TORC_LIKELY(parse_array_fast(input, size, list, &request))) {
         return request.consumed == size;
     }
     struct request_parser parser = {0};

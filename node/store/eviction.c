@@ -95,10 +95,17 @@ static uint32_t admit(struct eviction *eviction, uint64_t hash)
     return mark_of(0, 0, clock);
 }
 
+/* Not inlined, so that most touches need no stack. */
+static __attribute__((noinline)) uint32_t touch_first(struct eviction *eviction,
+                                                      const struct object *object)
+{
+    return admit(eviction, key_hash(object_key(object)));
+}
+
 static uint32_t touch_queues(struct eviction *eviction, uint32_t mark, const struct object *object)
 {
     if (TORC_UNLIKELY(mark == 0)) {
-        return admit(eviction, key_hash(object_key(object)));
+        return touch_first(eviction, object);
     }
     uint32_t hits = mark_hits(mark);
     hits = hits == MARK_HITS_MAX ? hits : hits + 1;
@@ -128,7 +135,8 @@ uint32_t mark_of_frequency(unsigned frequency, uint64_t now_ms)
     return (uint32_t)(now_ms / MINUTE_MS & 0xffff) << 8 | frequency;
 }
 
-static uint32_t touch_frequency(struct eviction *eviction, uint32_t mark, uint64_t now_ms)
+static __attribute__((noinline)) uint32_t touch_frequency(struct eviction *eviction, uint32_t mark,
+                                                          uint64_t now_ms)
 {
     unsigned frequency = mark == 0 ? FREQUENCY_NEW : mark_frequency(mark, now_ms);
     unsigned above = frequency > FREQUENCY_NEW ? frequency - FREQUENCY_NEW : 0;

@@ -176,8 +176,10 @@ struct object *keyspace_find(struct keyspace *keys, struct bytes key, uint64_t h
     return place_object(keyspace_place(keys, key, hash));
 }
 
-struct object *keyspace_find_with_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
-                                         uint64_t *expire_at_ms)
+/* Flattened, since every read passes through it. */
+__attribute__((flatten)) struct object *keyspace_find_with_expiry(struct keyspace *keys,
+                                                                  struct bytes key, uint64_t hash,
+                                                                  uint64_t *expire_at_ms)
 {
     struct place place = keyspace_place(keys, key, hash);
     struct object *object = place_object(place);

@@ -254,7 +254,7 @@ int64_t object_stored_integer(const struct object *object)
     return object_unpack_integer(object_value(object));
 }
 
-struct bytes object_value(const struct object *object)
+inline struct bytes object_value(const struct object *object)
 {
     return (struct bytes){object_key_data(object) + object_key_size(object),
                           object_value_size(object)};
