@@ -133,6 +133,7 @@ struct slot_facts {
     bool is_kept;                           /* an owner is up, or a holder has it in memory */
     bool is_decided;                        /* the view's recovery holds for it */
     bool whole, on_file, restored, damaged; /* of any holder */
+    bool was_whole; /* at a holder, but for damage. Any other copy may lack what that one had */
 };
 
 static bool is_whole_at(const struct holdings *holdings, uint16_t slot)
@@ -158,6 +159,7 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
         facts.on_file = facts.on_file || slot_set_has(&holder->on_file, slot);
         facts.restored = facts.restored || slot_set_has(&holder->restored, slot);
         facts.damaged = facts.damaged || holder->is_damaged;
+        facts.was_whole = facts.was_whole || (holder->is_whole && holder->is_damaged);
     }
     return facts;
 }
@@ -210,7 +212,7 @@ static enum load_kind plan_undecided(const struct survey *survey, const struct s
     if (facts->whole) {
         return has_it && own->is_whole ? LOAD_ALL : LOAD_NOTHING;
     }
-    if (facts->absent < 0 && (facts->on_file || facts->restored)) {
+    if (facts->absent < 0 && (facts->restored || (facts->on_file && !facts->was_whole))) {
         return has_it ? LOAD_ALL : LOAD_NOTHING;
     }
     return do_without(survey, facts, facts->damaged, plan);
@@ -308,9 +310,10 @@ static uint64_t next_cut(const struct survey *survey, uint64_t above)
     return highest;
 }
 
-/* 0 = there is none; then *lacking is what the best one lacks. */
+/* 0 = there is none; then *lacking is what the best one lacks. A cut that lacks only `damaged`
+ * slots may have been durable, so no earlier one will do. */
 static uint64_t find_common_cut(const struct survey *survey, const struct slot_set *needed,
-                                struct slot_set *lacking)
+                                const struct slot_set *damaged, struct slot_set *lacking)
 {
     *lacking = *needed;
     for (uint64_t cut = next_cut(survey, UINT64_MAX); cut != 0; cut = next_cut(survey, cut)) {
@@ -318,6 +321,12 @@ static uint64_t find_common_cut(const struct survey *survey, const struct slot_s
         const unsigned count = count_lacking(survey, needed, cut, &here);
         if (count == 0) {
             return cut;
+        }
+        struct slot_set both = *damaged;
+        slot_set_join(&both, &here);
+        if (slot_set_count(&both) == slot_set_count(damaged)) {
+            *lacking = here;
+            return 0;
         }
         if (count < slot_set_count(lacking)) {
             *lacking = here;
@@ -330,8 +339,9 @@ static uint64_t find_common_cut(const struct survey *survey, const struct slot_s
 struct census {
     bool any_kept;    /* of all slots */
     bool any_decided; /* the same */
-    bool any, all_whole, damaged;
-    struct slot_set held; /* they have holders */
+    bool any, all_whole;
+    struct slot_set held;    /* they have holders */
+    struct slot_set damaged; /* the files of one of those are */
 };
 
 static struct census take_census(const struct survey *survey, struct recovery_plan *plan)
@@ -345,8 +355,9 @@ static struct census take_census(const struct survey *survey, struct recovery_pl
             continue;
         }
         census.any = true;
-        census.all_whole = census.all_whole && (facts.whole || facts.holder_count == 0);
-        census.damaged = census.damaged || facts.damaged;
+        census.all_whole =
+            census.all_whole && (facts.whole || facts.was_whole || facts.holder_count == 0);
+        slot_set_put(&census.damaged, slot, facts.damaged);
         slot_set_put(&census.held, slot, facts.holder_count > 0);
         if (facts.absent >= 0) {
             wait_for_holder(&facts, plan);
@@ -374,8 +385,8 @@ static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
         return true;
     }
     struct slot_set lacking;
-    const uint64_t cut = find_common_cut(survey, &census.held, &lacking);
-    if (cut != 0 || (!survey->view->persistence.has_cut && !census.damaged)) {
+    const uint64_t cut = find_common_cut(survey, &census.held, &census.damaged, &lacking);
+    if (cut != 0 || (!survey->view->persistence.has_cut && slot_set_count(&census.damaged) == 0)) {
         plan->wish = (struct persistence_wish){WISH_RECOVERY, cut != 0 ? cut : RECOVER_NOTHING};
         return true;
     }
