@@ -611,12 +611,15 @@ void persistence_install(struct control *control, const struct view *view)
     view_release(driver->view);
     driver->view = view_retain(view);
     driver->self = self;
-    driver->serves = driver->serves || is_up(driver);
+    driver->first_epoch = driver->first_epoch != 0 ? driver->first_epoch : view->epoch;
     driver->moved_epoch = view->changing ? view->epoch : driver->moved_epoch;
     driver->wish_at_ms = 0;
     if (persistence_is_on(&view->persistence)) {
         find_slots(driver);
     }
+    /* If the others have ended before it came up, a recovery needs its files after all. */
+    driver->serves = is_up(driver) || view->nodes[self].last_up >= driver->first_epoch ||
+                     (driver->serves && slot_set_count(&driver->left_out) == 0);
     cuts_driver_follow_view(driver);
     recovery_driver_follow_view(driver);
     if (atomic_load(&node->disk.is_used) || driver->wants_option) {

@@ -45,6 +45,7 @@ struct persistence_driver {
     int leader;                      /* of the cuts; -1 = none */
     struct slot_set owned, left_out; /* see struct disk_claim */
     bool is_spare;                   /* each of its slots has another owner that is up */
+    uint64_t first_epoch;            /* that has this run of the node */
     uint64_t moved_epoch;            /* the last in which slots were moving */
     bool wants_option;               /* it has yet to ask for the mode of --persist */
     uint64_t wish_at_ms;

@@ -345,6 +345,7 @@ bool recovery_driver_tick(struct persistence_driver *driver, uint64_t now_ms)
         if (driver->serves) {
             disk_index_destroy(driver->loader.index);
             driver->loader.index = NULL;
+            driver->is_scanned = false;
         }
         return false;
     }
