@@ -7,6 +7,10 @@ list(REMOVE_ITEM node_sources ${top}/node/main.c ${top}/node/os/signals.c)
 add_library(torc_sim_node STATIC ${node_sources})
 target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER_UNIT=32
                            CALL_STEPS_MAX=48 STREAM_BLOCK_SIZE=256u)
+# So that a few writes fill batches and generations, and meet a checkpoint.
+target_compile_definitions(torc_sim_node PUBLIC DISK_BATCH_SIZE=1024u DISK_READ_SIZE=4096u
+                           DISK_SYNC_BYTES=32768u DISK_ROOM_KEPT=4096u DISK_GENERATION_BYTES_MIN=8192u
+                           CHECKPOINT_SLICE_BYTES=512u CHECKPOINT_QUEUE_BYTES=16384u)
 set_source_files_properties(${top}/node/transactions/open_scripts.c PROPERTIES
                             COMPILE_DEFINITIONS OPEN_SCRIPTS_MAX=2) # so that scripts queue
 set_source_files_properties(${top}/node/replicas/histories.c ${top}/replication/effect_history.c
@@ -28,7 +32,7 @@ target_compile_options(sim_real PRIVATE -O1 -U_FORTIFY_SOURCE) # it forbids jump
 target_link_options(sim_real PRIVATE -no-pie) # so that addr2line knows the addresses of a stack
 
 # The linker sends calls of each function that is defined with REPLACE to that definition.
-set(replacing network.c planted.c signals.c system.c threads.c)
+set(replacing disk.c network.c planted.c signals.c system.c threads.c)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${replacing})
 foreach(source ${replacing})
   file(STRINGS ${source} lines REGEX "^REPLACE\\(")
@@ -39,13 +43,17 @@ endforeach()
 # A seed takes about 0.1 s, and ten times as much under sanitizers.
 set(shard_seeds 400)
 set(short_seeds 40)
+set(outage_seeds 200)
 if(TORC_SANITIZE)
   set(shard_seeds 30)
   set(short_seeds 3)
+  set(outage_seeds 10)
 endif()
 add_test(NAME sim/real_repeats COMMAND sim_real --seeds ${short_seeds} --twice)
 set_tests_properties(sim/real_repeats PROPERTIES LABELS quick)
 add_test(NAME sim/real_scripted COMMAND sim_real --scripted --seeds ${short_seeds})
+math(EXPR from "1 + ${short_seeds}")
+add_test(NAME sim/real_outages COMMAND sim_real --script outages --seeds ${outage_seeds} --from ${from})
 if(NOT TORC_SANITIZE)
   add_test(NAME sim/real_planted COMMAND sim_real --planted --seeds 1000)
 endif()

@@ -1,5 +1,6 @@
 #include "tests/sim/real/client.h"
 
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
@@ -329,11 +330,15 @@ enum outcome outcome_of(const struct client *client, const struct reply *reply)
     if (begins(reply, "EXECABORT") || (begins(reply, "OOM") && scenario.memory_is_limited)) {
         return OUTCOME_REFUSED;
     }
+    if (begins(reply, "MISCONF") && disks_have_misbehaved()) {
+        return OUTCOME_REFUSED;
+    }
     if (!scenario.is_calm && (begins(reply, "UNCERTAIN") || begins(reply, "CRASHED"))) {
         return OUTCOME_UNKNOWN;
     }
     if (scenario.is_calm ||
-        !(begins(reply, "CLUSTERDOWN") || begins(reply, "TRYAGAIN") || begins(reply, "BUSY"))) {
+        !(begins(reply, "CLUSTERDOWN") || begins(reply, "TRYAGAIN") || begins(reply, "BUSY") ||
+          (begins(reply, "LOADING") && scenario.persist != PERSIST_OFF))) {
         fail("errors", "%s gets: %s", client->name, reply->text);
     }
     return OUTCOME_REFUSED;

@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "ring/view.h"
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/scenario.h"
 
@@ -138,6 +139,13 @@ static void fill_disk(struct host *host)
     }
 }
 
+static void trouble_data_disk(struct host *host)
+{
+    const uint64_t time = duration();
+    disk_misbehave(host, (enum disk_fault)draw_index(DISK_FAULTS), time);
+    fiber_sleep(time);
+}
+
 static void take_over(struct host *host)
 {
     struct client client = {.name = "operator", .is_steady = true};
@@ -214,6 +222,7 @@ static const struct fault {
               {"pause", pause_process, 3, false},
               {"a thread stalls", stall_thread, 3, false},
               {"full disk", fill_disk, 1, false},
+              {"bad disk", trouble_data_disk, 6, false},
               {"CLUSTER FAILOVER", take_over, 2, false},
               {"isolation", isolate, 3, false},
               {"cut link", cut_link, 2, false},
@@ -227,7 +236,8 @@ static void *let_one_happen(void *argument)
     unsigned weights = 0;
     for (const struct fault *at = faults; at < faults + COUNT_OF(faults); at++) {
         if ((!at->loses_memory || may_lose_a_node()) &&
-            (at->happen != fail_allocation || scenario.allocations_fail)) {
+            (at->happen != fail_allocation || scenario.allocations_fail) &&
+            (at->happen != trouble_data_disk || scenario.persist != PERSIST_OFF)) {
             weights += at->weight;
             chosen = draw_index(weights) < at->weight ? at : chosen;
         }
@@ -239,6 +249,18 @@ static void *let_one_happen(void *argument)
     under_way--;
     last_ended = world_now();
     return NULL;
+}
+
+void faults_disturb(struct host *host)
+{
+    const struct fault *chosen = NULL;
+    do {
+        chosen = &faults[draw_index(COUNT_OF(faults))];
+    } while (chosen->loses_memory || chosen->happen == join || chosen->happen == fill_disk ||
+             chosen->happen == trouble_data_disk || chosen->happen == stall_thread);
+    trace("fault: %s, at %s", chosen->name, host->name);
+    chosen->happen(host);
+    trace("fault ends: %s, at %s", chosen->name, host->name);
 }
 
 void faults_happen(void)

@@ -9,6 +9,8 @@
 
 /* The host's process stands still while its clocks go on. Returns when that has ended. */
 void faults_pause(const struct host *host, uint64_t time);
+/* One fault at that host that ends no process. Returns when it has ended. */
+void faults_disturb(struct host *host);
 /* Lets some happen. Returns when all have ended. */
 void faults_happen(void);
 

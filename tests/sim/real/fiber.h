@@ -21,6 +21,7 @@ struct process {
     unsigned failing_allocation; /* so many from now, one fails; 0 = none does */
     bool crashes;                /* at that allocation, instead */
     bool lacked_memory;          /* one has failed */
+    bool has_logged_damage;      /* in a file */
 };
 
 struct fiber {

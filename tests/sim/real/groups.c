@@ -15,12 +15,18 @@
 /* Some take only a part of a workload's keys, so that its commands go on crossing slots. */
 static const struct group {
     const char *name;
-    const char *prefixes[8];
+    const char *prefixes[12];
 } groups[] = {
-    {"first", {"list:{a}", "list:{b}1", "queue:0", "stream:0", "set:0", "account:1", "kept:"}},
-    {"second", {"list:{c}", "list:{d}", "queue:1", "queue:2", "stream:1", "row:", "draft:"}},
-    {"third", {"order:", "mark:", "timed:", "baton:", "new:", "export:", "calm:"}},
-    {"a", {"list:{e}", "list:{f}", "queue:taken", "set:1", "account:2", "padding:", "later:"}},
+    {"first",
+     {"list:{a}", "list:{b}1", "queue:0", "stream:0", "set:0", "account:1", "kept:", "journal:0",
+      "journal:1"}},
+    {"second",
+     {"list:{c}", "list:{d}", "queue:1", "queue:2", "stream:1", "row:", "draft:", "journal:2",
+      "journal:5"}},
+    {"third", {"order:", "mark:", "timed:", "baton:", "new:", "export:", "calm:", "note:"}},
+    {"a",
+     {"list:{e}", "list:{f}", "queue:taken", "set:1", "account:2",
+      "padding:", "later:", "journal:a"}},
 };
 
 enum presence { ABSENT, PRESENT, UNKNOWN };

@@ -19,6 +19,10 @@ static long field(const struct reply *info, const char *name)
 /* The epoch of the node's view; -1 if that is not whole. */
 static long whole_epoch(struct client *client, struct host *host)
 {
+    /* Nodes that have all restarted show their last view until they can decide the next. */
+    if (scenario.persist != PERSIST_OFF && client_connect_to(client, host)) {
+        (void)client_call(client, "EXISTS probe");
+    }
     const struct reply *info =
         client_connect_to(client, host) ? client_call(client, "CLUSTER INFO") : NULL;
     const bool whole = info != NULL && strstr(info->text, "cluster_state:ok") != NULL &&
@@ -30,7 +34,7 @@ static long whole_epoch(struct client *client, struct host *host)
     return whole ? field(info, "cluster_current_epoch:") : -1;
 }
 
-void healing_await(struct client *client)
+bool healing_succeeds(struct client *client, uint64_t time)
 {
     const uint64_t began = world_now();
     long before = -1; /* two looks must agree: a view may be under way */
@@ -46,12 +50,19 @@ void healing_await(struct client *client)
             epoch = i == 0 || own == epoch ? own : -1;
         }
         if (epoch >= 0 && epoch == before) {
-            return;
+            return true;
         }
         before = epoch;
-        if (world_now() > began + HEALING_LIMIT) {
-            fail("healing", "the cluster is not whole");
+        if (world_now() > began + time) {
+            return false;
         }
+    }
+}
+
+void healing_await(struct client *client)
+{
+    if (!healing_succeeds(client, HEALING_LIMIT)) {
+        fail("healing", "the cluster is not whole");
     }
 }
 

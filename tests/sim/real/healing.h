@@ -6,6 +6,8 @@
 
 /* Waits until every node says that all nodes are up and all slots are served. */
 void healing_await(struct client *client);
+/* The same, but only for so long. */
+bool healing_succeeds(struct client *client, uint64_t time);
 /* Checks that no slot is left locked, and that the digests of all copies are equal. */
 void healing_check(struct client *client);
 

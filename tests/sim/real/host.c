@@ -2,6 +2,7 @@
 
 #include "node/core/node.h"
 #include "node/process.h"
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
 
 #include <assert.h>
@@ -61,7 +62,7 @@ static void *run_node(void *argument)
         words[count] = strsep(&line, " ");
     }
     const int code = process_run(host->node, count, words);
-    if ((code != 0 || !host->may_end) && !host->process->lacked_memory) {
+    if (((code != 0 && !host->may_fail) || !host->may_end) && !host->process->lacked_memory) {
         fail("crash", "%s has ended with exit code %d", host->name, code);
     }
     trace("%s has ended", host->name);
@@ -76,7 +77,7 @@ void host_start(struct host *host, const char *options)
     snprintf(line, COMMAND_LINE_SIZE, "torc-node --bind %s --port %d --io poll %s", host->address,
              CLIENT_PORT, options);
     trace("%s starts: %s", host->name, line);
-    host->is_off = host->may_end = host->disk_full = false;
+    host->is_off = host->may_end = host->may_fail = host->disk_full = false;
     host->node = world_allocate(sizeof(*host->node));
     host->process = world_allocate(sizeof(*host->process));
     host->process->host = host;
@@ -93,4 +94,7 @@ void host_kill(struct host *host, bool power_lost)
     host->process->ended = true;
     host->is_off = power_lost;
     network_close_all(host, power_lost);
+    if (power_lost) {
+        disk_lose_power(host);
+    }
 }

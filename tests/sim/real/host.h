@@ -29,6 +29,7 @@ struct host {
     struct process *process; /* the last one; NULL = none yet */
     struct node *node;       /* of that process. Faults may look at it, checkers must not */
     bool may_end;            /* its process was told to stop */
+    bool may_fail;           /* to do that in order */
 };
 
 void hosts_init(uint64_t wall_skew_max);

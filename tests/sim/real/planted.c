@@ -1,9 +1,12 @@
 #include "tests/sim/real/planted.h"
 
+#include "base/error.h"
 #include "node/commands/handlers.h"
 #include "node/core/script_calls.h"
+#include "node/disk/folder.h"
 #include "node/groups/mover.h"
 #include "node/replicas/copy_adapter.h"
+#include "node/replicas/publish.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/advance.h"
 #include "node/requests/blocking.h"
@@ -12,7 +15,8 @@
 #include "node/scripts/engine.h"
 #include "node/transactions/slot_query.h"
 #include "replication/copy_transaction.h"
-#include "tests/sim/real/world.h"
+#include "replication/recovery.h"
+#include "tests/sim/real/host.h"
 
 #include <string.h>
 
@@ -39,6 +43,14 @@ enum {
     OLD_KEYS_STAY,
     KEYS_UNCHECKED,
     PART_RENAMED,
+    SHORT_IS_WHOLE,
+    CLAIM_EARLY,
+    FRAME_UNCOUNTED,
+    DELETE_EARLY,
+    DAMAGE_IS_END,
+    REPLY_UNSYNCED,
+    VOID_RETURNS,
+    STOP_MARK_STAYS,
     FAULTS
 };
 
@@ -65,6 +77,14 @@ const struct planted_fault planted_faults[] = {
     [OLD_KEYS_STAY] = {"old-keys-stay", "key-groups"},
     [KEYS_UNCHECKED] = {"keys-unchecked", "group-before-a-late-write"},
     [PART_RENAMED] = {"part-renamed", "lost-responses"},
+    [SHORT_IS_WHOLE] = {"short-is-whole", "outage-after-a-late-cut"},
+    [CLAIM_EARLY] = {"claim-early", "outage-after-a-slow-replica"},
+    [FRAME_UNCOUNTED] = {"frame-uncounted", "outage-after-a-late-cut"},
+    [DELETE_EARLY] = {"delete-early", "outages-of-one-node"},
+    [DAMAGE_IS_END] = {"damage-is-end", "outages-of-one-node"},
+    [REPLY_UNSYNCED] = {"reply-unsynced", "outages-of-one-node"},
+    [VOID_RETURNS] = {"void-returns", "outage-after-a-late-cut"},
+    [STOP_MARK_STAYS] = {"stop-mark-stays", "outage-after-a-late-cut"},
     [FAULTS] = {NULL, NULL}};
 
 static const struct planted_fault *planted;
@@ -213,7 +233,7 @@ REPLACE(enum hold_result, copy_hold, struct copy *copy, const struct copy_host *
 void __real_cuts_hear(struct cuts *cuts, uint64_t count);
 REPLACE(void, cuts_hear, struct cuts *cuts, uint64_t count)
 {
-    if (!is_planted(COUNT_UNHEARD)) {
+    if (!is_planted(COUNT_UNHEARD) && !is_planted(FRAME_UNCOUNTED)) {
         __real_cuts_hear(cuts, count);
     }
 }
@@ -260,4 +280,74 @@ bool __real_key_check_command(const struct key_groups *groups, const struct exec
 REPLACE(bool, key_check_command, const struct key_groups *groups, const struct execution *execution)
 {
     return is_planted(KEYS_UNCHECKED) || __real_key_check_command(groups, execution);
+}
+
+/* ---- persistence ---- */
+
+void __real_holdings_encode(const struct holdings *holdings, struct buf *out);
+REPLACE(void, holdings_encode, const struct holdings *holdings, struct buf *out)
+{
+    struct holdings told = *holdings;
+    told.is_whole = told.is_whole || is_planted(SHORT_IS_WHOLE);
+    __real_holdings_encode(&told, out);
+}
+
+void __real_slot_collect_member_acks(const struct slot *slot, struct ack_set *acks);
+REPLACE(void, slot_collect_member_acks, const struct slot *slot, struct ack_set *acks)
+{
+    if (!is_planted(CLAIM_EARLY)) {
+        __real_slot_collect_member_acks(slot, acks);
+    }
+}
+
+uint32_t __real_disk_log_needs(const struct disk_log *log, uint64_t cut);
+REPLACE(uint32_t, disk_log_needs, const struct disk_log *log, uint64_t cut)
+{
+    return is_planted(DELETE_EARLY) ? log->segment : __real_disk_log_needs(log, cut);
+}
+
+int __real_segment_reader_next(struct segment_reader *reader, struct read_batch *out);
+REPLACE(int, segment_reader_next, struct segment_reader *reader, struct read_batch *out)
+{
+    const int result = __real_segment_reader_next(reader, out);
+    return is_planted(DAMAGE_IS_END) && result == TORC_ECORRUPT ? TORC_OK : result;
+}
+
+uint64_t __real_disk_add(struct disk *disk, const struct op *op, enum disk_cause cause);
+REPLACE(uint64_t, disk_add, struct disk *disk, const struct op *op, enum disk_cause cause)
+{
+    const uint64_t position = __real_disk_add(disk, op, cause);
+    return is_planted(REPLY_UNSYNCED) ? 0 : position;
+}
+
+static struct disk_target all_of_files[NODE_HOSTS];
+
+void __real_holdings_read_index(struct holdings *holdings, const struct disk_index *index);
+REPLACE(void, holdings_read_index, struct holdings *holdings, const struct disk_index *index)
+{
+    all_of_files[host_self()->index] = disk_index_all(index);
+    __real_holdings_read_index(holdings, index);
+}
+
+void __real_disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_segment);
+REPLACE(void, disk_log_resume, struct disk_log *log, const struct op *op, uint32_t base_segment)
+{
+    struct op logged = *op;
+    if (is_planted(VOID_RETURNS)) {
+        logged.epoch = all_of_files[host_self()->index].place;
+        logged.sequence = all_of_files[host_self()->index].limit;
+    }
+    __real_disk_log_resume(log, &logged, base_segment);
+}
+
+int __real_manifest_write(const struct config *config, const struct manifest *manifest);
+REPLACE(int, manifest_write, const struct config *config, const struct manifest *manifest)
+{
+    static bool has_stopped[NODE_HOSTS];
+    struct manifest written = *manifest;
+    has_stopped[host_self()->index] |= manifest->whole == WHOLE_BY_STOP;
+    if (is_planted(STOP_MARK_STAYS) && has_stopped[host_self()->index]) {
+        written.whole = WHOLE_BY_STOP;
+    }
+    return __real_manifest_write(config, &written);
 }

@@ -1,5 +1,6 @@
 #include "tests/sim/real/scenario.h"
 
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
 #include "tests/sim/real/healing.h"
@@ -160,6 +161,7 @@ static void choose(void)
     scenario.has_large_values = chance(scenario.memory_is_limited ? 0.5 : 0.1);
     scenario.has_events = chance(0.4);
     scenario.vanishing = !scenario.is_calm && chance(0.3) ? 0.02 : 0;
+    scenario.persist = chance(0.3) ? (enum persist_mode)draw(1, PERSIST_ALWAYS) : PERSIST_OFF;
     fibers_init(preemptions[draw_index(COUNT_OF(preemptions))]);
 }
 
@@ -175,6 +177,11 @@ static void form_cluster(struct client *client)
     if (scenario.has_events) {
         APPEND(scenario.options, " --notify-keyspace-events E$");
     }
+    if (scenario.persist != PERSIST_OFF) {
+        APPEND(scenario.options, " --persist %s --snapshot-every %u",
+               persist_mode_name(scenario.persist), (unsigned)draw(0, 2));
+    }
+    disks_init();
     hosts_init(scenario.wall_skew_max);
     network_init();
     const bool is_calm = scenario.is_calm;

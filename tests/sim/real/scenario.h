@@ -6,6 +6,7 @@
 #ifndef TORC_TESTS_SIM_REAL_SCENARIO_H
 #define TORC_TESTS_SIM_REAL_SCENARIO_H
 
+#include "ring/persistence.h"
 #include "tests/sim/real/client.h"
 
 #define LEASE (300 * MS)
@@ -29,6 +30,8 @@ struct scenario {
     uint64_t pause_max; /* of a client between two requests */
     bool is_calm;       /* no faults: every error is a failure */
     bool memory_is_limited, allocations_fail, has_large_values, has_events;
+    enum persist_mode persist;
+    bool has_scripts; /* of journals.h */
     bool has_groups;  /* see groups.h; only a script sets it */
     double vanishing; /* chance that a client drops its connection in a request */
     char options[512];

@@ -6,6 +6,7 @@
 #include "tests/sim/real/healing.h"
 #include "tests/sim/real/locks.h"
 #include "tests/sim/real/network.h"
+#include "tests/sim/real/outages.h"
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/waits.h"
 
@@ -391,4 +392,8 @@ const struct script scripts[] = {
     {"group-during-a-pop", with_three_nodes, groups_during_a_pop},
     {"group-behind-a-waiter", with_three_nodes, groups_behind_a_waiter},
     {"group-before-a-late-write", with_three_nodes, groups_before_a_late_write},
+    {"outages", outages_set_up, outages_play},
+    {"outages-of-one-node", outages_set_up_one_node, outages_play},
+    {"outage-after-a-late-cut", outages_set_up_three_nodes, outages_after_a_late_cut},
+    {"outage-after-a-slow-replica", outages_set_up_without_acks, outages_after_a_slow_replica},
     {NULL, NULL, NULL}};

@@ -19,7 +19,8 @@ static const char usage[] =
     "  --trace          print requests, replies, faults and the logs of the nodes\n"
     "  --scripted       play each scripted scenario with these seeds\n"
     "  --script NAME    play one of them\n"
-    "  --planted        check that each planted fault fails one of these seeds\n"
+    "  --planted        check that each planted fault fails one of these seeds; with\n"
+    "                   --script, only those whose scenarios have NAME in their names\n"
     "  --twice          run each seed twice, and check that it repeats exactly\n"
     "  --keep-going     do not stop at the first seed that fails\n";
 
@@ -98,6 +99,9 @@ static unsigned run_planted(const struct options *options)
         const struct script *script = scripts;
         while (strcmp(script->name, fault->script) != 0) {
             script++;
+        }
+        if (options->script != NULL && strstr(script->name, options->script) == NULL) {
+            continue;
         }
         plant(fault);
         const bool is_caught = run_seeds(options, script) > 0;

@@ -225,6 +225,9 @@ REPLACE(int, flock, int fd, int operation)
 REPLACE(ssize_t, write, int fd, const void *data, size_t size)
 {
     assert(fd == STDERR_FILENO && size > LOG_PREFIX_SIZE);
+    if (memmem(data, size, "Slots that need it", strlen("Slots that need it")) != NULL) {
+        process_self()->has_logged_damage = true;
+    }
     trace("%s logs %.*s", host_self()->name, (int)(size - LOG_PREFIX_SIZE - 1),
           (const char *)data + LOG_PREFIX_SIZE);
     return (ssize_t)size;

@@ -1,0 +1,29 @@
+/*
+ * The disk of each host, in place of node/os/data_file.c. Every call takes time. What is written
+ * lies in the page cache, which outlives the process, until it is synced. At a power cut any of the
+ * other sectors may have reached the disk, and any of the changes to a folder.
+ *
+ * The state directory is on a disk of its own: see system.c.
+ */
+#ifndef TORC_TESTS_SIM_REAL_DISK_H
+#define TORC_TESTS_SIM_REAL_DISK_H
+
+#include "tests/sim/real/host.h"
+
+void disks_init(void);
+/* The host's process must have ended. */
+void disk_lose_power(const struct host *host);
+
+enum disk_fault { DISK_STALLS, DISK_IS_FULL, DISK_FAILS_WRITES, DISK_FAILS_SYNCS, DISK_FAULTS };
+
+/* It lasts for so long from now. */
+void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t time);
+bool disks_have_misbehaved(void);
+
+/* Flips a bit in the part of a file that is marked as synced. Later damage looks like a torn end.
+ * False: there is none. */
+bool disk_damage(const struct host *host);
+/* Flips it back, as an operator who has a copy of the file. */
+void disk_repair(const struct host *host);
+
+#endif

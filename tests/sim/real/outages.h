@@ -1,0 +1,21 @@
+/*
+ * The scenario of persistence. Several times in a run, some nodes or all lose power, are killed or
+ * stop in order, also during other faults and while they recover. An operator saves, and changes
+ * the mode. Each time that the cluster has healed, journals.h checks what is left.
+ */
+#ifndef TORC_TESTS_SIM_REAL_OUTAGES_H
+#define TORC_TESTS_SIM_REAL_OUTAGES_H
+
+#include "tests/sim/real/client.h"
+
+void outages_set_up(void);
+void outages_set_up_one_node(void); /* with --persist always, and damage */
+void outages_play(struct client *client);
+
+void outages_set_up_three_nodes(void);
+void outages_after_a_late_cut(struct client *client);
+
+void outages_set_up_without_acks(void);
+void outages_after_a_slow_replica(struct client *client);
+
+#endif
