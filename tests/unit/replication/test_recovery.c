@@ -178,6 +178,29 @@ START_TEST(a_slot_without_a_good_file_waits_for_the_operator)
 }
 END_TEST
 
+START_TEST(damage_does_not_take_the_cluster_back_to_an_earlier_cut)
+{
+    claim_at_all(5);
+    claim(other, 6);
+    held[owners[0]].is_damaged = true; /* it may have claimed that one too */
+    expect_no_wish();
+    ck_assert(slot_set_has(&plan.stuck, SLOT));
+    claim(owners[1], 6);
+    expect_and_grant(WISH_RECOVERY, 6);
+}
+END_TEST
+
+START_TEST(no_short_copy_replaces_a_whole_one_that_is_damaged)
+{
+    claim_at_all(5);
+    held[owners[0]].is_whole = held[other].is_whole = true;
+    holdings_drop_files(&held[owners[0]], &placed[owners[0]]);
+    expect_and_grant(WISH_RECOVERY, RECOVER_WHOLE);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
+    ck_assert(slot_set_has(&plan.stuck, SLOT));
+}
+END_TEST
+
 START_TEST(files_without_a_cut_mean_an_empty_cluster_only_if_there_never_was_one)
 {
     expect_no_wish();
@@ -233,6 +256,8 @@ int main(void)
     tcase_add_test(tests, a_former_owner_supplies_what_no_holder_can);
     tcase_add_test(tests, a_slot_that_the_cut_left_out_loads_what_it_had_by_then);
     tcase_add_test(tests, a_slot_without_a_good_file_waits_for_the_operator);
+    tcase_add_test(tests, damage_does_not_take_the_cluster_back_to_an_earlier_cut);
+    tcase_add_test(tests, no_short_copy_replaces_a_whole_one_that_is_damaged);
     tcase_add_test(tests, files_without_a_cut_mean_an_empty_cluster_only_if_there_never_was_one);
     tcase_add_test(tests, a_crash_during_a_recovery_leads_to_the_same_state);
     tcase_add_test(tests, holdings_come_back_and_no_part_of_them_passes);
