@@ -539,6 +539,7 @@ static void find_slots(struct persistence_driver *driver)
         slot_set_put(&driver->owned, slot, owns);
         slot_set_put(&driver->left_out, slot, !is_served);
         driver->is_spare = driver->is_spare && (!owns || count > 1);
+        driver->left_out_epoch = is_served ? driver->left_out_epoch : view->epoch;
     }
 }
 

@@ -189,6 +189,12 @@ static bool is_out_of_contact(const struct persistence_driver *driver,
     return now_ms > request->until_ms;
 }
 
+/* The cut, or 0 if it may have left out slots that had no owner up. */
+static uint64_t of_all_slots(const struct persistence_driver *driver, uint64_t cut)
+{
+    return cut >= persistence_first_count(driver->left_out_epoch + 1) ? cut : 0;
+}
+
 static bool await_cut(struct persistence_driver *driver, struct persist_request *request,
                       uint64_t reached, struct reply_writer *writer, uint64_t now_ms)
 {
@@ -205,6 +211,16 @@ static bool await_cut(struct persistence_driver *driver, struct persist_request 
     }
     return is_out_of_contact(driver, request, now_ms) &&
            refuse(writer, "UNCERTAIN the keys may not be on disk: this node is not serving");
+}
+
+static bool step_save(struct persistence_driver *driver, struct persist_request *request,
+                      struct reply_writer *writer, uint64_t now_ms)
+{
+    if (driver->left_out_epoch == driver->view->epoch && driver->news.saved > request->count) {
+        return refuse(writer,
+                      "CLUSTERDOWN some slots have no node that is up; the others are saved");
+    }
+    return await_cut(driver, request, of_all_slots(driver, driver->news.saved), writer, now_ms);
 }
 
 static bool step_background(struct persistence_driver *driver,
@@ -240,8 +256,8 @@ static bool step_wait(struct persistence_driver *driver, struct persist_request 
     const bool was_synced =
         mode_of(driver) == PERSIST_ALWAYS && driver->node->config.acks != ACKS_PRIMARY &&
         news->everywhere >= persistence_first_count(driver->view->persistence.mode_epoch);
-    const bool everywhere = was_synced || news->everywhere > request->count;
-    const bool local = everywhere || news->covered > request->count;
+    const bool everywhere = was_synced || of_all_slots(driver, news->everywhere) > request->count;
+    const bool local = everywhere || of_all_slots(driver, news->covered) > request->count;
     if (everywhere || now_ms >= request->until_ms || mode_of(driver) <= PERSIST_SNAPSHOT ||
         (request->replicas == 0 && (local || request->local == 0))) {
         reply_counts(writer, local, everywhere ? count_replicas(driver->view) : 0);
@@ -294,7 +310,7 @@ static bool step(struct persistence_driver *driver, struct persist_request *requ
         return refuse(writer, IS_OFF_ERROR);
     }
     if (request->kind == REQUEST_SAVE) {
-        return await_cut(driver, request, driver->news.saved, writer, now_ms);
+        return step_save(driver, request, writer, now_ms);
     }
     if (request->kind != REQUEST_ACCEPT_LOSS) {
         return step_background(driver, request, writer);

@@ -46,6 +46,7 @@ struct persistence_driver {
     struct slot_set owned, left_out; /* see struct disk_claim */
     bool is_spare;                   /* each of its slots has another owner that is up */
     uint64_t first_epoch;            /* that has this run of the node */
+    uint64_t left_out_epoch;         /* the last in which any slot was */
     uint64_t moved_epoch;            /* the last in which slots were moving */
     bool wants_option;               /* it has yet to ask for the mode of --persist */
     uint64_t wish_at_ms;

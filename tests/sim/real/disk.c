@@ -321,7 +321,7 @@ REPLACE(void, disk_log_add, struct disk_log *log, const struct op *op, enum disk
         struct disk_batch **large)
 {
     const uint64_t usual = log->queued_max;
-    if (world_now() < disks[host_self()->index].stalled_until) {
+    if (world_now() < disks[host_self()->index].stalled_until && usual != UINT64_MAX) {
         log->queued_max = 2 * DISK_BATCH_SIZE;
     }
     __real_disk_log_add(log, op, cause, large);

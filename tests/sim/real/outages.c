@@ -248,7 +248,7 @@ static struct fiber *begin_trouble(struct client *client)
         trace("fault: a node joins");
         scenario_start_node(host_at(scenario.node_count++));
     } else if (choice < 5 && world_now() > outages.disk_ill_until[host->index]) {
-        trouble_disk(host, (enum disk_fault)draw_index(DISK_FAULTS), draw(MS, 3 * LEASE));
+        trouble_disk(host, (enum disk_fault)draw_index(DISK_FAULTS), draw(MS, 6 * LEASE));
     } else if (choice < 7) {
         end_nodes(false);
         if (chance(0.6)) {
@@ -427,6 +427,27 @@ void outages_after_a_late_cut(struct client *client)
     scenario.phase = PHASE_SETTLING;
     lose_all_power(client);
     journals_check(client);
+    lose_all_power(client);
+    scenario_end_load(client);
+    journals_check(client);
+}
+
+/* SAVE once succeeded without the slots of a node that was away, and still had them in memory. */
+void outages_after_a_partial_save(struct client *client)
+{
+    begin();
+    journals_start(client);
+    fiber_sleep(20 * MS);
+    scenario.phase = PHASE_SETTLING;
+    promises_trouble();
+    for (struct fiber *at = host_at(2)->process->threads; at != NULL; at = at->next_thread) {
+        fiber_freeze(at, 10 * SECOND);
+    }
+    outages.calm_since = NEVER;
+    const uint64_t sent = world_now();
+    if (client_connect_to(client, host_at(0)) && succeeds(client, "SAVE")) {
+        promises_saved(sent);
+    }
     lose_all_power(client);
     scenario_end_load(client);
     journals_check(client);
