@@ -119,7 +119,8 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
     for label in filter(report.wants, OTHERS):
         compare(options, report, targets, label, [*OTHERS[label], *FEW_KEYS, *DEEP])
     if report.wants(TLS):
-        compare(options, report, start_with_tls(options, stack), TLS, [*GET, *DEEP])
+        longer = ["--seconds", 4 * options.seconds]  # so that the handshakes count for little
+        compare(options, report, start_with_tls(options, stack), TLS, [*GET, *DEEP, *longer])
 
 
 if __name__ == "__main__":
