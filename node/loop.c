@@ -33,6 +33,7 @@
 #include "node/requests/client_socket.h"
 #include "node/requests/connection.h"
 #include "node/requests/forward.h"
+#include "node/requests/key_uses.h"
 #include "node/requests/large_request.h"
 #include "node/requests/order.h"
 #include "node/requests/pause.h"
@@ -391,6 +392,9 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
     if (!mailbox_is_empty(&worker->invalidations)) {
         invalidation_collect(worker);
     }
+    if (worker->key_uses_due) {
+        key_uses_send(worker);
+    }
     pubsub_step(worker);
     if (atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed) &&
         atomic_exchange(&worker->streams_dirty, false)) {
@@ -501,6 +505,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     script_worker_tick(worker, now_ms);
     bus_connections_tick(worker, now_ms);
     poll_streams(worker, now_ms);
+    key_uses_send(worker);
     remote_reads_tick(worker, now_ms);
     remote_changes_tick(worker, now_ms);
     pubsub_tick(worker, now_ms);
@@ -643,6 +648,7 @@ static void close_everything(struct worker *worker)
         bus_connection_close(worker->bus_connections);
     }
     links_close(worker->links);
+    key_uses_destroy(worker);
     remote_changes_destroy(worker->tracking.remote_changes);
     worker->tracking.remote_changes = NULL;
     for (size_t i = 0; i < NODES_MAX; i++) {

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "replication/copy_disk.h"
 #include "replication/copy_internal.h"
+#include "replication/copy_reads.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -49,6 +50,7 @@ void copy_free_members(struct copy *copy)
 void copy_deinit(struct copy *copy)
 {
     copy_free_members(copy);
+    copy_free_formers(copy);
     forget_outcomes(&copy->outcomes);
     forget_outcomes(&copy->incoming);
     forget_transactions(&copy->transactions);
@@ -111,7 +113,7 @@ static bool contains(const uint16_t *nodes, size_t count, int node)
     return false;
 }
 
-static struct copy_member *find_member(const struct copy *copy, uint16_t peer)
+struct copy_member *copy_find_member(const struct copy *copy, uint16_t peer)
 {
     for (size_t i = 0; i < copy->member_count; i++) {
         if (copy->members[i].peer == peer) {
@@ -123,7 +125,7 @@ static struct copy_member *find_member(const struct copy *copy, uint16_t peer)
 
 bool copy_has_member(const struct copy *copy, uint16_t peer)
 {
-    return find_member(copy, peer) != NULL;
+    return copy_find_member(copy, peer) != NULL;
 }
 
 /* The members a primary feeds under a view: owners first, then those that are to be. */
@@ -201,7 +203,7 @@ static bool is_kept(const struct copy_member *before, bool owner)
 
 static bool is_attached(const struct copy *copy, const struct copy_host *host, uint16_t peer)
 {
-    const struct copy_member *member = find_member(copy, peer);
+    const struct copy_member *member = copy_find_member(copy, peer);
     return member != NULL && member->stage == MEMBER_ATTACHED &&
            !host->stream_ended(host->context, member->stream);
 }
@@ -222,8 +224,8 @@ static bool may_act(const struct copy *copy, const struct copy_host *host,
 }
 
 /* Of its members the owners by the view remain. */
-static void install_acting(struct copy *copy, const struct copy_view *installed,
-                           const uint16_t *owners, size_t count)
+static void install_acting(struct copy *copy, const struct copy_host *host,
+                           const struct copy_view *installed, const uint16_t *owners, size_t count)
 {
     size_t kept = 0;
     for (size_t i = 0; i < copy->member_count; i++) {
@@ -237,6 +239,7 @@ static void install_acting(struct copy *copy, const struct copy_view *installed,
             member.target = member.syncing = false;
             copy->members[kept++] = member;
         } else {
+            copy_end_reads(copy, host, &member);
             pieces_destroy(member.pieces);
         }
     }
@@ -251,6 +254,7 @@ bool copy_yield(struct copy *copy)
         return false;
     }
     copy_free_members(copy);
+    copy_free_formers(copy);
     copy->stage = COPY_IDLE;
     copy->acting = false;
     copy_detach(copy);
@@ -258,6 +262,22 @@ bool copy_yield(struct copy *copy)
     copy->source = copy->stays ? copy->leader : COPY_PEER_NONE;
     copy->none_since = copy->stays ? copy->none_since : copy->epoch;
     return true;
+}
+
+/* For the members that are not taken on as they are. A primary that does not go on needs none of
+ * this: it asks every node before it serves. */
+static void end_reads_of_dropped(struct copy *copy, const struct copy_host *host,
+                                 const struct copy_member *next, size_t count)
+{
+    for (size_t i = 0; i < copy->member_count; i++) {
+        bool stays = false;
+        for (size_t j = 0; j < count; j++) {
+            stays = stays || (next[j].owner && next[j].stream == copy->members[i].stream);
+        }
+        if (!stays) {
+            copy_end_reads(copy, host, &copy->members[i]);
+        }
+    }
 }
 
 static int install_primary(struct copy *copy, const struct copy_host *host,
@@ -268,7 +288,7 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
     bool goes_on = copy->role == COPY_PRIMARY && !installed->demoted;
     bool joined = true;
     for (size_t i = 0; i < count && goes_on; i++) {
-        const struct copy_member *before = find_member(copy, listed[i].peer);
+        const struct copy_member *before = copy_find_member(copy, listed[i].peer);
         if (before != NULL && before->stream != NULL && is_kept(before, listed[i].owner) &&
             !host->stream_ended(host->context, before->stream)) {
             struct copy_member now = listed[i];
@@ -288,12 +308,13 @@ static int install_primary(struct copy *copy, const struct copy_host *host,
         memcpy(members, listed, count * sizeof(*members));
     }
     for (size_t i = 0; i < count; i++) {
-        struct copy_member *before = find_member(copy, listed[i].peer);
+        struct copy_member *before = copy_find_member(copy, listed[i].peer);
         if (before != NULL && listed[i].pieces != NULL) {
             before->pieces = NULL; /* they are those of the new one */
         }
     }
     uint8_t stage = copy->stage;
+    goes_on ? end_reads_of_dropped(copy, host, listed, count) : copy_free_formers(copy);
     if (!goes_on) {
         copy_drop_locks(copy, host);
         /* Until whoever led it before has answered, and so stopped, what it has under way is taken.
@@ -391,13 +412,27 @@ static bool is_untouched(const struct copy *copy, const struct copy_host *host,
     return untouched;
 }
 
+/* What every view does, once the copy has its role. */
+static void take_epoch(struct copy *copy, const struct copy_host *host, const struct view *view)
+{
+    copy->epoch = view->epoch;
+    copy->level = view->level;
+    copy->lets_read = copy->role == COPY_PRIMARY && !copy->acting &&
+                      view->level >= LEVEL_REPLICA_READS && !host->replies_first;
+    for (size_t i = 0; i < copy->member_count; i++) {
+        copy->members[i].was_allowed = false; /* it may have had this view first */
+    }
+    if (copy->role != COPY_PRIMARY) {
+        copy_free_formers(copy);
+    }
+}
+
 int copy_install(struct copy *copy, const struct copy_host *host, const struct copy_view *installed)
 {
     const struct view *view = installed->view;
     copy->untouched = is_untouched(copy, host, installed);
     if (copy->untouched) {
-        copy->epoch = view->epoch;
-        copy->level = view->level;
+        take_epoch(copy, host, view);
         return TORC_OK;
     }
     uint16_t owners[COPIES_MAX];
@@ -426,7 +461,7 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
             return result;
         }
     } else if (may_act(copy, host, installed, owners, owner_count)) {
-        install_acting(copy, installed, owners, owner_count);
+        install_acting(copy, host, installed, owners, owner_count);
         copy->stays = owner || learner || placed;
         copy->leader = leader;
     } else if (owner || learner || placed) {
@@ -435,8 +470,8 @@ int copy_install(struct copy *copy, const struct copy_host *host, const struct c
         install_none(copy, host, installed, owner_count > 0);
         copy->leader = leader;
     }
-    copy->epoch = view->epoch;
-    copy->level = view->level;
+    take_epoch(copy, host, view);
+    copy->readable = copy->readable && owner && !missed && !reign_begins && !installed->demoted;
     copy->refills_from = installed->demoted || reign_begins ? view->epoch : copy->refills_from;
     copy->owner = owner;
     copy->holds = holds;
@@ -526,7 +561,7 @@ bool copy_resolve(struct copy *copy, const struct copy_host *host,
 
 void copy_note_equal(struct copy *copy, uint16_t peer)
 {
-    struct copy_member *member = find_member(copy, peer);
+    struct copy_member *member = copy_find_member(copy, peer);
     if (member != NULL && member->stage == MEMBER_WANTED) {
         member->equal = true;
     }

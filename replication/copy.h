@@ -85,18 +85,25 @@ struct copy_member {
                         known */
     struct pieces *pieces; /* its refill's large keys; owned; NULL = none */
     uint16_t peer;
-    uint8_t stage;  /* enum member_stage */
-    bool owner;     /* the slot is not served without it. It is an owner by the view; or it was
-                       attached and lost its place, and a view that relies on it may be under way */
-    bool target;    /* the slot is to move to it */
-    bool syncing;   /* by the view */
-    bool equal;     /* its copy equals ours: it needs no refill */
-    bool no_memory; /* its refill must not begin now; the caller of copy_step says so */
-    bool asks;      /* we wait to hear whether it can catch up, or has the memory for a refill */
-    bool refused;   /* it had no memory; it is asked again after a copy_step without budget */
-    bool scanned;   /* its refill has sent every key, except for some of the large ones */
-    bool declined;  /* it cannot catch up */
-    uint8_t offers; /* to catch up, since it has last followed */
+    uint8_t stage;    /* enum member_stage */
+    bool owner;       /* the slot is not served without it. It is an owner by the view; or it was
+                         attached and lost its place, and a view that relies on it may be under way */
+    bool target;      /* the slot is to move to it */
+    bool syncing;     /* by the view */
+    bool equal;       /* its copy equals ours: it needs no refill */
+    bool no_memory;   /* its refill must not begin now; the caller of copy_step says so */
+    bool asks;        /* we wait to hear whether it can catch up, or has the memory for a refill */
+    bool refused;     /* it had no memory; it is asked again after a copy_step without budget */
+    bool scanned;     /* its refill has sent every key, except for some of the large ones */
+    bool declined;    /* it cannot catch up */
+    uint8_t offers;   /* to catch up, since it has last followed */
+    bool was_allowed; /* to answer reads, since the last effect and the last view */
+};
+
+/* An owner that a view has dropped, and that may still answer reads: see copy_reads.h. */
+struct former_owner {
+    struct replica_stream *stream;
+    uint64_t position; /* replies wait for it */
 };
 
 struct copy {
@@ -119,9 +126,12 @@ struct copy {
     bool leaves;    /* the ring change under way will take the slot from this node */
     bool untouched; /* the last view changed nothing about this slot */
     uint8_t member_count;
+    uint8_t former_count;
     bool has_history; /* `history` is not NULL; a write reads it together with member_count */
     bool is_logged; /* the cluster has persistence, so the disk gets its effects: see copy_disk.h */
     bool is_loading;    /* from files */
+    bool readable;      /* follower: it may answer reads, given a lease: see copy_reads.h */
+    bool lets_read;     /* primary: its replicas may be made readable */
     bool owner_is_away; /* a node that is to have the slot is not up, and may have kept its copy */
     bool catching_up;   /* it has accepted its source's offer, and takes the missed effects */
     uint16_t leader;    /* peer that leads by the view; COPY_PEER_NONE = this node, or none */
@@ -137,6 +147,7 @@ struct copy {
     uint64_t none_since;         /* COPY_NONE: the epoch since which the slot is not on this node */
     uint64_t refills_from; /* refills under older views are void: the epoch of the last view that
                               voided this node's attachments, or began the reign of the leader */
+    struct former_owner *formers;      /* primary; owned */
     struct effect_history *history;    /* ends at `sequence`; owned; NULL = none */
     struct outcomes *outcomes;         /* of named writes; owned; NULL = none */
     struct outcomes *incoming;         /* the same, of the refill under way */
@@ -262,6 +273,8 @@ struct copy_host {
      */
     void (*find_keys)(void *context, struct effects *effects);
 
+    bool replies_first; /* --acks primary: then no replica may answer reads */
+
     /* Deliberate mistakes: the simulator proves that it finds each of them. */
     bool break_serve_before_joined; /* serves before the owners are attached */
     bool break_attach_early;        /* ends a refill one batch before it is done */
@@ -278,6 +291,8 @@ struct copy_host {
     bool break_keep_executed;       /* a deposed primary keeps what a transaction has changed */
     bool break_read_held;           /* lets reads see what a transaction has written */
     bool break_read_prepared;       /* lets reads miss what a transaction has prepared */
+    bool break_read_uncommitted;    /* lets a replica read what another member may lack */
+    bool break_forget_former;       /* does not wait for a former owner */
     bool break_keep_shares;         /* keeps shares although a transaction writes */
     bool break_wait_after_vote;     /* lets a transaction wait that nobody can take a slot from */
 };

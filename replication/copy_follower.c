@@ -83,6 +83,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
         copy_detach(copy); /* something is missing: the sender finds out and refills us */
         return COPY_SKIPPED;
     }
+    copy->readable = false;
     struct bytes effects = op->payload;
     struct outcome outcome;
     struct copy_step step = {.kind = 0};
@@ -114,6 +115,7 @@ enum copy_verdict copy_receive_effect(struct copy *copy, const struct copy_host 
         copy_log_applied(copy, host, effects);
     }
     copy_take_step(&copy->transactions, &step); /* last, because it consumes the payload */
+    copy->readable = copy_is_allowed_by(copy, op);
     return COPY_APPLIED;
 }
 
@@ -324,6 +326,10 @@ enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, 
 {
     if (op->kind == OP_CHECK) {
         return copy_receive_check(copy, host, op, sender, generation);
+    }
+    if (op->kind == OP_READS) {
+        copy_receive_reads(copy, op, sender, generation);
+        return COPY_APPLIED;
     }
     if (TORC_UNLIKELY(copy_sends_whole(copy))) {
         copy_free_members(copy); /* the copy may change: copy_send_whole must begin again */

@@ -52,6 +52,8 @@ uint8_t copy_serving_stage(const struct copy *copy);
 void copy_note_outcome(struct outcomes **outcomes, const struct write_name *write_name,
                        struct bytes reply);
 
+/* NULL = it is none. */
+struct copy_member *copy_find_member(const struct copy *copy, uint16_t peer);
 void copy_free_members(struct copy *copy);
 /* True while copy_send_whole has more to send. */
 static inline bool copy_sends_whole(const struct copy *copy)
@@ -63,12 +65,36 @@ static inline void copy_detach(struct copy *copy)
 {
     copy->attached = false;
     copy->confirmed = false;
+    copy->readable = false;
     copy->catching_up = false;
 }
 /* Ends a catch-up, and drops what a refill has brought so far. */
 void copy_stop_receiving(struct copy *copy, const struct copy_host *host);
 /* Leaves the copy empty, and not complete. */
 void copy_forget_data(struct copy *copy, const struct copy_host *host);
+
+/* Primary: true if that member's copy may be made readable. */
+static inline bool copy_may_let_read(const struct copy *copy, const struct copy_member *member)
+{
+    return copy->lets_read && member->owner && member->stage == MEMBER_ATTACHED;
+}
+/* Follower: true if the operation, which is from the source, makes the copy readable. What was said
+ * under an older view does not count: another node may have led the slot since. */
+static inline bool copy_is_allowed_by(const struct copy *copy, const struct op *op)
+{
+    const uint64_t said_under = op->kind == OP_EFFECT ? op->epoch : op->view_epoch;
+    return (op->flags & (OP_FLAG_READABLE | OP_FLAG_MISSED)) == OP_FLAG_READABLE &&
+           said_under >= copy->epoch && copy->source == copy->leader && copy->owner &&
+           copy->confirmed;
+}
+/* Receives an OP_READS. */
+void copy_receive_reads(struct copy *copy, const struct op *op, uint16_t sender,
+                        uint64_t generation);
+/* Before a view drops the member: makes it a former owner, if it may have been readable. */
+void copy_end_reads(struct copy *copy, const struct copy_host *host, struct copy_member *member);
+/* Forgets the former owners that have acknowledged. */
+void copy_step_formers(struct copy *copy, const struct copy_host *host);
+void copy_free_formers(struct copy *copy);
 
 /* A new primary has all that it will get: it goes on to attach its members. */
 void copy_begin_joining(struct copy *copy, const struct copy_host *host);

@@ -382,7 +382,7 @@ void copy_each_awaited(const struct copy *copy, transaction_visitor *visit, void
 bool copy_may_read(struct copy *copy, const struct copy_host *host, struct bytes key)
 {
     struct hold *hold = copy->hold;
-    assert(copy->stage == COPY_HELD);
+    assert(copy->stage == COPY_HELD || copy->role == COPY_FOLLOWER);
     if (hold == NULL) {
         return host->break_read_prepared || !transactions_may_change(copy->transactions, key);
     }

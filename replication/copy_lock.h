@@ -84,10 +84,10 @@ bool copy_has_queue(const struct copy *copy);
 void copy_release(struct copy *copy, const struct copy_host *host,
                   const struct transaction_name *name);
 
-/* In a slot that is COPY_HELD: true if the key may be read, by a command or under a share. The read
- * must change nothing, not even a key that has expired. */
+/* In a slot that is COPY_HELD, or readable at a replica: true if the key may be read, by a command
+ * or under a share. The read must change nothing, not even a key that has expired. */
 bool copy_may_read(struct copy *copy, const struct copy_host *host, struct bytes key) TORC_MUST_USE;
-/* The same for all keys at once. */
+/* The same for all keys at once, at the primary. */
 bool copy_may_read_all(struct copy *copy) TORC_MUST_USE;
 
 typedef void transaction_visitor(void *context, const struct transaction_name *name);

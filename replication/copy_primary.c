@@ -15,6 +15,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "replication/copy_internal.h"
+#include "replication/copy_reads.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -121,6 +122,7 @@ static void attach(const struct copy_host *host, const struct copy *copy,
     member->stage = confirm ? MEMBER_ATTACHED : MEMBER_FOLLOWING;
     member->attached_at = member->position;
     member->unfinished = unfinished_until(member->position);
+    member->was_allowed = false;
     pieces_destroy(member->pieces);
     member->pieces = NULL;
 }
@@ -303,8 +305,11 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
             member->cursor = op->sequence;
             member->equal = false;
         } else if (member->stage >= MEMBER_FOLLOWING) {
+            struct op sent = *op;
+            member->was_allowed = copy_commits_at_replica(copy) && copy_may_let_read(copy, member);
+            sent.flags |= member->was_allowed ? OP_FLAG_READABLE : 0;
             note_unfinished(host, member, effects);
-            copy_append(host, copy, member, *op);
+            copy_append(host, copy, member, sent);
         } else if (member->stage == MEMBER_REFILLING) {
             copy_send_changed(host, copy, member, effects);
         } else {
@@ -491,7 +496,8 @@ bool copy_is_urgent(const struct copy *copy)
 
 bool copy_awaits(const struct copy *copy)
 {
-    bool awaits = copy->role == COPY_PRIMARY && copy->stage == COPY_JOINING;
+    bool awaits =
+        (copy->role == COPY_PRIMARY && copy->stage == COPY_JOINING) || copy->former_count > 0;
     for (size_t i = 0; i < copy->member_count; i++) {
         const struct copy_member *member = &copy->members[i];
         awaits = awaits || member->stage == MEMBER_FOLLOWING ||
@@ -522,14 +528,15 @@ bool copy_step(struct copy *copy, const struct copy_host *host, size_t budget)
     if (copy->role != COPY_PRIMARY || copy->stage < COPY_JOINING) {
         return false; /* what comes next is the takeover's to do */
     }
-    bool more = false;
+    copy_step_formers(copy, host);
+    bool more = copy->former_count > 0;
     bool joined = true;
     if (copy->hold != NULL) {
         budget = 0; /* what is there is not decided yet */
     }
     if (copy->acting) {
         step_acting(host, copy);
-        return false;
+        return more;
     }
     for (size_t i = 0; i < copy->member_count; i++) {
         more = step_member(host, copy, &copy->members[i], budget) || more;

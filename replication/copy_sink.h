@@ -14,10 +14,11 @@
 
 #include "replication/copy.h"
 
-/* False if nobody reads the effects that are made here. Then they need not be written down. */
+/* False if nobody reads the effects that are made here. Then they need not be written down, and no
+ * reply waits for anybody. */
 static inline bool copy_has_readers(const struct copy *copy)
 {
-    return (copy->member_count | copy->has_history | copy->is_logged) != 0;
+    return (copy->member_count | copy->former_count | copy->has_history | copy->is_logged) != 0;
 }
 
 /* Numbers the effects of a command that was executed here, and passes them to the sink. */

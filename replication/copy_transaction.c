@@ -152,7 +152,7 @@ static void keep_unapplied(struct copy *copy, const struct copy_host *host)
 }
 
 enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
-                                   const struct transaction_name *name, uint64_t hold, bool early)
+                                   const struct transaction_name *name, uint64_t hold, bool stays)
 {
     if (copy_has_share(copy, name, hold)) {
         copy_release(copy, host, name);
@@ -161,7 +161,7 @@ enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *ho
     if (!copy_is_held(copy, name, hold == 0 && copy->hold != NULL ? copy->hold->number : hold)) {
         return host->break_vote_unheld ? VOTE_READ : VOTE_NO;
     }
-    const bool waits = early || buf_size(&copy->hold->effects) > 0;
+    const bool waits = stays || buf_size(&copy->hold->effects) > 0;
     if (waits) {
         keep_unapplied(copy, host);
         copy_drop_shares(copy, host); /* the slot is to be served as soon as it settles */

@@ -43,13 +43,13 @@ enum transaction_vote {
  * has been looked at again. `hold` is 0 if the request has followed the slot's first step without
  * waiting for its reply.
  *
- * `early`: the transaction may not have all of its other slots yet. The slot then waits for the
- * decision even if nothing was written: else others could change what the transaction has read here
- * before it reads elsewhere. The transaction must not wait for any slot afterwards, because no
- * older one can take this one from it. */
+ * `stays`: a hold waits for the decision even if nothing was written. Else others could change what
+ * the transaction has read here before it reads elsewhere, or while a replica of a slot that it
+ * writes still answers with the old value. The transaction must not wait for any slot afterwards,
+ * because no older one can take this one from it. */
 enum transaction_vote copy_prepare(struct copy *copy, const struct copy_host *host,
                                    const struct transaction_name *name, uint64_t hold,
-                                   bool early) TORC_MUST_USE;
+                                   bool stays) TORC_MUST_USE;
 
 /* Decides in the home slot, with the slot's own effects and the outcome of the write, if it has a
  * name. `prepared`: the slots that have voted VOTE_PREPARED, u16 each. Nobody may hear of the

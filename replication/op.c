@@ -57,11 +57,9 @@ static inline int decode(struct bytes input, struct op *out, size_t *consumed, b
     out->epoch = read_u64(&reader);
     out->sequence = read_u64(&reader);
     const bool is_known =
-        (out->kind >= OP_EFFECT && out->kind <= OP_CATCH_UP) ||
+        (out->kind >= OP_EFFECT && out->kind <= (is_stored ? OP_CATCH_UP : OP_READS)) ||
         (is_stored && (out->kind == OP_STORED_GONE || out->kind == OP_STORED_RESUME));
-    if (!is_known || out->slot >= SLOT_COUNT ||
-        (out->flags & ~(OP_FLAG_KEEP | OP_FLAG_CONFIRM | OP_FLAG_ONCE | OP_FLAG_FIRST |
-                        OP_FLAG_LAST | OP_FLAG_TRANSACTION | OP_FLAG_MISSED)) != 0) {
+    if (!is_known || out->slot >= SLOT_COUNT) {
         return TORC_ECORRUPT;
     }
     if (input.size < sizeof(uint32_t) + size) {

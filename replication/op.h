@@ -37,6 +37,7 @@ enum op_kind {
     OP_PART = 11,          /* payload: a part of a large operation, see OP_PART_SIZE; level 1 */
     OP_REFILL_STEP = 12,   /* payload: OP_STEP_PREPARE or OP_STEP_DECIDE as it was; level 1 */
     OP_CATCH_UP = 13,      /* payload: the outline of the sender's history; level 2 */
+    OP_READS = 14, /* the receiver may answer reads, or no longer: see copy_reads.h; level 2 */
     /* only in data files */
     OP_STORED_GONE = 64,   /* the node has given its copy up */
     OP_STORED_RESUME = 65, /* the copy is again what the files gave for the place `epoch` and the
@@ -52,6 +53,7 @@ enum op_flag {
     OP_FLAG_ONCE = 4,    /* OP_EFFECT: the payload begins with the payload of an outcome */
     OP_FLAG_TRANSACTION = 32, /* OP_EFFECT: before that, a step of a transaction; level 1 */
     OP_FLAG_MISSED = 64,      /* OP_EFFECT: it is from the history, and nobody waits; level 2 */
+    OP_FLAG_READABLE = 128, /* OP_EFFECT, OP_READS: it may, as of `epoch` and `sequence`; level 2 */
 };
 
 /* Steps of a transaction over several slots: u8, then what is named here.
@@ -106,7 +108,7 @@ void op_encode(struct buf *out, const struct op *op);
 void op_encode_header(struct buf *out, const struct op *op);
 
 /* Decodes the first operation of `input` and sets *consumed to its whole size. 0, TORC_EAGAIN (not
- * all of it is there yet), or TORC_ECORRUPT (unknown kind or flag, slot or size over the limit). */
+ * all of it is there yet), or TORC_ECORRUPT (unknown kind, slot or size over the limit). */
 int op_decode(struct bytes input, struct op *out, size_t *consumed) TORC_MUST_USE;
 
 /* The same from a data file, which has two more kinds. There `view_epoch` is always a count. */

@@ -55,7 +55,7 @@ static int build(struct torc *handle, struct call **out, const struct torc_call_
                               options->timeout_ms, TIMEOUT_MS_MAX);
     }
     if (options != NULL &&
-        (options->read_from < TORC_READ_DEFAULT || options->read_from > TORC_READ_ROUND_ROBIN ||
+        (options->read_from < TORC_READ_DEFAULT || options->read_from > TORC_READ_IN_SYNC ||
          (options->read_from == TORC_READ_NEAREST && !handle->options.has_zone))) {
         return last_error_set(handle, TORC_EINVAL, "read_from: %d is not accepted",
                               (int)options->read_from);

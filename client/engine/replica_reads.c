@@ -19,10 +19,16 @@ bool replica_reads_allowed(const struct torc *handle, const struct call *call)
            call->target == NULL;
 }
 
-/* The node of one copy; a replica's has READONLY connections. NULL without memory. */
-static struct node *node_at(struct torc *handle, const struct topology_set *set, uint16_t place)
+/* The node of one copy. A replica has READONLY connections; or it is asked on its client port,
+ * where it forwards what it cannot answer linearizably. NULL without memory. */
+static struct node *node_at(struct torc *handle, enum torc_read_from from,
+                            const struct topology_set *set, uint16_t place)
 {
     const size_t index = set->nodes[place];
+    if (from == TORC_READ_IN_SYNC && place > 0) {
+        return nodes_get(&handle->nodes, &handle->routing.topology->nodes[index].any,
+                         handle->options.connections_per_node);
+    }
     const struct endpoint *endpoint = &handle->routing.topology->nodes[index].direct;
     struct node **cache =
         place == 0 ? &handle->primary_nodes[index] : &handle->replica_nodes[index];
@@ -46,15 +52,15 @@ static bool is_wanted(const struct torc *handle, enum torc_read_from from,
     }
 }
 
-/* The copies that `from` asks for, without nodes whose circuit breaker is open. */
+/* The copies that `among` asks for, without nodes whose circuit breaker is open. */
 static struct candidates collect(struct torc *handle, enum torc_read_from from,
-                                 const struct topology_set *set)
+                                 enum torc_read_from among, const struct topology_set *set)
 {
     struct candidates candidates = {.count = 0};
     const uint64_t now_ms = clock_now_ms();
     for (uint16_t place = 0; place < set->count; place++) {
         const struct node *node =
-            is_wanted(handle, from, set, place) ? node_at(handle, set, place) : NULL;
+            is_wanted(handle, among, set, place) ? node_at(handle, from, set, place) : NULL;
         if (node != NULL && !breaker_is_open(&node->breaker, now_ms)) {
             candidates.places[candidates.count++] = place;
         }
@@ -74,14 +80,24 @@ struct node *replica_reads_choose(struct torc *handle, const struct call *call)
          routing_exception(&handle->routing, call_slot(call)) != NULL)) {
         return NULL;
     }
-    const struct candidates candidates = collect(handle, from, set);
+    const bool is_in_sync = from == TORC_READ_IN_SYNC;
+    if (is_in_sync && handle->routing.topology->kind != TOPOLOGY_TORC) {
+        return NULL;
+    }
+    const bool prefers_zone = is_in_sync && handle->options.has_zone;
+    struct candidates candidates =
+        collect(handle, from, prefers_zone ? TORC_READ_NEAREST : from, set);
+    if (candidates.count == 0 && prefers_zone) {
+        candidates = collect(handle, from, from, set);
+    }
     if (candidates.count == 0) {
         return NULL;
     }
     const size_t turn = handle->next_replica++;
-    struct node *best = node_at(handle, set, candidates.places[turn % candidates.count]);
+    struct node *best = node_at(handle, from, set, candidates.places[turn % candidates.count]);
     for (size_t i = 1; i < candidates.count && from == TORC_READ_LEAST_OUTSTANDING; i++) {
-        struct node *node = node_at(handle, set, candidates.places[(turn + i) % candidates.count]);
+        struct node *node =
+            node_at(handle, from, set, candidates.places[(turn + i) % candidates.count]);
         best = node->outstanding < best->outstanding ? node : best;
     }
     return best;

@@ -72,7 +72,7 @@ static int read_numbers(struct client_options *out, const struct torc_options *o
 static int read_texts(struct client_options *out, const struct torc_options *options,
                       char error[ERROR_TEXT_SIZE])
 {
-    if (options->read_from < TORC_READ_DEFAULT || options->read_from > TORC_READ_ROUND_ROBIN) {
+    if (options->read_from < TORC_READ_DEFAULT || options->read_from > TORC_READ_IN_SYNC) {
         (void)snprintf(error, ERROR_TEXT_SIZE, "read_from: %d is no enum torc_read_from",
                        (int)options->read_from);
         return TORC_EINVAL;

@@ -1,5 +1,6 @@
 #include "node/commands/call.h"
 
+#include "base/codec.h"
 #include "base/consume.h"
 #include "base/error.h"
 #include "node/commands/command.h"
@@ -20,8 +21,10 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
                                                        struct bytes key, uint64_t hash)
 {
     const bool expired = object_expired_at(keyspace_expire_at_ms(call->keys, object), call->now_ms);
-    if (call->must_wait != NULL && !expired) {
-        *call->must_wait = true; /* handlers rely on it that expired fields are removed */
+    /* A transaction that has seen it alive must have reached the replicas first. And handlers rely
+     * on it that expired fields are removed. */
+    if (call->must_wait != NULL) {
+        *call->must_wait = true;
     }
     if (call_may_not_tidy(call)) {
         return expired ? NULL : object; /* gone for the client; the primary deletes it */
@@ -36,6 +39,12 @@ static __attribute__((noinline)) struct object *expire(struct call *call, struct
     call_event(call, EVENT_EXPIRED, "expired", key);
     call_effect_expiry(call, 2, (const struct bytes[]){BYTES_LITERAL("DEL"), key});
     return NULL;
+}
+
+void call_note_use(const struct call *call, struct bytes key)
+{
+    write_u16(call->used_keys, (uint16_t)keyspace_number(call->keys));
+    write_bytes32(call->used_keys, key);
 }
 
 struct object *call_find(struct call *call, struct bytes key, uint64_t hash)

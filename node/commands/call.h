@@ -108,6 +108,7 @@ struct call {
     uint16_t database;         /* that the client has selected; only where `keys` is NULL */
     bool applying;             /* a replica applies an effect: only the primary expires keys */
     bool from_replica;         /* a replica is read: change nothing, not even expired keys */
+    bool for_primary;          /* a replica answers in its place: see requests/replica_read.h */
     bool paused;               /* CLIENT PAUSE: a read changes nothing, as at a replica */
     bool no_touch;             /* CLIENT NO-TOUCH: reads do not count for eviction */
     bool may_defer;            /* see call_defer */
@@ -120,6 +121,7 @@ struct call {
     bool may_consume;          /* nobody needs its arguments again: see base/consume.h */
     uint8_t attempt;           /* enum call_attempt */
     bool *must_wait;           /* NULL unless it reads a locked slot: see requests/locked_read.h */
+    struct buf *used_keys;     /* `for_primary`: gets what it touches, for eviction; else NULL */
     struct call_wait *wait;    /* for blocking commands; otherwise NULL */
     struct answer *answer;     /* where `keys` is NULL: what the reply has to wait for */
     union call_sequel *sequel; /* likewise; NULL unless a client of this node asks */
@@ -153,15 +155,24 @@ static inline void call_depends_on_time(const struct call *call, uint64_t change
         call->clock->same_until_us = changes_at_us;
     }
 }
+/* Only the primary's clock counts. */
+static inline void call_needs_clock(const struct call *call)
+{
+    if (TORC_UNLIKELY(call->for_primary)) {
+        *call->must_wait = true;
+    }
+}
 /* The time, for a handler whose reply or effect depends on it. It stands still during a script or a
  * transaction. */
 static inline uint64_t call_time_ms(const struct call *call)
 {
+    call_needs_clock(call);
     call_depends_on_time(call, (call->now_ms + 1) * 1000);
     return call->now_ms;
 }
 static inline uint64_t call_time_us(const struct call *call)
 {
+    call_needs_clock(call);
     call_depends_on_time(call, call->now_us + 1);
     return call->now_us;
 }
@@ -184,6 +195,9 @@ static inline void call_miss(struct call *call, struct bytes key)
     }
 }
 
+/* Appends database u16 and key bytes32 to call->used_keys. */
+void call_note_use(const struct call *call, struct bytes key);
+
 /*
  * Finds a live key of call->keys. An expired key is first deleted, which is an effect.
  * So are expired fields of a hash, but some may remain: see expired_fields.h. The variant
@@ -200,6 +214,9 @@ static inline struct object *call_find_read(struct call *call, struct bytes key,
     call->hits++;
     if (!call->no_touch) {
         keyspace_touch(call->keys, object, call->now_ms);
+        if (TORC_UNLIKELY(call->used_keys != NULL)) {
+            call_note_use(call, key);
+        }
     }
     return object;
 }

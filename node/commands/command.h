@@ -45,7 +45,8 @@ enum command_flag {
     COMMAND_LEVEL_TWO = 1 << 26,   /* nodes of feature levels 0 and 1 do not know it */
     COMMAND_SPREADS = 1 << 27,     /* changes no key, but a pause holds it like a write: PUBLISH */
 
-    COMMAND_ALL_ACKS = 1 << 28, /* its reply waits for the replicas also with --acks primary */
+    COMMAND_ALL_ACKS = 1 << 28,   /* its reply waits for the replicas also with --acks primary */
+    COMMAND_AT_PRIMARY = 1 << 29, /* a read whose reply may differ between copies */
 
     /* See key_options.h. */
     COMMAND_KEY_STORE = 1 << 23,    /* a second key may follow the word STORE */

@@ -438,6 +438,7 @@
     X(torc_once)                                                                                   \
     X(torc_quorum)                                                                                 \
     X(torc_crashed)                                                                                \
+    X(torc_used)                                                                                   \
     X(torc_room)                                                                                   \
     X(torc_group_add)                                                                              \
     X(torc_group_drop)                                                                             \

@@ -60,6 +60,9 @@ static struct bytes look_up(void *context, struct bytes key, struct bytes field)
     struct object *object =
         keyspace_find_with_expiry(call->keys, key, key_hash(key), &expire_at_ms);
     if (object == NULL || call_has_expired(call, expire_at_ms)) {
+        if (object != NULL && call->must_wait != NULL) {
+            *call->must_wait = true; /* as in call_find */
+        }
         call_miss(call, key);
         return none;
     }

@@ -102,6 +102,7 @@ struct session {
     struct login *login;             /* see access/login.h; NULL for other nodes */
     struct monitor *monitor;         /* see observe/monitor.c; NULL = it is none */
     struct export *export;           /* see export/export.h; NULL = it gets none */
+    uint64_t queued_slots;           /* bit slot % 64 of its requests since its queue was empty */
     uint8_t export_options;          /* what it has said by REPLCONF */
     struct tracker *tracker;         /* see tracking.h; NULL = no tracking */
     struct transaction *transaction; /* see transaction.h; NULL = nothing is watched or queued */

@@ -85,6 +85,7 @@ struct slot_route {
     /* A request came back unexecuted while others, which may have been executed, were still in
      * flight. Hold the slot's requests until those are answered too, then send them in order. */
     bool recalled;
+    bool has_copy; /* with a `leader`: this node is a replica, and may be able to answer reads */
 };
 
 /* Each request that waits is in one of these lists, by its reason: see requests/request.h. */
@@ -182,6 +183,7 @@ struct worker {
     struct buf messages;      /* of the command that is being executed: see messages.h */
     struct buf effects;       /* of the command that is being executed */
     struct buf key_log;       /* the same */
+    struct buf used_keys;     /* the same, at a replica */
     struct buf found_keys;    /* struct bytes each: see copy_host.find_keys */
     struct call_tally tally;  /* of the commands inside it */
     bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
@@ -237,6 +239,8 @@ struct worker {
     uint64_t looks;                   /* how often it has tried the held requests again */
     uint64_t last_sequence;           /* of the last request that began */
     struct worker_tracking tracking;
+    struct broadcast *key_uses; /* see requests/key_uses.h; NULL until needed */
+    bool key_uses_due;
     uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;    /* where the expiry sweep goes on */
     unsigned sweep_idle;    /* slots looked at since one had expired keys; at most SLOT_COUNT */

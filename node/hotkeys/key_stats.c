@@ -125,7 +125,8 @@ static void sample_one_key(struct key_stats *stats, const struct call *call, uin
     hot_keys_add(&stats->hot, &sample, now_ms);
 
     struct keyspace *keys = keyspace_find_in(call->keys, database);
-    if (!call->from_replica && keys != NULL && keyspace_memory(keys) >= BIG_KEY_BYTES_MIN) {
+    if (!call->from_replica && !call->for_primary && keys != NULL &&
+        keyspace_memory(keys) >= BIG_KEY_BYTES_MIN) {
         const struct object *object = keyspace_find(keys, key, hash);
         if (object != NULL) {
             big_keys_offer(&stats->big, keys, object);

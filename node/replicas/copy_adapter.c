@@ -789,7 +789,8 @@ void copy_adapter_init(struct copy_adapter *adapter, struct node *node, struct w
                                          .incoming_begin = incoming_begin,
                                          .incoming_key = incoming_key,
                                          .incoming_end = incoming_end,
-                                         .incoming_drop = incoming_drop};
+                                         .incoming_drop = incoming_drop,
+                                         .replies_first = node->config.acks == ACKS_PRIMARY};
     adapter->takeover = (struct takeover_host){.context = adapter,
                                                .lock = lock_copy,
                                                .unlock = unlock_copy,

@@ -141,8 +141,9 @@ enum copy_verdict long_effect_follow(const struct bus_connection *bus, struct sl
     enum copy_verdict verdict = COPY_LATER;
     spin_lock(&slot->effects_lock);
     struct long_effect *effect = slot->long_effect;
-    if (effect != NULL && op->kind == OP_EFFECT && effect->sender == bus->peer->index &&
-        effect->generation == bus->generation && buf_size(&effect->queued) < QUEUE_BYTES_MAX) {
+    if (effect != NULL && (op->kind == OP_EFFECT || op->kind == OP_READS) &&
+        effect->sender == bus->peer->index && effect->generation == bus->generation &&
+        buf_size(&effect->queued) < QUEUE_BYTES_MAX) {
         buf_append(&effect->queued, encoded.data, encoded.size);
         if (effect->queued.failed) {
             abort(); /* this copy would lack it */

@@ -43,6 +43,14 @@ static inline bool is_awaited(const struct copy_member *member, uint64_t positio
            atomic_load_explicit(&member->stream->acked, memory_order_acquire) < position;
 }
 
+static __attribute__((noinline)) void collect_formers(const struct slot *slot, struct ack_set *acks)
+{
+    for (unsigned i = 0; i < slot->copy.former_count; i++) {
+        const struct former_owner *former = &slot->copy.formers[i];
+        ack_set_add(acks, former->stream, former->position, former->position);
+    }
+}
+
 static inline void collect(const struct copy_member *member, uint64_t position,
                            struct ack_set *acks)
 {
@@ -60,6 +68,9 @@ static inline void collect_disk(const struct slot *slot, struct ack_set *acks)
 
 void slot_collect_member_acks(const struct slot *slot, struct ack_set *acks)
 {
+    if (TORC_UNLIKELY(slot->copy.former_count > 0)) {
+        collect_formers(slot, acks);
+    }
     for (unsigned i = 0; i < slot->copy.member_count; i++) {
         collect(&slot->copy.members[i], slot->copy.members[i].position, acks);
     }
@@ -89,6 +100,9 @@ static inline void collect_key(const struct copy_member *member, uint64_t hash,
 void slot_collect_key_acks(const struct worker *worker, const struct slot *slot, uint64_t hash,
                            struct ack_set *acks)
 {
+    if (TORC_UNLIKELY(slot->copy.former_count > 0)) {
+        slot_collect_acks(worker, slot, acks);
+    }
     for (unsigned i = 0; i < slot->copy.member_count; i++) {
         const struct copy_member *member = &slot->copy.members[i];
         if (TORC_UNLIKELY(is_awaited(member, member->position)) &&
@@ -108,7 +122,8 @@ bool slot_is_acknowledged(const struct slot *slot)
             return false;
         }
     }
-    return slot->copy.disk == NULL || !is_awaited(slot->copy.disk, slot->copy.disk->position);
+    const struct copy_member *disk = slot->copy.disk;
+    return slot->copy.former_count == 0 && (disk == NULL || !is_awaited(disk, disk->position));
 }
 
 void slot_guard_events(struct worker *worker, const struct slot *slot)

@@ -61,6 +61,27 @@ static inline bool lacks_slots(const struct worker *worker, const struct command
              group_search_meets_moving_keys(groups, command, argv, argc)));
 }
 
+/* True if another node leads the slot, so that a look at it would be in vain. */
+static inline bool is_for_other_node(const struct worker *worker, const struct command *command,
+                                     uint16_t slot)
+{
+    return worker_known_leader(worker, slot) != PEER_NONE &&
+           !(worker->routes[slot].has_copy && (command->flags & COMMAND_READONLY) != 0);
+}
+
+/* True if the request need not stay behind those of other clients that are on their way to the
+ * slot's leader. Replicas answer reads all the time, and a hot slot always has some on their way.
+ */
+static inline bool may_pass_forwarded(const struct execution *execution, bool is_first)
+{
+    const struct session *session = execution->session;
+    if (session->access != ACCESS_ANY) {
+        return is_first && session->access == ACCESS_DIRECT;
+    }
+    return (execution->command->flags & COMMAND_READONLY) != 0 &&
+           (is_first || (session->queued_slots >> execution->slot % 64 & 1) == 0);
+}
+
 /* Executes a request that has just come, if nothing stands before it. Unless that returns EXECUTED,
  * the caller makes a `struct request` of it. */
 static inline __attribute__((always_inline)) enum executed
@@ -74,11 +95,8 @@ execute_at_once(struct worker *worker, const struct execution *execution, bool i
                    ? EXECUTE_ELSEWHERE
                    : execute_local(worker, execution);
     }
-    /* On the direct port replicas answer reads all the time, so only the client's own requests
-     * count among those in flight. */
     if (admit(worker, command, execution->slot, is_first) != WAIT_NOTHING ||
-        (worker_is_behind(worker, execution->slot) &&
-         !(is_first && execution->session->access == ACCESS_DIRECT))) {
+        (worker_is_behind(worker, execution->slot) && !may_pass_forwarded(execution, is_first))) {
         return EXECUTE_ELSEWHERE;
     }
     return execute_in_slot(worker, execution);

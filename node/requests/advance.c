@@ -19,6 +19,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/forward.h"
+#include "node/requests/key_uses.h"
 #include "node/requests/long_command.h"
 #include "node/requests/outcome.h"
 #include "node/requests/pause.h"
@@ -220,6 +221,9 @@ static bool send_to_peer(struct request *request, struct peer *peer)
         return fail(request,
                     "ERR this command can be used once all nodes of the cluster run this release");
     }
+    if (TORC_UNLIKELY((request->command->flags & COMMAND_AT_PRIMARY) != 0)) {
+        key_uses_send(request->worker); /* OBJECT IDLETIME must know of the client's reads */
+    }
     request->link_request.done = on_response;
     if (!forward_send(request, peer)) {
         return wait_for(request, WAIT_LEADER);
@@ -329,7 +333,8 @@ static bool find_leader(struct request *request)
     struct worker *worker = request->worker;
     const struct view *view = worker_view(worker);
     uint16_t owners[COPIES_MAX];
-    if (view == NULL || view_owners(view, request->slot, owners) == 0) {
+    const size_t count = view == NULL ? 0 : view_owners(view, request->slot, owners);
+    if (count == 0) {
         /* The next leader will know whether a write was made; and a wait continues there. */
         const bool waits =
             request->uncertain || (request->blocked != NULL && request->blocked->again);
@@ -348,7 +353,13 @@ static bool find_leader(struct request *request)
         return false;
     }
     struct peer *leader = peers_get(worker->node->peers, owner);
-    worker->routes[request->slot].leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
+    struct slot_route *route = &worker->routes[request->slot];
+    route->leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
+    route->has_copy = false;
+    for (size_t i = 1; i < count; i++) {
+        route->has_copy =
+            route->has_copy || node_id_equal(&view->nodes[owners[i]].id, &worker->node->id);
+    }
     worker->knows_leaders = true;
     return send_to_peer(request, leader);
 }

@@ -25,6 +25,7 @@
 #include "node/requests/key_check.h"
 #include "node/requests/long_command.h"
 #include "node/requests/peer_intake.h"
+#include "node/requests/replica_read.h"
 #include "node/requests/replies.h"
 #include "node/requests/request.h"
 #include "node/resp/request_text.h"
@@ -533,6 +534,9 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
         return true;
     }
     const bool executed = try_at_once(worker, frame, &execution);
+    if (executed && command_suits_replica(command) && keyed) {
+        replica_allow_reads(worker, frame->slot, bus->peer->index);
+    }
     answer_request(bus, frame, &execution, executed);
     return true;
 }

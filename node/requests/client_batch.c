@@ -5,6 +5,7 @@
 #include "node/core/rest.h"
 #include "node/core/worker.h"
 #include "node/memory/deferred_free.h"
+#include "node/requests/admit.h"
 #include "node/requests/anonymous_input.h"
 #include "node/requests/connection.h"
 #include "node/requests/dispatch.h"
@@ -150,7 +151,7 @@ static void prepare_batch(struct worker *worker, struct prepared *batch, size_t 
         }
     }
     for (const struct prepared *at = batch; at < batch + count; at++) {
-        if (at->slot != FRAME_NO_SLOT && worker_known_leader(worker, at->slot) == PEER_NONE) {
+        if (at->slot != FRAME_NO_SLOT && !is_for_other_node(worker, at->command, at->slot)) {
             prefetch_add(&keys, worker->node, at->slot, at->hash);
         }
     }

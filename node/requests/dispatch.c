@@ -304,9 +304,10 @@ static void refuse_unlawful(struct connection *connection, const struct prepared
 }
 
 /* True if the request goes to another node without a look at the slot. */
-static inline bool is_forwarded(const struct connection *connection, uint16_t slot)
+static inline bool is_forwarded(const struct connection *connection,
+                                const struct execution *execution)
 {
-    return worker_known_leader(connection->worker, slot) != PEER_NONE &&
+    return is_for_other_node(connection->worker, execution->command, execution->slot) &&
            connection->session.access == ACCESS_ANY;
 }
 
@@ -498,8 +499,7 @@ static inline __attribute__((always_inline)) void carry_out(struct connection *c
         return;
     }
     enum executed executed = EXECUTE_ELSEWHERE;
-    if (execution->asker == NULL && !execution->deferred &&
-        !is_forwarded(connection, execution->slot)) {
+    if (execution->asker == NULL && !execution->deferred && !is_forwarded(connection, execution)) {
         executed = execute_at_once(worker, execution, connection->first == NULL);
     }
     if (executed != EXECUTED) {

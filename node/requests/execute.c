@@ -18,10 +18,12 @@
 #include "node/replicas/snapshot.h"
 #include "node/requests/fingerprint.h"
 #include "node/requests/key_check.h"
+#include "node/requests/key_uses.h"
 #include "node/requests/locked_read.h"
 #include "node/requests/min_replicas.h"
 #include "node/requests/outcome.h"
 #include "node/requests/read_keys.h"
+#include "node/requests/replica_read.h"
 #include "node/store/databases.h"
 #include "replication/copy_transaction.h"
 
@@ -51,7 +53,7 @@ static void call_and_time(struct worker *worker, struct call *call)
     const size_t before = buf_size(call->reply->out);
     uint64_t started_ns = clock_monotonic_ns();
     headroom_call(call);
-    if (call_is_deferred(call)) {
+    if (call_is_deferred(call) || (call->must_wait != NULL && *call->must_wait)) {
         return;
     }
     const uint64_t time_ns = clock_monotonic_ns() - started_ns;
@@ -287,17 +289,6 @@ static inline void publish(struct worker *worker, struct slot *slot,
     }
 }
 
-/* True if a replica may answer: the client is on the direct port, has sent READONLY, and does not
- * track keys. With tracking, a replica may learn of a change too late. Slot lock held. */
-static bool may_read_replica(const struct slot *slot, const struct execution *execution)
-{
-    const struct session *session = execution->session;
-    return session != NULL && session->readonly && session->access == ACCESS_DIRECT &&
-           (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_TRACKING) == 0 &&
-           (execution->command->flags & COMMAND_WRITE) == 0 && slot->copy.role == COPY_FOLLOWER &&
-           slot->copy.owner && slot->copy.attached && slot->copy.transactions == NULL;
-}
-
 /* A script or a transaction reads the clock for itself: scripts make unique names of TIME. */
 static inline bool has_own_clock(const struct command *command)
 {
@@ -398,7 +389,8 @@ enum run_mode {
     RUN_LONG,    /* a helper, for such a request */
     RUN_WAITER,  /* for a blocked command, in the middle of the one that has brought its value */
     RUN_STEP,    /* for the transaction that has locked the slot, which publishes at its end */
-    RUN_REPLICA, /* a read of a copy that another node leads */
+    RUN_STALE,   /* a read of a copy that another node leads, after READONLY */
+    RUN_REPLICA, /* a linearizable read of such a copy: see replica_read.h */
 };
 
 struct run {
@@ -435,6 +427,12 @@ prepare_call(struct worker *worker, struct call *call, struct run run, struct la
         call->may_consume = worker->is_helper; /* a step is never repeated */
         break;
     case RUN_REPLICA:
+        call->may_defer = call->for_primary = true;
+        call->under_pressure = ledger_is_under_pressure(&worker->node->ledger);
+        call->used_keys = &worker->used_keys;
+        call->now_ms += REPLICA_EXPIRY_MARGIN_MS;
+        break;
+    case RUN_STALE:
         call->effects = NULL;
         call->from_replica = true;
         call->under_pressure = ledger_is_under_pressure(&worker->node->ledger);
@@ -493,7 +491,7 @@ static inline __attribute__((always_inline)) void end_call(struct slot *slot,
 {
     struct worker *worker = call->worker;
     const bool replied = call->outcome == CALL_REPLIED;
-    if (mode == RUN_STEP || mode == RUN_REPLICA) {
+    if (mode == RUN_STEP || mode == RUN_STALE || mode == RUN_REPLICA) {
         assert(mode == RUN_STEP || call->changes == 0);
         if (call->changes > 0) {
             note_effects(worker, slot, call);
@@ -525,7 +523,7 @@ run_in_slot(struct worker *worker, struct slot *slot, const struct execution *ex
     struct answer *answer = execution->answer;
     struct reply_writer writer = {.out = &answer->bytes, .protocol = execution->protocol};
     const size_t before = buf_size(writer.out);
-    if (run.mode != RUN_STEP && run.mode != RUN_REPLICA) {
+    if (run.mode != RUN_STEP && run.mode != RUN_STALE) {
         answer_guard(answer, worker->term);
         update_clocks(worker, slot, execution->command);
     }
@@ -639,7 +637,8 @@ static enum executed place_of_large(const struct worker *worker, struct slot *sl
     const bool queues = (execution->command->flags & COMMAND_TOGETHER) != 0 && slot_leads(slot) &&
                         node_feature_level(worker->node) >= LEVEL_LOCK_QUEUES &&
                         !fingerprint_any_banned(worker->node);
-    if (((slot_serves(slot) || queues) && worker->has_lease) || may_read_replica(slot, execution)) {
+    if (((slot_serves(slot) || queues) && worker->has_lease) ||
+        replica_may_read_stale(slot, execution)) {
         return EXECUTE_BY_HELPER;
     }
     slot->wanted = slot->wanted || slot_leads(slot);
@@ -657,11 +656,28 @@ enum executed execute_place_large(struct worker *worker, const struct execution 
     return where;
 }
 
+/* What it cannot answer at once goes to the primary. Slot lock held. */
+static enum executed read_at_replica(struct worker *worker, struct slot *slot,
+                                     const struct execution *execution)
+{
+    const bool replied =
+        read_locked(worker, slot, execution, (struct run){.mode = RUN_REPLICA}) == CALL_REPLIED;
+    if (replied) {
+        stat_add(&worker->stats.replica_reads, 1);
+        key_uses_add(worker, slot);
+    }
+    buf_reset(&worker->used_keys, WORKER_BUFFER_KEPT);
+    return replied ? EXECUTED : EXECUTE_ELSEWHERE;
+}
+
 /* The slot is locked, or this thread cannot execute the request as its primary. Slot lock held. */
 static enum executed run_unserved(struct worker *worker, struct slot *slot,
                                   const struct execution *execution, struct run run)
 {
     const bool large = worker->has_lease && !worker->may_execute;
+    if (replica_may_read(worker, slot, execution)) {
+        return read_at_replica(worker, slot, execution);
+    }
     if (worker->may_execute && slot_leads(slot) &&
         (execution->command->flags & COMMAND_TOGETHER) == 0) {
         const enum call_outcome outcome = read_locked(worker, slot, execution, run);
@@ -670,10 +686,10 @@ static enum executed run_unserved(struct worker *worker, struct slot *slot,
             return executed_after(outcome);
         }
     }
-    if (large || !may_read_replica(slot, execution)) {
+    if (large || !replica_may_read_stale(slot, execution)) {
         return place_of_large(worker, slot, execution);
     }
-    run.mode = RUN_REPLICA;
+    run.mode = RUN_STALE;
     return executed_after(run_in_any_mode(worker, slot, execution, run));
 }
 

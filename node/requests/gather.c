@@ -277,7 +277,7 @@ static size_t execute_batch(struct gather *gather, struct execution *part, size_
     size_t at = first;
     for (; at < split->part_count && keys.count < CONNECTION_BATCH_MAX; at++) {
         const uint16_t slot = split->parts[at].slot;
-        if (worker_known_leader(worker, slot) == PEER_NONE) {
+        if (!is_for_other_node(worker, part->command, slot)) {
             indexes[keys.count] = at;
             prefetch_add(&keys, worker->node, slot, key_hash(split_key(split, at)));
         }

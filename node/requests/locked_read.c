@@ -4,6 +4,7 @@
 #include "node/core/slot.h"
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
+#include "node/requests/replica_read.h"
 #include "replication/copy_lock.h"
 
 bool locked_read_may_run(struct worker *thread, uint16_t slot, const struct command *command,
@@ -12,6 +13,14 @@ bool locked_read_may_run(struct worker *thread, uint16_t slot, const struct comm
     struct copy *copy = &thread->node->slots[slot].copy;
     if ((command->flags & COMMAND_WRITE) != 0) {
         return false;
+    }
+    if (copy->role == COPY_FOLLOWER) {
+        if (command->first_key > 0 && !command_suits_replica(command)) {
+            return false;
+        }
+        if (copy->transactions == NULL) {
+            return true;
+        }
     }
     if ((command->flags & (COMMAND_ANY_KEY | COMMAND_KEY_PATTERNS)) != 0) {
         return copy_may_read_all(copy);

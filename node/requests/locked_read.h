@@ -1,6 +1,6 @@
 /*
  * Which commands may run in a slot that a transaction has locked: see replication/copy_lock.h. Such
- * a call changes nothing, not even expired keys. If it meets something that it must not read, it
+ * a call changes nothing. If it meets an expired key, or one that it must not read, it
  * sets *must_wait, and its reply is dropped. Slot lock held.
  */
 #ifndef TORC_NODE_REQUESTS_LOCKED_READ_H

@@ -319,6 +319,7 @@ void order_note_progress(struct connection *connection)
         want_release(connection);
     } else if (connection->first == NULL && !chunk_is_unfinished(&connection->worker->chunk)) {
         order->unfinished = order->data = SLOTS_NONE;
+        connection->session.queued_slots = 0;
         order->fenced = false;
         if (order->last_read != 0) {
             forget_reads(order);

@@ -102,6 +102,8 @@ static inline void order_note_queued(struct connection *connection, struct reque
 {
     struct order *order = &connection->order;
     const uint16_t slots = slots_of(request->slot);
+    connection->session.queued_slots |=
+        slots == SLOTS_SEVERAL ? UINT64_MAX : UINT64_C(1) << request->slot % 64;
     order->unfinished = slots_union(order->unfinished, slots);
     if (request->rank == RANK_DATA) {
         request->data_slots = slots;

@@ -278,6 +278,8 @@ const struct command cluster_rows[] = {
      torc_twins_command, "Tells of two processes with one identity.", "7.0.0", "O(1)", NULL},
     {"torc.unlock", 3, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_STRING, torc_unlock_command,
      "Releases a lock.", "7.0.0", "O(1)", .syntax = "key owner"},
+    {"torc.used", 2, COMMAND_INTERNAL | COMMAND_LEVEL_TWO, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER,
+     torc_used_command, "Tells of keys that a replica has read.", "7.0.0", O_N_ARGUMENTS, NULL},
     {"torc.view", -1, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_CLUSTER, torc_view_command,
      "Returns the view of the cluster.", "7.0.0", O_N_NODES, .syntax = "[LEVEL level:int | EPOCH]"},
     {0},

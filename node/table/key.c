@@ -3,17 +3,19 @@
 #include "node/table/rows.h"
 
 static const struct command object_subcommands[] = {
-    {"object|encoding", 3, READ, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC, object_encoding_command,
-     "Returns how the value of a key is held in memory.", "2.2.3", "O(1)", .syntax = "key"},
-    {"object|freq", 3, READ, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC, object_freq_command,
+    {"object|encoding", 3, READ_PRIMARY, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC,
+     object_encoding_command, "Returns how the value of a key is held in memory.", "2.2.3", "O(1)",
+     .syntax = "key"},
+    {"object|freq", 3, READ_PRIMARY, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC, object_freq_command,
      "Returns how often a key is used.", "4.0.0", "O(1)", .syntax = "key"},
     {"object|help", 2, LOADING, ROUTE_LOCAL, NO_KEY, GROUP_GENERIC, object_help_command,
      "Lists the subcommands.", "6.2.0", "O(1)", NULL},
-    {"object|idletime", 3, READ, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC, object_idletime_command,
-     "Returns the seconds since a key was last used.", "2.2.3", "O(1)", .syntax = "key"},
-    {"object|refcount", 3, READ, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC, object_refcount_command,
-     "Returns how many references there are to the value of a key.", "2.2.3", "O(1)",
+    {"object|idletime", 3, READ_PRIMARY, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC,
+     object_idletime_command, "Returns the seconds since a key was last used.", "2.2.3", "O(1)",
      .syntax = "key"},
+    {"object|refcount", 3, READ_PRIMARY, ROUTE_SLOT, SECOND_IS_KEY, GROUP_GENERIC,
+     object_refcount_command, "Returns how many references there are to the value of a key.",
+     "2.2.3", "O(1)", .syntax = "key"},
     {0},
 };
 
@@ -93,7 +95,7 @@ const struct command key_rows[] = {
     {"torc.scanslot", -3, READ | COMMAND_INTERNAL | COMMAND_LEVEL_ONE, ROUTE_SLOT, ONE_KEY,
      GROUP_GENERIC, torc_scanslot_command, "Goes through the keys of one slot.", "9.1.0",
      "O(N) where N is the number of keys asked for.", NULL},
-    {"touch", -2, READ | FAST, ROUTE_SPLIT_SUM, ALL_KEYS, GROUP_GENERIC, touch_command,
+    {"touch", -2, READ_PRIMARY | FAST, ROUTE_SPLIT_SUM, ALL_KEYS, GROUP_GENERIC, touch_command,
      "Counts the keys that exist and notes them as used.", "3.2.1", O_N_ARGUMENTS,
      .syntax = "key ..."},
     {"ttl", 2, READ | FAST, ROUTE_SLOT, ONE_KEY, GROUP_GENERIC, ttl_command,

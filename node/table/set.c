@@ -42,7 +42,7 @@ const struct command set_rows[] = {
      .syntax = "key [count:int]"},
     {"srem", -3, WRITE | FAST, ROUTE_SLOT, ONE_KEY, GROUP_SET, srem_command,
      "Removes members of a set.", "1.0.0", O_N_MEMBERS, .syntax = "key member ..."},
-    {"sscan", -3, READ, ROUTE_SLOT, ONE_KEY, GROUP_SET, sscan_command,
+    {"sscan", -3, READ_PRIMARY, ROUTE_SLOT, ONE_KEY, GROUP_SET, sscan_command,
      "Goes through the members of a set from a cursor.", "2.8.0",
      "O(N) where N is the number of members asked for.",
      .syntax = "key cursor:int [MATCH pattern] [COUNT count:int]"},

@@ -112,7 +112,7 @@ const struct command zset_rows[] = {
     {"zrevrank", -3, READ | FAST, ROUTE_SLOT, ONE_KEY, GROUP_SORTED_SET, zrevrank_command,
      "Returns the rank of a member of a sorted set, from the highest score.", "2.0.0", O_LOG,
      .syntax = "key member [WITHSCORE]"},
-    {"zscan", -3, READ, ROUTE_SLOT, ONE_KEY, GROUP_SORTED_SET, zscan_command,
+    {"zscan", -3, READ_PRIMARY, ROUTE_SLOT, ONE_KEY, GROUP_SORTED_SET, zscan_command,
      "Goes through the members of a sorted set and their scores in small steps.", "2.8.0",
      "O(1) a call; O(N) for all, where N is the size of the sorted set.",
      .syntax = "key cursor:int [MATCH pattern] [COUNT count:int]"},

@@ -221,6 +221,11 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
         reply_integer(call->reply, outcome == CALL_WAITS ? STEP_NEEDS_HOLD : STEP_IS_LONG);
         return;
     }
+    /* Votes end the other shares. Whoever writes there next must not be answered while a replica of
+     * this slot still lacks what was read. */
+    if (head->mode != LOCK_EXCLUSIVE) {
+        slot_collect_acks(worker, slot, &call->answer->acks);
+    }
     if (copy_was_overtaken(&slot->copy, &head->name)) {
         slot_us = slot->clock_us;
     }
@@ -284,7 +289,7 @@ void torc_transaction_run_command(struct call *call)
 void torc_transaction_run_last_command(struct call *call)
 {
     run_step(call, true);
-    call->answer->lazy = true;
+    call->answer->lazy = call->answer->acks.count == 0;
 }
 
 /* True if a step that the request for votes has followed still waits for its slot. */
@@ -313,6 +318,8 @@ static void reply_votes(struct call *call, bool early)
         call->outcome = CALL_WAITS;
         return;
     }
+    const struct view *view = worker_view(call->worker);
+    const bool stays = early || view == NULL || view->copies > 1;
     if (call->argc > 2) {
         reply_array(call->reply, 2 * (call->argc - 1));
     }
@@ -324,7 +331,7 @@ static void reply_votes(struct call *call, bool early)
             transactions_hear(worker_node(call->worker), head.age.count);
             follow_clock(call->worker, slot, &head);
             vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold,
-                                early || held_events_exist(slot));
+                                stays || held_events_exist(slot));
             if (vote != VOTE_NO) {
                 note_turnover(slot);
             }

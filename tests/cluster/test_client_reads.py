@@ -4,9 +4,9 @@ import redis
 
 from test_client import Shell, error_code, pause, seeds_of
 from test_client_shared import redis_servers
-from torc_cluster import key_for, slot_of, wait_until
+from torc_cluster import key_for, parse_info, slot_of, wait_until
 
-PRIMARY, REPLICA, NEAREST, LEAST, ROBIN = 1, 2, 3, 4, 5
+PRIMARY, REPLICA, NEAREST, LEAST, ROBIN, IN_SYNC = 1, 2, 3, 4, 5, 6
 READS = 30
 
 
@@ -46,6 +46,8 @@ def test_reads_go_where_they_are_told_to(new_cluster):
         assert spread(shell, pair, key, NEAREST) == [0, READS]
         assert spread(shell, pair, key, ROBIN) == [READS // 2, READS // 2]
         assert sum(spread(shell, pair, key, LEAST)) == READS
+        wait_until(lambda: spread(shell, pair, key, IN_SYNC) == [0, READS])
+        assert int(parse_info(replica.ask("INFO", "torc"))["replica_reads"]) >= READS
         # What was written is seen by the next read, wherever it goes, for it has been acknowledged.
         shell.ask(f".read {REPLICA}")
         for number in range(READS):
@@ -59,6 +61,7 @@ def test_reads_go_where_they_are_told_to(new_cluster):
         assert error_code(shell.ask(".read 9") or shell.ask(f"GET {key}")) == -2
     with Shell(seeds_of(cluster), zone="elsewhere") as shell:
         assert spread(shell, pair, key, NEAREST) == [READS, 0]
+        wait_until(lambda: spread(shell, pair, key, IN_SYNC) == [READS // 2, READS // 2])
 
 
 def test_replicas_of_a_redis_cluster_are_read(tmp_path):
@@ -83,7 +86,11 @@ def test_replicas_of_a_redis_cluster_are_read(tmp_path):
             assert shell.ask(f".read {REPLICA}") == ""
             for _ in range(READS):
                 assert shell.ask("GET k") == "value"
+            assert shell.ask(f".read {IN_SYNC}") == ""
+            for _ in range(2):
+                assert shell.ask("GET k") == "value"
             assert replica.info("stats")["keyspace_hits"] == before + READS
+            assert shell.ask(f".read {REPLICA}") == ""
             assert shell.ask("SET k other") == "OK", "writes go to the primary"
             processes[1].kill()
             processes[1].wait()

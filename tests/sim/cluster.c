@@ -62,6 +62,11 @@ static const char *const variant_names[VARIANT_COUNT] = {
     [VARIANT_EARLY_VOTE_FREES] = "early-vote-frees",
     [VARIANT_READ_HELD] = "read-held",
     [VARIANT_READ_PREPARED] = "read-prepared",
+    [VARIANT_REPLICA_WITHOUT_LEASE] = "replica-without-lease",
+    [VARIANT_READ_AT_LEARNER] = "read-at-learner",
+    [VARIANT_READ_AT_FORMER_OWNER] = "read-at-former-owner",
+    [VARIANT_READ_UNCOMMITTED] = "read-uncommitted",
+    [VARIANT_PREPARED_AT_REPLICA] = "prepared-at-replica",
     [VARIANT_KEEP_SHARES] = "keep-shares",
     [VARIANT_WAIT_AFTER_VOTE] = "wait-after-vote",
 };

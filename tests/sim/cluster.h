@@ -48,18 +48,22 @@ enum variant {
     VARIANT_OLD_EPOCH,
     VARIANT_ASK_NOBODY,
     VARIANT_GO_ON,
-    VARIANT_LEASE_NOT_CHECKED,  /* a reply leaves without a look at the lease */
-    VARIANT_REPLY_FIRST,        /* a reply leaves before the replicas have acknowledged */
-    VARIANT_INCARNATION_REUSED, /* a restarted process says that it is the one before */
-    VARIANT_EMPTY_IS_COMPLETE,  /* a restarted process claims to hold what it held */
-    VARIANT_EXPIRY_AT_REPLICA,  /* a replica deletes what has expired by itself */
-    VARIANT_MADE_AGAIN,         /* a write that is sent again is made again */
-    VARIANT_NAMES_STAY,         /* a refill does not tell what became of writes */
-    VARIANT_LEAVE_BLINDLY,      /* a node that leaves trusts in nodes that may have ended */
-    VARIANT_RISE_EARLY,         /* the feature level rises without nodes that are down */
-    VARIANT_DROP_COUNTED,       /* a copy that counts is given up for the memory of a refill */
-    VARIANT_CATCH_UP_DIVERGED,  /* a copy catches up that has the tail of a deposed primary */
-    VARIANT_CATCH_UP_GAP,       /* a copy catches up from a history that begins too late */
+    VARIANT_LEASE_NOT_CHECKED,     /* a reply leaves without a look at the lease */
+    VARIANT_REPLY_FIRST,           /* a reply leaves before the replicas have acknowledged */
+    VARIANT_INCARNATION_REUSED,    /* a restarted process says that it is the one before */
+    VARIANT_EMPTY_IS_COMPLETE,     /* a restarted process claims to hold what it held */
+    VARIANT_EXPIRY_AT_REPLICA,     /* a replica deletes what has expired by itself */
+    VARIANT_MADE_AGAIN,            /* a write that is sent again is made again */
+    VARIANT_NAMES_STAY,            /* a refill does not tell what became of writes */
+    VARIANT_LEAVE_BLINDLY,         /* a node that leaves trusts in nodes that may have ended */
+    VARIANT_RISE_EARLY,            /* the feature level rises without nodes that are down */
+    VARIANT_DROP_COUNTED,          /* a copy that counts is given up for the memory of a refill */
+    VARIANT_CATCH_UP_DIVERGED,     /* a copy catches up that has the tail of a deposed primary */
+    VARIANT_CATCH_UP_GAP,          /* a copy catches up from a history that begins too late */
+    VARIANT_REPLICA_WITHOUT_LEASE, /* a replica answers reads without a lease */
+    VARIANT_READ_AT_LEARNER,       /* a learner answers reads */
+    VARIANT_READ_AT_FORMER_OWNER,  /* a primary does not wait for an owner that it has dropped */
+    VARIANT_READ_UNCOMMITTED,      /* a replica answers with what another member may lack */
     /* Of runs with cluster-wide settings: */
     VARIANT_SETTINGS_ANSWERED_EARLY, /* a change is answered before every node has it */
     VARIANT_SETTINGS_ASK_NOBODY,     /* a new leader does not ask for the newest set */
@@ -80,6 +84,7 @@ enum variant {
     VARIANT_READ_PREPARED,    /* a read misses what a transaction has prepared */
     VARIANT_KEEP_SHARES,      /* readers keep a slot in which a transaction writes */
     VARIANT_WAIT_AFTER_VOTE,  /* a transaction waits for a slot although it has prepared others */
+    VARIANT_PREPARED_AT_REPLICA, /* a replica answers for a key that a transaction has prepared */
     VARIANT_COUNT,
 };
 const char *variant_name(enum variant variant);
@@ -164,6 +169,7 @@ struct cluster {
     bool lost[SLOT_COUNT];        /* no copy that counts is left: its loss is lawful */
     struct {
         uint64_t moves, crashes, losses, takeovers, installs, unknown, refused, skips;
+        uint64_t replica_reads;
         uint64_t catch_ups;
         uint64_t excused;                /* of the losses: nobody could have known of a crash yet */
         uint64_t compared, passed;       /* ranges of copies: equal, not to be compared */

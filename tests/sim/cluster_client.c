@@ -178,7 +178,7 @@ static void begin(struct cluster *cluster, uint32_t client)
     self->maybe = false;
     self->begun_us = now_us;
     self->give_up_us = now_us + GIVE_UP_US;
-    if (network_chance(&cluster->network, request->kind == OPERATION_GET ? 0.5 : 0.1)) {
+    if (network_chance(&cluster->network, sim_is_read(request) ? 0.5 : 0.1)) {
         self->target = any_node(cluster);
     }
     attempt(cluster, client);

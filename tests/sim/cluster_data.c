@@ -2,6 +2,7 @@
 #include "base/codec.h"
 #include "base/error.h"
 #include "node/store/piece.h"
+#include "replication/copy_reads.h"
 #include "replication/copy_sink.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
@@ -398,7 +399,9 @@ static enum reply_state reply_state(const struct sim_node *node, const struct si
             return REPLY_WAITS;
         }
     }
-    return sim_has_lease(node) || variant == VARIANT_LEASE_NOT_CHECKED ? REPLY_LEAVES : REPLY_WAITS;
+    return sim_has_lease(node) || reply->needs_no_lease || variant == VARIANT_LEASE_NOT_CHECKED
+               ? REPLY_LEAVES
+               : REPLY_WAITS;
 }
 
 void sim_replies(struct sim_node *node)
@@ -413,6 +416,9 @@ void sim_replies(struct sim_node *node)
         }
         struct packet *packet = reply->packet;
         bool to_client = packet->kind == PACKET_REPLY;
+        if (state == REPLY_LEAVES && !node->dying) {
+            check_replicas(node->cluster, reply->slot, reply->seen);
+        }
         if (state == REPLY_FAILS && to_client) {
             ((struct sim_answer *)(void *)packet->data)->status = REPLY_UNCERTAIN;
         }
@@ -456,7 +462,9 @@ void sim_post(struct sim_node *node, struct packet *packet)
     free(packet);
 }
 
-void sim_reply_later(struct sim_node *node, uint16_t slot, struct packet *packet)
+/* `read`: the only key that the reply rests on; NULL = the whole slot. */
+static void reply_later(struct sim_node *node, uint16_t slot, struct packet *packet,
+                        const struct bytes *read)
 {
     const struct copy *copy = &node->copies[slot];
     struct sim_reply *reply = calloc(1, sizeof(*reply));
@@ -465,18 +473,38 @@ void sim_reply_later(struct sim_node *node, uint16_t slot, struct packet *packet
     }
     reply->packet = packet;
     reply->term = node->term;
+    reply->slot = slot;
+    if ((read == NULL && copy_leads(copy)) || copy->readable) {
+        reply->seen = copy_standing(copy);
+    }
     for (size_t i = 0; i < copy->member_count; i++) {
-        if (copy->members[i].stage == MEMBER_ATTACHED) {
-            reply->waits[reply->wait_count].stream = copy->members[i].stream;
-            reply->waits[reply->wait_count++].position = copy->members[i].position;
+        const struct copy_member *member = &copy->members[i];
+        const uint64_t end =
+            read == NULL ? member->position
+                         : unfinished_end(&member->unfinished, unfinished_bits(key_hash(*read)),
+                                          member->position);
+        if (member->stage == MEMBER_ATTACHED && end > 0) {
+            reply->waits[reply->wait_count].stream = member->stream;
+            reply->waits[reply->wait_count++].position = end;
         }
     }
+    for (size_t i = 0; i < copy->former_count; i++) {
+        reply->waits[reply->wait_count].stream = copy->formers[i].stream;
+        reply->waits[reply->wait_count++].position = copy->formers[i].position;
+    }
+    reply->needs_no_lease =
+        copy->role == COPY_FOLLOWER && node->cluster->variant == VARIANT_REPLICA_WITHOUT_LEASE;
     *node->replies_tail = reply;
     node->replies_tail = &reply->next;
     node->reply_count++;
     if (node->reply_count > node->cluster->seen.replies_max) {
         node->cluster->seen.replies_max = node->reply_count;
     }
+}
+
+void sim_reply_later(struct sim_node *node, uint16_t slot, struct packet *packet)
+{
+    reply_later(node, slot, packet, NULL);
 }
 
 static void answer_client(struct sim_node *node, const struct sim_request *asked,
@@ -486,8 +514,11 @@ static void answer_client(struct sim_node *node, const struct sim_request *asked
     answer.number = asked->number;
     answer.attempt = asked->attempt;
     answer.status = REPLY_DONE;
-    sim_reply_later(node, cluster_slot(asked->key),
-                    network_packet(&head, (struct bytes){(char *)&answer, sizeof(answer)}));
+    char text[24];
+    const struct bytes key = cluster_key(asked->key, text);
+    reply_later(node, cluster_slot(asked->key),
+                network_packet(&head, (struct bytes){(char *)&answer, sizeof(answer)}),
+                asked->kind == OPERATION_GET ? &key : NULL);
 }
 
 static void answer_later(struct sim_node *node, const struct sim_request *asked, int64_t result)
@@ -601,15 +632,48 @@ bool sim_was_made(struct sim_node *node, const struct sim_request *asked)
     return true;
 }
 
+bool sim_is_read(const struct sim_request *asked)
+{
+    return asked->kind == OPERATION_TRANSACTION ? asked->step_count == 1 && !asked->steps[0].append
+                                                : asked->kind == OPERATION_GET;
+}
+
+bool sim_is_readable(const struct sim_node *node, uint16_t slot, bool leased)
+{
+    const struct copy *copy = &node->copies[slot];
+    const enum variant variant = node->cluster->variant;
+    const bool is_learner = copy->role == COPY_FOLLOWER && copy->attached && !copy->owner;
+    return (leased || variant == VARIANT_REPLICA_WITHOUT_LEASE) &&
+           (copy->readable || (is_learner && variant == VARIANT_READ_AT_LEARNER));
+}
+
+static bool may_read_replica(struct sim_node *node, const struct sim_request *asked, bool leased)
+{
+    return sim_is_read(asked) && sim_is_readable(node, cluster_slot(asked->key), leased) &&
+           (node->cluster->variant == VARIANT_PREPARED_AT_REPLICA || sim_may_read(node, asked));
+}
+
+/* As if each replica had forwarded the read. */
+static void allow_reads(struct sim_node *node, struct copy *copy)
+{
+    for (size_t i = 0; i < copy->member_count && copy->former_count == 0; i++) {
+        if (copy_may_allow_reads(copy, copy->members[i].peer)) {
+            copy_allow_reads(copy, &node->host, copy->members[i].peer);
+        }
+    }
+}
+
 void sim_request(struct sim_node *node, const struct packet *packet)
 {
     const struct sim_request *asked = (const void *)packet->data;
-    const struct copy *copy = &node->copies[cluster_slot(asked->key)];
+    struct copy *copy = &node->copies[cluster_slot(asked->key)];
     uint64_t now_ms = node->stale_now_ms != 0 ? node->stale_now_ms : sim_now_ms(node);
     bool leased = now_ms < quorum_lease_until_ms(node->quorum);
     const bool takes_locks = asked->kind == OPERATION_TRANSACTION && asked->step_count > 1;
-    if (!leased || !copy_leads(copy) ||
-        !(copy_serves(copy) || takes_locks || sim_may_read(node, asked))) {
+    if (may_read_replica(node, asked, leased)) {
+        node->cluster->seen.replica_reads++;
+    } else if (!leased || !copy_leads(copy) ||
+               !(copy_serves(copy) || takes_locks || sim_may_read(node, asked))) {
         answer_now(node, packet, REPLY_ELSEWHERE, 0);
         node->cluster->seen.refused++;
         return;
@@ -621,6 +685,9 @@ void sim_request(struct sim_node *node, const struct packet *packet)
         sim_transactions_request(node, asked);
     } else {
         execute(node, asked);
+    }
+    if (sim_is_read(asked)) {
+        allow_reads(node, copy);
     }
 }
 

@@ -163,6 +163,9 @@ static bool try_request(struct sim_node *node, const struct waiting *request, bo
         if (answer.status == HOLD_WAITS && may_wait) {
             return false;
         }
+        if (asked->mode != LOCK_EXCLUSIVE) {
+            break; /* what it has read must be committed before other shares end */
+        }
         sim_post(node, make_packet(node, request->from, &answer));
         return true;
     case MESSAGE_PREPARE:

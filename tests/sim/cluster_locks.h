@@ -22,7 +22,7 @@ struct message {
     uint8_t kind; /* enum message_kind */
     bool is_answer;
     bool counts;    /* settle */
-    bool early;     /* prepare; run: the votes are asked for with it */
+    bool early;     /* prepare: a hold stays; run: the votes are asked for with it */
     bool follows;   /* run: see struct lock_request */
     uint8_t mode;   /* run: enum lock_mode */
     uint8_t step;   /* run: its number */

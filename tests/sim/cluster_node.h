@@ -62,13 +62,16 @@ struct sim_asking {    /* takeover requests */
     uint64_t asked_ms; /* when it was sent */
 };
 
-#define REPLY_WAITS_MAX COPY_MEMBERS_MAX
+#define REPLY_WAITS_MAX (COPY_MEMBERS_MAX + NETWORK_NODES_MAX) /* with former owners */
 
 /* A reply that waits: for replicas, or for the lease. */
 struct sim_reply {
     struct sim_reply *next;
     struct packet *packet; /* owned */
     uint64_t term;
+    uint16_t slot;
+    struct standing seen; /* all of which it rests on; not complete: only some of it */
+    bool needs_no_lease;  /* by a planted fault */
     size_t wait_count;
     struct {
         struct replica_stream *stream;
@@ -261,6 +264,12 @@ void sim_reply_later(struct sim_node *node, uint16_t slot, struct packet *packet
 void sim_answer_transaction(struct sim_node *node, const struct sim_request *asked,
                             const struct sim_seen *seen);
 /* True if an earlier attempt was executed: it is answered as that was. */
+/* True if the node would answer reads of the slot as a replica. */
+bool sim_is_readable(const struct sim_node *node, uint16_t slot, bool leased);
+void check_replicas(struct cluster *cluster, uint16_t slot, struct standing seen);
+/* After a view: the node's replies wait for every replica that answers reads. */
+void check_replicas_awaited(struct cluster *cluster, const struct sim_node *primary);
+bool sim_is_read(const struct sim_request *asked); /* of one key */
 bool sim_was_made(struct sim_node *node, const struct sim_request *asked);
 struct write_name sim_name_of(const struct sim_request *asked);
 /* Appends an effect that sets a key. */

@@ -138,6 +138,8 @@ void sim_host_init(struct sim_node *node)
         .break_keep_executed = variant == VARIANT_KEEP_EXECUTED,
         .break_read_held = variant == VARIANT_READ_HELD,
         .break_read_prepared = variant == VARIANT_READ_PREPARED,
+        .break_read_uncommitted = variant == VARIANT_READ_UNCOMMITTED,
+        .break_forget_former = variant == VARIANT_READ_AT_FORMER_OWNER,
         .break_keep_shares = variant == VARIANT_KEEP_SHARES,
         .break_wait_after_vote = variant == VARIANT_WAIT_AFTER_VOTE,
     };

@@ -143,15 +143,16 @@ static bool decide(struct sim_node *node, struct running *running)
     return decided;
 }
 
-/* With `early`, only the slot `last` may be freed by its vote; SLOT_COUNT = none. */
+/* With `early`, only the slot `last` votes when all others are locked; SLOT_COUNT = none. */
 static void ask_votes(struct sim_node *node, struct running *running, bool early, uint16_t last)
 {
     running->lost_us = now(node) + ANSWER_US;
-    early = early && node->cluster->variant != VARIANT_EARLY_VOTE_FREES;
+    const enum variant variant = node->cluster->variant;
     for (size_t i = 0; i < running->ballot.count; i++) {
         const struct ballot_part *part = &running->ballot.parts[i];
+        const bool frees = early && part->slot != last && variant == VARIANT_EARLY_VOTE_FREES;
         message_send(node, &(struct message){.kind = MESSAGE_PREPARE,
-                                             .early = early && part->slot != last,
+                                             .early = !frees,
                                              .slot = part->slot,
                                              .name = running->name,
                                              .hold = part->hold});
@@ -237,7 +238,7 @@ static void do_due_steps(struct sim_node *node, struct running *running)
                                   .number = asked->transaction,
                                   .what = asked->steps[i]};
         running->steps[i] = STEP_SENT;
-        if (home) {
+        if (home && running->mode == LOCK_EXCLUSIVE) { /* else its answer waits for the members */
             struct message answer = message;
             slots_run_step(node, &message, false, &answer);
             take_run_answer(node, running, &answer);

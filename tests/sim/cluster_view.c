@@ -109,6 +109,7 @@ static void install(struct sim_node *node, const struct view *next)
     node->look_ms = 0;
     node->cluster->seen.installs++;
     gossip_set_epoch(node->gossip, next->epoch);
+    check_replicas_awaited(node->cluster, node);
     sim_settings_install(node);
     sim_receive_held(node);
 }

@@ -30,7 +30,7 @@
 struct totals {
     uint64_t done, unknown, refused, views, crashes, losses, installs, inconclusive, skips,
         catch_ups;
-    uint64_t compared, passed;
+    uint64_t compared, passed, replica_reads;
     uint64_t committed, begun_again, unchecked;
     uint64_t virtual_us;
 };
@@ -46,6 +46,7 @@ static void add_totals(struct totals *totals, const struct cluster *cluster)
     totals->crashes += cluster->seen.crashes;
     totals->losses += cluster->seen.losses;
     totals->installs += cluster->seen.installs;
+    totals->replica_reads += cluster->seen.replica_reads;
     totals->skips += cluster->seen.skips;
     totals->catch_ups += cluster->seen.catch_ups;
     totals->compared += cluster->seen.compared;
@@ -228,7 +229,7 @@ int main(int argc, char **argv)
     printf("failures %llu; %.0f virtual s, %llu operations, %llu unknown, %llu refused, %llu "
            "views, %llu crashes, %llu slots lost lawfully, %llu skips, %llu inconclusive, %llu "
            "ranges compared, %llu passed over, %llu transactions, %llu attempts begun again, %llu "
-           "runs in which slots were lost, %llu catch-ups\n",
+           "runs in which slots were lost, %llu catch-ups, %llu reads at replicas\n",
            (unsigned long long)failures, (double)totals.virtual_us / 1e6,
            (unsigned long long)totals.done, (unsigned long long)totals.unknown,
            (unsigned long long)totals.refused, (unsigned long long)totals.views,
@@ -236,6 +237,7 @@ int main(int argc, char **argv)
            (unsigned long long)totals.skips, (unsigned long long)totals.inconclusive,
            (unsigned long long)totals.compared, (unsigned long long)totals.passed,
            (unsigned long long)totals.committed, (unsigned long long)totals.begun_again,
-           (unsigned long long)totals.unchecked, (unsigned long long)totals.catch_ups);
+           (unsigned long long)totals.unchecked, (unsigned long long)totals.catch_ups,
+           (unsigned long long)totals.replica_reads);
     return failures == 0 ? 0 : 1;
 }

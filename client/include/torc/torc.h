@@ -84,6 +84,7 @@ typedef redisReply *torc_fallback(struct torc *handle, int error,
  * Who answers a command that reads keys of one slot. Replicas may be behind the primary: what they
  * answer was true at some time, and two reads may go back in time. On Torc with --acks in-sync what
  * was acknowledged before is seen all the same, as long as the cluster is whole; docs/client.md.
+ * Only PRIMARY and IN_SYNC are linearizable.
  */
 enum torc_read_from {
     TORC_READ_DEFAULT, /* in a handle: PRIMARY; in a call: as the handle */
@@ -91,7 +92,8 @@ enum torc_read_from {
     TORC_READ_REPLICA, /* a replica, the next one each time; the primary if there is none */
     TORC_READ_NEAREST, /* owner or replica in the zone of the options, the primary if none is */
     TORC_READ_LEAST_OUTSTANDING, /* whichever has the fewest commands of this handle on their way */
-    TORC_READ_ROUND_ROBIN        /* the next one of all copies each time */
+    TORC_READ_ROUND_ROBIN,       /* the next one of all copies each time */
+    TORC_READ_IN_SYNC /* Torc: a copy in the zone of the options, else any. Redis: the primary */
 };
 
 /* Zero in a field means its default. */

@@ -12,11 +12,13 @@
 #define RESCUE                                                                                     \
     "`local found = redis.call('exists', KEYS[1]) "                                                \
     "for i = 1, 4 do found = found + redis.call('incrby', 'step:' .. i, ARGV[1]) end "             \
-    "return found > 0 and redis.call('persist', KEYS[1])`"
+    "return found > 0 and redis.call('set', KEYS[2], 1) and redis.call('persist', KEYS[1])`"
+#define LOOK_AT_MARK "`return {redis.call('time'), redis.call('exists', KEYS[1])}`"
 
-/* The key that a script is about to keep from expiring. */
+/* The key that a script is about to keep from expiring. It sets a mark if it does. */
 static struct rescue {
     unsigned number;
+    int64_t expires_ms;
     bool is_set, was_gone, was_kept;
 } rescue;
 
@@ -30,25 +32,39 @@ static void check_rescue(void)
 
 static void rescue_key(struct client *client)
 {
-    rescue = (struct rescue){.number = rescue.number + 1};
-    const struct reply *reply =
-        client_call(client, "SET rescued:%u 1 PX %d", rescue.number, (int)draw(1, 6));
+    rescue = (struct rescue){.number = rescue.number + 1,
+                             .expires_ms =
+                                 (int64_t)(WALL_CLOCK_START_MS + world_now() / MS + draw(2, 7))};
+    const struct reply *reply = client_call(client, "SET rescued:%u 1 PXAT %lld", rescue.number,
+                                            (long long)rescue.expires_ms);
     rescue.is_set = outcome_of(client, reply) == OUTCOME_DONE;
     if (rescue.is_set) {
-        reply = client_call(client, "EVAL " RESCUE " 1 rescued:%u %u", rescue.number,
-                            1 + draw_index(99));
+        reply = client_call(client, "EVAL " RESCUE " 2 rescued:%u {rescued:%u}mark %u",
+                            rescue.number, rescue.number, 1 + draw_index(99));
         rescue.was_kept = outcome_of(client, reply) == OUTCOME_DONE && reply->number == 1;
         check_rescue();
     }
+}
+
+/* True if the key's time is over, and there is no mark. */
+static bool is_too_late(const struct reply *look)
+{
+    const struct reply *time = look->items[0].items;
+    return time[0].number * 1000 + time[1].number / 1000 >= rescue.expires_ms &&
+           look->items[1].number == 0;
 }
 
 static void look_at_rescued(struct client *client)
 {
     for (unsigned i = 0; i < 8 && rescue.is_set && client->fd != 0; i++) {
         const unsigned number = rescue.number;
-        const struct reply *reply = client_call(client, "EXISTS rescued:%u", number);
+        const bool at_mark = chance(0.8);
+        const struct reply *reply =
+            at_mark ? client_call(client, "EVAL_RO " LOOK_AT_MARK " 1 {rescued:%u}mark", number)
+                    : client_call(client, "EXISTS rescued:%u", number);
         if (outcome_of(client, reply) == OUTCOME_DONE && number == rescue.number) {
-            rescue.was_gone = rescue.was_gone || reply->number == 0;
+            rescue.was_gone =
+                rescue.was_gone || (at_mark ? is_too_late(reply) : reply->number == 0);
             check_rescue();
         }
     }

@@ -35,6 +35,11 @@ enum {
     MISLED_COMMITS,
     READ_FORGOTTEN,
     NO_TURNS,
+    LEASE_IGNORED,
+    PREPARED_IGNORED,
+    VOTE_FREES,
+    FORMER_FORGOTTEN,
+    SHARE_UNCOMMITTED,
     COUNT_UNHEARD,
     CHANGE_UNSAVED,
     COMMIT_ACROSS_CUT,
@@ -69,6 +74,11 @@ const struct planted_fault planted_faults[] = {
     [MISLED_COMMITS] = {"misled-commits", "suspended-scripts"},
     [READ_FORGOTTEN] = {"read-forgotten", "read-before-a-script-writes"},
     [NO_TURNS] = {"no-turns", "write-between-transactions"},
+    [LEASE_IGNORED] = {"lease-ignored", "read-at-a-cut-off-replica"},
+    [PREPARED_IGNORED] = {"prepared-ignored", "read-everywhere-after-writes"},
+    [VOTE_FREES] = {"vote-frees", "read-behind-a-transaction"},
+    [SHARE_UNCOMMITTED] = {"share-uncommitted", "read-behind-a-transaction"},
+    [FORMER_FORGOTTEN] = {"former-forgotten", "read-at-a-former-owner"},
     [COUNT_UNHEARD] = {"count-unheard", "export-under-load"},
     [CHANGE_UNSAVED] = {"change-unsaved", "export-under-load"},
     [COMMIT_ACROSS_CUT] = {"commit-across-cut", "export-under-load"},
@@ -111,7 +121,15 @@ static bool meets_lock(const struct worker *worker, const struct execution *exec
 enum executed __real_execute_in_slot(struct worker *worker, const struct execution *execution);
 REPLACE(enum executed, execute_in_slot, struct worker *worker, const struct execution *execution)
 {
+    const bool ignores_lease = is_planted(LEASE_IGNORED) && !worker->has_lease &&
+                               worker->node->slots[execution->slot].copy.readable;
+    if (ignores_lease) {
+        worker->has_lease = worker->may_execute = true;
+    }
     const enum executed executed = __real_execute_in_slot(worker, execution);
+    if (ignores_lease) {
+        worker->has_lease = worker->may_execute = execution->answer->guarded = false;
+    }
     return is_planted(LOOK_SKIPS_LOCKED) && execution->command->handler == torc_look_command &&
                    meets_lock(worker, execution, executed)
                ? EXECUTED
@@ -228,6 +246,50 @@ REPLACE(enum hold_result, copy_hold, struct copy *copy, const struct copy_host *
 {
     request->gives_way = request->gives_way && !is_planted(NO_TURNS);
     return __real_copy_hold(copy, host, request, out);
+}
+
+bool __real_copy_may_read(struct copy *copy, const struct copy_host *host, struct bytes key);
+REPLACE(bool, copy_may_read, struct copy *copy, const struct copy_host *host, struct bytes key)
+{
+    return (is_planted(PREPARED_IGNORED) && copy->readable) ||
+           __real_copy_may_read(copy, host, key);
+}
+
+enum transaction_vote __real_copy_prepare(struct copy *copy, const struct copy_host *host,
+                                          const struct transaction_name *name, uint64_t hold,
+                                          bool stays);
+REPLACE(enum transaction_vote, copy_prepare, struct copy *copy, const struct copy_host *host,
+        const struct transaction_name *name, uint64_t hold, bool stays)
+{
+    return __real_copy_prepare(copy, host, name, hold, stays && !is_planted(VOTE_FREES));
+}
+
+void __real_torc_transaction_run_command(struct call *call);
+REPLACE(void, torc_transaction_run_command, struct call *call)
+{
+    __real_torc_transaction_run_command(call);
+    if (is_planted(SHARE_UNCOMMITTED)) {
+        ack_set_deinit(&call->answer->acks);
+    }
+}
+
+void __real_torc_transaction_run_last_command(struct call *call);
+REPLACE(void, torc_transaction_run_last_command, struct call *call)
+{
+    __real_torc_transaction_run_last_command(call);
+    if (is_planted(SHARE_UNCOMMITTED)) {
+        ack_set_deinit(&call->answer->acks);
+    }
+}
+
+int __real_copy_install(struct copy *copy, const struct copy_host *host,
+                        const struct copy_view *installed);
+REPLACE(int, copy_install, struct copy *copy, const struct copy_host *host,
+        const struct copy_view *installed)
+{
+    struct copy_host broken = *host;
+    broken.break_forget_former = is_planted(FORMER_FORGOTTEN);
+    return __real_copy_install(copy, &broken, installed);
 }
 
 void __real_cuts_hear(struct cuts *cuts, uint64_t count);

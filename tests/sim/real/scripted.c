@@ -7,6 +7,7 @@
 #include "tests/sim/real/locks.h"
 #include "tests/sim/real/network.h"
 #include "tests/sim/real/outages.h"
+#include "tests/sim/real/replica_reads.h"
 #include "tests/sim/real/scripts.h"
 #include "tests/sim/real/waits.h"
 
@@ -384,6 +385,10 @@ const struct script scripts[] = {
     {"suspended-scripts", with_three_nodes_and_no_fault, suspend_scripts},
     {"read-before-a-script-writes", with_three_nodes_and_no_fault, read_before_a_script_writes},
     {"write-between-transactions", with_three_nodes_and_no_fault, write_between_transactions},
+    {"read-at-a-cut-off-replica", with_three_nodes, read_at_a_cut_off_replica},
+    {"read-everywhere-after-writes", with_three_nodes_and_no_fault, read_everywhere_after_writes},
+    {"read-behind-a-transaction", with_three_nodes_and_no_fault, read_behind_a_transaction},
+    {"read-at-a-former-owner", with_three_nodes_and_no_fault, read_at_a_former_owner},
     {"catch-up-after-a-pause", with_three_nodes, catch_up_after_a_pause},
     {"export-under-load", with_three_nodes_and_no_fault, export_under_load},
     {"failing-allocations", with_failing_allocations, NULL},

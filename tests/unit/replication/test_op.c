@@ -138,10 +138,7 @@ START_TEST(test_several)
 }
 END_TEST
 
-#define KIND_LAST OP_CATCH_UP
-#define FLAGS_KNOWN                                                                                \
-    (unsigned)(OP_FLAG_KEEP | OP_FLAG_CONFIRM | OP_FLAG_ONCE | OP_FLAG_FIRST | OP_FLAG_LAST |      \
-               OP_FLAG_TRANSACTION | OP_FLAG_MISSED)
+#define KIND_LAST OP_READS
 
 static int decode_with(size_t at, uint8_t value)
 {
@@ -160,10 +157,6 @@ START_TEST(test_refused)
     for (unsigned kind = 0; kind < 256; kind++) {
         bool lawful = kind >= OP_EFFECT && kind <= KIND_LAST;
         ck_assert_int_eq(decode_with(4, (uint8_t)kind), lawful ? TORC_OK : TORC_ECORRUPT);
-    }
-    for (unsigned flags = 0; flags < 256; flags++) {
-        bool lawful = (flags & ~FLAGS_KNOWN) == 0;
-        ck_assert_int_eq(decode_with(5, (uint8_t)flags), lawful ? TORC_OK : TORC_ECORRUPT);
     }
     ck_assert_int_eq(decode_with(7, 0x3f), TORC_OK); /* slots */
     ck_assert_int_eq(decode_with(7, 0x40), TORC_ECORRUPT);

@@ -576,7 +576,7 @@ void fake_kinds(const struct fake_cluster *cluster, uint16_t from, uint16_t to, 
     ck_assert_uint_lt(count, 64);
     for (size_t i = 0; i < count; i++) {
         const struct op *op = &stream->ops[i].op;
-        out[i] = "?EBKNDCOPT=??UM"[(op->flags & OP_FLAG_MISSED) != 0 ? OP_CATCH_UP + 1 : op->kind];
+        out[i] = "MEBKNDCOPT=??UR"[(op->flags & OP_FLAG_MISSED) != 0 ? 0 : op->kind];
     }
     out[count] = '\0';
 }

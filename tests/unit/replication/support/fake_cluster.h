@@ -104,7 +104,7 @@ struct copy_member *fake_member(struct fake_cluster *cluster, uint16_t primary, 
                                 uint16_t peer);
 /* Kinds of the operations that went from one to the other, as letters: E effect, B begin, K key, N
  * end, D drop, C confirm, O outcome, P piece, T an effect on one
- * that is sent in pieces, = check, U offer to catch up, M missed effect. Into out[64]. */
+ * that is sent in pieces, = check, U offer to catch up, M missed effect, R reads. Into out[64]. */
 void fake_kinds(const struct fake_cluster *cluster, uint16_t from, uint16_t to, char out[64]);
 
 #endif

@@ -1,0 +1,89 @@
+#include "replication/copy_reads.h"
+
+#include "replication/copy_internal.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+/* ---- primary ---- */
+
+bool copy_may_allow_reads(struct copy *copy, uint16_t peer)
+{
+    const struct copy_member *member = copy_find_member(copy, peer);
+    return member != NULL && !member->was_allowed && copy_leads(copy) &&
+           copy_may_let_read(copy, member);
+}
+
+void copy_allow_reads(struct copy *copy, const struct copy_host *host, uint16_t peer)
+{
+    assert(copy_may_allow_reads(copy, peer));
+    for (size_t i = 0; i < copy->member_count; i++) {
+        const struct copy_member *other = &copy->members[i];
+        if (other->stage == MEMBER_ATTACHED && !host->break_read_uncommitted &&
+            host->stream_acks(host->context, other->stream, other->position, other->position) !=
+                MEMBER_ACKS_DONE) {
+            return; /* also if it was skipped */
+        }
+    }
+    struct copy_member *member = copy_find_member(copy, peer);
+    struct copy_member unawaited = *member;
+    copy_append(host, copy, &unawaited,
+                (struct op){.kind = OP_READS,
+                            .flags = OP_FLAG_READABLE,
+                            .epoch = copy->effect_epoch,
+                            .sequence = copy->sequence});
+    member->was_allowed = true;
+}
+
+void copy_end_reads(struct copy *copy, const struct copy_host *host, struct copy_member *member)
+{
+    /* A stream ends with a view that is decided only after the node's lease has ended. */
+    if (!member->owner || member->stream == NULL || copy->level < LEVEL_REPLICA_READS ||
+        host->stream_ended(host->context, member->stream) || host->break_forget_former) {
+        return;
+    }
+    assert(copy->former_count < UINT8_MAX);
+    struct former_owner *formers =
+        realloc(copy->formers, (copy->former_count + 1u) * sizeof(*formers));
+    if (formers == NULL) {
+        abort(); /* it would miss writes, and go on reading */
+    }
+    struct copy_member former = *member;
+    copy_append(host, copy, &former, (struct op){.kind = OP_READS});
+    formers[copy->former_count++] = (struct former_owner){former.stream, former.position};
+    copy->formers = formers;
+}
+
+void copy_free_formers(struct copy *copy)
+{
+    free(copy->formers);
+    copy->formers = NULL;
+    copy->former_count = 0;
+}
+
+void copy_step_formers(struct copy *copy, const struct copy_host *host)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < copy->former_count; i++) {
+        const struct former_owner former = copy->formers[i];
+        if (host->stream_acked(former.stream) < former.position &&
+            !host->stream_ended(host->context, former.stream)) {
+            copy->formers[kept++] = former;
+        }
+    }
+    copy->former_count = (uint8_t)kept;
+    if (kept == 0) {
+        copy_free_formers(copy);
+    }
+}
+
+/* ---- follower ---- */
+
+void copy_receive_reads(struct copy *copy, const struct op *op, uint16_t sender,
+                        uint64_t generation)
+{
+    if (copy->source == sender) {
+        copy->readable = copy->generation == generation && op->sequence == copy->sequence &&
+                         op->epoch == copy->effect_epoch && copy_is_allowed_by(copy, op);
+    }
+}

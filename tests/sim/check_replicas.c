@@ -1,0 +1,49 @@
+/* Whenever a reply leaves: each replica that would answer a read has all that the reply rests on,
+ * and no more than the others that would. Clients ask too seldom to notice. */
+#include "tests/sim/cluster_node.h"
+
+void check_replicas(struct cluster *cluster, uint16_t slot, struct standing seen)
+{
+    const struct sim_node *first = NULL;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct sim_node *node = cluster->nodes[i];
+        if (node->state != SIM_RUNNING || !sim_is_readable(node, slot, sim_has_lease(node))) {
+            continue;
+        }
+        const struct standing ours = copy_standing(&node->copies[slot]);
+        first = first == NULL ? node : first;
+        const struct standing theirs = copy_standing(&first->copies[slot]);
+        if (standing_compare(&ours, &seen) < 0 || standing_compare(&ours, &theirs) != 0) {
+            cluster_fail(cluster, "replicas: node %u would answer from another state of slot %u",
+                         node->index, slot);
+        }
+    }
+}
+
+static bool awaits(const struct copy *copy, uint16_t peer)
+{
+    bool found = false;
+    for (size_t i = 0; i < copy->member_count; i++) {
+        found =
+            found || (copy->members[i].peer == peer && copy->members[i].stage == MEMBER_ATTACHED);
+    }
+    for (size_t i = 0; i < copy->former_count; i++) {
+        found = found || copy->formers[i].stream->peer == peer;
+    }
+    return found;
+}
+
+void check_replicas_awaited(struct cluster *cluster, const struct sim_node *primary)
+{
+    for (size_t i = 0; i < cluster->node_count && sim_has_lease(primary); i++) {
+        const struct sim_node *node = cluster->nodes[i];
+        for (uint16_t slot = 0; slot < SLOT_COUNT && sim_has_lease(node); slot++) {
+            const struct copy *copy = &primary->copies[slot];
+            if (copy_leads(copy) && node->copies[slot].readable && !awaits(copy, node->index)) {
+                cluster_fail(cluster,
+                             "replicas: node %u answers reads of slot %u, and is not awaited",
+                             node->index, slot);
+            }
+        }
+    }
+}
