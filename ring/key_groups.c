@@ -47,12 +47,17 @@ const struct group_prefix *key_groups_find(const struct key_groups *groups, stru
     while (low < high) {
         const size_t middle = (low + high) / 2;
         const struct group_prefix *prefix = &groups->prefixes[middle];
-        const bool fits = key.size >= prefix->size;
-        const int order = memcmp(key.data, prefix->text, fits ? prefix->size : key.size);
-        if (order == 0 && fits) {
+        /* Mostly they differ at the second byte, which a call of memcmp would take longer to say.
+         */
+        const size_t common = key.size < prefix->size ? key.size : prefix->size;
+        size_t at = 1;
+        while (at < common && key.data[at] == prefix->text[at]) {
+            at++;
+        }
+        if (at == prefix->size) {
             return prefix;
         }
-        if (order <= 0) {
+        if (at == key.size || (uint8_t)key.data[at] < (uint8_t)prefix->text[at]) {
             high = middle;
         } else {
             low = middle + 1;
