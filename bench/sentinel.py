@@ -74,7 +74,7 @@ def pauses(fault: str) -> list[float]:
         write(writers, 1)
         assert len({each.port for each in writers}) == 1, "the clients use different nodes"
         node = next(node for node in cluster.nodes if node.port == writers[0].port)
-        stack.callback(node.kill)
+        stack.callback(lambda: node.alive() and node.kill())
         for each in writers:
             each.longest = 0
         node.expected_to_end = True

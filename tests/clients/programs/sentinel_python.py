@@ -32,5 +32,6 @@ for line in sys.stdin:
         try:
             print((with_celery if library == "celery" else with_redis_py)(line.strip()), flush=True)
             break
-        except (redis.RedisError, kombu.exceptions.OperationalError):
+        # Debian's kombu is older than its redis-py, and raises TypeError if it cannot connect.
+        except (redis.RedisError, kombu.exceptions.OperationalError, TypeError):
             time.sleep(0.05)
