@@ -81,13 +81,13 @@ def pauses(fault: str) -> list[float]:
         {"killed": node.kill, "frozen": node.pause, "cut off": lambda: network.isolate(node.index),
          "stopped in order": node.process.terminate}[fault]()
         write(writers, WATCHED_SECONDS, node.port)
-        return [each.longest for each in writers]
+    return [each.longest for each in writers]
 
 
 def measure(options: harness.Options, report: Report, _: contextlib.ExitStack) -> None:
     report.table("their node is", PROGRAMS)
     for fault in filter(report.wants, FAULTS):
-        longest = map(max, zip(*(pauses(fault) for _ in range(options.rounds))))
+        longest = [max(seen) for seen in zip(*(pauses(fault) for _ in range(options.rounds)))]
         report.row(fault, dict(zip(PROGRAMS, longest)), "s")
 
 
