@@ -293,6 +293,16 @@ void copy_note_unfinished(const struct copy_host *host, struct copy_member *memb
     note_unfinished(host, member, effects != NULL ? effects : &(struct effects){.keys = NULL});
 }
 
+/* Every write passes here, so it copies the operation only once. */
+static inline void send_effect(const struct copy_host *host, const struct copy *copy,
+                               struct copy_member *member, struct op op)
+{
+    member->was_allowed = copy_commits_at_replica(copy) && copy_may_let_read(copy, member);
+    op.flags |= member->was_allowed ? OP_FLAG_READABLE : 0;
+    op.slot = copy->index;
+    host->stream_append(host->context, member->stream, &op, &member->position);
+}
+
 void copy_feed_members(struct copy *copy, const struct copy_host *host, const struct op *op,
                        const struct effects *effects)
 {
@@ -305,11 +315,8 @@ void copy_feed_members(struct copy *copy, const struct copy_host *host, const st
             member->cursor = op->sequence;
             member->equal = false;
         } else if (member->stage >= MEMBER_FOLLOWING) {
-            struct op sent = *op;
-            member->was_allowed = copy_commits_at_replica(copy) && copy_may_let_read(copy, member);
-            sent.flags |= member->was_allowed ? OP_FLAG_READABLE : 0;
             note_unfinished(host, member, effects);
-            copy_append(host, copy, member, sent);
+            send_effect(host, copy, member, *op);
         } else if (member->stage == MEMBER_REFILLING) {
             copy_send_changed(host, copy, member, effects);
         } else {
