@@ -157,7 +157,7 @@ static void serve_first(struct control *control, const struct key_groups *groups
         free(request);
     } else if (now_ms > request->until_ms) {
         answer(control, "UNCERTAIN the change has not ended in time: ",
-               has_lease ? "the ring is changing, or a node has not carried out the view"
+               has_lease ? "the ring is changing, or a node has not applied the view"
                          : "this node has lost contact with the others");
     } else if (result == TORC_OK) {
         request->version = next->version;

@@ -71,7 +71,7 @@ static void look(struct control *control, uint64_t now_ms)
                atomic_load(&node->forwarding) != FORWARD_LATER &&
                persistence_may_complete(control)) {
         report->complete_epoch = epoch;
-        log_info(&node->log, "view %llu is carried out", (unsigned long long)epoch);
+        log_info(&node->log, "view %llu is applied", (unsigned long long)epoch);
     }
     if (report->complete_epoch == epoch) {
         report->look_at_ms = now_ms + WELL_PERIOD_MS;

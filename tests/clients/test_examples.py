@@ -118,10 +118,10 @@ def knows(port, count):
 
 
 def is_settled(cluster):
-    """Whether all nodes are in one view, and have carried it out."""
+    """Whether all nodes are in one view, and have applied it."""
     epoch = cluster.info(cluster[0])["cluster_current_epoch"]
     return all(f"view {epoch}: {len(cluster.nodes)} nodes\n" in node.log()
-               and f"view {epoch} is carried out" in node.log() for node in cluster.nodes)
+               and f"view {epoch} is applied" in node.log() for node in cluster.nodes)
 
 
 class Reader:

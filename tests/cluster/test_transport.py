@@ -167,9 +167,9 @@ def test_nodes_without_load_rest_and_still_notice_a_failure(new_cluster):
         return wakeups(cluster[0]) - before < 25
 
     wait_until(rests, 20)
-    views = cluster[0].log().count("is carried out")
+    views = cluster[0].log().count("is applied")
     cluster[2].kill()
-    wait_until(lambda: cluster[0].log().count("is carried out") > views)  # a request would end the rest
+    wait_until(lambda: cluster[0].log().count("is applied") > views)  # a request would end the rest
     assert cluster[0].client().mset({f"key:{number}": 1 for number in range(50)})
 
 
