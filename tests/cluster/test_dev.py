@@ -112,9 +112,12 @@ def test_up_secure(dev):
     assert dev("down")[0] == 0 and not dev.folder.exists()
 
 
-def test_up_persist_survives_stop(dev):
-    code, text = dev("up", "--persist", "--nodes", 2)
-    assert code == 0 and "./dev stop" in text, text
+@pytest.mark.parametrize("by_option", [True, False])
+def test_up_persist_survives_stop(dev, by_option):
+    code, text = dev("up", "--nodes", 2, *["--persist"] * by_option)
+    assert code == 0 and ("./dev stop" in text) == by_option, text
+    if not by_option:
+        redis.Redis(port=dev.port + 1).config_set("persist", "everysec")
     redis.Redis(port=dev.port + 1).set("hello", "world")
     pids = dev.pids()
     code, text = dev("stop")
