@@ -237,7 +237,7 @@ static bool coordinate(struct request *request)
 {
     /* On the direct port, commands on all keys mean the node that the client has asked. */
     if (TORC_UNLIKELY(request->is_direct) && asker_is_peer(request->asker)) {
-        return fail(request, "TRYAGAIN the slot is changing hands; nothing was executed");
+        return fail(request, "TRYAGAIN the slot is changing its primary; nothing was executed");
     }
     request_wait(request, WAIT_TRANSACTION);
     if (request->worker->node->coordinate(request)) {

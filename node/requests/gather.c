@@ -563,8 +563,9 @@ static void begin_next_round(struct gather *last)
     if (atomic_load(&worker->node->stopping) ||
         (last->rounds >= ROUNDS_MIN && clock_monotonic_ms() >= last->until_ms)) {
         gather_destroy(last);
-        request_fail(request,
-                     "TRYAGAIN slots keep changing hands; the command may have missed some");
+        request_fail(
+            request,
+            "TRYAGAIN slots keep changing their primary; the command may have missed some");
         return;
     }
     const struct view *view = view_retain(worker_view(worker));
