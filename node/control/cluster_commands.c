@@ -162,6 +162,14 @@ static void write_unsettled(struct buf *out, const struct view *view)
                       syncing, down, view != NULL && view->changing, moving);
 }
 
+/* The view that a node remembers has all nodes up, although all may have restarted. */
+static bool is_about_to_load(const struct node *node, const struct view *view)
+{
+    const int self = view_find(view, &node->id);
+    return persistence_is_on(&view->persistence) && self >= 0 &&
+           view->nodes[self].incarnation != node->incarnation;
+}
+
 static void write_info(struct buf *out, struct node *node, const struct view *view,
                        const struct cluster_summary *summary)
 {
@@ -171,7 +179,8 @@ static void write_info(struct buf *out, struct node *node, const struct view *vi
         counters = *gossip_counters(node->gossip);
     }
     pthread_mutex_unlock(&node->gossip_lock);
-    bool good = summary->slots_assigned == SLOT_COUNT && summary->slots_dead == 0;
+    bool good = summary->slots_assigned == SLOT_COUNT && summary->slots_dead == 0 && view != NULL &&
+                !is_about_to_load(node, view);
     unsigned long long epoch = view == NULL ? 0 : view->epoch;
     buf_append_format(out,
                       "cluster_state:%s\r\n"

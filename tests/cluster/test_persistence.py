@@ -73,6 +73,14 @@ def test_a_value_that_is_larger_than_the_queue_is_no_failure_of_the_disk(new_clu
     assert "cannot write" not in cluster[0].log()
 
 
+def test_a_node_does_not_call_the_cluster_ok_by_the_view_that_it_remembers(new_cluster):
+    cluster = persisting(new_cluster, 3, "everysec")
+    kill_all(cluster)
+    start(cluster[0])
+    wait_until(lambda: cluster.info(cluster[0])["cluster_known_nodes"] == "3")
+    assert cluster.info(cluster[0])["cluster_state"] == "fail"
+
+
 def test_without_persistence_nothing_is_written(new_cluster):
     cluster = new_cluster(1)
     ok(cluster[0], "SET", "key", "value")
