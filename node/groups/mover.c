@@ -16,6 +16,9 @@
 #define STALLED_TIMEOUTS 3
 #define HEAD_WORDS 3 /* the command, a key of the slot, the version */
 #define BATCH_KEYS 64
+/* No more keys are sent while so many bytes of them are under way: other writes wait behind them,
+ * at the primary and in its replicas' streams. */
+#define SENDING_BYTES ((size_t)32 * 1024)
 
 enum lane_state {
     LANE_FREE,
@@ -31,6 +34,7 @@ struct lane {
     uint16_t slot;
     bool failed;
     size_t awaited; /* replies */
+    size_t sending_bytes;
     uint64_t cursor, next_cursor;
     struct buf found;
 };
@@ -40,6 +44,7 @@ struct mover {
     const struct key_groups *groups;
     uint32_t next_slot, end_slot;
     uint64_t progress_ms;
+    size_t sending_bytes; /* of all lanes */
     bool lacks_memory;
     bool is_over;
     ev_timer soon;
@@ -84,6 +89,8 @@ static void note_answered(struct mover *self, struct lane *lane)
     if (--lane->awaited > 0) {
         return;
     }
+    self->sending_bytes -= lane->sending_bytes;
+    lane->sending_bytes = 0;
     if (lane->failed) {
         lane->state = LANE_FAILED;
         return;
@@ -148,6 +155,8 @@ static void send_keys(struct mover *self, struct lane *lane)
     size_t count = HEAD_WORDS;
     uint16_t slot = lane->slot;
     lane->state = LANE_SENDING;
+    lane->sending_bytes = left.size;
+    self->sending_bytes += left.size;
     lane->awaited = 1;
     while (left.size > 0 && !lane->failed) {
         const struct bytes key = take_bulk(lane, &left);
@@ -188,7 +197,7 @@ static void go_on(struct mover *self)
             go_on_soon(self);
             return;
         }
-        if (lane->state == LANE_FOUND) {
+        if (lane->state == LANE_FOUND && self->sending_bytes < SENDING_BYTES) {
             send_keys(self, lane);
         }
         if (lane->state == LANE_FREE && self->next_slot < self->end_slot) {
