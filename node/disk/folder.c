@@ -224,8 +224,10 @@ int folder_examine(const struct config *config, const struct node_id *node, cons
             return result;
         }
     }
-    /* A segment is listed before it gets a batch. */
-    if (last == manifest->last + 1 && segment_size(config->data_dir, last) <= SEGMENT_BATCHES_AT &&
+    /* A segment is listed before it gets a batch, and until it is given up. */
+    if (last == manifest->last + 1 &&
+        (disk_place_segment(manifest->synced) == last ||
+         segment_size(config->data_dir, last) <= SEGMENT_BATCHES_AT) &&
         segment_retire(config->data_dir, last, false) == TORC_OK) {
         last--;
     }

@@ -19,7 +19,7 @@
 struct manifest {
     uint64_t on_epoch;    /* see struct persistence; 0 = there are no files */
     uint32_t first, last; /* segments; none if first > last */
-    uint64_t synced;      /* a place that they reach */
+    uint64_t synced;      /* a place that they reach; or the next one, if that was given up */
     /* They have all that the node has acknowledged: WHOLE_BY_STOP; or as long as the mode is the
      * `always` of this epoch. 0 = they are short. */
     uint64_t whole;

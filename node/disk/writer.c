@@ -61,6 +61,7 @@ struct disk_files {
     struct read_back read_back;
     uint32_t oldest;  /* segment that may still be in the folder */
     uint32_t unsound; /* one that has failed when it was read back; 0 = none */
+    uint32_t stray;   /* one that was given up, and could not be removed yet; 0 = none */
     bool has_failed;  /* and no later segment is relied on yet */
 };
 
@@ -157,8 +158,25 @@ static int append(struct disk_files *files, struct bytes bytes)
     return result;
 }
 
+/* A manifest that has failed may be on the disk all the same, so it is written in any case. */
+static int remove_stray(struct disk_files *files)
+{
+    struct manifest next = files->state.manifest;
+    next.last = files->stray - 1;
+    next.synced = disk_place(files->stray, 0); /* a power cut may bring the file back */
+    if (change_manifest(files, next) != TORC_OK ||
+        segment_retire(folder_of(files), files->stray, false) != TORC_OK) {
+        return TORC_EIO;
+    }
+    files->stray = 0;
+    return TORC_OK;
+}
+
 static int begin_segment(struct disk_files *files)
 {
+    if (files->stray != 0 && remove_stray(files) != TORC_OK) {
+        return TORC_EIO;
+    }
     struct manifest next = files->state.manifest;
     const struct segment_header header = {files->following.cluster_id, files->node->id,
                                           next.on_epoch, ++next.last};
@@ -217,22 +235,20 @@ static int write_batch(struct disk_files *files, struct disk_batch *batch)
 static void give_segment_up(struct disk_files *files)
 {
     const struct open_segment open = files->open;
-    struct manifest next = files->state.manifest;
     if (open.fd < 0) {
         return;
     }
     const bool is_cut = data_file_truncate(open.fd, open.synced) == TORC_OK;
     files->state.file_bytes -= is_cut ? open.size - open.synced : 0;
     drop_segment(files);
-    if (open.number <= next.last && !open.is_attempt) {
+    if (open.number <= files->state.manifest.last && !open.is_attempt) {
         return;
     }
-    /* A manifest that has failed may be on the disk all the same, so it is written in any case. */
-    next.last = open.number - 1;
-    next.synced = disk_place_segment(next.synced) < open.number ? next.synced : 0;
-    if (change_manifest(files, next) == TORC_OK &&
-        segment_retire(folder_of(files), open.number, false) == TORC_OK) {
+    files->stray = open.number;
+    if (remove_stray(files) == TORC_OK) {
         files->state.file_bytes -= is_cut ? open.synced : open.size;
+    } else if (files->stray <= files->state.manifest.last) {
+        files->stray = 0; /* it stays, as any other */
     }
 }
 
