@@ -1,6 +1,7 @@
 #include "tests/sim/real/disk.h"
 
 #include "base/error.h"
+#include "node/core/node.h"
 #include "node/os/data_file.h"
 #include "replication/disk_log.h"
 
@@ -243,6 +244,7 @@ static void mend(void *context, uint64_t number)
 {
     struct drive *disk = context;
     if (number == disk->fault_count) {
+        host_at((unsigned)(disk - disks))->disk_full = false;
         disk->room = USUAL_ROOM;
         disk->write_failures = disk->sync_failures = 0;
     }
@@ -253,9 +255,14 @@ void disk_misbehave(const struct host *host, enum disk_fault fault, uint64_t tim
     static const char *const names[] = {"stalls", "is full", "fails writes", "fails syncs"};
     struct drive *disk = &disks[host->index];
     trace("fault: the disk of %s %s for %.0f ms", host->name, names[fault], (double)time / MS);
+    host_at(host->index)->may_fail = host->may_end; /* it may be stopping */
     switch (fault) {
     case DISK_STALLS: disk->stalled_until = world_now() + time; break;
-    case DISK_IS_FULL: disk->room = draw(0, 1) * draw(0, 4 * DISK_ROOM_KEPT); break;
+    case DISK_IS_FULL:
+        /* The state directory may be on it too. A node does not start so. */
+        host_at(host->index)->disk_full = chance(0.5) && host->node->view != NULL;
+        disk->room = draw(0, 1) * draw(0, 4 * DISK_ROOM_KEPT);
+        break;
     case DISK_FAILS_WRITES: disk->write_failures = chance(0.5) ? 1 : 0.2; break;
     default: disk->sync_failures = chance(0.5) ? 1 : 0.2; break;
     }

@@ -3,7 +3,7 @@
  * lies in the page cache, which outlives the process, until it is synced. At a power cut any of the
  * other sectors may have reached the disk, and any of the changes to a folder.
  *
- * The state directory is on a disk of its own: see system.c.
+ * The state directory is simpler: see system.c.
  */
 #ifndef TORC_TESTS_SIM_REAL_DISK_H
 #define TORC_TESTS_SIM_REAL_DISK_H

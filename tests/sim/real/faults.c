@@ -54,16 +54,43 @@ static void crash(struct host *host)
     scenario_start_node(host);
 }
 
-static void stop_in_order(struct host *host)
+static void await_stop(const struct host *host)
 {
-    host_ask_to_stop(host);
     for (uint64_t began = world_now(); host_runs(host); fiber_sleep(10 * MS)) {
         if (world_now() > began + LEAVE_LIMIT) {
             fail("healing", "%s does not leave", host->name);
         }
     }
+}
+
+static void stop_in_order(struct host *host)
+{
+    host_ask_to_stop(host);
+    await_stop(host);
     fiber_sleep(draw(MS, LEASE));
     scenario_start_node(host);
+}
+
+/* All nodes end, in a way that their files survive without a loss. */
+static void black_out(struct host *host)
+{
+    (void)host;
+    const bool in_order = scenario.persist != PERSIST_ALWAYS || chance(0.2);
+    a_node_may_die = true;
+    for (unsigned i = 0; i < scenario.node_count && in_order; i++) {
+        host_ask_to_stop(host_at(i));
+    }
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        if (in_order) {
+            await_stop(host_at(i));
+        }
+        host_kill(host_at(i), true);
+    }
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        fiber_sleep(draw(MS, 20 * MS));
+        scenario_start_node(host_at(i));
+    }
+    a_node_may_die = false;
 }
 
 static void join(struct host *host)
@@ -132,7 +159,11 @@ static void crash_in_thread(struct host *host)
 
 static void fill_disk(struct host *host)
 {
-    if (host->node->view != NULL) { /* a node does not start on a full disk */
+    if (scenario.persist != PERSIST_OFF) {
+        const uint64_t time = duration();
+        disk_misbehave(host, DISK_IS_FULL, time);
+        fiber_sleep(time);
+    } else if (host->node->view != NULL) { /* a node does not start on a full disk */
         host->disk_full = true;
         fiber_sleep(duration());
         host->disk_full = false;
@@ -217,6 +248,7 @@ static const struct fault {
 } faults[] = {{"crash", crash, 8, true},
               {"a thread crashes", crash_in_thread, 4, true},
               {"orderly stop", stop_in_order, 2, true},
+              {"all nodes end", black_out, 20, true},
               {"allocations fail", fail_allocation, 12, true},
               {"a node joins", join, 1, false},
               {"pause", pause_process, 3, false},
@@ -237,7 +269,8 @@ static void *let_one_happen(void *argument)
     for (const struct fault *at = faults; at < faults + COUNT_OF(faults); at++) {
         if ((!at->loses_memory || may_lose_a_node()) &&
             (at->happen != fail_allocation || scenario.allocations_fail) &&
-            (at->happen != trouble_data_disk || scenario.persist != PERSIST_OFF)) {
+            ((at->happen != trouble_data_disk && at->happen != black_out) ||
+             scenario.persist != PERSIST_OFF)) {
             weights += at->weight;
             chosen = draw_index(weights) < at->weight ? at : chosen;
         }

@@ -1,6 +1,6 @@
 /*
  * What goes wrong during the load. Faults overlap, but a process loses its memory only while every
- * slot has another whole copy. So no acknowledged write may be lost.
+ * slot has another whole copy, in memory or in files. So no acknowledged write may be lost.
  */
 #ifndef TORC_TESTS_SIM_REAL_FAULTS_H
 #define TORC_TESTS_SIM_REAL_FAULTS_H

@@ -368,6 +368,14 @@ static void with_key_groups(void)
     scenario.has_groups = true;
 }
 
+static void with_persistence(void)
+{
+    scenario.node_count = 3;
+    scenario.copies = 2;
+    scenario.is_calm = false;
+    scenario.persist = chance(0.6) ? PERSIST_ALWAYS : (enum persist_mode)draw(1, PERSIST_EVERYSEC);
+}
+
 const struct script scripts[] = {
     {"full-memory", with_full_memory, NULL},
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
@@ -397,6 +405,7 @@ const struct script scripts[] = {
     {"group-during-a-pop", with_three_nodes, groups_during_a_pop},
     {"group-behind-a-waiter", with_three_nodes, groups_behind_a_waiter},
     {"group-before-a-late-write", with_three_nodes, groups_before_a_late_write},
+    {"persistence", with_persistence, NULL},
     {"outages", outages_set_up, outages_play},
     {"outages-of-one-node", outages_set_up_one_node, outages_play},
     {"outage-after-a-late-cut", outages_set_up_three_nodes, outages_after_a_late_cut},
