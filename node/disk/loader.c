@@ -18,10 +18,11 @@ struct load {
     bool is_too_big;
 };
 
+/* A node that is full is a little over its limit, and must come back with the same one. */
 static bool is_over_limit(const struct node *node)
 {
     const uint64_t limit = atomic_load(&node->config.memory_bytes_max);
-    return limit != 0 && node_kept_memory(node) > (int64_t)limit;
+    return limit != 0 && node_kept_memory(node) > (int64_t)(limit + limit / 10);
 }
 
 static bool goes_on(void *context, size_t size)
