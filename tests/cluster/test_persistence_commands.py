@@ -115,6 +115,7 @@ def test_waitaof_and_what_the_tools_show(new_cluster):
     status = json.loads(well(cluster, "status", "--json"))
     assert status["persist"] == "everysec" and status["persist_age_ms"] is not None
     metrics = scrape(cluster[0])
+    assert metrics.value("torc_cluster_persist_age_seconds") >= 0
     assert metrics.value("redis_aof_enabled") == 1 and metrics.value("torc_disk_syncs_total") > 0
     wait_until(lambda: scrape(cluster[0]).value("torc_disk_used_bytes") ==
                sum(path.stat().st_size for path in data_files(cluster[0])))
