@@ -132,6 +132,14 @@ void recovery_driver_receive(struct persistence_driver *driver, size_t sender,
     }
 }
 
+/* An answer looks at every slot. So a node that is slow is asked less often, and falls no further
+ * behind. */
+static uint64_t ask_period_ms(const struct persistence_driver *driver, uint64_t now_ms)
+{
+    const uint64_t ms = driver->stage == RECOVERY_NONE ? 0 : (now_ms - driver->began_ms) / 8;
+    return ms < ASK_AGAIN_MS ? ASK_AGAIN_MS : ms < PLAN_AGAIN_MS ? ms : PLAN_AGAIN_MS;
+}
+
 /* True once all nodes that are not down have answered, this one too. */
 static bool ask_all(struct persistence_driver *driver, uint64_t now_ms)
 {
@@ -150,7 +158,7 @@ static bool ask_all(struct persistence_driver *driver, uint64_t now_ms)
             }
         }
     }
-    driver->ask_at_ms = is_due ? now_ms + ASK_AGAIN_MS : driver->ask_at_ms;
+    driver->ask_at_ms = is_due ? now_ms + ask_period_ms(driver, now_ms) : driver->ask_at_ms;
     return all;
 }
 
