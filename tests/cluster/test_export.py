@@ -244,7 +244,7 @@ def test_ctrl_c_leaves_no_file_and_a_lost_node_only_delays(new_cluster, tmp_path
 
     with node.raw() as script:
         script.send(encode("EVAL", "while true do end", 1, key))
-        wait_until(lambda: "busy running a script" in str(node.ask("GET", key)))
+        wait_until(lambda: "busy running a script" in str(node.ask("TOUCH", key)))
         process = begin_export()
         process.send_signal(signal.SIGINT)
         code, _, err = end(process)

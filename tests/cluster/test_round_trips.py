@@ -89,7 +89,7 @@ def test_a_transaction_that_has_voted_gives_way_to_a_slot_that_is_taken(new_clus
     endless = "redis.call('GET', KEYS[1]) while true do end"
     with nodes[2].raw() as script, nodes[0].raw() as raw:
         script.send(encode("EVAL", endless, 1, taken))
-        wait_until(lambda: str(nodes[2].ask("GET", taken)).startswith("BUSY"), what="the script runs")
+        wait_until(lambda: str(nodes[2].ask("TOUCH", taken)).startswith("BUSY"), what="the script runs")
         raw.send(multi(("INCR", home), ("INCR", free), ("INCR", taken)))
         wait_until(lambda: counter(nodes[0], "transactions_restarted") > 0, what="it gives way")
         assert nodes[2].ask("SCRIPT", "KILL") == b"OK"

@@ -233,7 +233,7 @@ def impatient(cluster):
 
 def is_busy(client, key):
     try:
-        client.get(key)
+        client.touch(key)  # a replica would answer GET
         return False
     except redis.ResponseError as error:
         return "Redis is busy running a script" in str(error)

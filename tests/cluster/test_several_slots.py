@@ -333,7 +333,7 @@ def test_an_endless_script_can_be_killed(new_cluster):
     with cluster[0].raw(limit=60) as raw:
         raw.send(encode("EVAL", text, 2, "endless:1", "endless:2"))
         for key in ("endless:1", "endless:2"):
-            wait_until(lambda: str(cluster[1].ask("GET", key)).startswith("BUSY"))
+            wait_until(lambda: str(cluster[1].ask("TOUCH", key)).startswith("BUSY"))
         assert cluster[1].ask("SET", "another", 1) == b"OK"
         assert b"OK" in [node.ask("SCRIPT", "KILL") for node in cluster.nodes]
         with pytest.raises(redis.ResponseError, match="Script killed by user"):

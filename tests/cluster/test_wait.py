@@ -257,7 +257,7 @@ def test_a_replica_does_not_show_what_has_expired(three):
                    "the primary deletes it")
 
 
-def test_the_client_port_asks_the_primary_all_the_same(three):
+def test_readonly_changes_nothing_on_the_client_port(three):
     write(three, "x")
     with three.replica.raw(limit=LONG_MS / 1000) as raw, three.replica.raw(direct=True) as direct:
         assert raw.command("READONLY") == b"OK"
@@ -266,9 +266,9 @@ def test_the_client_port_asks_the_primary_all_the_same(three):
         wait_until(lambda: direct.command("GET", three.key) == b"x", 10,
                    "the replica holds the key, also if a test before cost it its place")
         with Stopped(three.primary):
-            raw.send(encode("GET", three.key))
-            assert direct.command("GET", three.key) == b"x"
+            raw.send(encode("TOUCH", three.key))  # which a replica answers only after READONLY
+            assert direct.command("TOUCH", three.key) == 1
             assert nothing_comes(raw)
-        assert raw.reply() == b"x"
+        assert raw.reply() == 1
         assert raw.command("SET", three.key, "y") == b"OK"
         assert raw.command("GET", three.key) == b"y"
