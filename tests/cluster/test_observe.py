@@ -280,7 +280,7 @@ def test_monitors_that_leave_or_do_not_read_and_a_node_that_dies(new_cluster):
 
 
 @pytest.mark.parametrize("request_text, reason", [
-    ("SAVE", "no keys to disk"), ("BGSAVE SCHEDULE", "no keys to disk"), ("BGREWRITEAOF", "no keys to disk"),
+    ("SAVE", "is off"), ("BGSAVE SCHEDULE", "is off"), ("BGREWRITEAOF", "is off"),
     ("WAITAOF 1 0 0", "numlocal"), ("WAITAOF 0 1 0", "numreplicas"), ("WAITAOF 0 0 -1", "negative"),
     ("MODULE LOAD a", "no modules"), ("MODULE LOADEX a", "no modules"), ("MODULE UNLOAD a", "no modules"),
     ("REPLICAOF 127.0.0.1 0", "--join"), ("SLAVEOF 127.0.0.1 0", "--join"), ("FAILOVER", "CLUSTER FAILOVER"),

@@ -76,7 +76,7 @@ def test_a_value_that_is_larger_than_the_queue_is_no_failure_of_the_disk(new_clu
 def test_a_node_does_not_call_the_cluster_ok_by_the_view_that_it_remembers(new_cluster):
     cluster = persisting(new_cluster, 3, "everysec")
     kill_all(cluster)
-    start(cluster[0])
+    start(cluster.nodes[:1])
     wait_until(lambda: cluster.info(cluster[0])["cluster_known_nodes"] == "3")
     assert cluster.info(cluster[0])["cluster_state"] == "fail"
 
