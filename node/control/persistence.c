@@ -380,10 +380,18 @@ static void sync_regularly(struct persistence_driver *driver, uint64_t now_ms)
 
 /* ---- regularly ---- */
 
+bool persistence_may_become(const struct persistence_driver *driver, enum persist_mode mode)
+{
+    return mode_of(driver) != PERSIST_ALWAYS || mode == PERSIST_ALWAYS || mode == PERSIST_OFF ||
+           driver->left_out_epoch != driver->view->epoch;
+}
+
 static void ask_for_option(struct persistence_driver *driver, uint64_t now_ms)
 {
     const unsigned asked = driver->node->config.persist_asked;
-    if (!driver->wants_option || !is_up(driver) || driver->view->level < PERSISTENCE_LEVEL) {
+    if (!driver->wants_option || !is_up(driver) ||
+        !persistence_may_become(driver, (enum persist_mode)asked) ||
+        driver->view->level < PERSISTENCE_LEVEL) {
         return;
     }
     driver->wants_option = mode_of(driver) != asked && !driver->view->persistence.pinned;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define CONTACT_LIMIT_MS 10000 /* without a lease, or without a view that has the mode */
+#define LAST_CUT_LIMIT_MS 2000
 #define IS_OFF_ERROR                                                                               \
     "ERR persistence is off: switch it on with CONFIG SET persist, or with --persist"
 
@@ -28,8 +29,9 @@ struct persist_request {
     struct persist_request *next;
     struct async_reply *reply; /* NULL = the handler has replied */
     enum request_kind kind;
-    uint64_t count;    /* what came before it is not above this */
-    uint64_t until_ms; /* REQUEST_WAIT: its timeout; else see CONTACT_LIMIT_MS */
+    uint64_t count;        /* what came before it is not above this */
+    uint64_t until_ms;     /* REQUEST_WAIT: its timeout; else see CONTACT_LIMIT_MS */
+    uint64_t cut_until_ms; /* see awaits_last_cut */
     bool has_begun;
     enum persist_mode mode;
     int64_t local, replicas;
@@ -270,6 +272,22 @@ static bool step_wait(struct persistence_driver *driver, struct persist_request 
     return false;
 }
 
+/* Without `always`, files count only up to a cut. So one must first cover what was acknowledged.
+ * The wait is short, because a disk that hangs may be the reason for the change. */
+static bool awaits_last_cut(struct persistence_driver *driver, struct persist_request *request,
+                            uint64_t now_ms)
+{
+    if (mode_of(driver) != PERSIST_ALWAYS || request->mode == PERSIST_ALWAYS ||
+        request->mode == PERSIST_OFF) {
+        return false;
+    }
+    if (request->cut_until_ms == 0) {
+        request->cut_until_ms = now_ms + LAST_CUT_LIMIT_MS;
+        cuts_driver_want(driver, request->count, false);
+    }
+    return driver->news.covered <= request->count && now_ms < request->cut_until_ms;
+}
+
 static bool step_mode(struct persistence_driver *driver, struct persist_request *request,
                       struct reply_writer *writer, uint64_t now_ms)
 {
@@ -277,6 +295,12 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
     if (now->mode != request->mode || !now->pinned) {
         if (request->has_begun) {
             return refuse(writer, "ERR another client has changed the mode meanwhile");
+        }
+        if (!persistence_may_become(driver, request->mode)) {
+            return refuse(writer, "TRYAGAIN persist stays always while slots wait for their files");
+        }
+        if (awaits_last_cut(driver, request, now_ms)) {
+            return false;
         }
         request->until_ms = request->until_ms != 0 ? request->until_ms : now_ms + CONTACT_LIMIT_MS;
         persistence_wish(driver, (struct persistence_wish){WISH_PINNED_MODE, request->mode},

@@ -112,6 +112,8 @@ void persistence_wish(struct persistence_driver *driver, struct persistence_wish
                       uint64_t now_ms);
 /* True if the files have all that the mode promises of this node, but for syncs under way. */
 bool persistence_is_established(struct persistence_driver *driver);
+/* False if slots wait for files that count as whole only under the present mode. */
+bool persistence_may_become(const struct persistence_driver *driver, enum persist_mode mode);
 void persistence_publish(struct persistence_driver *driver);
 
 /* cuts_driver.c */
