@@ -61,9 +61,14 @@ static void change_mode(struct client *client, enum persist_mode mode)
 {
     char request[64] = "";
     APPEND(request, "CONFIG SET persist %s", persist_mode_name(mode));
+    const uint64_t sent = world_now();
+    const bool was_always = promises_mode() == PERSIST_ALWAYS;
     promises_ask_for_mode(mode);
     if (succeeds(client, request)) {
         promises_get_mode();
+        if (was_always && outages.calm_since < sent && mode != PERSIST_ALWAYS) {
+            promises_saved(sent); /* what was acknowledged stays safe */
+        }
     }
 }
 
@@ -288,7 +293,7 @@ static void await_disks(struct client *client)
     for (unsigned i = 0; i < scenario.node_count; i++) {
         while (outages.disk_ill_until[i] != 0 && client_connect_to(client, host_at(i)) &&
                strstr(must(client, client_call(client, "INFO persistence"))->text,
-                      "aof_last_write_status:err") != NULL) {
+                      "disk_failing:1") != NULL) {
             if (world_now() > began + DISK_RETRY_LIMIT) {
                 fail("healing", "%s does not use its disk again", host_at(i)->name);
             }
@@ -382,6 +387,14 @@ void outages_set_up_one_node(void)
     scenario.persist = PERSIST_ALWAYS;
     outages.changes_mode = false;
     outages.has_damage = true;
+}
+
+void outages_set_up_changing_modes(void)
+{
+    outages_set_up();
+    scenario.node_count = (unsigned)draw(1, 2);
+    scenario.has_large_values = false;
+    outages.changes_mode = true;
 }
 
 void outages_set_up_three_nodes(void)

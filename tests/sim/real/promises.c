@@ -10,6 +10,7 @@
 struct outage {
     uint64_t since, began, ended;
     uint64_t safe_before; /* writes that were known earlier are safe */
+    uint64_t mode_since;  /* WAITAOF spoke of another mode before */
     bool is_one_moment;
     bool spares_nothing; /* persistence may have been off */
 };
@@ -18,6 +19,7 @@ static struct {
     enum persist_mode mode, asked;
     bool is_unanswered; /* a wish that may yet be granted */
     bool is_open;       /* the last one has no answer so far */
+    uint64_t mode_since;
     uint64_t safe_before;
     uint64_t well_since; /* NEVER = there is trouble */
     uint64_t last_blackout;
@@ -37,8 +39,8 @@ enum loss promises_allow(const struct write_times *write)
 {
     enum loss worst = LOSS_NONE;
     for (const struct outage *at = promises.outages; at < promises.outages + promises.count; at++) {
-        const bool is_safe =
-            write->sent < at->since || write->known < at->safe_before || write->synced < at->began;
+        const bool is_safe = write->sent < at->since || write->known < at->safe_before ||
+                             (write->synced < at->began && write->synced > at->mode_since);
         const bool has_survived = write->sent > at->ended || write->checked > at->ended ||
                                   (at->is_one_moment && write->shown > at->ended);
         if (!has_survived && (!is_safe || at->spares_nothing) && worst != LOSS_IN_SOME_SLOTS) {
@@ -51,6 +53,20 @@ enum loss promises_allow(const struct write_times *write)
 uint64_t promises_last_blackout(void)
 {
     return promises.last_blackout;
+}
+
+static void add_outage(bool spares_nothing)
+{
+    if (promises.current == NULL) {
+        assert(promises.count < OUTAGES_MAX);
+        promises.current = &promises.outages[promises.count++];
+        *promises.current = (struct outage){
+            .since = promises.last_blackout,
+            .began = world_now(),
+            .mode_since = promises.is_open || promises.is_unanswered ? NEVER : promises.mode_since,
+            .safe_before = promises.safe_before};
+    }
+    promises.current->spares_nothing = promises.current->spares_nothing || spares_nothing;
 }
 
 /* ---- what the operator does ---- */
@@ -74,12 +90,20 @@ void promises_ask_for_mode(enum persist_mode mode)
     promises.is_unanswered = promises.is_unanswered || promises.is_open;
     promises.is_open = true;
     promises.asked = mode;
+    /* It also holds for the files that have yet to be loaded. */
+    if (mode < promises.mode && promises.well_since == NEVER) {
+        promises.current = NULL;
+        add_outage(true);
+        promises.current->ended = world_now();
+        promises.current = NULL;
+    }
     promises.mode = mode < promises.mode ? mode : promises.mode;
 }
 
 void promises_get_mode(void)
 {
     promises.is_open = false;
+    promises.mode_since = world_now();
     if (!promises.is_unanswered && promises.asked > promises.mode) {
         promises.mode = promises.asked;
         promises.well_since = promises.well_since == NEVER ? NEVER : world_now();
@@ -125,18 +149,6 @@ static bool may_lack_owners(uint64_t time)
     return out >= promises.copies;
 }
 
-static void add_outage(bool spares_nothing)
-{
-    if (promises.current == NULL) {
-        assert(promises.count < OUTAGES_MAX);
-        promises.current = &promises.outages[promises.count++];
-        *promises.current = (struct outage){.since = promises.last_blackout,
-                                            .began = world_now(),
-                                            .safe_before = promises.safe_before};
-    }
-    promises.current->spares_nothing = promises.current->spares_nothing || spares_nothing;
-}
-
 void promises_node_ends(const struct host *host, bool in_order)
 {
     const bool is_off = promises.mode == PERSIST_OFF;
@@ -162,6 +174,8 @@ void promises_node_ends(const struct host *host, bool in_order)
     }
     if (is_blackout) {
         promises.last_blackout = world_now();
+        promises.mode_since =
+            promises.is_open || promises.is_unanswered ? world_now() : promises.mode_since;
         promises.is_open = promises.is_unanswered = false;
     }
 }

@@ -408,6 +408,7 @@ const struct script scripts[] = {
     {"persistence", with_persistence, NULL},
     {"outages", outages_set_up, outages_play},
     {"outages-of-one-node", outages_set_up_one_node, outages_play},
+    {"outages-and-modes", outages_set_up_changing_modes, outages_play},
     {"outage-after-a-late-cut", outages_set_up_three_nodes, outages_after_a_late_cut},
     {"outage-after-a-partial-save", outages_set_up_three_nodes, outages_after_a_partial_save},
     {"outage-after-a-slow-replica", outages_set_up_without_acks, outages_after_a_slow_replica},
