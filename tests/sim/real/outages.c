@@ -25,6 +25,8 @@ static struct {
     uint64_t disk_ill_until[NODE_HOSTS];
     bool is_stopping[NODE_HOSTS];
     struct host *damaged;
+    bool disk_has_failed;     /* since all was well, */
+    unsigned well_node_count; /* with so many nodes */
 } outages;
 
 void outages_set_up(void)
@@ -210,6 +212,7 @@ static void start_nodes(void)
 static void trouble_disk(struct host *host, enum disk_fault fault, uint64_t time)
 {
     promises_trouble();
+    outages.disk_has_failed = true;
     outages.disk_ill_until[host->index] = world_now() + time;
     disk_misbehave(host, fault, time);
 }
@@ -269,7 +272,11 @@ static struct fiber *begin_trouble(struct client *client)
 static void damage_a_file(void)
 {
     struct host *host = host_at(draw_index(scenario.node_count));
-    if (outages.has_damage && outages.damaged == NULL && !host_runs(host)) {
+    /* If one node has all slots and the others' disks fail, only its files know of the last cut. */
+    const bool is_sole_witness =
+        outages.disk_has_failed && scenario.copies > 1 &&
+        (scenario.node_count <= scenario.copies || outages.well_node_count <= scenario.copies);
+    if (outages.has_damage && outages.damaged == NULL && !host_runs(host) && !is_sole_witness) {
         crash(host, POWER_FAILS);
         outages.damaged = disk_damage(host) ? host : NULL;
     }
@@ -333,6 +340,8 @@ static void heal(struct client *client)
 static void play_round(struct client *client)
 {
     struct fiber *troubles[TROUBLES_MAX] = {0};
+    outages.disk_has_failed = false;
+    outages.well_node_count = scenario.node_count;
     /* Some last so long that everysec has promised something. */
     const bool lasts = promises_mode() == PERSIST_EVERYSEC && chance(0.3);
     fiber_sleep(lasts ? draw(2 * SECOND, 3 * SECOND) : draw(0, chance(0.3) ? 5 * MS : 2 * LEASE));
