@@ -38,7 +38,7 @@ bool group_search_meets_moving_keys(const struct key_groups *groups, const struc
 {
     /* INFO's totals are for monitoring, which must not stall. */
     return (command->flags & (COMMAND_READONLY | COMMAND_WRITE)) != 0 &&
-           command->handler != torc_totals_command &&
+           strcmp(command->name, "torc.totals") != 0 &&
            key_groups_move_any(groups, literal_start(pattern_of(command, argv, argc)));
 }
 
