@@ -131,7 +131,7 @@ START_TEST(a_lease_request_may_report_memory)
     struct quorum_wire back;
     ck_assert_int_eq(decode_patched(&wire, AT_BODY + 16, 32), TORC_ECORRUPT); /* half a report */
     wire.has_capacity = true;
-    wire.capacity = (struct capacity){UINT64_C(5) << 32, UINT64_C(7) << 32, true};
+    wire.capacity = (struct capacity){UINT64_C(5) << 32, UINT64_C(7) << 32, true, false};
     round_trip(&wire, &back);
     ck_assert_uint_eq(back.capacity.unevictable_bytes, wire.capacity.unevictable_bytes);
     ck_assert_uint_eq(back.capacity.bytes_max, wire.capacity.bytes_max);
