@@ -4,6 +4,7 @@
 #include "node/control/voter_report.h"
 
 #include "base/error.h"
+#include "node/control/persistence.h"
 #include "node/control/takeover_driver.h"
 #include "replication/copy_sink.h"
 #include "ring/quorum.h"
@@ -41,6 +42,8 @@ static void setup(void)
 {
     fake = fake_node_create();
     control = &fake->control;
+    control->loop = ev_loop_new(EVFLAG_AUTO);
+    ck_assert_int_eq(persistence_create(control), TORC_OK);
     now_ms = START_MS;
 }
 
@@ -48,6 +51,8 @@ static void teardown(void)
 {
     quorum_destroy(control->quorum);
     takeover_driver_destroy(control->takeover);
+    persistence_destroy(control);
+    ev_loop_destroy(control->loop);
     fake_node_destroy(fake);
 }
 

@@ -386,11 +386,11 @@ START_TEST(test_lease_ends_during_a_split_command)
     requests_check_acks(worker);
     ck_assert_str_eq(answers(), "+OK\r\n");
 
-    /* And what comes after it in the batch is guarded by what it does itself. */
-    worker_begin(worker);
-    dispatch_line(line);
+    /* And the next batch is guarded by what it does itself. */
+    run(line);
     acknowledge_all();
     ck_assert_str_eq(answers(), "+OK\r\n");
+    worker_begin(worker);
     dispatch_line("PING");
     end_lease();
     replies_seal(client);
