@@ -161,7 +161,9 @@ static void count_one(struct call *call)
         return;
     }
     int64_t count = text.size == 0 ? 0 : hll_cache_get(text.data);
-    if (count < 0) {
+    if (count < 0 && call->for_primary && !call->inner) {
+        *call->must_wait = true; /* the primary counts, and keeps the count for all copies */
+    } else if (count < 0) {
         struct hll_registers registers = {{0}};
         if (!intact(call, hll_merge(&registers, text))) {
             return;

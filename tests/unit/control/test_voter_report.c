@@ -35,6 +35,7 @@ static void begin(const struct fake_view *described)
     control->quorum = quorum_create(&options, view, (struct bytes){NULL, 0}, now_ms);
     control->takeover = takeover_driver_create(control);
     ck_assert(control->quorum != NULL && control->takeover != NULL);
+    voter_report_view_changed(control);
     view_release(view);
 }
 
