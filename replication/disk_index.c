@@ -172,6 +172,20 @@ int disk_index_create(const struct disk_source *source, uint32_t first, uint32_t
     return result;
 }
 
+void disk_index_assume_cut(struct disk_index *index, uint64_t cut)
+{
+    struct disk_claim claim = {.cut = cut};
+    bool is_news = true;
+    for (size_t i = 0; i < index->claim_count; i++) {
+        const struct disk_claim *known = &index->claims[i].claim;
+        is_news = is_news && known->cut != cut && known->durable < cut;
+    }
+    if (is_news) {
+        memset(&claim.slots, UINT8_MAX, sizeof(claim.slots));
+        note_claim(index, &claim, index->end);
+    }
+}
+
 void disk_index_destroy(struct disk_index *index)
 {
     if (index != NULL) {

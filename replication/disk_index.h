@@ -54,6 +54,9 @@ int disk_index_create(const struct disk_source *source, uint32_t first, uint32_t
                       uint64_t synced, struct disk_index **out) TORC_MUST_USE;
 void disk_index_destroy(struct disk_index *index); /* NULL is allowed */
 
+/* Notes that the files have that cut of every slot that they have, although no claim says so. */
+void disk_index_assume_cut(struct disk_index *index, uint64_t cut);
+
 /* Borrowed. */
 const struct disk_damage *disk_index_damages(const struct disk_index *index, size_t *count);
 

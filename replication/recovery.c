@@ -266,7 +266,8 @@ static enum load_kind plan_decided(const struct survey *survey, const struct slo
         return is_holder(facts, survey->self) ? find_supply(survey, facts, survey->self)
                                               : LOAD_NOTHING;
     }
-    for (int node = 0; node < (int)survey->view->node_count; node++) {
+    const bool only_holders = survey->view->persistence.recovery.cut == RECOVER_WHOLE;
+    for (int node = 0; node < (int)survey->view->node_count && !only_holders; node++) {
         if (supplies(survey, facts, node)) {
             return find_supply(survey, facts, survey->self);
         }

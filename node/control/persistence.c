@@ -261,7 +261,7 @@ static void follow_manifest(struct persistence_driver *driver, uint64_t now_ms)
         (whole != wanted || withholds(&driver->node->disk))) {
         promise(driver, wanted, true);
     } else if (driver->serves && whole == WHOLE_BY_STOP && now_ms >= driver->retry_at_ms) {
-        promise(driver, 0, false);
+        promise(driver, loader_is_busy(&driver->loader) ? 0 : driver->loader.whole_cut, false);
     }
 }
 

@@ -191,7 +191,7 @@ static void report_moment(const struct check *check)
         !check->has_manifest
             ? "not known: give --state-dir. Without it a missing last file is not noticed"
         : check->manifest.whole == WHOLE_BY_STOP ? "the node stopped in order"
-        : check->manifest.whole != 0
+        : check->manifest.whole != 0 && manifest_cut(&check->manifest) == 0
             ? "the node synced every write that it acknowledged"
             : "the node did not stop in order, so the last writes may be missing";
     if (index->claim_count > 0) {

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "node/config/config.h"
 #include "replication/disk_reader.h"
+#include "ring/persistence.h"
 
 #include <stdatomic.h>
 
@@ -21,9 +22,18 @@ struct manifest {
     uint32_t first, last; /* segments; none if first > last */
     uint64_t synced;      /* a place that they reach; or the next one, if that was given up */
     /* They have all that the node has acknowledged: WHOLE_BY_STOP; or as long as the mode is the
-     * `always` of this epoch. 0 = they are short. */
+     * `always` of this epoch. Else they are short: 0, or see manifest_cut. */
     uint64_t whole;
 };
+
+/* The result of the recovery that has loaded the files when they were whole; 0 = none. They go on
+ * giving that cut, also if the disk has not taken its claim. */
+static inline uint64_t manifest_cut(const struct manifest *manifest)
+{
+    return manifest->whole != WHOLE_BY_STOP && manifest->whole >= persistence_first_count(1)
+               ? manifest->whole
+               : 0;
+}
 
 void segment_path(const char *folder, uint32_t segment, char path[SEGMENT_PATH_SIZE]);
 /* The lowest and highest segment in the folder; first > last if it has none. TORC_EIO, with errno.

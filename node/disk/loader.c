@@ -56,6 +56,9 @@ static void scan(struct task *task, struct worker *helper, bool stopping)
     loader->result = stopping ? TORC_ECLOSED
                               : disk_index_create(&load.files.source, manifest->first,
                                                   manifest->last, manifest->synced, &loader->index);
+    if (loader->result == TORC_OK && manifest_cut(manifest) != 0) {
+        disk_index_assume_cut(loader->index, manifest_cut(manifest));
+    }
     if (loader->result == TORC_OK) {
         holdings_read_index(&loader->files, loader->index);
     }
@@ -171,13 +174,16 @@ static void end_slot(const struct load *load, uint16_t index)
 }
 
 /* What a recovery has loaded is a cut too: the nodes come back to it if they all fail again. */
-static void claim_result(const struct loader *loader)
+static void claim_result(struct loader *loader)
 {
     struct disk *disk = &loader->node->disk;
     struct disk_claim claim = {.cut = loader->recovery.result, .wall_ms = clock_wall_ms()};
     for (size_t i = 0; i < sizeof(claim.slots.bits); i++) {
         claim.slots.bits[i] =
             (loader->loaded.bits[i] | loader->emptied.bits[i]) & loader->plan.decided.bits[i];
+    }
+    if (slot_set_count(&claim.slots) > 0 && loader->recovery.cut == RECOVER_WHOLE) {
+        loader->whole_cut = claim.cut;
     }
     spin_lock(&disk->lock);
     if (slot_set_count(&claim.slots) > 0 &&

@@ -29,6 +29,7 @@ struct loader {
     struct disk_index *index; /* owned; NULL = the files were not read */
     struct holdings files;    /* what they can give */
     struct slot_set loaded, emptied;
+    uint64_t whole_cut;    /* see manifest_cut */
     struct slot_set unfit; /* their chains could not be applied */
 };
 
