@@ -454,6 +454,22 @@ void outages_after_a_late_cut(struct client *client)
     journals_check(client);
 }
 
+/* What a stop had saved was once lost, if the next run could write nothing and then crashed. */
+void outages_after_a_start_on_a_bad_disk(struct client *client)
+{
+    begin();
+    journals_start(client);
+    fiber_sleep(20 * MS);
+    scenario.phase = PHASE_SETTLING;
+    stop_all();
+    start_nodes();
+    trouble_disk(host_at(2), DISK_FAILS_WRITES, 3 * SECOND);
+    healing_await(client);
+    lose_all_power(client);
+    scenario_end_load(client);
+    journals_check(client);
+}
+
 /* SAVE once succeeded without the slots of a node that was away, and still had them in memory. */
 void outages_after_a_partial_save(struct client *client)
 {

@@ -15,6 +15,7 @@ void outages_play(struct client *client);
 
 void outages_set_up_three_nodes(void);
 void outages_after_a_late_cut(struct client *client);
+void outages_after_a_start_on_a_bad_disk(struct client *client);
 void outages_after_a_partial_save(struct client *client);
 
 void outages_set_up_without_acks(void);
