@@ -133,6 +133,7 @@ struct slot_facts {
     bool is_kept;                           /* an owner is up, or a holder has it in memory */
     bool is_decided;                        /* the view's recovery holds for it */
     bool whole, on_file, restored, damaged; /* of any holder */
+    bool has_witness;                       /* a holder whose files show its last cut */
     bool was_whole; /* at a holder, but for damage. Any other copy may lack what that one had */
 };
 
@@ -159,6 +160,9 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
         facts.on_file = facts.on_file || slot_set_has(&holder->on_file, slot);
         facts.restored = facts.restored || slot_set_has(&holder->restored, slot);
         facts.damaged = facts.damaged || holder->is_damaged;
+        facts.has_witness = facts.has_witness || !holder->is_damaged ||
+                            (holder->cut_count > 0 &&
+                             slot_set_has(&holder->cuts[holder->cut_count - 1].slots, slot));
         facts.was_whole = facts.was_whole || (holder->is_whole && holder->is_damaged);
     }
     return facts;
@@ -340,7 +344,7 @@ static uint64_t find_common_cut(const struct survey *survey, const struct slot_s
 struct census {
     bool any_kept;    /* of all slots */
     bool any_decided; /* the same */
-    bool any, all_whole;
+    bool any, all_whole, has_witness;
     struct slot_set held;    /* they have holders */
     struct slot_set damaged; /* the files of one of those are */
 };
@@ -356,6 +360,7 @@ static struct census take_census(const struct survey *survey, struct recovery_pl
             continue;
         }
         census.any = true;
+        census.has_witness = census.has_witness || facts.has_witness;
         census.all_whole =
             census.all_whole && (facts.whole || facts.was_whole || facts.holder_count == 0);
         slot_set_put(&census.damaged, slot, facts.damaged);
@@ -385,8 +390,10 @@ static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
         plan->wish.kind = WISH_RECOVERY_AGAIN; /* no cut is made during a recovery */
         return true;
     }
-    struct slot_set lacking;
-    const uint64_t cut = find_common_cut(survey, &census.held, &census.damaged, &lacking);
+    /* Without a witness, a node that has been down for long would supply its old cut. */
+    struct slot_set lacking = census.held;
+    const uint64_t cut =
+        census.has_witness ? find_common_cut(survey, &census.held, &census.damaged, &lacking) : 0;
     if (cut != 0 || (!survey->view->persistence.has_cut && slot_set_count(&census.damaged) == 0)) {
         plan->wish = (struct persistence_wish){WISH_RECOVERY, cut != 0 ? cut : RECOVER_NOTHING};
         return true;

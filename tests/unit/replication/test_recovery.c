@@ -190,6 +190,17 @@ START_TEST(damage_does_not_take_the_cluster_back_to_an_earlier_cut)
 }
 END_TEST
 
+START_TEST(a_node_that_was_down_does_not_replace_damaged_files)
+{
+    CHANGE_VIEW(&rig, view->nodes[other].last_up = 8);
+    claim(other, 5);
+    memset(&held[other].cuts[0].slots, UINT8_MAX, sizeof(struct slot_set));
+    held[owners[0]].is_damaged = held[owners[1]].is_damaged = true;
+    expect_no_wish();
+    ck_assert_uint_eq(slot_set_count(&plan.stuck), SLOT_COUNT);
+}
+END_TEST
+
 START_TEST(no_short_copy_replaces_a_whole_one_that_is_damaged)
 {
     claim_at_all(5);
@@ -257,6 +268,7 @@ int main(void)
     tcase_add_test(tests, a_slot_that_the_cut_left_out_loads_what_it_had_by_then);
     tcase_add_test(tests, a_slot_without_a_good_file_waits_for_the_operator);
     tcase_add_test(tests, damage_does_not_take_the_cluster_back_to_an_earlier_cut);
+    tcase_add_test(tests, a_node_that_was_down_does_not_replace_damaged_files);
     tcase_add_test(tests, no_short_copy_replaces_a_whole_one_that_is_damaged);
     tcase_add_test(tests, files_without_a_cut_mean_an_empty_cluster_only_if_there_never_was_one);
     tcase_add_test(tests, a_crash_during_a_recovery_leads_to_the_same_state);
