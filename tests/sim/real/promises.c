@@ -25,6 +25,7 @@ static struct {
     uint64_t last_blackout;
 
     /* Since all was well. */
+    size_t count_when_well; /* of outages */
     unsigned troubles;
     unsigned copies;
     uint64_t first_ended[NODE_HOSTS]; /* NEVER = it has not */
@@ -121,6 +122,7 @@ void promises_all_well(void)
 {
     promises.well_since = world_now();
     promises.troubles = 0;
+    promises.count_when_well = promises.count;
     promises.copies = scenario.copies < scenario.node_count ? scenario.copies : scenario.node_count;
     for (unsigned i = 0; i < NODE_HOSTS; i++) {
         promises.first_ended[i] = NEVER;
@@ -164,6 +166,11 @@ void promises_node_ends(const struct host *host, bool in_order)
     bool is_blackout = true;
     for (unsigned i = 0; i < scenario.node_count; i++) {
         is_blackout = is_blackout && promises.is_down[i];
+    }
+    /* A slot whose last copy has crashed may not be back yet. Then the cut holds for all. */
+    if (is_blackout && promises.mode != PERSIST_ALWAYS &&
+        promises.count > promises.count_when_well) {
+        add_outage(is_off);
     }
     if (promises.current != NULL) {
         promises.current->ended = world_now();
