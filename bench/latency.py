@@ -72,7 +72,7 @@ def start_replicated(stack: contextlib.ExitStack, program: str, network: netns.N
 
 
 def start_nodes(stack: contextlib.ExitStack, copies: int, network: netns.Network | None) -> Target:
-    words = servers.cluster_options(copies)
+    words = [*servers.cluster_options(copies), "--replica-reads", "yes"]
     cluster = netns.NetCluster(network, words) if network else torc_cluster.Cluster(NODES, words)
     cluster.count = NODES
     return servers.cluster_target(stack.enter_context(cluster))

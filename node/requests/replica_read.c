@@ -11,11 +11,16 @@ static bool is_tracking(const struct session *session)
     return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_TRACKING) != 0;
 }
 
+static bool is_turned_on(const struct node *node)
+{
+    return atomic_load_explicit(&node->config.replica_reads, memory_order_relaxed) != 0;
+}
+
 bool replica_may_read(const struct worker *worker, const struct slot *slot,
                       const struct execution *execution)
 {
     const struct node *node = worker->node;
-    if (!slot->copy.readable || !worker->may_execute || worker->is_helper ||
+    if (!slot->copy.readable || !is_turned_on(node) || !worker->may_execute || worker->is_helper ||
         execution->session->access != ACCESS_ANY || !command_suits_replica(execution->command) ||
         execution->write_name != NULL || !worker_is_current(worker)) {
         return false;
@@ -41,7 +46,7 @@ bool replica_may_read_stale(const struct slot *slot, const struct execution *exe
 void replica_allow_reads(struct worker *worker, uint16_t index, uint16_t peer)
 {
     struct slot *slot = &worker->node->slots[index];
-    if (slot_try_lock(slot)) {
+    if (is_turned_on(worker->node) && slot_try_lock(slot)) {
         if (copy_may_allow_reads(&slot->copy, peer) && slot_is_acknowledged(slot)) {
             copy_allow_reads(&slot->copy, &worker->adapter->copies, peer);
         }

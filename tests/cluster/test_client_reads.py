@@ -26,7 +26,7 @@ def spread(shell, nodes, key, policy):
 
 
 def test_reads_go_where_they_are_told_to(new_cluster):
-    cluster = new_cluster(1, ["--copies", 2], room=3)
+    cluster = new_cluster(1, ["--copies", 2, "--replica-reads", "yes"], room=3)
     zones = ["", "b", "c"]
     for zone in zones[1:]:
         cluster.add("--zone", zone)

@@ -27,12 +27,12 @@ def test_a_session_counts_every_command_of_every_node(cluster, hotkeys):
     primaries = cluster.primaries()
     keys = [key_for(lambda slot: primaries[slot] is node).encode() for node in cluster.nodes]
     for key in keys:
-        repeat(cluster[0], 3000, "GETDEL", key)  # from here on, few calls would be timed
+        repeat(cluster[0], 3000, "GET", key)  # from here on, few calls would be timed
     assert hotkeys("START METRICS 2 CPU NET COUNT 2") == b"OK"
-    sizes = [repeat(cluster[0], count, "GETDEL", key) + count * NULL_SIZE
+    sizes = [repeat(cluster[0], count, "GET", key) + count * NULL_SIZE
              for key, count in zip(keys, (10, 500, 100))]
     assert hotkeys("STOP", node=1) == b"OK"
-    repeat(cluster[0], 300, "GETDEL", keys[0])
+    repeat(cluster[0], 300, "GET", keys[0])
 
     whole = report(hotkeys("GET", node=2))
     assert list(whole) == [

@@ -9,7 +9,6 @@ import pytest
 
 from test_blocking import led_by
 from test_debug_requests import requests_at
-from test_replica_reads import replica_of
 from torc_cluster import encode, parse_info, wait_until
 
 # Both run until the key "go" exists. KEYS locks nothing, so others can make it.
@@ -17,8 +16,6 @@ UNTIL_GO = "while #redis.call('keys', 'go') == 0 do end "
 WRITER = ("redis.call('mset', KEYS[1], 'half', KEYS[2], 'half') " + UNTIL_GO +
           "redis.call('mset', KEYS[1], 'new', KEYS[2], 'new') return 1")
 READER = "local seen = redis.call('mget', KEYS[1], KEYS[2]) " + UNTIL_GO + "return seen"
-# A replica would answer with the old value, and so come before the transaction.
-GET_AT_PRIMARY = "redis.call('time') return redis.call('get', ARGV[1])"
 
 
 def waiting(cluster):
@@ -62,15 +59,12 @@ def test_reads_of_other_keys_pass_also_while_writes_wait(cluster):
     tags = tags_of(cluster)
     others = [tag + "other" for tag in tags]
     assert cluster[0].ask("MSET", others[0], 7, others[1], 7) == b"OK"
-    replicas = [(replica_of(cluster, tag), tag) for tag in tags]
     with contextlib.ExitStack() as stack:
         with running(cluster, "EVAL", WRITER, tags) as script:
             held = {}
             for node in cluster.nodes:
                 for tag in tags:
-                    read = ("EVAL_RO", GET_AT_PRIMARY, 1, tag, tag + "own") if (node, tag) in replicas \
-                        else ("GET", tag + "own")
-                    for words, reply in ((read, b"new"), (("SET", tag + "x", 1), b"OK")):
+                    for words, reply in ((("GET", tag + "own"), b"new"), (("SET", tag + "x", 1), b"OK")):
                         client = stack.enter_context(node.raw())
                         client.send(encode(*words))
                         held[client] = reply
@@ -95,7 +89,7 @@ def test_nothing_shows_an_unfinished_key_or_passes_its_own_write(cluster, throug
     own, other = tags[1] + "own", tags[1] + "other"
     cluster[0].ask("RPUSH", tags[1] + "list", "own")
     asked = [([("SET", other, 1), ("GET", other)], b"1"),
-             ([("EVAL_RO", GET_AT_PRIMARY, 1, other, own)], b"new"),
+             ([("EVAL_RO", "return redis.call('get', ARGV[1])", 1, other, own)], b"new"),
              ([("MULTI",), ("EVAL_RO", "return redis.call('get', ARGV[1])", 1, other, own), ("EXEC",)],
               [b"new"]),
              ([("SORT_RO", tags[1] + "list", "BY", "nosort", "GET", tags[1] + "*")], [b"new"]),

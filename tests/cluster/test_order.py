@@ -71,7 +71,7 @@ def test_requests_of_other_nodes(owner_and_others):
         return int(parse_info(node.ask("INFO", "torc"))["commands_proxied"])
 
     for node in others:
-        assert node.ask("DEL", key) == 0  # the connection to the owner is open from now on
+        assert node.ask("GET", key) is None  # the connection to the owner is open from now on
     with contextlib.ExitStack() as stack:
         busy = stack.enter_context(owner.raw())
         opened = [stack.enter_context(node.raw()) for node in others]
@@ -89,7 +89,7 @@ def test_requests_of_other_nodes(owner_and_others):
 def test_who_waits_longest_at_any_node_gets_the_first_value(owner_and_others):
     """Also if its node has to connect to the owner first, and the owner is busy."""
     key, owner, (first, second, _) = owner_and_others
-    assert second.ask("DEL", key) == 0
+    assert second.ask("GET", key) is None
     with owner.raw() as busy, first.raw() as longest, second.raw() as later:
         busy.send(encode("DEBUG", "SLEEP", "0.5"))
         longest.send(encode("BLPOP", key, 0))

@@ -8,6 +8,13 @@ from test_blocking import led_by
 from torc_cluster import encode, parse_info, slot_of, wait_until
 
 
+@pytest.fixture
+def cluster(cluster):
+    assert cluster[0].ask("CONFIG", "SET", "replica-reads", "yes") == b"OK"
+    yield cluster
+    assert cluster[0].ask("CONFIG", "SET", "replica-reads", "no") == b"OK"
+
+
 def replica_reads(node):
     return int(parse_info(node.ask("INFO", "torc"))["replica_reads"])
 
@@ -84,7 +91,7 @@ def test_reads_are_forwarded_for_clients_that_cache(cluster):
 
 
 def test_the_primary_learns_what_a_replica_has_read(new_cluster):
-    cluster = new_cluster(2, ["--eviction", "lru"])
+    cluster = new_cluster(2, ["--replica-reads", "yes", "--eviction", "lru"])
     tag = "{%s}" % led_by(cluster, cluster[0], "tag")
     asked, read, idle = tag + "asked", tag + "read", tag + "idle"
     cluster[0].ask("MSET", asked, "value", read, "value", idle, "value")
@@ -104,7 +111,7 @@ def test_the_primary_learns_what_a_replica_has_read(new_cluster):
 
 @pytest.mark.parametrize("copies, persist", [(3, "off"), (2, "always")])
 def test_if_others_must_have_a_write_the_first_read_after_it_is_forwarded(new_cluster, copies, persist):
-    cluster = new_cluster(copies, ["--copies", copies, "--persist", persist])
+    cluster = new_cluster(copies, ["--replica-reads", "yes", "--copies", copies, "--persist", persist])
     cluster[0].ask("SET", "k", 1)
     cluster.wait_copied(["k"], copies)
     replica = warm_up(cluster, "k")
@@ -115,7 +122,7 @@ def test_if_others_must_have_a_write_the_first_read_after_it_is_forwarded(new_cl
 
 
 def test_with_acks_primary_no_replica_answers(new_cluster):
-    cluster = new_cluster(2, ["--acks", "primary"])
+    cluster = new_cluster(2, ["--replica-reads", "yes", "--acks", "primary"])
     cluster[0].ask("SET", "k", "value")
     cluster.wait_copied(["k"])
     replica = replica_of(cluster, "k")
@@ -123,3 +130,16 @@ def test_with_acks_primary_no_replica_answers(new_cluster):
         for number in range(20):
             assert client.command("SET", "k", number) == b"OK"
             assert answers(replica, client, "GET", "k") == (b"%d" % number, False)
+
+
+def test_a_replica_answers_only_while_the_option_is_on(new_cluster):
+    cluster = new_cluster(2)
+    cluster[0].ask("SET", "k", "value")
+    cluster.wait_copied(["k"])
+    replica = replica_of(cluster, "k")
+    with replica.raw() as client:
+        assert [answers(replica, client, "GET", "k") for _ in range(20)] == [(b"value", False)] * 20
+        assert cluster[0].ask("CONFIG", "SET", "replica-reads", "yes") == b"OK"
+        wait_until(lambda: answers(replica, client, "GET", "k") == (b"value", True))
+        assert cluster[0].ask("CONFIG", "SET", "replica-reads", "no") == b"OK"
+        assert answers(replica, client, "GET", "k") == (b"value", False)

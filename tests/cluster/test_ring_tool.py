@@ -54,7 +54,7 @@ def test_status_of_a_healthy_cluster(cluster):
     assert all(row[2] == "up" and row[3] == "1" for row in rows)
     assert sum(int(row[4]) for row in rows) == 16384
     assert totals[0][:2] == ["all", "16384"]
-    assert totals[1][:4] == ["most", "over", "its", "due"]
+    assert totals[1][:2] == ["largest", "imbalance"]
     assert "\033" not in out
 
 

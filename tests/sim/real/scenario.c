@@ -169,7 +169,8 @@ static void form_cluster(struct client *client)
 {
     APPEND(scenario.options, "--copies %u --lease-ms %u --proxy-timeout-ms %u", scenario.copies,
            (unsigned)(LEASE / MS), (unsigned)(PROXY_TIMEOUT / MS));
-    APPEND(scenario.options, " --stuck-after-ms %u", (unsigned)(STUCK_AFTER / MS));
+    APPEND(scenario.options, " --replica-reads yes --stuck-after-ms %u",
+           (unsigned)(STUCK_AFTER / MS));
     if (scenario.memory_is_limited) {
         APPEND(scenario.options, " --memory %ld --eviction %s", MEMORY_LIMIT,
                chance(0.5) ? "none" : "ttl");
