@@ -420,6 +420,14 @@ static void follow_history(const struct persistence_driver *driver,
         status->is_rewriting || (status->is_writing && status->mode > PERSIST_SNAPSHOT), wall_ms);
 }
 
+/* LASTSAVE speaks of all slots. So it stands still while cuts leave some out. */
+static uint64_t last_save_ms(const struct persistence_driver *driver)
+{
+    const bool stands =
+        driver->status.saved_ms != 0 && of_all_slots(driver, driver->news.saved) == 0;
+    return stands ? driver->status.saved_ms : driver->news.saved_ms;
+}
+
 void persistence_publish(struct persistence_driver *driver)
 {
     struct disk *disk = &driver->node->disk;
@@ -443,7 +451,7 @@ void persistence_publish(struct persistence_driver *driver)
         .save_has_failed = mode != PERSIST_OFF && news->failed > news->covered,
         .files_are_needed = persistence_files_are_needed(driver->control),
         .covered_ms = has_cut ? news->covered_ms : 0,
-        .saved_ms = has_cut ? news->saved_ms : 0,
+        .saved_ms = has_cut ? last_save_ms(driver) : 0,
         .file_bytes = report->file_bytes,
         .written_bytes = report->written_bytes,
         .sync_count = report->sync_count,

@@ -14,6 +14,7 @@
 #define LAST_CUT_LIMIT_MS 2000
 #define IS_OFF_ERROR                                                                               \
     "ERR persistence is off: switch it on with CONFIG SET persist, or with --persist"
+#define LEFT_OUT_ERROR "CLUSTERDOWN some slots have no node that is up; the others are "
 
 enum request_kind {
     REQUEST_SAVE,
@@ -191,12 +192,6 @@ static bool is_out_of_contact(const struct persistence_driver *driver,
     return now_ms > request->until_ms;
 }
 
-/* The cut, or 0 if it may have left out slots that had no owner up. */
-static uint64_t of_all_slots(const struct persistence_driver *driver, uint64_t cut)
-{
-    return cut >= persistence_first_count(driver->left_out_epoch + 1) ? cut : 0;
-}
-
 static bool await_cut(struct persistence_driver *driver, struct persist_request *request,
                       uint64_t reached, struct reply_writer *writer, uint64_t now_ms)
 {
@@ -219,8 +214,7 @@ static bool step_save(struct persistence_driver *driver, struct persist_request 
                       struct reply_writer *writer, uint64_t now_ms)
 {
     if (driver->left_out_epoch == driver->view->epoch && driver->news.saved > request->count) {
-        return refuse(writer,
-                      "CLUSTERDOWN some slots have no node that is up; the others are saved");
+        return refuse(writer, LEFT_OUT_ERROR "saved");
     }
     return await_cut(driver, request, of_all_slots(driver, driver->news.saved), writer, now_ms);
 }
@@ -235,6 +229,9 @@ static bool step_background(struct persistence_driver *driver,
     }
     driver->bgsave_count = rewrites ? driver->bgsave_count : count;
     cuts_driver_want(driver, count, rewrites);
+    if (!rewrites && driver->left_out_epoch == driver->view->epoch) {
+        return refuse(writer, LEFT_OUT_ERROR "being saved");
+    }
     return say(writer, rewrites ? "Background append only file rewriting started"
                                 : "Background saving started");
 }

@@ -99,6 +99,12 @@ static inline enum persist_mode mode_of(const struct persistence_driver *driver)
 {
     return driver->view == NULL ? PERSIST_OFF : (enum persist_mode)driver->view->persistence.mode;
 }
+
+/* The cut, or 0 if it may have left out slots that had no owner up. */
+static inline uint64_t of_all_slots(const struct persistence_driver *driver, uint64_t cut)
+{
+    return cut >= persistence_first_count(driver->left_out_epoch + 1) ? cut : 0;
+}
 static inline bool is_up(const struct persistence_driver *driver)
 {
     return driver->view != NULL && driver->view->nodes[driver->self].status == NODE_UP;

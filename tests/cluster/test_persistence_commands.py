@@ -5,7 +5,7 @@ import json
 import time
 
 from http_port import scrape
-from persisted import (MODES, data_files, info, kill_all, ok, persisting, setting, start_all, stop_all)
+from persisted import (MODES, data_files, info, kill_all, ok, persisting, setting, start, start_all, stop_all)
 from ring_tool import well
 from torc_cluster import wait_until
 
@@ -135,6 +135,21 @@ def test_bgrewriteaof_drops_the_old_log(new_cluster):
     kill_all(cluster)
     start_all(cluster)
     assert ok(node, "GET", "key") == b"49" * 100_000
+
+
+def test_nothing_is_called_saved_while_slots_have_no_node(new_cluster):
+    cluster = persisting(new_cluster, 3, "everysec", "--copies", 1)
+    cluster.wait_formed()
+    node = cluster[0]
+    cluster[2].kill()
+    wait_until(lambda: "CLUSTERDOWN" in str(node.ask("BGSAVE")), 30)
+    before = ok(node, "LASTSAVE")
+    wait_until(lambda: time.time() >= before + 2)
+    with node.raw(limit=30) as raw:
+        assert "CLUSTERDOWN" in str(raw.command("SAVE"))
+    assert ok(node, "LASTSAVE") == before == int(info(node)["rdb_last_save_time"])
+    start([cluster[2]])
+    wait_until(lambda: ok(node, "LASTSAVE") > before, 30)
 
 
 def test_shutdown_saves_unless_it_is_told_not_to(new_cluster):
