@@ -348,6 +348,22 @@ static bool has_work(struct worker *worker)
            atomic_load_explicit(&worker->streams_dirty, memory_order_relaxed);
 }
 
+static void plan_next_turn(struct worker *worker, struct ev_loop *loop)
+{
+    set_tick(worker);
+    set_pace(worker);
+    if (atomic_load_explicit(&worker->view_came, memory_order_relaxed)) {
+        worker_wake(worker); /* on_wake looks at it */
+    }
+    /* libev does not sleep while an idle watcher is active. An event that is fed here would be
+     * handled before it sleeps. */
+    if (has_work(worker)) {
+        ev_idle_start(loop, &worker->more_to_do);
+    } else {
+        ev_idle_stop(loop, &worker->more_to_do);
+    }
+}
+
 static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int events)
 {
     (void)events;
@@ -411,18 +427,7 @@ static void on_before_sleep(struct ev_loop *loop, ev_prepare *watcher, int event
         double busy = ev_time() - ev_now(loop); /* by the wall clock, which may be set back */
         deferred_free_keep_up(worker, busy > 0 ? (uint64_t)(busy * 1e6) : 0);
     }
-    set_tick(worker);
-    set_pace(worker);
-    if (atomic_load_explicit(&worker->view_came, memory_order_relaxed)) {
-        worker_wake(worker); /* on_wake looks at it */
-    }
-    /* libev does not sleep while an idle watcher is active. An event that is fed here would be
-     * handled before it sleeps. */
-    if (has_work(worker)) {
-        ev_idle_start(loop, &worker->more_to_do);
-    } else {
-        ev_idle_stop(loop, &worker->more_to_do);
-    }
+    plan_next_turn(worker, loop);
 }
 
 /* Resumes the clients whose hold has ended. */
