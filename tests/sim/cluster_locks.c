@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define WAIT_US 50000 /* then a step that waits is answered */
+#define LATE_US 40000 /* see is_late */
 
 /* ---- messages ---- */
 
@@ -184,11 +185,21 @@ static bool try_request(struct sim_node *node, const struct waiting *request, bo
     return true;
 }
 
+/* Now and then one slot gets all messages of a transaction late, as from a busy thread. Whole other
+ * transactions then fit between two of its steps. */
+static bool is_late(const struct message *asked)
+{
+    return (asked->name.number + asked->slot) % 16 == 0;
+}
+
 void slots_take_request(struct sim_node *node, uint16_t from, const struct message *asked)
 {
-    const struct waiting request = {
-        .message = *asked, .from = from, .until_us = now(node) + WAIT_US};
-    if (try_request(node, &request, false)) {
+    const uint64_t late_us = is_late(asked) ? LATE_US : 0;
+    const struct waiting request = {.message = *asked,
+                                    .from = from,
+                                    .arrives_us = late_us == 0 ? 0 : now(node) + late_us,
+                                    .until_us = now(node) + late_us + WAIT_US};
+    if (late_us == 0 && try_request(node, &request, false)) {
         return;
     }
     struct waiting **end = &node->transactions->waiting;
@@ -225,7 +236,13 @@ void slots_go_on(struct sim_node *node)
     while (*at != NULL) {
         struct waiting *request = *at;
         const struct message *asked = &request->message;
-        if (try_request(node, request, true)) {
+        if (now(node) < request->arrives_us) {
+            at = &request->next;
+            continue;
+        }
+        const bool again = request->arrives_us == 0;
+        request->arrives_us = 0;
+        if (try_request(node, request, again)) {
             *at = request->next;
             free(request);
             continue;

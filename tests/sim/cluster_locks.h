@@ -52,6 +52,7 @@ struct waiting {
     struct waiting *next;
     struct message message;
     uint16_t from;
+    uint64_t arrives_us; /* 0 = it has */
     uint64_t until_us;
     struct transaction_name behind; /* the transaction that has prepared there; number 0 = none */
 };

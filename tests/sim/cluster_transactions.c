@@ -149,8 +149,13 @@ static void ask_votes(struct sim_node *node, struct running *running, bool early
     running->lost_us = now(node) + ANSWER_US;
     const enum variant variant = node->cluster->variant;
     for (size_t i = 0; i < running->ballot.count; i++) {
-        const struct ballot_part *part = &running->ballot.parts[i];
-        const bool frees = early && part->slot != last && variant == VARIANT_EARLY_VOTE_FREES;
+        struct ballot_part *part = &running->ballot.parts[i];
+        const bool is_too_soon = early && part->slot != last;
+        const bool frees = is_too_soon && variant == VARIANT_EARLY_VOTE_FREES;
+        if (part->asked || (is_too_soon && running->mode != LOCK_EXCLUSIVE && !frees)) {
+            continue; /* a share would end with its vote */
+        }
+        part->asked = true;
         message_send(node, &(struct message){.kind = MESSAGE_PREPARE,
                                              .early = !frees,
                                              .slot = part->slot,
@@ -319,9 +324,7 @@ static bool go_on(struct sim_node *node, struct running *running)
             return true;
         }
         running->voting = true;
-        if (!running->votes_early) {
-            ask_votes(node, running, false, SLOT_COUNT);
-        }
+        ask_votes(node, running, false, SLOT_COUNT);
     }
     if (running->voting) {
         enum ballot_result result = ballot_result(&running->ballot);
