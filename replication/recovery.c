@@ -258,10 +258,47 @@ static bool supplies(const struct survey *survey, const struct slot_facts *facts
                                 find_supply(survey, facts, node) != LOAD_NOTHING);
 }
 
-/* Others than its holders load a slot only if no holder can. */
+/* 0 = none. */
+static uint64_t last_claim(const struct holdings *holdings, uint16_t slot)
+{
+    uint64_t last = 0;
+    for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
+        const struct held_cut *held = &holdings->cuts[i];
+        last = held->cut > last && slot_set_has(&held->slots, slot) ? held->cut : last;
+    }
+    return last;
+}
+
+/* The holders' files may have fallen behind while another owner made cuts durable, and then left.
+ * Returns that node; -1 = none. */
+static int find_better_former_owner(const struct survey *survey, const struct slot_facts *facts)
+{
+    uint64_t best = 0;
+    int former = -1;
+    if (facts->whole || facts->restored || facts->absent >= 0) {
+        return -1;
+    }
+    for (size_t i = 0; i < facts->holder_count; i++) {
+        const uint64_t cut = last_claim(survey->all[facts->holders[i]], facts->slot);
+        best = cut > best ? cut : best;
+    }
+    for (int node = 0; node < (int)survey->view->node_count && best != 0; node++) {
+        const uint64_t cut = last_claim(survey->all[node], facts->slot);
+        former = cut > best ? node : former;
+        best = cut > best ? cut : best;
+    }
+    return former;
+}
+
+/* Others than its holders load a slot only if no holder can give its last cut. */
 static enum load_kind plan_decided(const struct survey *survey, const struct slot_facts *facts,
                                    struct recovery_plan *plan)
 {
+    const int former =
+        slot_set_has(&survey->left_out, facts->slot) ? find_better_former_owner(survey, facts) : -1;
+    if (former >= 0) {
+        return former == survey->self ? LOAD_LAST_CUT : LOAD_NOTHING;
+    }
     bool is_supplied = false;
     for (size_t i = 0; i < facts->holder_count && !is_supplied; i++) {
         is_supplied = supplies(survey, facts, facts->holders[i]);
@@ -431,6 +468,21 @@ void recovery_plan(const struct view *view, int self, const struct holdings *con
     }
 }
 
+static struct disk_target last_cut_of(const struct disk_index *index, uint16_t slot)
+{
+    struct disk_target last = {0};
+    uint64_t last_cut = 0;
+    for (size_t i = 0; i < index->claim_count; i++) {
+        const uint64_t cut = index->claims[i].claim.cut;
+        const struct disk_target target = disk_index_cut(index, slot, cut);
+        if (cut > last_cut && disk_index_needs(index, slot, target) != 0) {
+            last = target;
+            last_cut = cut;
+        }
+    }
+    return last;
+}
+
 struct disk_target recovery_target(const struct recovery *recovery, const struct disk_index *index,
                                    uint16_t slot, enum load_kind kind)
 {
@@ -441,6 +493,7 @@ struct disk_target recovery_target(const struct recovery *recovery, const struct
     case LOAD_EMPTY: return first;
     case LOAD_RESULT: return disk_index_cut(index, slot, recovery->result);
     case LOAD_CUT: return disk_index_cut(index, slot, recovery->cut);
+    case LOAD_LAST_CUT: return last_cut_of(index, slot);
     case LOAD_ALL: return disk_index_all(index);
     case LOAD_BELOW_CUT:
         first = second = disk_index_all(index);

@@ -164,6 +164,21 @@ START_TEST(a_slot_that_the_cut_left_out_loads_what_it_had_by_then)
 }
 END_TEST
 
+START_TEST(a_former_owner_gives_a_slot_whose_holders_have_fallen_behind)
+{
+    claim_at_all(3);
+    claim(other, 4);
+    slot_set_put(&held[other].cuts[1].slots, SLOT, true);
+    claim_at_all(5);
+    slot_set_put(&held[owners[0]].cuts[1].slots, SLOT, false);
+    slot_set_put(&held[owners[1]].cuts[1].slots, SLOT, false);
+    slot_set_put(&held[other].cuts[2].left_out, SLOT, true);
+    expect_and_grant(WISH_RECOVERY, 5);
+    ck_assert_int_eq(load_of(other), LOAD_LAST_CUT);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+}
+END_TEST
+
 START_TEST(a_slot_without_a_good_file_waits_for_the_operator)
 {
     claim_at_all(5);
@@ -266,6 +281,7 @@ int main(void)
     tcase_add_test(tests, memory_wins_and_other_slots_load_all_that_they_have);
     tcase_add_test(tests, a_former_owner_supplies_what_no_holder_can);
     tcase_add_test(tests, a_slot_that_the_cut_left_out_loads_what_it_had_by_then);
+    tcase_add_test(tests, a_former_owner_gives_a_slot_whose_holders_have_fallen_behind);
     tcase_add_test(tests, a_slot_without_a_good_file_waits_for_the_operator);
     tcase_add_test(tests, damage_does_not_take_the_cluster_back_to_an_earlier_cut);
     tcase_add_test(tests, a_node_that_was_down_does_not_replace_damaged_files);
