@@ -94,6 +94,12 @@ bool worker_may_answer(const struct worker *worker, uint64_t term)
            atomic_load_explicit(&node->term, memory_order_acquire) == term;
 }
 
+bool worker_view_is_outdated(const struct worker *worker)
+{
+    return atomic_load(&worker->node->epoch) != worker->view_epoch ||
+           atomic_load(&worker->node->term_epoch) > worker->view_epoch;
+}
+
 bool worker_take_view(struct worker *worker)
 {
     uint64_t epoch = atomic_load_explicit(&worker->node->epoch, memory_order_acquire);

@@ -385,14 +385,16 @@ static bool try_here(struct request *request)
     return find_leader(request);
 }
 
-/* True for this node's part of a client's command on all keys, while some slot is not served. In a
- * transaction the parent is a child itself, and does not wait: the transaction begins again. */
-static bool lacks_nodes(const struct request *request)
+/* True for this node's part of a client's command on all keys, while some slot is not served, or
+ * the worker's view is outdated: gather.c would begin round after round. In a transaction the
+ * parent is a child itself, and does not wait: the transaction begins again. */
+static bool needs_another_view(const struct request *request)
 {
     const struct request *parent = request->parent;
     const struct view *view = request->worker->view;
     return request->slot == FRAME_NO_SLOT && parent != NULL && parent->join == NULL &&
-           view != NULL && coverage_is_lacking(parent->command, view);
+           view != NULL && coverage_is_needed(parent->command) &&
+           (worker_view_is_outdated(request->worker) || !coverage_is_whole(view));
 }
 
 /* True for a part of a client's command on all keys whose node has left the cluster. Any reply will
@@ -418,7 +420,8 @@ static bool part_must_wait(struct request *request)
     const struct bytes *argv = command_is_node_wide(request->command)
                                    ? request_arguments(request, request->worker, &argc)
                                    : NULL;
-    return lacks_slots(request->worker, request->command, argv, argc) || lacks_nodes(request);
+    return lacks_slots(request->worker, request->command, argv, argc) ||
+           needs_another_view(request);
 }
 
 /* It was admitted. */

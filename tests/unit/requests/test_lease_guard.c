@@ -426,6 +426,25 @@ START_TEST(test_node_wide)
 }
 END_TEST
 
+/* The worker takes a view only between its turns, so it must not ask again within one. */
+START_TEST(test_node_wide_waits_until_the_worker_has_the_view)
+{
+    lead(NODE_DOWN);
+    run("SET a 1");
+    ck_assert_str_eq(answers(), "+OK\r\n");
+    ck_assert_ptr_nonnull(worker_view(worker));
+    const struct fake_view next = {
+        .epoch = 6, .copies = 3, .status = {NODE_UP, NODE_DOWN, NODE_DOWN}};
+    ck_assert(fake_node_install(fake, &next));
+    run("DBSIZE");
+    ck_assert_str_eq(answers(), "");
+    ck_assert(worker_take_view(worker));
+    requests_tick(worker, clock_monotonic_ms());
+    replies_seal(client);
+    ck_assert_str_eq(answers(), ":1\r\n");
+}
+END_TEST
+
 /* ---- asked by another node ---- */
 
 static void close_bus(struct bus_connection *bus)
@@ -553,6 +572,7 @@ int main(void)
     tcase_add_test(tests, test_deposed_while_replicas_are_waited_for);
     tcase_add_test(tests, test_lease_ends_during_a_split_command);
     tcase_add_test(tests, test_node_wide);
+    tcase_add_test(tests, test_node_wide_waits_until_the_worker_has_the_view);
     tcase_add_test(tests, test_asked_by_a_peer);
     tcase_add_test(tests, test_a_part_waits_for_the_view_of_its_asker);
     tcase_set_timeout(tests, 60);
