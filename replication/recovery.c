@@ -207,6 +207,38 @@ static enum load_kind do_without(const struct survey *survey, const struct slot_
     return LOAD_NOTHING;
 }
 
+/* 0 = none. */
+static uint64_t last_claim(const struct holdings *holdings, uint16_t slot)
+{
+    uint64_t last = 0;
+    for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
+        const struct held_cut *held = &holdings->cuts[i];
+        last = held->cut > last && slot_set_has(&held->slots, slot) ? held->cut : last;
+    }
+    return last;
+}
+
+/* The holders' files may have fallen behind while another owner made cuts durable, and then left.
+ * Returns that node; -1 = none. */
+static int find_better_former_owner(const struct survey *survey, const struct slot_facts *facts)
+{
+    uint64_t best = 0;
+    int former = -1;
+    if (facts->whole || facts->restored || facts->absent >= 0) {
+        return -1;
+    }
+    for (size_t i = 0; i < facts->holder_count; i++) {
+        const uint64_t cut = last_claim(survey->all[facts->holders[i]], facts->slot);
+        best = cut > best ? cut : best;
+    }
+    for (int node = 0; node < (int)survey->view->node_count && best != 0; node++) {
+        const uint64_t cut = last_claim(survey->all[node], facts->slot);
+        former = cut > best ? node : former;
+        best = cut > best ? cut : best;
+    }
+    return former;
+}
+
 /* Of short copies all are loaded, and the new primary takes the one that goes furthest. */
 static enum load_kind plan_undecided(const struct survey *survey, const struct slot_facts *facts,
                                      struct recovery_plan *plan)
@@ -215,6 +247,10 @@ static enum load_kind plan_undecided(const struct survey *survey, const struct s
     const bool has_it = is_holder(facts, survey->self) && slot_set_has(&own->on_file, facts->slot);
     if (facts->whole) {
         return has_it && own->is_whole ? LOAD_ALL : LOAD_NOTHING;
+    }
+    const int former = find_better_former_owner(survey, facts);
+    if (former >= 0) {
+        return former == survey->self ? LOAD_LAST_CUT : LOAD_NOTHING;
     }
     if (facts->absent < 0 && (facts->restored || (facts->on_file && !facts->was_whole))) {
         return has_it ? LOAD_ALL : LOAD_NOTHING;
@@ -256,38 +292,6 @@ static bool supplies(const struct survey *survey, const struct slot_facts *facts
     const struct holdings *holdings = survey->all[node];
     return holdings != NULL && (slot_set_has(&holdings->restored, facts->slot) ||
                                 find_supply(survey, facts, node) != LOAD_NOTHING);
-}
-
-/* 0 = none. */
-static uint64_t last_claim(const struct holdings *holdings, uint16_t slot)
-{
-    uint64_t last = 0;
-    for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
-        const struct held_cut *held = &holdings->cuts[i];
-        last = held->cut > last && slot_set_has(&held->slots, slot) ? held->cut : last;
-    }
-    return last;
-}
-
-/* The holders' files may have fallen behind while another owner made cuts durable, and then left.
- * Returns that node; -1 = none. */
-static int find_better_former_owner(const struct survey *survey, const struct slot_facts *facts)
-{
-    uint64_t best = 0;
-    int former = -1;
-    if (facts->whole || facts->restored || facts->absent >= 0) {
-        return -1;
-    }
-    for (size_t i = 0; i < facts->holder_count; i++) {
-        const uint64_t cut = last_claim(survey->all[facts->holders[i]], facts->slot);
-        best = cut > best ? cut : best;
-    }
-    for (int node = 0; node < (int)survey->view->node_count && best != 0; node++) {
-        const uint64_t cut = last_claim(survey->all[node], facts->slot);
-        former = cut > best ? node : former;
-        best = cut > best ? cut : best;
-    }
-    return former;
 }
 
 /* Others than its holders load a slot only if no holder can give its last cut. */

@@ -45,7 +45,7 @@ enum load_kind {
     LOAD_RESULT,    /* what it has loaded for this recovery before */
     LOAD_CUT,       /* that of the recovery */
     LOAD_BELOW_CUT, /* the cut has left the slot out: all that it had by then */
-    LOAD_LAST_CUT,  /* the same, at a former owner: the last cut that has the slot */
+    LOAD_LAST_CUT,  /* at a former owner: the last cut that has the slot */
     LOAD_ALL,
     LOAD_SALVAGE, /* all before the damage; or an empty copy */
     LOAD_EMPTY,

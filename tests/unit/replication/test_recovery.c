@@ -179,6 +179,20 @@ START_TEST(a_former_owner_gives_a_slot_whose_holders_have_fallen_behind)
 }
 END_TEST
 
+START_TEST(a_former_owner_gives_it_also_while_others_have_kept_their_memory)
+{
+    claim_at_all(3);
+    held[owners[0]].in_memory = placed[owners[0]];
+    slot_set_put(&held[owners[0]].in_memory, SLOT, false);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
+    claim(other, 4);
+    slot_set_put(&held[other].cuts[1].slots, SLOT, true);
+    ck_assert_int_eq(load_of(other), LOAD_LAST_CUT);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
+    ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
+}
+END_TEST
+
 START_TEST(a_slot_without_a_good_file_waits_for_the_operator)
 {
     claim_at_all(5);
@@ -282,6 +296,7 @@ int main(void)
     tcase_add_test(tests, a_former_owner_supplies_what_no_holder_can);
     tcase_add_test(tests, a_slot_that_the_cut_left_out_loads_what_it_had_by_then);
     tcase_add_test(tests, a_former_owner_gives_a_slot_whose_holders_have_fallen_behind);
+    tcase_add_test(tests, a_former_owner_gives_it_also_while_others_have_kept_their_memory);
     tcase_add_test(tests, a_slot_without_a_good_file_waits_for_the_operator);
     tcase_add_test(tests, damage_does_not_take_the_cluster_back_to_an_earlier_cut);
     tcase_add_test(tests, a_node_that_was_down_does_not_replace_damaged_files);
