@@ -107,7 +107,8 @@ void follower_attach(struct follower *follower, size_t shard, struct pass *pass,
                                    .input = &follower->streams.items[shard],
                                    .share = source_share(follower->source, shard),
                                    .database = database,
-                                   .refetch = &feed->refetch};
+                                   .refetch = &feed->refetch,
+                                   .is_of_redis_6 = !follower->source->has_expiry_times};
     feed->refetch =
         (struct refetch){.source = follower->source, .shard = shard, .replay = &feed->replay};
 }

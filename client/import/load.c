@@ -8,6 +8,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#define VERSION_OF_REDIS_7 10 /* of its RDB files */
+
 int load_key(struct pass *pass, uint64_t database, struct rdb_record *key, uint16_t version)
 {
     const struct tally_place place = {database, key->name};
@@ -131,13 +133,14 @@ static int load_snapshot(struct pass *pass, struct input *input, enum share shar
         }
         input_consume(input, record.size);
     }
+    facts->version = file.version;
     rdb_file_deinit(&file);
     return result == TORC_OK ? target_flush(pass->target) : result;
 }
 
-static int load_commands(struct pass *pass, struct input *input)
+static int load_commands(struct pass *pass, struct input *input, bool is_of_redis_6)
 {
-    struct replay replay = {.pass = pass, .input = input};
+    struct replay replay = {.pass = pass, .input = input, .is_of_redis_6 = is_of_redis_6};
     int result = replay_until(&replay, UINT64_MAX);
     if (result == TORC_OK && (input_want(input, 1) == TORC_OK || replay.in_transaction)) {
         result =
@@ -161,8 +164,10 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
         return result;
     }
     const struct bytes beginning = buf_bytes(&input->window);
+    bool is_of_redis_6 = !input->listed; /* later ones have a manifest */
     if (rdb_file_begins(beginning)) {
         result = load_snapshot(pass, input, share, facts);
+        is_of_redis_6 = facts->version < VERSION_OF_REDIS_7;
     } else if (beginning.size > 0 && beginning.data[0] != '*' && beginning.data[0] != '#') {
         result = job_fail(input->job, TORC_ECORRUPT,
                           "%s is neither an RDB file nor an append-only file", input->name);
@@ -171,7 +176,7 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
     } else {
         result = TORC_OK;
     }
-    result = result == TORC_OK ? load_commands(pass, input) : result;
+    result = result == TORC_OK ? load_commands(pass, input, is_of_redis_6) : result;
     buf_reset(&input->window, 0);
     return result;
 }

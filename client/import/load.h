@@ -13,6 +13,7 @@
 struct load_facts {
     char writer[LOAD_WRITER_SIZE]; /* such as "Redis 7.4.2"; "" = unknown */
     uint64_t stream_database;      /* of the commands that follow a snapshot for a replica */
+    uint16_t version;              /* of the format */
 };
 
 /* When it returns 0, all replies have come. Sets what it finds of the facts. */

@@ -80,6 +80,16 @@ size_t plain_command(struct bytes *argv, size_t argc)
     return is_either(argv[0], "xadd", "xtrim") ? drop_trim_limit(argv, argc) : argc;
 }
 
+/* There a pending entry stays pending if it is claimed after it was deleted. */
+void plain_command_of_redis_6(struct bytes *argv, size_t argc)
+{
+    for (size_t i = 6; i < argc && bytes_equal_nocase(argv[0], "xclaim"); i++) {
+        if (bytes_equal_nocase(argv[i], "justid")) {
+            argv[i] = BYTES_LITERAL("KEEPDELETED");
+        }
+    }
+}
+
 static bool has_word(const struct bytes *argv, size_t argc, size_t from, const char *word)
 {
     while (from < argc && !bytes_equal_nocase(argv[from], word)) {

@@ -11,6 +11,8 @@
 /* Drops and reorders arguments, and returns how many are left. HSETEX then has its option, if any,
  * behind the key. A command that no server would accept stays as it is. argc > 0. */
 size_t plain_command(struct bytes *argv, size_t argc);
+/* Gives a command of Redis 6 or earlier the form that has the same effect today. */
+void plain_command_of_redis_6(struct bytes *argv, size_t argc);
 
 enum replay_effect {
     EFFECT_SAME,

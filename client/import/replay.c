@@ -71,6 +71,9 @@ static int execute(const struct replay *replay, struct bytes *argv, size_t argc,
 {
     struct pass *pass = replay->pass;
     argc = plain_command(argv, argc);
+    if (replay->is_of_redis_6) {
+        plain_command_of_redis_6(argv, argc);
+    }
     if (held_expiry_rewrite(&pass->holder, argv, &argc) != TORC_OK) {
         return job_fail_memory(replay->input->job);
     }

@@ -31,13 +31,14 @@ enum share {
 
 struct refetch;
 
-/* Set the first five, and zero the rest. */
+/* Set the first six, and zero the rest. */
 struct replay {
     struct pass *pass;
     struct input *input;
     enum share share;
     uint64_t database;
     struct refetch *refetch; /* NULL: it is a file */
+    bool is_of_redis_6;      /* or earlier */
     uint64_t doubt_until;    /* commands before this offset may have been executed already */
     bool is_in_doubt;        /* the present command, or its transaction */
     bool in_transaction;

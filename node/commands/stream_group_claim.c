@@ -14,7 +14,8 @@ struct claim {
     struct delivery delivery;
     uint64_t idle_ms; /* entries that were delivered since are not taken */
     bool only_ids;
-    bool force; /* also what is not pending */
+    bool force;         /* also what is not pending */
+    bool keeps_deleted; /* as Redis 6 does, whose commands an import replays */
     struct id_list taken;
     struct id_list deleted;
 };
@@ -57,7 +58,8 @@ static bool consider(struct call *call, struct claim *claim, struct stream_id id
                      const struct group_pending *pending)
 {
     struct stream_entry entry;
-    if (!stream_find(claim->place.stream, id, &entry)) {
+    if (!stream_find(claim->place.stream, id, &entry) &&
+        (pending == NULL || !claim->keeps_deleted)) {
         return pending == NULL || id_list_add(&claim->deleted, id);
     }
     if (pending == NULL
@@ -145,6 +147,8 @@ static bool read_claim_options(struct call *call, size_t at, struct claim *claim
             claim->force = true;
         } else if (call_argument_is(call, at, "justid")) {
             claim->only_ids = true;
+        } else if (call_argument_is(call, at, "keepdeleted")) {
+            claim->only_ids = claim->keeps_deleted = true;
         } else if (more &&
                    (call_argument_is(call, at, "idle") || call_argument_is(call, at, "time") ||
                     call_argument_is(call, at, "retrycount") ||

@@ -166,6 +166,9 @@ START_TEST(claiming)
         "*4\r\n$3\r\n3-0\r\n$1\r\nc\r\n:100\r\n:1\r\n*4\r\n$3\r\n5-0\r\n$1\r\nd\r\n:9\r\n:7\r\n");
     EXPECT(&h, "XREADGROUP GROUP g d STREAMS s >", "*-1\r\n"); /* LASTID has passed over 4-0 */
     harness_run(&h, "XDEL s 3-0");
+    ck_assert_str_eq(harness_run(&h, "XCLAIM s g e 0 3-0 9-0 FORCE KEEPDELETED"),
+                     "*1\r\n$3\r\n3-0\r\n");
+    EXPECT(&h, "XPENDING s g - + 9 e", "*1\r\n*4\r\n$3\r\n3-0\r\n$1\r\ne\r\n:0\r\n:1\r\n");
     EXPECT_EFFECT(&h, "XCLAIM s g d 0 3-0", R_EMPTY, "XACK s g 3-0");
     EXPECT(&h, "XCLAIM s g d 0 1-0 FOO", "-ERR Unrecognized XCLAIM option 'FOO'\r\n");
     EXPECT(&h, "XCLAIM s g d x 1-0", "-ERR Invalid min-idle-time argument for XCLAIM\r\n");
