@@ -36,7 +36,7 @@ def test_others_take_over_from_a_stuck_worker_and_the_node_comes_back(new_cluste
         sleeper.send(encode("DEBUG", "SLEEP", 4 * LIMIT_S))
         wait_until(lambda: probes(node) == [503, 503])
         assert http_get(node, "/healthz", None)[1] == b"a worker is stuck\n"
-        # The probes may see it before the control thread does, which ends the lease.
+        # The lease ends only once the other nodes have been told of the request.
         wait_until(lambda: scrape(node).value("torc_lease_remaining_seconds") == 0)
         assert cluster[1].ask("INCR", key) == 2
         assert epoch(cluster, cluster[1]) > before
