@@ -94,10 +94,10 @@ bool worker_may_answer(const struct worker *worker, uint64_t term)
            atomic_load_explicit(&node->term, memory_order_acquire) == term;
 }
 
-bool worker_view_is_outdated(const struct worker *worker)
+bool worker_epoch_is_outdated(const struct worker *worker, uint64_t epoch)
 {
-    return atomic_load(&worker->node->epoch) != worker->view_epoch ||
-           atomic_load(&worker->node->term_epoch) > worker->view_epoch;
+    return atomic_load(&worker->node->epoch) != epoch ||
+           atomic_load(&worker->node->term_epoch) > epoch;
 }
 
 bool worker_take_view(struct worker *worker)

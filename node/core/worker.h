@@ -288,9 +288,8 @@ void worker_trim_arguments(struct worker *worker);
 bool worker_is_current(const struct worker *worker);
 /* True if the reply to a command that was executed in that term may leave now. */
 bool worker_may_answer(const struct worker *worker, uint64_t term);
-/* True if the node has a newer view than the worker, or is installing one that deposes it. Only a
- * later turn of the loop changes that. */
-bool worker_view_is_outdated(const struct worker *worker);
+/* True if the node has another view than that one, or is installing one that deposes it. */
+bool worker_epoch_is_outdated(const struct worker *worker, uint64_t epoch);
 /* Switches to the node's present view. True if that is a newer one: then the caller must see to the
  * requests in flight (worker_follow_view). */
 bool worker_take_view(struct worker *worker);

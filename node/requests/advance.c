@@ -394,7 +394,7 @@ static bool needs_another_view(const struct request *request)
     const struct view *view = request->worker->view;
     return request->slot == FRAME_NO_SLOT && parent != NULL && parent->join == NULL &&
            view != NULL && coverage_is_needed(parent->command) &&
-           (worker_view_is_outdated(request->worker) || !coverage_is_whole(view));
+           (worker_epoch_is_outdated(request->worker, view->epoch) || !coverage_is_whole(view));
 }
 
 /* True for a part of a client's command on all keys whose node has left the cluster. Any reply will

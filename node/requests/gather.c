@@ -138,8 +138,7 @@ static void all_replied(void *owner)
     /* A slot gets another primary only when this node has the view that says so. A view that
      * deposes this node changes its term first. */
     if (gather->command != NULL && !gather->failed &&
-        (atomic_load(&worker->node->epoch) != gather->epoch ||
-         atomic_load(&worker->node->term_epoch) > gather->epoch)) {
+        worker_epoch_is_outdated(worker, gather->epoch)) {
         begin_next_round(gather);
         return;
     }
