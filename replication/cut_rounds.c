@@ -71,10 +71,21 @@ int cut_message_decode(struct bytes input, struct cut_message *out)
 
 /* ---- leading ---- */
 
-/* During a recovery there are none: a durable cut would let nodes delete what others still need. */
+static bool is_served(const struct view *view, uint16_t slot)
+{
+    return view_slot_last_up(view, slot) == UINT64_MAX;
+}
+
+/* During a recovery there are none: a durable cut would let nodes delete what others still need.
+ * Nor before it: a cut that leaves out all slots would hide the last real one. */
 int cut_rounds_leader(const struct view *view)
 {
-    for (size_t i = 0; i < view->node_count && persistence_is_on(&view->persistence); i++) {
+    bool any = false;
+    for (uint32_t slot = 0; slot < SLOT_COUNT && !any && persistence_is_on(&view->persistence);
+         slot++) {
+        any = is_served(view, (uint16_t)slot);
+    }
+    for (size_t i = 0; i < view->node_count && any; i++) {
         if (view->nodes[i].status == NODE_UP) {
             return recovery_is_under_way(view) ? -1 : (int)i;
         }
@@ -112,26 +123,69 @@ static bool may_get_ready(enum cut_state state)
     return state != CUT_FAILING;
 }
 
-/* True if every slot with an owner up has one that passes the test. */
-static bool covers(const struct cut_leader *leader, const struct view *view,
-                   bool (*test)(enum cut_state))
+typedef bool state_test(enum cut_state state);
+
+static bool all_pass(const struct cut_leader *leader, const struct view *view, state_test *test)
 {
     bool all = true;
     for (size_t i = 0; i < view->node_count; i++) {
         all = all && (view->nodes[i].status != NODE_UP || test((enum cut_state)leader->states[i]));
     }
-    for (uint32_t slot = 0; slot < SLOT_COUNT && !all; slot++) {
+    return all;
+}
+
+static bool any_passes(const struct cut_leader *leader, const uint16_t *nodes, size_t count,
+                       state_test *test)
+{
+    bool any = false;
+    for (size_t i = 0; i < count; i++) {
+        any = any || test((enum cut_state)leader->states[nodes[i]]);
+    }
+    return any;
+}
+
+/* With `always` a new owner has synced all that it has acknowledged. */
+static bool has_moves(const struct view *view)
+{
+    return view->changing && view->persistence.mode != PERSIST_ALWAYS;
+}
+
+/* True if every slot that can move has a new owner that passes the test. A slot may leave disks
+ * that all fail, wherever it goes. */
+static bool covers_moves(const struct cut_leader *leader, const struct view *view, state_test *test)
+{
+    if (!has_moves(view) || all_pass(leader, view, test)) {
+        return true;
+    }
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
-        size_t count = view_owners(view, (uint16_t)slot, owners);
-        bool found = count == 0 || view->nodes[owners[0]].status != NODE_UP;
-        for (; count > 0 && !found; count--) {
-            found = test((enum cut_state)leader->states[owners[count - 1]]);
+        uint16_t targets[COPIES_MAX];
+        const size_t count = view_owners_target(view, (uint16_t)slot, targets);
+        bool can_move =
+            !view_slot_moved(view, (uint16_t)slot) && is_served(view, (uint16_t)slot) &&
+            any_passes(leader, owners, view_owners(view, (uint16_t)slot, owners), may_get_ready);
+        for (size_t i = 0; i < count; i++) {
+            can_move = can_move && view->nodes[targets[i]].status == NODE_UP;
         }
-        if (!found) {
+        if (can_move && !any_passes(leader, targets, count, test)) {
             return false;
         }
     }
     return true;
+}
+
+/* True if every slot with an owner up has one that passes the test, also after its move. */
+static bool covers(const struct cut_leader *leader, const struct view *view, state_test *test)
+{
+    const bool all = all_pass(leader, view, test);
+    for (uint32_t slot = 0; slot < SLOT_COUNT && !all; slot++) {
+        uint16_t owners[COPIES_MAX];
+        const size_t count = view_owners(view, (uint16_t)slot, owners);
+        if (is_served(view, (uint16_t)slot) && !any_passes(leader, owners, count, test)) {
+            return false;
+        }
+    }
+    return covers_moves(leader, view, test);
 }
 
 /* Differs when slots have other owners, or owners were refilled. 0 while that is under way. */
@@ -181,7 +235,8 @@ static bool begin_round(struct cut_leader *leader, const struct view *view,
     if (takes_snapshots) {
         want_snapshot_if_due(leader, view, clock, news);
     }
-    leader->round = (struct cut_message){.logs = !takes_snapshots || news->wanted >= news->saved,
+    leader->round = (struct cut_message){.logs = !takes_snapshots || view->changing ||
+                                                 news->wanted >= news->saved,
                                          .epoch = view->epoch,
                                          .cut = clock->counter + 1,
                                          .wall_ms = clock->wall_ms};
@@ -194,7 +249,9 @@ static bool begin_round(struct cut_leader *leader, const struct view *view,
 static void note_covered(const struct cut_leader *leader, const struct view *view,
                          struct cut_news *news)
 {
-    struct cut_news now = {.covered = leader->round.cut, .covered_ms = leader->round.wall_ms};
+    struct cut_news now = {.covered = leader->round.cut,
+                           .covered_ms = leader->round.wall_ms,
+                           .movable = leader->round.cut};
     if (!leader->was_preparing) {
         now.saved = now.covered;
         now.saved_ms = now.covered_ms;
@@ -217,7 +274,11 @@ static enum cut_message_kind after_pass(struct cut_leader *leader, const struct 
     leader->was_preparing = any_is(leader, view, CUT_PREPARING);
     if (!covers(leader, view, is_ready)) {
         news->failed = covers(leader, view, may_get_ready) ? news->failed : leader->round.cut;
-        return CUT_NEWS;
+        /* The move may be the remedy for the disk that fails. */
+        const bool serves_moves = has_moves(view) && news->wanted >= news->movable &&
+                                  news->failed == leader->round.cut &&
+                                  covers_moves(leader, view, is_ready);
+        return serves_moves ? CUT_CLAIM : CUT_NEWS;
     }
     if (leader->was_preparing && view->persistence.mode == PERSIST_SNAPSHOT) {
         return CUT_NEWS;
@@ -241,6 +302,9 @@ static enum cut_message_kind next_stage(struct cut_leader *leader, const struct 
         return 0;
     }
     if (!covers(leader, view, is_ready)) {
+        if (all_answered && covers_moves(leader, view, is_ready)) {
+            news->movable = leader->round.cut;
+        }
         return all_answered ? CUT_NEWS : 0;
     }
     news->durable = leader->round.cut;

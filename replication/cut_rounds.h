@@ -8,6 +8,9 @@
  *                 them ──► CLAIMED
  *      NEWS       k is durable, if every slot has an owner that has claimed it
  *
+ * While slots move, one of the new owners must have claimed it too. So the last durable cut of a
+ * slot is always on the disk of a node that the ring places there.
+ *
  * A message may be lost or repeated. docs/internals/protocol.md, "Cuts", is normative.
  */
 #ifndef TORC_REPLICATION_CUT_ROUNDS_H
@@ -34,6 +37,7 @@ struct cut_news {
     uint64_t rewritten;  /* all have written the one that was asked for at this count */
     uint64_t covered_ms; /* when `covered` was; wall clock */
     uint64_t saved_ms;
+    uint64_t movable; /* slots that their new owners had below this count are on their disks */
 };
 
 void cut_news_merge(struct cut_news *news, const struct cut_news *other);

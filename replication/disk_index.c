@@ -183,6 +183,7 @@ void disk_index_assume_cut(struct disk_index *index, uint64_t cut)
     if (is_news) {
         memset(&claim.slots, UINT8_MAX, sizeof(claim.slots));
         note_claim(index, &claim, index->end);
+        index->assumes_cut = true;
     }
 }
 

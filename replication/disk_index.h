@@ -41,6 +41,7 @@ struct disk_index {
     struct buf damages; /* struct disk_damage each */
     size_t claim_count;
     struct placed_claim claims[DISK_CLAIMS_KEPT]; /* the oldest first */
+    bool assumes_cut; /* the last of them is from disk_index_assume_cut */
 
     struct buf anchors;          /* where chains begin, go on and end */
     uint32_t newest[SLOT_COUNT]; /* 1 + the index of the slot's last anchor; 0 = none */

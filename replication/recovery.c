@@ -8,6 +8,7 @@
 #define FLAG_ACCEPTS_LOSS 1
 #define FLAG_WHOLE 2
 #define FLAG_DAMAGED 4
+#define FLAG_ASSUMES_CUT 8
 
 /* ---- holdings ---- */
 
@@ -28,6 +29,7 @@ void holdings_read_index(struct holdings *holdings, const struct disk_index *ind
         slot_set_put(&holdings->on_file, slot,
                      disk_index_needs(index, (uint16_t)slot, disk_index_all(index)) != 0);
     }
+    holdings->assumes_cut = index->assumes_cut;
     holdings->cut_count = 0;
     for (size_t i = 0; i < index->claim_count; i++) {
         const struct disk_claim *claim = &index->claims[i].claim;
@@ -55,6 +57,15 @@ void holdings_drop_files(struct holdings *holdings, const struct slot_set *slots
     }
 }
 
+void holdings_withdraw_files(struct holdings *holdings, uint64_t cut)
+{
+    const struct held_cut *found = find_cut(holdings, cut);
+    const struct slot_set left_out = found != NULL ? found->left_out : (struct slot_set){0};
+    *holdings = (struct holdings){.cut_count = found != NULL};
+    holdings->cuts[0].cut = cut;
+    holdings->cuts[0].left_out = left_out;
+}
+
 /* Most sets are empty, or equal to the one before. */
 static void write_set(struct buf *out, const struct slot_set *set, const struct slot_set *likely)
 {
@@ -77,7 +88,8 @@ void holdings_encode(const struct holdings *holdings, struct buf *out)
 {
     write_u8(out, (uint8_t)((holdings->accepts_loss ? FLAG_ACCEPTS_LOSS : 0) |
                             (holdings->is_whole ? FLAG_WHOLE : 0) |
-                            (holdings->is_damaged ? FLAG_DAMAGED : 0)));
+                            (holdings->is_damaged ? FLAG_DAMAGED : 0) |
+                            (holdings->assumes_cut ? FLAG_ASSUMES_CUT : 0)));
     write_set(out, &holdings->in_memory, &no_slots);
     write_set(out, &holdings->restored, &no_slots);
     write_set(out, &holdings->on_file, &no_slots);
@@ -98,6 +110,7 @@ int holdings_decode(struct bytes input, struct holdings *out)
     out->accepts_loss = (flags & FLAG_ACCEPTS_LOSS) != 0;
     out->is_whole = (flags & FLAG_WHOLE) != 0;
     out->is_damaged = (flags & FLAG_DAMAGED) != 0;
+    out->assumes_cut = (flags & FLAG_ASSUMES_CUT) != 0;
     read_set(&reader, &out->in_memory, &no_slots);
     read_set(&reader, &out->restored, &no_slots);
     read_set(&reader, &out->on_file, &no_slots);
@@ -129,7 +142,8 @@ struct slot_facts {
     uint64_t last_up;
     size_t holder_count;
     uint16_t holders[COPIES_MAX];
-    int absent;                             /* a holder that is down; -1 = none */
+    uint64_t last_claim;                    /* of any holder; 0 = none */
+    int absent;                             /* a node that is down and may have more; -1 = none */
     bool is_kept;                           /* an owner is up, or a holder has it in memory */
     bool is_decided;                        /* the view's recovery holds for it */
     bool whole, on_file, restored, damaged; /* of any holder */
@@ -140,6 +154,32 @@ struct slot_facts {
 static bool is_whole_at(const struct holdings *holdings, uint16_t slot)
 {
     return holdings->is_whole && slot_set_has(&holdings->on_file, slot);
+}
+
+/* 0 = none. */
+static uint64_t last_claim(const struct holdings *holdings, uint16_t slot)
+{
+    uint64_t last = 0;
+    for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
+        const struct held_cut *held = &holdings->cuts[i];
+        last = held->cut > last && slot_set_has(&held->slots, slot) ? held->cut : last;
+    }
+    return last;
+}
+
+/* An owner that went down before the holders may have been the only one to claim the last cut. */
+static int find_absent_owner(const struct survey *survey, const struct slot_facts *facts)
+{
+    uint16_t nodes[COPIES_MAX];
+    for (size_t i = view_owners_placed(survey->view, facts->slot, nodes); i > 0; i--) {
+        const struct view_node *node = &survey->view->nodes[nodes[i - 1]];
+        if (survey->all[nodes[i - 1]] == NULL && !node->lost &&
+            node->last_up >= survey->view->persistence.on_epoch &&
+            facts->last_claim <= persistence_last_count(node->last_up)) {
+            return nodes[i - 1];
+        }
+    }
+    return -1;
 }
 
 static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
@@ -164,6 +204,11 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
                             (holder->cut_count > 0 &&
                              slot_set_has(&holder->cuts[holder->cut_count - 1].slots, slot));
         facts.was_whole = facts.was_whole || (holder->is_whole && holder->is_damaged);
+        const uint64_t claimed = last_claim(holder, slot);
+        facts.last_claim = claimed > facts.last_claim ? claimed : facts.last_claim;
+    }
+    if (facts.holder_count > 0 && facts.absent < 0 && !facts.whole && !facts.restored) {
+        facts.absent = find_absent_owner(survey, &facts);
     }
     return facts;
 }
@@ -207,32 +252,19 @@ static enum load_kind do_without(const struct survey *survey, const struct slot_
     return LOAD_NOTHING;
 }
 
-/* 0 = none. */
-static uint64_t last_claim(const struct holdings *holdings, uint16_t slot)
-{
-    uint64_t last = 0;
-    for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
-        const struct held_cut *held = &holdings->cuts[i];
-        last = held->cut > last && slot_set_has(&held->slots, slot) ? held->cut : last;
-    }
-    return last;
-}
-
 /* The holders' files may have fallen behind while another owner made cuts durable, and then left.
- * Returns that node; -1 = none. */
+ * Returns that node; -1 = none. Damaged files do not tell how far they went. */
 static int find_better_former_owner(const struct survey *survey, const struct slot_facts *facts)
 {
-    uint64_t best = 0;
+    uint64_t best = facts->last_claim;
     int former = -1;
-    if (facts->whole || facts->restored || facts->absent >= 0) {
+    if (facts->whole || facts->was_whole || facts->absent >= 0 || facts->holder_count == 0 ||
+        (facts->damaged && best == 0)) {
         return -1;
     }
-    for (size_t i = 0; i < facts->holder_count; i++) {
-        const uint64_t cut = last_claim(survey->all[facts->holders[i]], facts->slot);
-        best = cut > best ? cut : best;
-    }
-    for (int node = 0; node < (int)survey->view->node_count && best != 0; node++) {
-        const uint64_t cut = last_claim(survey->all[node], facts->slot);
+    for (int node = 0; node < (int)survey->view->node_count; node++) {
+        const uint64_t cut =
+            survey->view->nodes[node].lost ? 0 : last_claim(survey->all[node], facts->slot);
         former = cut > best ? node : former;
         best = cut > best ? cut : best;
     }
@@ -249,10 +281,11 @@ static enum load_kind plan_undecided(const struct survey *survey, const struct s
         return has_it && own->is_whole ? LOAD_ALL : LOAD_NOTHING;
     }
     const int former = find_better_former_owner(survey, facts);
-    if (former >= 0) {
-        return former == survey->self ? LOAD_LAST_CUT : LOAD_NOTHING;
+    if (former == survey->self) {
+        return LOAD_FORMER;
     }
-    if (facts->absent < 0 && (facts->restored || (facts->on_file && !facts->was_whole))) {
+    if (facts->absent < 0 &&
+        (former >= 0 || facts->restored || (facts->on_file && !facts->was_whole))) {
         return has_it ? LOAD_ALL : LOAD_NOTHING;
     }
     return do_without(survey, facts, facts->damaged, plan);
@@ -264,63 +297,109 @@ static bool claims(const struct holdings *holdings, uint64_t cut, uint16_t slot)
     return held != NULL && slot_set_has(&held->slots, slot);
 }
 
+/* The first claim above that count with which the slot has returned; 0 = none. */
+static uint64_t find_return(const struct survey *survey, uint16_t slot, uint64_t above)
+{
+    uint64_t first = 0;
+    for (size_t node = 0; node < survey->view->node_count; node++) {
+        const struct holdings *holdings = survey->all[node];
+        for (size_t i = 0; holdings != NULL && i < holdings->cut_count; i++) {
+            const uint64_t cut = holdings->cuts[i].cut;
+            if (cut > above && (first == 0 || cut < first) && persistence_is_last_count(cut) &&
+                slot_set_has(&holdings->cuts[i].slots, slot)) {
+                first = cut;
+            }
+        }
+    }
+    return first;
+}
+
+/* What the view's recovery asks for in one slot. */
+struct demand {
+    enum { DEMAND_WHOLE, DEMAND_CUT, DEMAND_LEFT_OUT } kind;
+    uint64_t returned; /* see find_return; none for DEMAND_CUT */
+    int former;        /* see find_better_former_owner; only for a slot that has not returned */
+};
+
+static struct demand find_demand(const struct survey *survey, const struct slot_facts *facts)
+{
+    const struct recovery *recovery = &survey->view->persistence.recovery;
+    struct demand demand = {.kind = DEMAND_CUT, .former = -1};
+    if (recovery->cut == RECOVER_WHOLE ||
+        (recovery->whole_from != 0 && facts->last_up >= recovery->whole_from)) {
+        demand.kind = DEMAND_WHOLE;
+        demand.returned = find_return(survey, facts->slot, recovery->result);
+    } else if (slot_set_has(&survey->left_out, facts->slot) ||
+               persistence_last_count(facts->last_up) < recovery->cut) {
+        demand.kind = DEMAND_LEFT_OUT;
+        demand.returned = find_return(survey, facts->slot, recovery->cut);
+        demand.former = demand.returned == 0 ? find_better_former_owner(survey, facts) : -1;
+    }
+    return demand;
+}
+
 /* How that node could give the slot for the view's recovery. */
 static enum load_kind find_supply(const struct survey *survey, const struct slot_facts *facts,
-                                  int node)
+                                  const struct demand *demand, int node)
 {
     const struct recovery *recovery = &survey->view->persistence.recovery;
     const struct holdings *holdings = survey->all[node];
     const uint16_t slot = facts->slot;
-    if (claims(holdings, recovery->result, slot)) {
-        return LOAD_RESULT;
-    }
-    if (claims(holdings, recovery->cut, slot)) {
-        return LOAD_CUT;
-    }
-    if (holdings == NULL || !is_holder(facts, node) || !slot_set_has(&holdings->on_file, slot)) {
+    if (holdings == NULL) {
         return LOAD_NOTHING;
     }
-    const bool was_served = persistence_first_count(facts->last_up) >= recovery->result;
-    if (recovery->cut == RECOVER_WHOLE) {
-        return holdings->is_whole && !was_served ? LOAD_ALL : LOAD_NOTHING;
+    const bool holds = is_holder(facts, node) && slot_set_has(&holdings->on_file, slot);
+    if (claims(holdings, recovery->result, slot) && (holds || !holdings->assumes_cut)) {
+        return LOAD_RESULT;
     }
-    return slot_set_has(&survey->left_out, slot) ? LOAD_BELOW_CUT : LOAD_NOTHING;
+    if (demand->kind != DEMAND_WHOLE && claims(holdings, recovery->cut, slot)) {
+        return LOAD_CUT;
+    }
+    if (demand->returned != 0 && claims(holdings, demand->returned, slot)) {
+        return demand->kind == DEMAND_WHOLE ? LOAD_WHOLE_RETURN : LOAD_RETURN;
+    }
+    if (demand->kind == DEMAND_WHOLE) {
+        const bool was_served = persistence_first_count(facts->last_up) >= recovery->result;
+        return holds && holdings->is_whole && !was_served ? LOAD_ALL : LOAD_NOTHING;
+    }
+    if (demand->kind == DEMAND_CUT || demand->returned != 0) {
+        return LOAD_NOTHING;
+    }
+    if (node == demand->former) {
+        return LOAD_FORMER_BELOW_CUT;
+    }
+    return holds && (facts->absent < 0 || holdings->is_whole) ? LOAD_BELOW_CUT : LOAD_NOTHING;
 }
 
-static bool supplies(const struct survey *survey, const struct slot_facts *facts, int node)
+static bool supplies(const struct survey *survey, const struct slot_facts *facts,
+                     const struct demand *demand, int node)
 {
     const struct holdings *holdings = survey->all[node];
     return holdings != NULL && (slot_set_has(&holdings->restored, facts->slot) ||
-                                find_supply(survey, facts, node) != LOAD_NOTHING);
+                                find_supply(survey, facts, demand, node) != LOAD_NOTHING);
 }
 
-/* Others than its holders load a slot only if no holder can give its last cut. */
+/* Others than its holders load a slot only if no holder can, or if they may have more. */
 static enum load_kind plan_decided(const struct survey *survey, const struct slot_facts *facts,
                                    struct recovery_plan *plan)
 {
-    const int former =
-        slot_set_has(&survey->left_out, facts->slot) ? find_better_former_owner(survey, facts) : -1;
-    if (former >= 0) {
-        return former == survey->self ? LOAD_LAST_CUT : LOAD_NOTHING;
-    }
-    bool is_supplied = false;
-    for (size_t i = 0; i < facts->holder_count && !is_supplied; i++) {
-        is_supplied = supplies(survey, facts, facts->holders[i]);
-    }
-    if (is_supplied) {
-        return is_holder(facts, survey->self) ? find_supply(survey, facts, survey->self)
-                                              : LOAD_NOTHING;
-    }
-    const bool only_holders = survey->view->persistence.recovery.cut == RECOVER_WHOLE;
-    for (int node = 0; node < (int)survey->view->node_count && !only_holders; node++) {
-        if (supplies(survey, facts, node)) {
-            return find_supply(survey, facts, survey->self);
+    const struct demand demand = find_demand(survey, facts);
+    const enum load_kind own = find_supply(survey, facts, &demand, survey->self);
+    for (size_t i = 0; i < facts->holder_count; i++) {
+        if (supplies(survey, facts, &demand, facts->holders[i])) {
+            return is_holder(facts, survey->self) || demand.former == survey->self ? own
+                                                                                   : LOAD_NOTHING;
         }
     }
-    const bool was_on_file = facts->holder_count > 0 &&
-                             survey->view->persistence.recovery.cut != RECOVER_NOTHING &&
-                             (facts->damaged || !slot_set_has(&survey->left_out, facts->slot));
-    return do_without(survey, facts, was_on_file, plan);
+    for (int node = 0; node < (int)survey->view->node_count; node++) {
+        if (supplies(survey, facts, &demand, node)) {
+            return own;
+        }
+    }
+    const bool is_empty = demand.kind == DEMAND_CUT
+                              ? survey->view->persistence.recovery.cut == RECOVER_NOTHING
+                              : demand.kind == DEMAND_LEFT_OUT && !facts->damaged;
+    return do_without(survey, facts, facts->holder_count > 0 && !is_empty, plan);
 }
 
 /* ---- when no node has kept its memory ---- */
@@ -417,11 +496,12 @@ static struct census take_census(const struct survey *survey, struct recovery_pl
 static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
 {
     const struct census census = take_census(survey, plan);
-    if (census.any_kept || !census.any || (census.any_decided && census.all_whole)) {
+    if (census.any_kept || !census.any) {
         return false;
     }
     if (census.all_whole) {
-        plan->wish = (struct persistence_wish){WISH_RECOVERY, RECOVER_WHOLE};
+        plan->wish = (struct persistence_wish){
+            census.any_decided ? WISH_RECOVERY_ON : WISH_RECOVERY, RECOVER_WHOLE};
         return true;
     }
     if (plan->awaited >= 0) {
@@ -458,6 +538,7 @@ void recovery_plan(const struct view *view, int self, const struct holdings *con
     }
     *plan = (struct recovery_plan){.awaited = -1};
     if (must_decide(&survey, plan)) {
+        plan->is_undecided = true;
         return;
     }
     *plan = (struct recovery_plan){.awaited = -1};
@@ -472,7 +553,8 @@ void recovery_plan(const struct view *view, int self, const struct holdings *con
     }
 }
 
-static struct disk_target last_cut_of(const struct disk_index *index, uint16_t slot)
+/* All before the last claim that has the slot. */
+static struct disk_target last_claim_of(const struct disk_index *index, uint16_t slot)
 {
     struct disk_target last = {0};
     uint64_t last_cut = 0;
@@ -480,11 +562,24 @@ static struct disk_target last_cut_of(const struct disk_index *index, uint16_t s
         const uint64_t cut = index->claims[i].claim.cut;
         const struct disk_target target = disk_index_cut(index, slot, cut);
         if (cut > last_cut && disk_index_needs(index, slot, target) != 0) {
-            last = target;
+            last = (struct disk_target){target.place, UINT64_MAX};
             last_cut = cut;
         }
     }
     return last;
+}
+
+static struct disk_target first_return_of(const struct disk_index *index, uint16_t slot,
+                                          uint64_t above)
+{
+    for (size_t i = 0; i < index->claim_count; i++) {
+        const uint64_t cut = index->claims[i].claim.cut;
+        if (cut > above && persistence_is_last_count(cut) &&
+            disk_index_needs(index, slot, disk_index_cut(index, slot, cut)) != 0) {
+            return disk_index_cut(index, slot, cut);
+        }
+    }
+    return (struct disk_target){0};
 }
 
 struct disk_target recovery_target(const struct recovery *recovery, const struct disk_index *index,
@@ -497,7 +592,14 @@ struct disk_target recovery_target(const struct recovery *recovery, const struct
     case LOAD_EMPTY: return first;
     case LOAD_RESULT: return disk_index_cut(index, slot, recovery->result);
     case LOAD_CUT: return disk_index_cut(index, slot, recovery->cut);
-    case LOAD_LAST_CUT: return last_cut_of(index, slot);
+    case LOAD_RETURN: return first_return_of(index, slot, recovery->cut);
+    case LOAD_WHOLE_RETURN: return first_return_of(index, slot, recovery->result);
+    case LOAD_FORMER:
+    case LOAD_FORMER_BELOW_CUT:
+        first = disk_index_all(index);
+        second = last_claim_of(index, slot);
+        first.limit = second.limit = kind == LOAD_FORMER ? UINT64_MAX : recovery->cut;
+        break;
     case LOAD_ALL: return disk_index_all(index);
     case LOAD_BELOW_CUT:
         first = second = disk_index_all(index);

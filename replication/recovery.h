@@ -9,6 +9,10 @@
  *                                      else the highest cut that every slot is claimed for
  *
  * Where that is not possible the slot waits: for a holder, or for the operator to accept a loss.
+ *
+ * A cut leaves out the slots that have no owner up. A node with which such slots *return* claims
+ * them before it is up, under the last count of its view. So a recovery to that cut finds what the
+ * slots had when they were next served.
  */
 #ifndef TORC_REPLICATION_RECOVERY_H
 #define TORC_REPLICATION_RECOVERY_H
@@ -26,6 +30,7 @@ struct holdings {
     bool accepts_loss;
     bool is_whole;             /* its files have every write that it has acknowledged */
     bool is_damaged;           /* so they may lack slots that they had */
+    bool assumes_cut;          /* the last one, also for slots that others had taken over */
     struct slot_set in_memory; /* complete copies, apart from the next */
     struct slot_set restored;  /* from files, and not served since */
     struct slot_set on_file;
@@ -37,6 +42,8 @@ struct holdings {
 void holdings_read_index(struct holdings *holdings, const struct disk_index *index);
 /* For slots that could not be loaded after all. */
 void holdings_drop_files(struct holdings *holdings, const struct slot_set *slots);
+/* For a node that serves. It still tells which slots that cut has left out. */
+void holdings_withdraw_files(struct holdings *holdings, uint64_t cut);
 void holdings_encode(const struct holdings *holdings, struct buf *out);
 int holdings_decode(struct bytes input, struct holdings *out) TORC_MUST_USE;
 
@@ -45,7 +52,10 @@ enum load_kind {
     LOAD_RESULT,    /* what it has loaded for this recovery before */
     LOAD_CUT,       /* that of the recovery */
     LOAD_BELOW_CUT, /* the cut has left the slot out: all that it had by then */
-    LOAD_LAST_CUT,  /* at a former owner: the last cut that has the slot */
+    LOAD_RETURN,    /* the same, but it has returned since: what it had then */
+    LOAD_FORMER,    /* at a former owner: all that it had of the slot */
+    LOAD_FORMER_BELOW_CUT,
+    LOAD_WHOLE_RETURN, /* in place of a whole copy that has been served since */
     LOAD_ALL,
     LOAD_SALVAGE, /* all before the damage; or an empty copy */
     LOAD_EMPTY,
@@ -58,6 +68,7 @@ struct recovery_plan {
     struct slot_set waiting;      /* for a holder that is down */
     int awaited;                  /* one of those, in view->nodes; -1 = none */
     struct slot_set stuck;        /* no files can give them */
+    bool is_undecided;            /* no node has kept its memory, and nothing can be loaded yet */
 };
 
 /* `all` has the holdings of each of view->nodes; NULL for those that are down. */

@@ -2,6 +2,7 @@
 
 #define FLAG_PINNED 1
 #define FLAG_HAS_CUT 2
+#define FLAG_WHOLE_FROM 4
 
 const char *persist_mode_name(enum persist_mode mode)
 {
@@ -25,6 +26,14 @@ static bool set_mode(struct persistence *persistence, uint8_t mode, bool pins, u
     return true;
 }
 
+/* Slots that still wait keep their cut. After whole copies, that is the earlier result. */
+static void go_on_with_whole_copies(struct recovery *recovery, uint64_t epoch)
+{
+    recovery->cut = recovery->cut == RECOVER_WHOLE ? recovery->result : recovery->cut;
+    recovery->whole_from = recovery->whole_from != 0 ? recovery->whole_from : recovery->epoch;
+    recovery->result = persistence_first_count(epoch);
+}
+
 bool persistence_grant(struct persistence *persistence, const struct persistence_wish *wish,
                        uint64_t epoch)
 {
@@ -42,13 +51,17 @@ bool persistence_grant(struct persistence *persistence, const struct persistence
         return true;
     case WISH_RECOVERY:
         if (is_on) {
-            persistence->recovery =
-                (struct recovery){epoch, wish->value, persistence_first_count(epoch)};
+            persistence->recovery = (struct recovery){
+                .epoch = epoch, .cut = wish->value, .result = persistence_first_count(epoch)};
         }
         return is_on;
     case WISH_RECOVERY_AGAIN:
+    case WISH_RECOVERY_ON:
         if (persistence->recovery.epoch == 0) {
             return false;
+        }
+        if (wish->kind == WISH_RECOVERY_ON) {
+            go_on_with_whole_copies(&persistence->recovery, epoch);
         }
         persistence->recovery.epoch = epoch;
         return true;
@@ -60,12 +73,16 @@ void persistence_write(const struct persistence *persistence, struct buf *out)
 {
     write_u8(out, persistence->mode);
     write_u8(out, (uint8_t)((persistence->pinned ? FLAG_PINNED : 0) |
-                            (persistence->has_cut ? FLAG_HAS_CUT : 0)));
+                            (persistence->has_cut ? FLAG_HAS_CUT : 0) |
+                            (persistence->recovery.whole_from != 0 ? FLAG_WHOLE_FROM : 0)));
     write_u64(out, persistence->mode_epoch);
     write_u64(out, persistence->on_epoch);
     write_u64(out, persistence->recovery.epoch);
     write_u64(out, persistence->recovery.cut);
     write_u64(out, persistence->recovery.result);
+    if (persistence->recovery.whole_from != 0) {
+        write_u64(out, persistence->recovery.whole_from);
+    }
 }
 
 void persistence_read(struct reader *reader, struct persistence *out)
@@ -79,8 +96,10 @@ void persistence_read(struct reader *reader, struct persistence *out)
     out->recovery.epoch = read_u64(reader);
     out->recovery.cut = read_u64(reader);
     out->recovery.result = read_u64(reader);
+    out->recovery.whole_from = (flags & FLAG_WHOLE_FROM) != 0 ? read_u64(reader) : 0;
     reader->failed = reader->failed || out->mode > PERSIST_ALWAYS || out->mode_epoch == 0 ||
-                     (flags & ~(FLAG_PINNED | FLAG_HAS_CUT)) != 0 ||
+                     (flags & ~(FLAG_PINNED | FLAG_HAS_CUT | FLAG_WHOLE_FROM)) != 0 ||
+                     ((flags & FLAG_WHOLE_FROM) != 0 && out->recovery.whole_from == 0) ||
                      persistence_is_on(out) != (out->on_epoch != 0);
 }
 
@@ -95,6 +114,6 @@ void persistence_wish_read(struct reader *reader, struct persistence_wish *out)
     out->kind = read_u8(reader);
     out->value = read_u64(reader);
     const bool is_mode = out->kind == WISH_MODE || out->kind == WISH_PINNED_MODE;
-    reader->failed = reader->failed || out->kind > WISH_RECOVERY_AGAIN ||
-                     (is_mode && out->value > PERSIST_ALWAYS);
+    reader->failed =
+        reader->failed || out->kind > WISH_RECOVERY_ON || (is_mode && out->value > PERSIST_ALWAYS);
 }

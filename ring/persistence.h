@@ -24,6 +24,8 @@ struct recovery {
     uint64_t epoch;  /* of the view that has decided it; 0 = none */
     uint64_t cut;    /* that the nodes load */
     uint64_t result; /* the number under which what they have loaded is a cut itself */
+    /* Slots that were up in this epoch or later come from whole copies instead; 0 = none do. */
+    uint64_t whole_from;
 };
 
 /* Zeroed = it has always been off. */
@@ -43,6 +45,7 @@ enum persistence_wish_kind {
     WISH_HAS_CUT,
     WISH_RECOVERY,       /* at the cut `value` */
     WISH_RECOVERY_AGAIN, /* all have lost their memory during the last one */
+    WISH_RECOVERY_ON,    /* the same, but each slot that was served since has a whole copy */
 };
 
 /* It counts only under the view in which it was made. */
@@ -56,6 +59,17 @@ struct persistence_wish {
 static inline uint64_t persistence_first_count(uint64_t epoch)
 {
     return epoch << 28;
+}
+
+/* No round has a cut of this number: see "returns" in replication/recovery.h. */
+static inline uint64_t persistence_last_count(uint64_t epoch)
+{
+    return persistence_first_count(epoch + 1) - 1;
+}
+
+static inline bool persistence_is_last_count(uint64_t count)
+{
+    return (count + 1) % persistence_first_count(1) == 0;
 }
 
 static inline bool persistence_is_on(const struct persistence *persistence)

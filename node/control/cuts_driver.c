@@ -5,6 +5,8 @@
 #include "node/os/clock.h"
 #include "node/replicas/publish.h"
 
+#include <string.h>
+
 /* ---- messages ---- */
 
 static void send_to(struct persistence_driver *driver, size_t node, struct cut_message message)
@@ -36,6 +38,7 @@ static void begin_part(struct persistence_driver *driver, const struct cut_messa
 {
     struct cut_part *part = &driver->part;
     ack_set_deinit(&part->acks);
+    buf_deinit(&part->prepared);
     *part = (struct cut_part){.asked = *asked};
 }
 
@@ -77,20 +80,70 @@ void cuts_driver_want(struct persistence_driver *driver, uint64_t count, bool re
     }
 }
 
-bool persistence_has_saved(struct control *control, uint64_t *count)
+static bool awaits(struct persistence_driver *driver, uint64_t *count, uint64_t reached)
 {
-    struct persistence_driver *driver = control->persistence;
-    if (mode_of(driver) == PERSIST_OFF) {
-        return true;
-    }
     if (*count == 0) {
         *count = cuts_now(&driver->node->cuts);
         cuts_driver_want(driver, *count, false);
     }
-    return driver->news.saved > *count;
+    return reached <= *count;
+}
+
+bool persistence_has_saved(struct control *control, uint64_t *count)
+{
+    struct persistence_driver *driver = control->persistence;
+    return mode_of(driver) == PERSIST_OFF || !awaits(driver, count, driver->news.saved);
+}
+
+bool persistence_lets_move(struct control *control, uint64_t *count)
+{
+    struct persistence_driver *driver = control->persistence;
+    return mode_of(driver) == PERSIST_OFF || mode_of(driver) == PERSIST_ALWAYS ||
+           !awaits(driver, count, driver->news.movable);
 }
 
 /* ---- passing a cut ---- */
+
+/* A transaction is acknowledged before its slots have settled it, and later its home slot forgets
+ * it. A slot that alone comes back from its files would then undo its part. So the cut waits. */
+struct prepared_slot {
+    struct transaction_name name;
+    uint16_t slot;
+};
+
+static void note_prepared(struct persistence_driver *driver, const struct copy *copy)
+{
+    struct prepared_slot found = {.slot = copy->index};
+    if (transactions_prepared_name(copy->transactions, &found.name) &&
+        !slot_set_has(&driver->left_out, found.name.home)) {
+        buf_append(&driver->part.prepared, &found, sizeof(found));
+    }
+}
+
+static bool all_have_settled(struct persistence_driver *driver)
+{
+    struct cut_part *part = &driver->part;
+    while (buf_size(&part->prepared) > 0) {
+        struct prepared_slot first;
+        struct transaction_name name;
+        memcpy(&first, buf_head(&part->prepared), sizeof(first));
+        struct slot *slot = &driver->node->slots[first.slot];
+        if (!slot_try_lock(slot)) {
+            return false;
+        }
+        const bool waits = transactions_prepared_name(slot->copy.transactions, &name) &&
+                           transaction_name_equal(&name, &first.name);
+        if (!waits) {
+            slot_collect_member_acks(slot, &part->acks);
+        }
+        slot_unlock(slot);
+        if (waits) {
+            return false;
+        }
+        buf_consume(&part->prepared, sizeof(first));
+    }
+    return true;
+}
 
 /* Whoever has read the counter under a slot's lock before it was raised has sent its effect when
  * this thread gets the lock. False: it has to go on later. */
@@ -112,6 +165,7 @@ static bool sweep(struct persistence_driver *driver)
         const bool is_served = slot_leads(slot);
         if (passes && is_served) {
             slot_collect_member_acks(slot, &part->acks);
+            note_prepared(driver, &slot->copy);
         }
         slot_unlock(slot);
         if (passes && !is_served) {
@@ -147,11 +201,11 @@ static void pass(struct persistence_driver *driver)
         answer(driver, CUT_PREPARING);
         return;
     }
-    if (!sweep(driver)) {
+    if (!sweep(driver) || !all_have_settled(driver)) {
         return;
     }
     const enum ack_state acks = ack_set_state(&part->acks, 0);
-    if (acks == ACKS_FAILED) {
+    if (acks == ACKS_FAILED || part->prepared.failed) {
         begin_part(driver, &(struct cut_message){0}); /* the leader asks again */
     } else if (acks == ACKS_DONE) {
         answer(driver, judge(driver));
@@ -178,6 +232,39 @@ static void write_claim(struct persistence_driver *driver)
     }
     disk_unlock(disk);
     writer_order(driver->node, &driver->orders);
+}
+
+void cuts_driver_claim_return(struct persistence_driver *driver)
+{
+    const struct view *view = driver->view;
+    const struct recovery *recovery = &view->persistence.recovery;
+    struct disk *disk = &driver->node->disk;
+    struct disk_claim claim = {
+        .cut = persistence_last_count(view->epoch),
+        .durable = driver->news.durable > recovery->cut ? driver->news.durable : recovery->cut,
+        .wall_ms = clock_wall_ms()};
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t nodes[COPIES_MAX];
+        size_t count = slot_set_has(&driver->left_out, slot)
+                           ? view_owners_placed(view, (uint16_t)slot, nodes)
+                           : 0;
+        while (count > 0 && nodes[count - 1] != driver->self) {
+            count--;
+        }
+        slot_set_put(&claim.slots, slot, count > 0);
+    }
+    const bool is_known = driver->returned_era == driver->era &&
+                          driver->returned_after == recovery->epoch &&
+                          memcmp(&driver->returned, &claim.slots, sizeof(claim.slots)) == 0;
+    spin_lock(&disk->lock);
+    if (!is_known && slot_set_count(&claim.slots) > 0 &&
+        disk_log_can_claim(disk->log, &claim.slots, claim.cut)) {
+        disk_log_claim(disk->log, &claim);
+        driver->returned = claim.slots;
+        driver->returned_after = recovery->epoch;
+        driver->returned_era = driver->era;
+    }
+    disk_unlock(disk);
 }
 
 static void follow_claim(struct persistence_driver *driver)

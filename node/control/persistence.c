@@ -249,6 +249,15 @@ static void promise(struct persistence_driver *driver, uint64_t whole, bool need
     give_orders(driver);
 }
 
+/* True if the node has removed the mark of its last stop, and has not come up after all. */
+static bool lacks_stop_mark(const struct persistence_driver *driver)
+{
+    const struct manifest *found = &driver->loader.manifest;
+    return !driver->serves && driver->orders.promise.number > 0 &&
+           driver->orders.promise.whole != WHOLE_BY_STOP && found->whole == WHOLE_BY_STOP &&
+           found->on_epoch == driver->orders.on_epoch;
+}
+
 /* Until the node serves, the manifest speaks of the files of its earlier run. */
 static void follow_manifest(struct persistence_driver *driver, uint64_t now_ms)
 {
@@ -257,8 +266,10 @@ static void follow_manifest(struct persistence_driver *driver, uint64_t now_ms)
     if (driver->report.promise != driver->orders.promise.number) {
         return;
     }
-    if (mode_of(driver) == PERSIST_ALWAYS && has_chains(driver) &&
-        (whole != wanted || withholds(&driver->node->disk))) {
+    if (lacks_stop_mark(driver)) {
+        promise(driver, WHOLE_BY_STOP, false);
+    } else if (mode_of(driver) == PERSIST_ALWAYS && has_chains(driver) &&
+               (whole != wanted || withholds(&driver->node->disk))) {
         promise(driver, wanted, true);
     } else if (driver->serves && whole == WHOLE_BY_STOP && now_ms >= driver->retry_at_ms) {
         promise(driver, loader_is_busy(&driver->loader) ? 0 : driver->loader.whole_cut, false);
@@ -278,6 +289,7 @@ bool persistence_may_complete(struct control *control)
     if (driver->complete_epoch != driver->view->epoch) {
         driver->serves = true;
         driver->complete_epoch = driver->view->epoch;
+        cuts_driver_claim_return(driver);
         driver->complete_position = disk_position(&driver->node->disk);
         give_orders(driver);
         ev_async_send(control->loop, &driver->wake);
@@ -285,6 +297,9 @@ bool persistence_may_complete(struct control *control)
     /* What it has loaded and was sent must replace its older chains, unless it can write nothing.
      */
     const bool is_synced = driver->report.synced >= driver->complete_position;
+    if (driver->report.promise != driver->orders.promise.number) {
+        return false; /* the manifest is about to change */
+    }
     const bool may = mode_of(driver) == PERSIST_ALWAYS
                          ? is_synced && persistence_is_established(driver)
                          : driver->report.manifest.whole != WHOLE_BY_STOP &&
@@ -743,6 +758,8 @@ bool persistence_finish(struct control *control)
                       "cannot write to %s (--data-dir): %s. The files lack the last writes",
                       node->config.data_dir, strerror(writer_report(node).error));
         }
+    } else if (lacks_stop_mark(driver)) {
+        promise(driver, WHOLE_BY_STOP, false);
     }
     writer_stop(node);
     return is_well;
@@ -757,6 +774,7 @@ void persistence_destroy(struct control *control)
     take_messages(driver, true);
     recovery_driver_deinit(driver);
     ack_set_deinit(&driver->part.acks);
+    buf_deinit(&driver->part.prepared);
     view_release(driver->view);
     pthread_mutex_destroy(&driver->status_lock);
     free(driver);

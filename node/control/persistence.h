@@ -85,6 +85,9 @@ bool persistence_files_are_needed(const struct control *control);
 /* True once the cluster's files have all that this node has seen up to the first call, or if it
  * has no persistence. *count is 0 for the first call. */
 bool persistence_has_saved(struct control *control, uint64_t *count);
+/* The same for slots that were ready to move at the first call, and the disks of their new owners.
+ */
+bool persistence_lets_move(struct control *control, uint64_t *count);
 /* For a node that would give its cluster up. True unless its files surely have no key. */
 bool persistence_has_keys(struct control *control);
 /* Deletes them. */

@@ -23,6 +23,7 @@ struct cut_part {
     uint8_t state;            /* enum cut_state; CUT_SILENT = it is still at work */
     uint32_t slot;            /* the next one to look at */
     struct ack_set acks;
+    struct buf prepared; /* transactions that it waits for: see cuts_driver.c */
 };
 
 struct persist_request;
@@ -68,6 +69,9 @@ struct persistence_driver {
     bool serves;                 /* it has been up in this run, or is about to be */
     bool has_completed;
     uint64_t complete_epoch, complete_position;
+    struct slot_set returned; /* its last claim of slots that return, */
+    uint64_t returned_after;  /* the epoch of the view's recovery then, */
+    uint32_t returned_era;    /* and the era */
 
     /* cuts_driver.c */
     struct cut_news news;
@@ -129,6 +133,8 @@ void cuts_driver_receive(struct persistence_driver *driver, size_t sender, struc
 bool cuts_driver_tick(struct persistence_driver *driver, uint64_t now_ms);
 /* Asks for a cut above that count, and with `rewrites` for a new generation. */
 void cuts_driver_want(struct persistence_driver *driver, uint64_t count, bool rewrites);
+/* The node is about to be up: claims the slots that return with it (replication/recovery.h). */
+void cuts_driver_claim_return(struct persistence_driver *driver);
 
 /* recovery_driver.c */
 void recovery_driver_follow_view(struct persistence_driver *driver);

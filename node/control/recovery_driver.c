@@ -36,8 +36,9 @@ static bool find_own(struct persistence_driver *driver)
     const struct persistence *persistence = &driver->view->persistence;
     const uint64_t whole = driver->loader.manifest.whole;
     struct holdings *own = &driver->own;
+    *own = driver->stage == RECOVERY_READING ? (struct holdings){0} : driver->loader.files;
     if (!has_files(driver)) {
-        *own = (struct holdings){0};
+        holdings_withdraw_files(own, persistence->recovery.cut);
     }
     own->accepts_loss = driver->accepts_loss;
     own->is_whole = has_files(driver) &&
@@ -245,7 +246,6 @@ static void end_scan(struct persistence_driver *driver)
 {
     driver->is_scanned = driver->loader.result == TORC_OK;
     if (driver->is_scanned) {
-        driver->own = driver->loader.files;
         say_damage(driver);
     }
 }
@@ -276,7 +276,7 @@ static void end_load(struct persistence_driver *driver, uint64_t now_ms)
         driver->orders.damaged_first = loader->manifest.first;
         driver->orders.damaged_last = loader->manifest.last;
     }
-    holdings_drop_files(&driver->own, &loader->unfit);
+    holdings_drop_files(&driver->loader.files, &loader->unfit);
     plan_anew(driver); /* it shows what is left */
 }
 
@@ -312,7 +312,9 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
               : plan->awaited >= 0       ? RECOVERY_WAITING
                                          : RECOVERY_STUCK,
               now_ms);
-        let_takeover_go_on(driver);
+        if (!plan->is_undecided) { /* once it is up, its files are of no use to the others */
+            let_takeover_go_on(driver);
+        }
     }
     if (driver->stage >= RECOVERY_WAITING && now_ms >= driver->say_at_ms) {
         driver->say_at_ms = now_ms + SAY_WAITING_MS;

@@ -128,6 +128,27 @@ static bool lacks_credit(struct node *node, uint64_t now_ms)
     return lacks;
 }
 
+/* Keeps those of the ready slots that the disks of their new owners have. True if there are any. */
+static bool keep_those_on_disk(struct control *control)
+{
+    struct voter_report *report = &control->report;
+    uint8_t any = 0;
+    if (!report->is_syncing && memcmp(report->ready, report->on_disk, sizeof(report->ready)) != 0) {
+        memcpy(report->syncing, report->ready, sizeof(report->ready));
+        report->is_syncing = true;
+    }
+    if (report->is_syncing && persistence_lets_move(control, &report->sync_count)) {
+        memcpy(report->on_disk, report->syncing, sizeof(report->ready));
+        report->is_syncing = false;
+        report->sync_count = 0;
+    }
+    for (size_t i = 0; i < sizeof(report->ready); i++) {
+        report->ready[i] &= report->on_disk[i];
+        any |= report->ready[i];
+    }
+    return any != 0;
+}
+
 /* Decides whether to report the slots that may move. Each view costs every node some milliseconds,
  * so slots that are ready wait a while, to move together with others. */
 static void update_moves(struct control *control, uint64_t now_ms)
@@ -149,9 +170,10 @@ static void update_moves(struct control *control, uint64_t now_ms)
     if (count.ready == 0 || report->ready_since_ms == 0) {
         report->ready_since_ms = count.ready == 0 ? 0 : now_ms;
     }
-    report->any_ready =
-        count.ready > 0 && (count.ready == count.waiting || lacks_credit(control->node, now_ms) ||
-                            now_ms >= report->ready_since_ms + BATCH_WAIT_MS);
+    report->any_ready = count.ready > 0 &&
+                        (count.ready == count.waiting || lacks_credit(control->node, now_ms) ||
+                         now_ms >= report->ready_since_ms + BATCH_WAIT_MS) &&
+                        keep_those_on_disk(control);
 }
 
 /* ---- who holds up writes? ---- */
@@ -270,4 +292,7 @@ void voter_report_view_changed(struct control *control)
     report->any_ready = false;
     report->moves_at_ms = 0;
     report->ready_since_ms = 0;
+    report->is_syncing = false;
+    report->sync_count = 0;
+    memset(report->on_disk, 0, sizeof(report->on_disk));
 }

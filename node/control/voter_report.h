@@ -30,6 +30,10 @@ struct voter_report {
     uint64_t ready_since_ms; /* since when some slots have been ready to move; 0 = none are */
     bool any_ready;          /* `ready` is reported */
     uint8_t ready[SLOT_COUNT / 8];
+    uint8_t on_disk[SLOT_COUNT / 8]; /* ready slots that the disks of their new owners have */
+    uint8_t syncing[SLOT_COUNT / 8]; /* the next such set, if `is_syncing` */
+    bool is_syncing;
+    uint64_t sync_count;               /* see persistence_lets_move */
     uint64_t watched[SLOT_COUNT / 64]; /* see view_progress_look_at */
     struct node_id slow[REPORT_SLOW_MAX];
     size_t slow_count;

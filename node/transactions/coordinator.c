@@ -37,6 +37,7 @@
 
 #define QUEUED_MS 50     /* between two checks that it still has its place in the queue */
 #define SILENCE_MS 1000  /* without an answer the transaction begins again */
+#define NO_NODE_MS 10    /* before the next attempt, if a slot had no leader */
 #define ROUNDS_AT_ONCE 2 /* that need no other node, however late the worker is */
 /* A transaction on all keys waits so long for a move of keys, whose end the client's node may have
  * seen already. Then that node is to wait (requests/moving_keys.h): here it would hold up the move.
@@ -257,6 +258,10 @@ static void begin_again(struct coordinator *self, uint64_t now_ms)
     self->votes_early = false;
     self->lost = false;
     set_stage(self, STAGE_HOME);
+    if (self->lacks_node) { /* or it would flood the other slots until a view comes */
+        self->lacks_node = false;
+        self->next_ms = now_ms + NO_NODE_MS;
+    }
 }
 
 /* Hands the request back: it was executed, or another node leads the home slot. */
@@ -409,7 +414,7 @@ static void ask_step(struct coordinator *self, struct step *step, bool is_last)
     if (!(step->command != NULL
               ? rpc_send_to_all(&self->rpcs, &rpc, step->command, self->direct != NULL)
               : rpc_send(&self->rpcs, &rpc))) {
-        self->lost = true;
+        self->lost = self->lacks_node = true;
     }
 }
 
@@ -699,7 +704,7 @@ static void go_on(struct coordinator *self, uint64_t now_ms)
     }
     if (self->stage == STAGE_HOME && !self->lost && meets_moving_keys(self)) {
         self->next_ms = now_ms + AGAIN_MS;
-    } else if (self->stage == STAGE_HOME && !self->lost) {
+    } else if (self->stage == STAGE_HOME && !self->lost && now_ms >= self->next_ms) {
         take_home(self, now_ms);
     }
     go_on_with_steps(self, now_ms);

@@ -61,6 +61,7 @@ struct coordinator {
     struct join unawaited;  /* aborts, and the RPCs of earlier attempts: only a crash matters */
     enum stage stage;
     bool lost;          /* a slot was lost, or an answer: begin again */
+    bool lacks_node;    /* because a step could not be sent */
     bool uses_all_keys; /* it has had a step on all nodes, so it holds no slot while keys move */
     bool crashed;       /* a step has crashed its node: do not begin again */
     bool votes_early;   /* votes were asked for with the last steps: it must not wait for a slot */

@@ -1,5 +1,7 @@
 #include "tests/sim/real/promises.h"
 
+#include "node/core/node.h"
+
 #include <assert.h>
 
 #define OUTAGES_MAX 64
@@ -151,6 +153,19 @@ static bool may_lack_owners(uint64_t time)
     return out >= promises.copies;
 }
 
+/* A node that has started has no keys until it is up. */
+static bool any_is_up(void)
+{
+    bool any = false;
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        const struct node *node = promises.is_down[i] ? NULL : host_at(i)->node;
+        const int self = node == NULL || node->view == NULL ? -1 : view_find(node->view, &node->id);
+        any = any || (self >= 0 && node->view->nodes[self].status == NODE_UP &&
+                      node->view->nodes[self].incarnation == node->incarnation);
+    }
+    return any;
+}
+
 void promises_node_ends(const struct host *host, bool in_order)
 {
     const bool is_off = promises.mode == PERSIST_OFF;
@@ -168,7 +183,7 @@ void promises_node_ends(const struct host *host, bool in_order)
         is_blackout = is_blackout && promises.is_down[i];
     }
     /* A slot whose last copy has crashed may not be back yet. Then the cut holds for all. */
-    if (is_blackout && promises.mode != PERSIST_ALWAYS &&
+    if (!any_is_up() && promises.mode != PERSIST_ALWAYS &&
         promises.count > promises.count_when_well) {
         add_outage(is_off);
     }

@@ -174,8 +174,8 @@ START_TEST(a_former_owner_gives_a_slot_whose_holders_have_fallen_behind)
     slot_set_put(&held[owners[1]].cuts[1].slots, SLOT, false);
     slot_set_put(&held[other].cuts[2].left_out, SLOT, true);
     expect_and_grant(WISH_RECOVERY, 5);
-    ck_assert_int_eq(load_of(other), LOAD_LAST_CUT);
-    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+    ck_assert_int_eq(load_of(other), LOAD_FORMER_BELOW_CUT);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_BELOW_CUT);
 }
 END_TEST
 
@@ -187,8 +187,8 @@ START_TEST(a_former_owner_gives_it_also_while_others_have_kept_their_memory)
     ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
     claim(other, 4);
     slot_set_put(&held[other].cuts[1].slots, SLOT, true);
-    ck_assert_int_eq(load_of(other), LOAD_LAST_CUT);
-    ck_assert_int_eq(load_of(owners[1]), LOAD_NOTHING);
+    ck_assert_int_eq(load_of(other), LOAD_FORMER);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_ALL);
     ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
 }
 END_TEST
@@ -264,6 +264,83 @@ START_TEST(a_crash_during_a_recovery_leads_to_the_same_state)
 }
 END_TEST
 
+static void claim_without_the_slot(uint64_t cut)
+{
+    claim_at_all(cut);
+    for (int node = 0; node < NODES; node++) {
+        struct held_cut *last = &held[node].cuts[held[node].cut_count - 1];
+        slot_set_put(&last->slots, SLOT, false);
+        slot_set_put(&last->left_out, SLOT, node == other);
+    }
+}
+
+static void claim_only_the_slot(int node, uint64_t cut)
+{
+    struct held_cut *added = &held[node].cuts[held[node].cut_count++];
+    added->cut = cut;
+    slot_set_put(&added->slots, SLOT, true);
+}
+
+START_TEST(a_former_owner_gives_a_slot_that_its_holders_have_never_claimed)
+{
+    held[other].in_memory = placed[other];
+    claim_only_the_slot(other, 4);
+    ck_assert_int_eq(load_of(other), LOAD_FORMER);
+    held[owners[0]].is_damaged = true; /* it may have had far more */
+    ck_assert_int_eq(load_of(other), LOAD_NOTHING);
+}
+END_TEST
+
+START_TEST(a_holder_waits_for_an_owner_that_may_have_claimed_more)
+{
+    held[other].in_memory = placed[other];
+    CHANGE_VIEW(&rig, view->nodes[owners[1]].last_up = 8);
+    take_down(owners[1]);
+    claim(owners[0], persistence_first_count(8) + 1);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+    ck_assert_int_eq(plan.awaited, owners[1]);
+    claim(owners[0], persistence_first_count(9) + 1);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_ALL);
+}
+END_TEST
+
+START_TEST(a_slot_that_has_returned_after_the_cut_loads_its_first_return)
+{
+    claim_without_the_slot(5);
+    claim_only_the_slot(owners[1], persistence_last_count(6));
+    claim_only_the_slot(owners[0], persistence_last_count(8));
+    expect_and_grant(WISH_RECOVERY, 5);
+    ck_assert_int_eq(load_of(owners[1]), LOAD_RETURN);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+}
+END_TEST
+
+START_TEST(a_node_that_serves_still_tells_what_the_cut_left_out)
+{
+    claim_without_the_slot(5);
+    expect_and_grant(WISH_RECOVERY, 5);
+    holdings_withdraw_files(&held[other], 5);
+    ck_assert_uint_eq(slot_set_count(&held[other].cuts[0].slots), 0);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_BELOW_CUT);
+}
+END_TEST
+
+START_TEST(an_orderly_stop_during_a_recovery_keeps_what_was_served)
+{
+    claim_at_all(5);
+    CHANGE_VIEW(&rig, view->epoch = 10);
+    expect_and_grant(WISH_RECOVERY, 5);
+    CHANGE_VIEW(&rig, view->nodes[other].last_up = ++view->epoch);
+    held[other].is_whole = true;
+    expect_and_grant(WISH_RECOVERY_ON, 0);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_CUT);
+    (void)load_of(other);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        ck_assert((plan.loads[slot] == LOAD_ALL) == slot_set_has(&placed[other], slot));
+    }
+}
+END_TEST
+
 START_TEST(holdings_come_back_and_no_part_of_them_passes)
 {
     static struct holdings read;
@@ -303,6 +380,11 @@ int main(void)
     tcase_add_test(tests, no_short_copy_replaces_a_whole_one_that_is_damaged);
     tcase_add_test(tests, files_without_a_cut_mean_an_empty_cluster_only_if_there_never_was_one);
     tcase_add_test(tests, a_crash_during_a_recovery_leads_to_the_same_state);
+    tcase_add_test(tests, a_former_owner_gives_a_slot_that_its_holders_have_never_claimed);
+    tcase_add_test(tests, a_holder_waits_for_an_owner_that_may_have_claimed_more);
+    tcase_add_test(tests, a_slot_that_has_returned_after_the_cut_loads_its_first_return);
+    tcase_add_test(tests, a_node_that_serves_still_tells_what_the_cut_left_out);
+    tcase_add_test(tests, an_orderly_stop_during_a_recovery_keeps_what_was_served);
     tcase_add_test(tests, holdings_come_back_and_no_part_of_them_passes);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -56,7 +56,7 @@ START_TEST(a_repeated_recovery_keeps_its_cut_and_result)
     ck_assert(!grant(&persistence, WISH_RECOVERY_AGAIN, 0, 3));
     ck_assert(grant(&persistence, WISH_RECOVERY, 77, 3));
     ck_assert(grant(&persistence, WISH_RECOVERY_AGAIN, 0, 4));
-    const struct recovery expected = {4, 77, persistence_first_count(3)};
+    const struct recovery expected = {4, 77, persistence_first_count(3), 0};
     struct persistence read;
     ck_assert_int_eq(read_back(&persistence, &read), 0);
     ck_assert_mem_eq(&read.recovery, &expected, sizeof(expected));
