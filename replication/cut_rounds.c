@@ -167,7 +167,7 @@ static bool covers_moves(const struct cut_leader *leader, const struct view *vie
         for (size_t i = 0; i < count; i++) {
             can_move = can_move && view->nodes[targets[i]].status == NODE_UP;
         }
-        if (can_move && !any_passes(leader, targets, count, test)) {
+        if (can_move && count > 0 && !any_passes(leader, targets, count, test)) {
             return false;
         }
     }

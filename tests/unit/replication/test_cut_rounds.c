@@ -164,6 +164,50 @@ START_TEST(between_snapshots_nothing_is_logged)
 }
 END_TEST
 
+START_TEST(no_cut_leaves_out_all_slots)
+{
+    CHANGE_VIEW(&rig, {
+        view->nodes[0].weight_current = view->nodes[0].weight_target = 0;
+        view->nodes[1].status = view->nodes[2].status = NODE_SYNCING;
+        view->nodes[1].last_up = view->nodes[2].last_up = 9;
+    });
+    ck_assert_int_eq(cut_rounds_leader(rig.view), -1);
+}
+END_TEST
+
+static void move_all_to_the_last_node(void)
+{
+    CHANGE_VIEW(&rig, {
+        view->changing = true;
+        view->nodes[0].weight_target = view->nodes[1].weight_target = 0;
+    });
+    news.wanted = now.counter;
+    ck_assert_int_eq(step(CUT_PERIOD_MS), CUT_PASS);
+}
+
+START_TEST(slots_do_not_move_from_good_disks_to_one_that_fails)
+{
+    move_all_to_the_last_node();
+    answer(CUT_READY, CUT_READY, CUT_FAILING);
+    ck_assert_int_eq(step(1), CUT_NEWS);
+    ck_assert_uint_eq(news.movable, 0);
+    make_durable();
+    ck_assert_uint_eq(news.movable, sent.cut);
+}
+END_TEST
+
+START_TEST(slots_move_away_from_disks_that_fail)
+{
+    move_all_to_the_last_node();
+    answer(CUT_FAILING, CUT_FAILING, CUT_READY);
+    ck_assert_int_eq(step(1), CUT_CLAIM);
+    answer(CUT_FAILING, CUT_FAILING, CUT_READY);
+    ck_assert_int_eq(step(1), CUT_NEWS);
+    ck_assert_uint_eq(news.movable, sent.cut);
+    ck_assert_uint_eq(news.durable, 0);
+}
+END_TEST
+
 START_TEST(a_message_comes_back_and_no_part_of_it_passes)
 {
     const struct cut_message message = {.kind = CUT_PASSED,
@@ -201,6 +245,9 @@ int main(void)
     tcase_add_test(tests, an_idle_cluster_writes_no_claims);
     tcase_add_test(tests, a_new_view_ends_the_round);
     tcase_add_test(tests, between_snapshots_nothing_is_logged);
+    tcase_add_test(tests, no_cut_leaves_out_all_slots);
+    tcase_add_test(tests, slots_do_not_move_from_good_disks_to_one_that_fails);
+    tcase_add_test(tests, slots_move_away_from_disks_that_fail);
     tcase_add_test(tests, a_message_comes_back_and_no_part_of_it_passes);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);

@@ -64,6 +64,19 @@ START_TEST(a_repeated_recovery_keeps_its_cut_and_result)
 }
 END_TEST
 
+START_TEST(a_recovery_goes_on_with_whole_copies_and_a_new_result)
+{
+    struct persistence persistence = {0};
+    ck_assert(grant(&persistence, WISH_MODE, PERSIST_EVERYSEC, 2));
+    ck_assert(grant(&persistence, WISH_RECOVERY, RECOVER_WHOLE, 3));
+    ck_assert(grant(&persistence, WISH_RECOVERY_ON, 0, 6));
+    const struct recovery expected = {6, persistence_first_count(3), persistence_first_count(6), 3};
+    struct persistence read;
+    ck_assert_int_eq(read_back(&persistence, &read), 0);
+    ck_assert_mem_eq(&read.recovery, &expected, sizeof(expected));
+}
+END_TEST
+
 START_TEST(what_is_not_lawful_is_not_read)
 {
     const struct persistence wrong[] = {
@@ -87,6 +100,7 @@ int main(void)
     tcase_add_test(tests, files_stay_valid_until_it_is_switched_off);
     tcase_add_test(tests, a_pinned_mode_ignores_the_option);
     tcase_add_test(tests, a_repeated_recovery_keeps_its_cut_and_result);
+    tcase_add_test(tests, a_recovery_goes_on_with_whole_copies_and_a_new_result);
     tcase_add_test(tests, what_is_not_lawful_is_not_read);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
