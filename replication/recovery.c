@@ -134,6 +134,7 @@ struct survey {
     const struct holdings *const *all;
     int self;
     bool accepts_loss;
+    bool has_damage;          /* any node */
     struct slot_set left_out; /* of the cut of the view's recovery */
 };
 
@@ -148,7 +149,8 @@ struct slot_facts {
     bool is_decided;                        /* the view's recovery holds for it */
     bool whole, on_file, restored, damaged; /* of any holder */
     bool has_witness;                       /* a holder whose files show its last cut */
-    bool was_whole; /* at a holder, but for damage. Any other copy may lack what that one had */
+    bool has_newcomer; /* a holder that has not claimed it, so any node may have the last cut */
+    bool was_whole;    /* at a holder, but for damage. Any other copy may lack what that one had */
 };
 
 static bool is_whole_at(const struct holdings *holdings, uint16_t slot)
@@ -206,6 +208,7 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
         facts.was_whole = facts.was_whole || (holder->is_whole && holder->is_damaged);
         const uint64_t claimed = last_claim(holder, slot);
         facts.last_claim = claimed > facts.last_claim ? claimed : facts.last_claim;
+        facts.has_newcomer = facts.has_newcomer || claimed == 0;
     }
     if (facts.holder_count > 0 && facts.absent < 0 && !facts.whole && !facts.restored) {
         facts.absent = find_absent_owner(survey, &facts);
@@ -466,7 +469,7 @@ struct census {
     bool any_decided; /* the same */
     bool any, all_whole, has_witness;
     struct slot_set held;    /* they have holders */
-    struct slot_set damaged; /* the files of one of those are */
+    struct slot_set damaged; /* the files that should have their last cut may be */
 };
 
 static struct census take_census(const struct survey *survey, struct recovery_plan *plan)
@@ -483,7 +486,8 @@ static struct census take_census(const struct survey *survey, struct recovery_pl
         census.has_witness = census.has_witness || facts.has_witness;
         census.all_whole =
             census.all_whole && (facts.whole || facts.was_whole || facts.holder_count == 0);
-        slot_set_put(&census.damaged, slot, facts.damaged);
+        slot_set_put(&census.damaged, slot,
+                     facts.damaged || (facts.has_newcomer && survey->has_damage));
         slot_set_put(&census.held, slot, facts.holder_count > 0);
         if (facts.absent >= 0) {
             wait_for_holder(&facts, plan);
@@ -532,6 +536,7 @@ void recovery_plan(const struct view *view, int self, const struct holdings *con
     for (size_t i = 0; i < view->node_count; i++) {
         const struct held_cut *held = find_cut(all[i], view->persistence.recovery.cut);
         survey.accepts_loss = survey.accepts_loss || (all[i] != NULL && all[i]->accepts_loss);
+        survey.has_damage = survey.has_damage || (all[i] != NULL && all[i]->is_damaged);
         if (held != NULL) {
             slot_set_join(&survey.left_out, &held->left_out);
         }

@@ -330,7 +330,7 @@ START_TEST(an_orderly_stop_during_a_recovery_keeps_what_was_served)
     claim_at_all(5);
     CHANGE_VIEW(&rig, view->epoch = 10);
     expect_and_grant(WISH_RECOVERY, 5);
-    CHANGE_VIEW(&rig, view->nodes[other].last_up = ++view->epoch);
+    CHANGE_VIEW(&rig, (view->nodes[other].last_up = 12, view->epoch = 13));
     held[other].is_whole = true;
     expect_and_grant(WISH_RECOVERY_ON, 0);
     ck_assert_int_eq(load_of(owners[0]), LOAD_CUT);
@@ -338,6 +338,21 @@ START_TEST(an_orderly_stop_during_a_recovery_keeps_what_was_served)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         ck_assert((plan.loads[slot] == LOAD_ALL) == slot_set_has(&placed[other], slot));
     }
+}
+END_TEST
+
+START_TEST(damage_at_a_former_owner_does_not_lead_to_an_earlier_cut)
+{
+    claim_at_all(5);
+    claim(owners[0], 6);
+    claim(owners[1], 6);
+    for (int node = 0; node < NODES; node++) {
+        slot_set_put(&held[node].cuts[0].slots, SLOT, node == owners[0]);
+        slot_set_put(&held[node].cuts[1].slots, SLOT, false);
+    }
+    held[other].is_damaged = true;
+    expect_no_wish();
+    ck_assert(slot_set_has(&plan.stuck, SLOT));
 }
 END_TEST
 
@@ -385,6 +400,7 @@ int main(void)
     tcase_add_test(tests, a_slot_that_has_returned_after_the_cut_loads_its_first_return);
     tcase_add_test(tests, a_node_that_serves_still_tells_what_the_cut_left_out);
     tcase_add_test(tests, an_orderly_stop_during_a_recovery_keeps_what_was_served);
+    tcase_add_test(tests, damage_at_a_former_owner_does_not_lead_to_an_earlier_cut);
     tcase_add_test(tests, holdings_come_back_and_no_part_of_them_passes);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
