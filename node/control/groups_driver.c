@@ -203,8 +203,12 @@ static bool past_is_due(const struct control *control, const struct key_groups *
 static bool has_ended_step(struct control *control, const struct key_groups *groups,
                            enum key_groups_failure *failure)
 {
-    return node_has_ended_group_step(control->node, groups, failure) &&
-           persistence_has_saved(control, &control->groups.ended_count);
+    if (node_must_clean_again(control->node, groups) ||
+        !node_has_ended_group_step(control->node, groups, failure)) {
+        control->groups.ended_count = 0;
+        return false;
+    }
+    return persistence_has_saved(control, &control->groups.ended_count);
 }
 
 /* A helper may have read any version since its task began. */

@@ -572,6 +572,7 @@ static void find_slots(struct persistence_driver *driver)
         driver->is_spare = driver->is_spare && (!owns || count > 1);
         driver->left_out_epoch = is_served ? driver->left_out_epoch : view->epoch;
     }
+    atomic_store(&driver->node->disk.left_out_epoch, driver->left_out_epoch);
 }
 
 /* A node that has served without `always` goes on acknowledging while it writes its copies: the

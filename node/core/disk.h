@@ -42,6 +42,7 @@ struct disk {
     _Atomic bool gates;          /* --persist always: replies and acknowledgements wait for syncs */
     _Atomic bool refuses_writes; /* the same, and the disk fails */
     _Atomic bool is_recovering;  /* no slot is taken over, since files may be about to bring it */
+    _Atomic uint64_t left_out_epoch; /* the last in which a slot had no owner up */
     _Atomic bool wants_kick;
     _Atomic bool skips_last_snapshot; /* SHUTDOWN NOSAVE, or a second signal */
     _Atomic(struct task *) job;       /* for worker 0 to pass to a helper */

@@ -119,6 +119,12 @@ void node_end_group_step(struct node *node, const struct key_groups *groups,
     node_wake_control(node);
 }
 
+bool node_must_clean_again(const struct node *node, const struct key_groups *groups)
+{
+    return groups->step == GROUPS_CLEAN && atomic_load(&node->mover_epoch) != 0 &&
+           atomic_load(&node->disk.left_out_epoch) >= atomic_load(&node->mover_epoch);
+}
+
 bool node_has_ended_group_step(const struct node *node, const struct key_groups *groups,
                                enum key_groups_failure *failure)
 {

@@ -165,6 +165,7 @@ struct node {
     _Atomic(const struct key_groups *) groups;
     struct buf groups_kept;          /* of pointers, each retained; control thread */
     _Atomic uint64_t group_step_end; /* see node_end_group_step */
+    _Atomic uint64_t mover_epoch;    /* of the view in which the mover has begun its step */
 
     /* gossip_lock: the control thread runs gossip, workers read its members */
     pthread_mutex_t gossip_lock;
@@ -341,6 +342,8 @@ void node_end_group_step(struct node *node, const struct key_groups *groups,
                          enum key_groups_failure failure);
 bool node_has_ended_group_step(const struct node *node, const struct key_groups *groups,
                                enum key_groups_failure *failure);
+/* True if a slot may have come back from files since the mover began to delete the old keys. */
+bool node_must_clean_again(const struct node *node, const struct key_groups *groups);
 
 /* The settings of the cluster that are in force at this node, retained: the caller releases them.
  * NULL while there are none. Any thread. */

@@ -264,14 +264,25 @@ static bool is_needed(const struct worker *worker)
            view_is_primary(worker->view, key_groups_moving(groups)->slot, &worker->node->id);
 }
 
+static bool must_begin_again(const struct worker *worker)
+{
+    return node_must_clean_again(worker->node, worker->groups.now) &&
+           worker->view_epoch > atomic_load(&worker->node->disk.left_out_epoch);
+}
+
 void mover_tick(struct worker *worker, uint64_t now_ms)
 {
     struct mover *self = worker->groups.mover;
     const bool needed = is_needed(worker);
-    if (self != NULL && (!needed || self->groups != worker->groups.now)) {
+    if (self != NULL &&
+        (!needed || self->groups != worker->groups.now || must_begin_again(worker))) {
         mover_destroy(worker);
     }
     if (needed && worker->groups.mover == NULL) {
+        if (worker->groups.now->step == GROUPS_CLEAN) {
+            atomic_store(&worker->node->group_step_end, 0); /* first: see has_ended_step */
+            atomic_store(&worker->node->mover_epoch, worker->view_epoch);
+        }
         worker->groups.mover = create(worker, now_ms);
     }
     self = worker->groups.mover;
