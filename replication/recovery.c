@@ -579,9 +579,12 @@ static struct disk_target first_return_of(const struct disk_index *index, uint16
 {
     for (size_t i = 0; i < index->claim_count; i++) {
         const uint64_t cut = index->claims[i].claim.cut;
-        if (cut > above && persistence_is_last_count(cut) &&
-            disk_index_needs(index, slot, disk_index_cut(index, slot, cut)) != 0) {
-            return disk_index_cut(index, slot, cut);
+        if (cut <= above || !persistence_is_last_count(cut)) {
+            continue;
+        }
+        const struct disk_target target = disk_index_cut(index, slot, cut);
+        if (disk_index_needs(index, slot, target) != 0) {
+            return target;
         }
     }
     return (struct disk_target){0};

@@ -80,26 +80,27 @@ void cuts_driver_want(struct persistence_driver *driver, uint64_t count, bool re
     }
 }
 
-static bool awaits(struct persistence_driver *driver, uint64_t *count, uint64_t reached)
+/* The first call asks for a cut. True once `reached` has passed it. */
+static bool has_passed(struct persistence_driver *driver, uint64_t *count, uint64_t reached)
 {
     if (*count == 0) {
         *count = cuts_now(&driver->node->cuts);
         cuts_driver_want(driver, *count, false);
     }
-    return reached <= *count;
+    return reached > *count;
 }
 
 bool persistence_has_saved(struct control *control, uint64_t *count)
 {
     struct persistence_driver *driver = control->persistence;
-    return mode_of(driver) == PERSIST_OFF || !awaits(driver, count, driver->news.saved);
+    return mode_of(driver) == PERSIST_OFF || has_passed(driver, count, driver->news.saved);
 }
 
 bool persistence_lets_move(struct control *control, uint64_t *count)
 {
     struct persistence_driver *driver = control->persistence;
     return mode_of(driver) == PERSIST_OFF || mode_of(driver) == PERSIST_ALWAYS ||
-           !awaits(driver, count, driver->news.movable);
+           has_passed(driver, count, driver->news.movable);
 }
 
 /* ---- passing a cut ---- */

@@ -294,12 +294,12 @@ bool persistence_may_complete(struct control *control)
         give_orders(driver);
         ev_async_send(control->loop, &driver->wake);
     }
-    /* What it has loaded and was sent must replace its older chains, unless it can write nothing.
-     */
-    const bool is_synced = driver->report.synced >= driver->complete_position;
     if (driver->report.promise != driver->orders.promise.number) {
         return false; /* the manifest is about to change */
     }
+    /* What it has loaded and was sent must replace its older chains, unless it can write nothing.
+     */
+    const bool is_synced = driver->report.synced >= driver->complete_position;
     const bool may = mode_of(driver) == PERSIST_ALWAYS
                          ? is_synced && persistence_is_established(driver)
                          : driver->report.manifest.whole != WHOLE_BY_STOP &&
