@@ -158,7 +158,7 @@ static bool any_is_up(void)
 {
     bool any = false;
     for (unsigned i = 0; i < scenario.node_count; i++) {
-        const struct node *node = promises.is_down[i] ? NULL : host_at(i)->node;
+        const struct node *node = host_runs(host_at(i)) ? host_at(i)->node : NULL;
         const int self = node == NULL || node->view == NULL ? -1 : view_find(node->view, &node->id);
         any = any || (self >= 0 && node->view->nodes[self].status == NODE_UP &&
                       node->view->nodes[self].incarnation == node->incarnation);
