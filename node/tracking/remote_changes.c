@@ -53,6 +53,10 @@ static void invalidate_all(struct remote_changes *changes)
 static void on_invalidation(struct link *link, const struct frame *frame)
 {
     struct remote_changes *changes = link->context;
+    /* The links stay until the next tick. Their reports must not spoil the reads of others. */
+    if (changes->worker->tracking.bcast_clients == 0) {
+        return;
+    }
     if (frame->slot == FRAME_NO_SLOT) {
         invalidate_all(changes);
         return;
