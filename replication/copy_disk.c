@@ -150,6 +150,11 @@ void copy_end_load(struct copy *copy, const struct copy_host *host, bool is_whol
     }
 }
 
+void copy_offer_memory(struct copy *copy)
+{
+    copy->restored_epoch = copy->complete ? copy->epoch : 0;
+}
+
 /* ---- views ---- */
 
 /* A copy from files is an ordinary one once the slot has been served, and void if a recovery has

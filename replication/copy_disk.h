@@ -24,6 +24,8 @@ void copy_begin_load(struct copy *copy, const struct copy_host *host);
 bool copy_load(struct copy *copy, const struct copy_host *host, const struct op *op) TORC_MUST_USE;
 /* The copy is complete from now on, or if not `is_whole`, empty again. */
 void copy_end_load(struct copy *copy, const struct copy_host *host, bool is_whole);
+/* A complete copy in memory counts as if it had been loaded just now. */
+void copy_offer_memory(struct copy *copy);
 
 /* For a node that serves no more: undoes what a transaction has changed without a decision. */
 void copy_stop_for_good(struct copy *copy, const struct copy_host *host);

@@ -63,18 +63,13 @@ int cut_message_decode(struct bytes input, struct cut_message *out)
         all.numbers[i] = read_u64(&reader);
     }
     out->news = all.news;
-    const bool is_lawful = out->kind >= CUT_PASS && out->kind <= CUT_NEWS &&
+    const bool is_lawful = out->kind >= CUT_PASS && out->kind <= CUT_POLLED &&
                            out->state <= CUT_FAILING && out->cut < CUT_MAX &&
                            out->counter < CUT_MAX;
     return is_lawful ? reader_finish(&reader) : TORC_ECORRUPT;
 }
 
 /* ---- leading ---- */
-
-static bool is_served(const struct view *view, uint16_t slot)
-{
-    return view_slot_last_up(view, slot) == UINT64_MAX;
-}
 
 /* During a recovery there are none: a durable cut would let nodes delete what others still need.
  * Nor before it: a cut that leaves out all slots would hide the last real one. */
@@ -83,7 +78,7 @@ int cut_rounds_leader(const struct view *view)
     bool any = false;
     for (uint32_t slot = 0; slot < SLOT_COUNT && !any && persistence_is_on(&view->persistence);
          slot++) {
-        any = is_served(view, (uint16_t)slot);
+        any = view_slot_is_served(view, (uint16_t)slot);
     }
     for (size_t i = 0; i < view->node_count && any; i++) {
         if (view->nodes[i].status == NODE_UP) {
@@ -162,7 +157,7 @@ static bool covers_moves(const struct cut_leader *leader, const struct view *vie
         uint16_t targets[COPIES_MAX];
         const size_t count = view_owners_target(view, (uint16_t)slot, targets);
         bool can_move =
-            !view_slot_moved(view, (uint16_t)slot) && is_served(view, (uint16_t)slot) &&
+            !view_slot_moved(view, (uint16_t)slot) && view_slot_is_served(view, (uint16_t)slot) &&
             any_passes(leader, owners, view_owners(view, (uint16_t)slot, owners), may_get_ready);
         for (size_t i = 0; i < count; i++) {
             can_move = can_move && view->nodes[targets[i]].status == NODE_UP;
@@ -181,7 +176,7 @@ static bool covers(const struct cut_leader *leader, const struct view *view, sta
     for (uint32_t slot = 0; slot < SLOT_COUNT && !all; slot++) {
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners(view, (uint16_t)slot, owners);
-        if (is_served(view, (uint16_t)slot) && !any_passes(leader, owners, count, test)) {
+        if (view_slot_is_served(view, (uint16_t)slot) && !any_passes(leader, owners, count, test)) {
             return false;
         }
     }
@@ -336,5 +331,43 @@ bool cut_leader_step(struct cut_leader *leader, const struct view *view,
     if (leader->round.kind == CUT_NEWS) {
         leader->round.kind = 0;
     }
+    return true;
+}
+
+/* ---- polls ---- */
+
+uint64_t cut_poll_want(struct cut_poll *poll)
+{
+    poll->wanted = poll->begun + 1;
+    return poll->wanted;
+}
+
+void cut_poll_receive(struct cut_poll *poll, size_t node, const struct cut_message *answer)
+{
+    if (answer->epoch == poll->epoch && answer->cut == poll->begun) {
+        poll->has_answered[node] = true;
+    }
+}
+
+bool cut_poll_step(struct cut_poll *poll, const struct view *view, uint64_t now_ms,
+                   struct cut_message *out)
+{
+    bool all = poll->done < poll->begun && poll->epoch == view->epoch;
+    for (size_t i = 0; i < view->node_count && all; i++) {
+        all = view->nodes[i].status == NODE_DOWN || poll->has_answered[i];
+    }
+    poll->done = all ? poll->begun : poll->done;
+    if (poll->done >= poll->wanted) {
+        return false;
+    }
+    if (poll->done == poll->begun || poll->epoch != view->epoch) {
+        poll->begun++;
+        poll->epoch = view->epoch;
+        memset(poll->has_answered, 0, sizeof(poll->has_answered));
+    } else if (now_ms < poll->repeat_ms) {
+        return false;
+    }
+    poll->repeat_ms = now_ms + REPEAT_MS;
+    *out = (struct cut_message){.kind = CUT_POLL, .epoch = view->epoch, .cut = poll->begun};
     return true;
 }

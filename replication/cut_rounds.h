@@ -48,6 +48,8 @@ enum cut_message_kind {
     CUT_CLAIM = 3,
     CUT_CLAIMED = 4,
     CUT_NEWS = 5,
+    CUT_POLL = 6, /* any node asks for the others' counters; `cut` is its number for that */
+    CUT_POLLED = 7,
 };
 
 enum cut_state {
@@ -99,5 +101,21 @@ void cut_leader_receive(struct cut_leader *leader, size_t node, const struct cut
  * this one included. */
 bool cut_leader_step(struct cut_leader *leader, const struct view *view,
                      const struct cut_clock *clock, struct cut_news *news, struct cut_message *out);
+
+/* A node's counter may lag behind that of a write which another node has acknowledged. So whoever
+ * waits for a cut with all earlier writes first hears from every node, under one view. */
+struct cut_poll {
+    uint64_t wanted, begun, done; /* numbers of polls */
+    uint64_t epoch, repeat_ms;
+    bool has_answered[NODES_MAX]; /* by view->nodes */
+};
+
+/* Asks for a poll that begins after this call. It is over when `done` has reached the result. */
+uint64_t cut_poll_want(struct cut_poll *poll);
+/* An answer of view->nodes[node]. */
+void cut_poll_receive(struct cut_poll *poll, size_t node, const struct cut_message *answer);
+/* As cut_leader_step. */
+bool cut_poll_step(struct cut_poll *poll, const struct view *view, uint64_t now_ms,
+                   struct cut_message *out);
 
 #endif

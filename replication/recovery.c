@@ -93,6 +93,7 @@ void holdings_encode(const struct holdings *holdings, struct buf *out)
     write_set(out, &holdings->in_memory, &no_slots);
     write_set(out, &holdings->restored, &no_slots);
     write_set(out, &holdings->on_file, &no_slots);
+    write_u64(out, holdings->running_claim);
     write_u8(out, (uint8_t)holdings->cut_count);
     for (size_t i = 0; i < holdings->cut_count; i++) {
         const struct held_cut *held = &holdings->cuts[i];
@@ -114,6 +115,7 @@ int holdings_decode(struct bytes input, struct holdings *out)
     read_set(&reader, &out->in_memory, &no_slots);
     read_set(&reader, &out->restored, &no_slots);
     read_set(&reader, &out->on_file, &no_slots);
+    out->running_claim = read_u64(&reader);
     out->cut_count = read_u8(&reader);
     if (out->cut_count > DISK_CLAIMS_KEPT) {
         return TORC_ECORRUPT;
@@ -255,6 +257,19 @@ static enum load_kind do_without(const struct survey *survey, const struct slot_
     return LOAD_NOTHING;
 }
 
+/* As last_claim. A node that runs on does not read its files, but its memory has all of them. */
+static uint64_t best_claim(const struct survey *survey, const struct slot_facts *facts, int node)
+{
+    const struct holdings *holdings = survey->all[node];
+    const bool has_copy = holdings != NULL && (slot_set_has(&holdings->in_memory, facts->slot) ||
+                                               slot_set_has(&holdings->restored, facts->slot));
+    if (has_copy && holdings->running_claim != 0 && !facts->is_decided &&
+        survey->view->nodes[node].status == NODE_SYNCING) {
+        return holdings->running_claim;
+    }
+    return last_claim(holdings, facts->slot);
+}
+
 /* The holders' files may have fallen behind while another owner made cuts durable, and then left.
  * Returns that node; -1 = none. Damaged files do not tell how far they went. */
 static int find_better_former_owner(const struct survey *survey, const struct slot_facts *facts)
@@ -266,8 +281,7 @@ static int find_better_former_owner(const struct survey *survey, const struct sl
         return -1;
     }
     for (int node = 0; node < (int)survey->view->node_count; node++) {
-        const uint64_t cut =
-            survey->view->nodes[node].lost ? 0 : last_claim(survey->all[node], facts->slot);
+        const uint64_t cut = survey->view->nodes[node].lost ? 0 : best_claim(survey, facts, node);
         former = cut > best ? node : former;
         best = cut > best ? cut : best;
     }
@@ -285,7 +299,7 @@ static enum load_kind plan_undecided(const struct survey *survey, const struct s
     }
     const int former = find_better_former_owner(survey, facts);
     if (former == survey->self) {
-        return LOAD_FORMER;
+        return own->running_claim != 0 ? LOAD_MEMORY : LOAD_FORMER;
     }
     if (facts->absent < 0 &&
         (former >= 0 || facts->restored || (facts->on_file && !facts->was_whole))) {
@@ -477,7 +491,8 @@ static struct census take_census(const struct survey *survey, struct recovery_pl
     struct census census = {.all_whole = true};
     for (uint32_t slot = 0; slot < SLOT_COUNT && !census.any_kept; slot++) {
         const struct slot_facts facts = look_at(survey, (uint16_t)slot);
-        census.any_kept = facts.is_kept;
+        const int former = find_better_former_owner(survey, &facts);
+        census.any_kept = facts.is_kept || (former >= 0 && survey->all[former]->running_claim != 0);
         census.any_decided = census.any_decided || facts.is_decided;
         if (facts.is_decided) {
             continue;
@@ -597,6 +612,7 @@ struct disk_target recovery_target(const struct recovery *recovery, const struct
     struct disk_target second = {0};
     switch (kind) {
     case LOAD_NOTHING:
+    case LOAD_MEMORY:
     case LOAD_EMPTY: return first;
     case LOAD_RESULT: return disk_index_cut(index, slot, recovery->result);
     case LOAD_CUT: return disk_index_cut(index, slot, recovery->cut);

@@ -8,6 +8,9 @@
  *      none has                        a view decides: the whole copies, if every slot has one;
  *                                      else the highest cut that every slot is claimed for
  *
+ * A former owner that has claimed a later cut than the holders adds its copy to theirs: from its
+ * files, or from its memory if it was only cut off.
+ *
  * Where that is not possible the slot waits: for a holder, or for the operator to accept a loss.
  *
  * A cut leaves out the slots that have no owner up. A node with which such slots *return* claims
@@ -34,6 +37,7 @@ struct holdings {
     struct slot_set in_memory; /* complete copies, apart from the next */
     struct slot_set restored;  /* from files, and not served since */
     struct slot_set on_file;
+    uint64_t running_claim; /* of a node that serves: the last cut that it has claimed */
     size_t cut_count;
     struct held_cut cuts[DISK_CLAIMS_KEPT];
 };
@@ -55,6 +59,7 @@ enum load_kind {
     LOAD_RETURN,    /* the same, but it has returned since: what it had then */
     LOAD_FORMER,    /* at a former owner: all that it had of the slot */
     LOAD_FORMER_BELOW_CUT,
+    LOAD_MEMORY,       /* a former owner that has run on offers the copy that it has */
     LOAD_WHOLE_RETURN, /* in place of a whole copy that has been served since */
     LOAD_ALL,
     LOAD_SALVAGE, /* all before the damage; or an empty copy */

@@ -139,7 +139,7 @@ bool absent_has_last_files(const struct view *view, size_t index)
 {
     for (uint32_t slot = 0; slot < SLOT_COUNT && persistence_is_on(&view->persistence); slot++) {
         uint16_t holders[COPIES_MAX];
-        size_t count = view_slot_last_up(view, (uint16_t)slot) == UINT64_MAX
+        size_t count = view_slot_is_served(view, (uint16_t)slot)
                            ? 0
                            : view_last_holders(view, (uint16_t)slot, holders);
         for (; count > 0; count--) {

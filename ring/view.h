@@ -204,6 +204,10 @@ size_t view_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_
 size_t view_last_holders(const struct view *view, uint16_t slot, uint16_t out[COPIES_MAX]);
 /* The last epoch in which the slot had an owner that was up; UINT64_MAX if it has one now. */
 uint64_t view_slot_last_up(const struct view *view, uint16_t slot);
+static inline bool view_slot_is_served(const struct view *view, uint16_t slot)
+{
+    return view_slot_last_up(view, slot) == UINT64_MAX;
+}
 /* The learners: nodes to which the primary must send the slot, because they are syncing, or because
  * the target ring places the slot there and it has not moved yet. */
 #define VIEW_LEARNERS_MAX (2 * COPIES_MAX)

@@ -20,6 +20,15 @@ static void send_to(struct persistence_driver *driver, size_t node, struct cut_m
     buf_deinit(&bytes);
 }
 
+static void send_to_all(struct persistence_driver *driver, struct cut_message message)
+{
+    for (size_t i = 0; i < driver->view->node_count; i++) {
+        if (driver->view->nodes[i].status != NODE_DOWN) {
+            send_to(driver, i, message);
+        }
+    }
+}
+
 static void answer(struct persistence_driver *driver, enum cut_state state)
 {
     const struct cut_message *asked = &driver->part.asked;
@@ -54,6 +63,15 @@ void cuts_driver_receive(struct persistence_driver *driver, size_t sender, struc
     if (message.epoch != driver->view->epoch || message.kind == CUT_NEWS) {
         return;
     }
+    if (message.kind == CUT_POLL) {
+        message.kind = CUT_POLLED;
+        send_to(driver, sender, message);
+        return;
+    }
+    if (message.kind == CUT_POLLED) {
+        cut_poll_receive(&driver->poll, sender, &message);
+        return;
+    }
     if (message.kind == CUT_PASSED || message.kind == CUT_CLAIMED) {
         cut_leader_receive(&driver->leading, sender, &message);
         return;
@@ -78,6 +96,16 @@ void cuts_driver_want(struct persistence_driver *driver, uint64_t count, bool re
     if (driver->leader >= 0) {
         send_to(driver, (size_t)driver->leader, (struct cut_message){.kind = CUT_NEWS});
     }
+}
+
+bool cuts_driver_has_polled(struct persistence_driver *driver, uint64_t *poll, uint64_t now_ms)
+{
+    struct cut_message message;
+    *poll = *poll != 0 ? *poll : cut_poll_want(&driver->poll);
+    if (cut_poll_step(&driver->poll, driver->view, now_ms, &message)) {
+        send_to_all(driver, message);
+    }
+    return driver->poll.done >= *poll;
 }
 
 /* The first call asks for a cut. True once `reached` has passed it. */
@@ -311,11 +339,8 @@ static void lead(struct persistence_driver *driver, uint64_t now_ms)
         .counter = cuts_now(&driver->node->cuts),
         .snapshot_every_ms = (uint64_t)atomic_load(&driver->node->config.snapshot_every_s) * 1000};
     struct cut_message message;
-    const bool sends = cut_leader_step(&driver->leading, view, &clock, &driver->news, &message);
-    for (size_t i = 0; i < view->node_count && sends; i++) {
-        if (view->nodes[i].status != NODE_DOWN) {
-            send_to(driver, i, message);
-        }
+    if (cut_leader_step(&driver->leading, view, &clock, &driver->news, &message)) {
+        send_to_all(driver, message);
     }
     if (!view->persistence.has_cut &&
         driver->news.durable >= persistence_first_count(view->persistence.on_epoch)) {

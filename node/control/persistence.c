@@ -562,7 +562,7 @@ static void find_slots(struct persistence_driver *driver)
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owners[COPIES_MAX];
         const size_t count = view_owners(view, (uint16_t)slot, owners);
-        const bool is_served = count > 0 && view->nodes[owners[0]].status == NODE_UP;
+        const bool is_served = view_slot_is_served(view, (uint16_t)slot);
         bool owns = false;
         for (size_t i = 0; i < count && is_served; i++) {
             owns = owns || owners[i] == driver->self;

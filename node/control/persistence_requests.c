@@ -15,6 +15,7 @@
 #define IS_OFF_ERROR                                                                               \
     "ERR persistence is off: switch it on with CONFIG SET persist, or with --persist"
 #define LEFT_OUT_ERROR "CLUSTERDOWN some slots have no node that is up; the others are "
+#define NO_CONTACT_ERROR "UNCERTAIN the keys may not be on disk: this node is not serving"
 
 enum request_kind {
     REQUEST_SAVE,
@@ -30,7 +31,8 @@ struct persist_request {
     struct persist_request *next;
     struct async_reply *reply; /* NULL = the handler has replied */
     enum request_kind kind;
-    uint64_t count;        /* what came before it is not above this */
+    uint64_t poll;         /* see cuts_driver_has_polled */
+    uint64_t count;        /* what came before it is not above this; 0 = not known yet */
     uint64_t until_ms;     /* REQUEST_WAIT: its timeout; else see CONTACT_LIMIT_MS */
     uint64_t cut_until_ms; /* see awaits_last_cut */
     bool has_begun;
@@ -51,7 +53,6 @@ static bool post(struct call *call, struct persist_request wanted)
         return true;
     }
     *request = wanted;
-    request->count = cuts_now(&node->cuts);
     request->reply = async_reply_begin(call);
     const bool replies = request->reply != NULL;
     if (!replies && wanted.kind != REQUEST_BGSAVE && wanted.kind != REQUEST_REWRITE) {
@@ -192,6 +193,15 @@ static bool is_out_of_contact(const struct persistence_driver *driver,
     return now_ms > request->until_ms;
 }
 
+static bool knows_count(struct persistence_driver *driver, struct persist_request *request,
+                        uint64_t now_ms)
+{
+    if (request->count == 0 && cuts_driver_has_polled(driver, &request->poll, now_ms)) {
+        request->count = cuts_now(&driver->node->cuts);
+    }
+    return request->count != 0;
+}
+
 static bool await_cut(struct persistence_driver *driver, struct persist_request *request,
                       uint64_t reached, struct reply_writer *writer, uint64_t now_ms)
 {
@@ -206,8 +216,7 @@ static bool await_cut(struct persistence_driver *driver, struct persist_request 
         return refuse(writer, "MISCONF some slots are only on nodes that cannot write to their "
                               "disks: see torc-ring status");
     }
-    return is_out_of_contact(driver, request, now_ms) &&
-           refuse(writer, "UNCERTAIN the keys may not be on disk: this node is not serving");
+    return is_out_of_contact(driver, request, now_ms) && refuse(writer, NO_CONTACT_ERROR);
 }
 
 static bool step_save(struct persistence_driver *driver, struct persist_request *request,
@@ -255,14 +264,18 @@ static bool step_wait(struct persistence_driver *driver, struct persist_request 
     const bool was_synced =
         mode_of(driver) == PERSIST_ALWAYS && driver->node->config.acks != ACKS_PRIMARY &&
         news->everywhere >= persistence_first_count(driver->view->persistence.mode_epoch);
-    const bool everywhere = was_synced || of_all_slots(driver, news->everywhere) > request->count;
-    const bool local = everywhere || of_all_slots(driver, news->covered) > request->count;
-    if (everywhere || now_ms >= request->until_ms || mode_of(driver) <= PERSIST_SNAPSHOT ||
+    const bool has_log = mode_of(driver) > PERSIST_SNAPSHOT;
+    const bool is_known = !was_synced && has_log && knows_count(driver, request, now_ms);
+    const bool everywhere =
+        was_synced || (is_known && of_all_slots(driver, news->everywhere) > request->count);
+    const bool local =
+        everywhere || (is_known && of_all_slots(driver, news->covered) > request->count);
+    if (everywhere || now_ms >= request->until_ms || !has_log ||
         (request->replicas == 0 && (local || request->local == 0))) {
         reply_counts(writer, local, everywhere ? count_replicas(driver->view) : 0);
         return true;
     }
-    if (!request->has_begun) {
+    if (is_known && !request->has_begun) {
         request->has_begun = true;
         cuts_driver_want(driver, request->count, false);
     }
@@ -280,9 +293,12 @@ static bool awaits_last_cut(struct persistence_driver *driver, struct persist_re
     }
     if (request->cut_until_ms == 0) {
         request->cut_until_ms = now_ms + LAST_CUT_LIMIT_MS;
+    }
+    if (request->count == 0 && knows_count(driver, request, now_ms)) {
         cuts_driver_want(driver, request->count, false);
     }
-    return driver->news.covered <= request->count && now_ms < request->cut_until_ms;
+    return (request->count == 0 || driver->news.covered <= request->count) &&
+           now_ms < request->cut_until_ms;
 }
 
 static bool step_mode(struct persistence_driver *driver, struct persist_request *request,
@@ -330,11 +346,12 @@ static bool step(struct persistence_driver *driver, struct persist_request *requ
     if (mode_of(driver) == PERSIST_OFF) {
         return refuse(writer, IS_OFF_ERROR);
     }
-    if (request->kind == REQUEST_SAVE) {
-        return step_save(driver, request, writer, now_ms);
-    }
     if (request->kind != REQUEST_ACCEPT_LOSS) {
-        return step_background(driver, request, writer);
+        if (!knows_count(driver, request, now_ms)) {
+            return is_out_of_contact(driver, request, now_ms) && refuse(writer, NO_CONTACT_ERROR);
+        }
+        return request->kind == REQUEST_SAVE ? step_save(driver, request, writer, now_ms)
+                                             : step_background(driver, request, writer);
     }
     if (driver->stage != RECOVERY_STUCK) {
         return refuse(

@@ -76,6 +76,7 @@ struct persistence_driver {
     /* cuts_driver.c */
     struct cut_news news;
     struct cut_leader leading;
+    struct cut_poll poll;
     struct cut_part part;
     struct own_claim unsynced, claimed;
 
@@ -131,6 +132,9 @@ void cuts_driver_follow_view(struct persistence_driver *driver);
 void cuts_driver_receive(struct persistence_driver *driver, size_t sender, struct bytes content);
 /* True while it has to look again soon, as for the other ticks. */
 bool cuts_driver_tick(struct persistence_driver *driver, uint64_t now_ms);
+/* True once this node's counter has reached that of every write that was acknowledged before the
+ * first call, in which *poll is 0. */
+bool cuts_driver_has_polled(struct persistence_driver *driver, uint64_t *poll, uint64_t now_ms);
 /* Asks for a cut above that count, and with `rewrites` for a new generation. */
 void cuts_driver_want(struct persistence_driver *driver, uint64_t count, bool rewrites);
 /* The node is about to be up: claims the slots that return with it (replication/recovery.h). */

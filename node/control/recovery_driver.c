@@ -41,6 +41,7 @@ static bool find_own(struct persistence_driver *driver)
         holdings_withdraw_files(own, persistence->recovery.cut);
     }
     own->accepts_loss = driver->accepts_loss;
+    own->running_claim = driver->serves ? driver->claimed.cut : 0;
     own->is_whole = has_files(driver) &&
                     (whole == WHOLE_BY_STOP ||
                      (persistence->mode == PERSIST_ALWAYS && whole == persistence->mode_epoch));

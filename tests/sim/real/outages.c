@@ -309,14 +309,19 @@ static void await_disks(struct client *client)
     }
 }
 
-/* A node may wait for the operator, but only if it says why. */
-static void heal(struct client *client)
+static void await_end_of_disk_faults(void)
 {
     for (unsigned i = 0; i < scenario.node_count; i++) {
         if (world_now() < outages.disk_ill_until[i]) {
             fiber_sleep(outages.disk_ill_until[i] - world_now());
         }
     }
+}
+
+/* A node may wait for the operator, but only if it says why. */
+static void heal(struct client *client)
+{
+    await_end_of_disk_faults();
     client_close(client);
     const bool is_whole = healing_succeeds(client, DAMAGE_PATIENCE);
     if (!is_whole && damage_is_named()) {
@@ -514,6 +519,84 @@ void outages_after_a_slow_replica(struct client *client)
     scenario.phase = PHASE_SETTLING;
     save(client);
     route->delay = 0;
+    lose_all_power(client);
+    scenario_end_load(client);
+    journals_check(client);
+}
+
+void outages_set_up_two_copies(void)
+{
+    outages_set_up_three_nodes();
+    scenario.copies = 2;
+    scenario.persist = chance(0.5) ? PERSIST_SNAPSHOT : PERSIST_EVERYSEC;
+}
+
+static void set_apart(struct host *host, bool is_apart)
+{
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        if (host_at(i) != host) {
+            network_route(host, host_at(i))->cuts = is_apart;
+            network_route(host_at(i), host)->cuts = is_apart;
+        }
+    }
+}
+
+/* Node 1 alone has saved some slots, and is cut off when their last owner crashes. It runs on, so
+ * it does not read its files. */
+void outages_after_the_saver_was_cut_off(struct client *client)
+{
+    begin();
+    journals_start(client);
+    save(client);
+    trouble_disk(host_at(2), DISK_FAILS_WRITES, 4 * SECOND);
+    fiber_sleep(20 * MS);
+    scenario.phase = PHASE_SETTLING;
+    save(client);
+    promises_trouble();
+    set_apart(host_at(1), true);
+    fiber_sleep(3 * LEASE);
+    crash(host_at(2), POWER_FAILS);
+    if (chance(0.5)) {
+        crash(host_at(0), POWER_FAILS);
+    }
+    const bool returns_first = chance(0.5);
+    set_apart(host_at(1), !returns_first);
+    fiber_sleep(draw(0, 3 * LEASE));
+    start_nodes();
+    fiber_sleep(draw(0, 3 * LEASE));
+    set_apart(host_at(1), false);
+    await_end_of_disk_faults();
+    client_close(client);
+    healing_await(client);
+    scenario_end_load(client);
+    journals_check(client);
+}
+
+static void *rejoin_soon(void *host)
+{
+    fiber_sleep(5 * MS);
+    set_apart(host, false);
+    return NULL;
+}
+
+/* SAVE goes to a node that has missed the last cut, and the writes after it. */
+void outages_after_a_save_at_a_late_node(struct client *client)
+{
+    begin();
+    journals_start(client);
+    promises_trouble();
+    set_apart(host_at(2), true);
+    fiber_sleep(3 * LEASE);
+    save(client);
+    fiber_sleep(20 * MS);
+    scenario.phase = PHASE_SETTLING;
+    fiber_sleep(20 * MS);
+    const uint64_t sent = world_now();
+    client_connect_to(client, host_at(2));
+    struct fiber *rejoining = fiber_start(NULL, "fault", rejoin_soon, host_at(2));
+    must(client, client_call(client, "SAVE"));
+    fiber_join(rejoining);
+    promises_saved(sent);
     lose_all_power(client);
     scenario_end_load(client);
     journals_check(client);

@@ -413,4 +413,6 @@ const struct script scripts[] = {
     {"outage-after-a-partial-save", outages_set_up_three_nodes, outages_after_a_partial_save},
     {"outage-after-a-bad-start", outages_set_up_three_nodes, outages_after_a_start_on_a_bad_disk},
     {"outage-after-a-slow-replica", outages_set_up_without_acks, outages_after_a_slow_replica},
+    {"outage-after-a-cut-off", outages_set_up_two_copies, outages_after_the_saver_was_cut_off},
+    {"outage-after-a-late-save", outages_set_up_two_copies, outages_after_a_save_at_a_late_node},
     {NULL, NULL, NULL}};

@@ -231,6 +231,54 @@ START_TEST(a_message_comes_back_and_no_part_of_it_passes)
 }
 END_TEST
 
+static void answer_poll(struct cut_poll *poll, const struct cut_message *asked, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        cut_poll_receive(poll, i, asked);
+    }
+}
+
+START_TEST(a_poll_ends_with_all_answers_to_a_later_question)
+{
+    struct cut_poll poll = {0};
+    struct cut_message first;
+    const uint64_t early = cut_poll_want(&poll);
+    ck_assert(cut_poll_step(&poll, rig.view, 1000, &first));
+    answer_poll(&poll, &first, 2);
+    const uint64_t late = cut_poll_want(&poll);
+    ck_assert(!cut_poll_step(&poll, rig.view, 1001, &sent));
+    ck_assert(cut_poll_step(&poll, rig.view, 2000, &sent)); /* one answer was lost */
+    ck_assert_uint_lt(poll.done, early);
+    answer_poll(&poll, &sent, 3);
+    ck_assert(cut_poll_step(&poll, rig.view, 2001, &sent));
+    ck_assert_uint_ge(poll.done, early);
+    answer_poll(&poll, &first, 3);
+    ck_assert(!cut_poll_step(&poll, rig.view, 2002, &first));
+    ck_assert_uint_lt(poll.done, late);
+    answer_poll(&poll, &sent, 3);
+    ck_assert(!cut_poll_step(&poll, rig.view, 2003, &sent));
+    ck_assert_uint_ge(poll.done, late);
+}
+END_TEST
+
+START_TEST(a_poll_begins_again_under_a_new_view)
+{
+    struct cut_poll poll = {0};
+    const uint64_t wanted = cut_poll_want(&poll);
+    ck_assert(cut_poll_step(&poll, rig.view, 1000, &sent));
+    answer_poll(&poll, &sent, 3);
+    CHANGE_VIEW(&rig, {
+        view->epoch++;
+        view->nodes[2].status = NODE_DOWN;
+    });
+    ck_assert(cut_poll_step(&poll, rig.view, 1001, &sent));
+    ck_assert_uint_lt(poll.done, wanted);
+    answer_poll(&poll, &sent, 2);
+    ck_assert(!cut_poll_step(&poll, rig.view, 1002, &sent));
+    ck_assert_uint_ge(poll.done, wanted);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cut_rounds");
@@ -249,6 +297,8 @@ int main(void)
     tcase_add_test(tests, slots_do_not_move_from_good_disks_to_one_that_fails);
     tcase_add_test(tests, slots_move_away_from_disks_that_fail);
     tcase_add_test(tests, a_message_comes_back_and_no_part_of_it_passes);
+    tcase_add_test(tests, a_poll_ends_with_all_answers_to_a_later_question);
+    tcase_add_test(tests, a_poll_begins_again_under_a_new_view);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
