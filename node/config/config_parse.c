@@ -5,6 +5,7 @@
 #include "node/config/config_options.h"
 #include "node/config/config_ports.h"
 #include "node/config/group_line.h"
+#include "node/config/persist_names.h"
 #include "node/config/redis_names.h"
 #include "node/config/version.h"
 #include "ring/persistence.h"
@@ -43,6 +44,7 @@ static bool apply(struct config *config, const char *where, const struct config_
 struct reading {
     struct buf options_set; /* the offset of each, as a size_t */
     unsigned includes, depth;
+    struct persist_words persist_words; /* of Redis, since the last line for persist */
 };
 
 struct file {
@@ -241,6 +243,27 @@ static bool asks_for_default(const struct config_line *line, const struct config
     return is_none && !bytes_equal_nocase(line->name, option->name);
 }
 
+/* Of several lines for save, the shortest time counts. */
+static bool keep_persist_word(const struct file *file, const struct config_line *line,
+                              struct buf *out)
+{
+    struct persist_words *words = &file->reading->persist_words;
+    const uint32_t earlier = words->values[NAME_SAVE];
+    struct buf error = {0};
+    const bool good =
+        persist_words_add(words, persist_name_find(line->name), line->value, &error) == TORC_OK;
+    if (!good) {
+        buf_append_format(out, PROGRAM ": %s:%u: %.*s: %.*s\n", file->path, line->number,
+                          shown(line->name), line->name.data, (int)buf_size(&error),
+                          buf_head(&error));
+    }
+    if (earlier != 0 && earlier < words->values[NAME_SAVE]) {
+        words->values[NAME_SAVE] = earlier;
+    }
+    buf_deinit(&error);
+    return good;
+}
+
 static bool apply_line(struct config *config, struct file *file, const struct config_line *line,
                        struct buf *out)
 {
@@ -254,6 +277,12 @@ static bool apply_line(struct config *config, struct file *file, const struct co
     }
     if (bytes_equal_nocase(line->name, "group")) {
         return keep_group_line(config, file, line, out);
+    }
+    const enum persist_name persist_name = persist_name_find(line->name);
+    if (persist_name == NAME_PERSIST) {
+        file->reading->persist_words = (struct persist_words){0};
+    } else if (persist_name != PERSIST_NAMES && config->persist != CHOICE_NOT_GIVEN) {
+        return keep_persist_word(file, line, out);
     }
     if (option == NULL) {
         return leave_out(file, line, out);
@@ -359,6 +388,33 @@ static bool read_file(struct config *config, struct reading *reading, const char
     return good;
 }
 
+static bool apply_persist_words(struct config *config, const struct persist_words *words,
+                                const char *path, struct buf *out)
+{
+    const bool *given = words->given;
+    if (!given[NAME_SAVE] && !given[NAME_APPENDONLY] && !given[NAME_APPENDFSYNC]) {
+        return true;
+    }
+    const struct persist_choice said = persist_choice_of(config);
+    struct persist_choice choice = said;
+    const char *wrong = persist_words_apply(words, &choice);
+    /* A line left over from a redis.conf must not take a promise away, or delete the files. */
+    if (wrong != NULL || choice.mode < said.mode) {
+        buf_append_format(out,
+                          PROGRAM ": %s: save, appendonly or appendfsync contradict 'persist %s' "
+                                  "above them; remove one or the other\n",
+                          path, persist_mode_name(said.mode));
+        return false;
+    }
+    if (choice.mode != said.mode) {
+        buf_append_format(out, PROGRAM ": %s: save, appendonly and appendfsync choose persist %s\n",
+                          path, persist_mode_name(choice.mode));
+    }
+    config->persist = choice.mode;
+    config->snapshot_every_s = choice.snapshot_every_s;
+    return true;
+}
+
 static bool read_config(struct config *config, const char *path, struct buf *out)
 {
     if (strlen(path) > CONFIG_PATH_SIZE_MAX) {
@@ -367,7 +423,8 @@ static bool read_config(struct config *config, const char *path, struct buf *out
         return false;
     }
     struct reading reading = {0};
-    const bool good = read_file(config, &reading, path, out);
+    const bool good = read_file(config, &reading, path, out) &&
+                      apply_persist_words(config, &reading.persist_words, path, out);
     buf_deinit(&reading.options_set);
     memcpy(config->config_file, path, strlen(path) + 1);
     return good;

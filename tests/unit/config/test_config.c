@@ -467,6 +467,31 @@ static void expect_file_says(const char *content, const char *says)
     ck_assert_str_eq(parse.text, text);
 }
 
+START_TEST(test_words_of_redis_choose_the_mode_below_persist)
+{
+    static const struct {
+        const char *content;
+        int mode; /* -1 = refused */
+        unsigned seconds;
+    } cases[] = {{"appendonly yes\npersist off\n", PERSIST_OFF, 300},
+                 {"persist off\nappendfsync always\nappendonly yes\n", PERSIST_ALWAYS, 300},
+                 {"persist everysec\nappendfsync always\n", PERSIST_ALWAYS, 300},
+                 {"persist off\nsave 60 1\nsave 900 1\n", PERSIST_SNAPSHOT, 60},
+                 {"persist off\nappendonly yes\npersist snapshot\n", PERSIST_SNAPSHOT, 300},
+                 {"persist everysec\nappendonly no\n", -1, 0},
+                 {"persist snapshot\nsave \"\"\n", -1, 0},
+                 {"persist off\nappendonly perhaps\n", -1, 0}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct parse parse;
+        char path[32];
+        parse_file(&parse, cases[i].content, "", path);
+        const int mode = parse.outcome == CONFIG_RUN ? (int)parse.config.persist_asked : -1;
+        ck_assert_msg(mode == cases[i].mode, "%s%s", cases[i].content, parse.text);
+        ck_assert(mode < 0 || parse.config.snapshot_every_s == cases[i].seconds);
+    }
+}
+END_TEST
+
 /* A redis.conf starts a node with what has a meaning here. */
 START_TEST(test_file_of_redis)
 {
@@ -733,6 +758,7 @@ int main(void)
     tcase_add_test(tests, test_no_value_is_lost_in_silence);
     tcase_add_test(tests, test_file_refusals);
     tcase_add_test(tests, test_file_of_redis);
+    tcase_add_test(tests, test_words_of_redis_choose_the_mode_below_persist);
     tcase_add_test(tests, test_warnings);
     tcase_add_test(tests, test_settings_without_effect);
     tcase_add_test(tests, test_help_and_version);
