@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import Redis from 'ioredis';
 
 const sentinels = process.argv.slice(2).map((address) => address.split(':')).map(([host, port]) => ({ host, port: Number(port) }));
-const redis = new Redis({ sentinels, name: 'any', failoverDetector: true, sentinelCommandTimeout: 500, disconnectTimeout: 500 });
+const redis = new Redis({ sentinels, name: 'any', socketTimeout: 2500, sentinelCommandTimeout: 500, disconnectTimeout: 500 });
 redis.on('error', () => {});
 for await (const line of readline.createInterface({ input: process.stdin })) {
   for (;;) {
