@@ -212,7 +212,7 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
         facts.last_claim = claimed > facts.last_claim ? claimed : facts.last_claim;
         facts.has_newcomer = facts.has_newcomer || claimed == 0;
     }
-    if (facts.holder_count > 0 && facts.absent < 0 && !facts.whole && !facts.restored) {
+    if (facts.holder_count > 0 && facts.absent < 0 && !facts.whole) {
         facts.absent = find_absent_owner(survey, &facts);
     }
     return facts;
@@ -482,8 +482,9 @@ struct census {
     bool any_kept;    /* of all slots */
     bool any_decided; /* the same */
     bool any, all_whole, has_witness;
-    struct slot_set held;    /* they have holders */
-    struct slot_set damaged; /* the files that should have their last cut may be */
+    uint64_t last_whole, last_short; /* the last epoch in which such a slot had an owner up */
+    struct slot_set held;            /* they have holders */
+    struct slot_set damaged;         /* the files that should have their last cut may be */
 };
 
 static struct census take_census(const struct survey *survey, struct recovery_plan *plan)
@@ -499,8 +500,10 @@ static struct census take_census(const struct survey *survey, struct recovery_pl
         }
         census.any = true;
         census.has_witness = census.has_witness || facts.has_witness;
-        census.all_whole =
-            census.all_whole && (facts.whole || facts.was_whole || facts.holder_count == 0);
+        const bool is_short = !facts.whole && !facts.was_whole && facts.holder_count > 0;
+        uint64_t *last = is_short ? &census.last_short : &census.last_whole;
+        *last = facts.last_up > *last && facts.holder_count > 0 ? facts.last_up : *last;
+        census.all_whole = census.all_whole && !is_short;
         slot_set_put(&census.damaged, slot,
                      facts.damaged || (facts.has_newcomer && survey->has_damage));
         slot_set_put(&census.held, slot, facts.holder_count > 0);
@@ -522,6 +525,11 @@ static bool must_decide(const struct survey *survey, struct recovery_plan *plan)
         plan->wish = (struct persistence_wish){
             census.any_decided ? WISH_RECOVERY_ON : WISH_RECOVERY, RECOVER_WHOLE};
         return true;
+    }
+    /* Slots that were away when `always` began must not take the others back to a cut. */
+    if (survey->view->persistence.mode == PERSIST_ALWAYS && !census.any_decided &&
+        census.last_short < census.last_whole) {
+        return false;
     }
     if (plan->awaited >= 0) {
         return true; /* it may have its memory, or a later cut */
@@ -558,13 +566,21 @@ void recovery_plan(const struct view *view, int self, const struct holdings *con
     }
     *plan = (struct recovery_plan){.awaited = -1};
     if (must_decide(&survey, plan)) {
-        plan->is_undecided = true;
+        plan->must_not_serve = true;
         return;
     }
     *plan = (struct recovery_plan){.awaited = -1};
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         const struct slot_facts facts = look_at(&survey, (uint16_t)slot);
-        if (facts.is_kept || slot_set_has(&all[self]->restored, slot)) {
+        if (facts.is_kept) {
+            continue;
+        }
+        if (slot_set_has(&all[self]->restored, slot)) {
+            /* A node that may have more has gone down since this copy was loaded. */
+            if (facts.absent >= 0 && !facts.whole && !facts.is_decided) {
+                wait_for_holder(&facts, plan);
+                plan->must_not_serve = true;
+            }
             continue;
         }
         slot_set_put(&plan->decided, slot, facts.is_decided);

@@ -73,7 +73,7 @@ struct recovery_plan {
     struct slot_set waiting;      /* for a holder that is down */
     int awaited;                  /* one of those, in view->nodes; -1 = none */
     struct slot_set stuck;        /* no files can give them */
-    bool is_undecided;            /* no node has kept its memory, and nothing can be loaded yet */
+    bool must_not_serve; /* nothing can be loaded yet, or what is loaded may not be the best */
 };
 
 /* `all` has the holdings of each of view->nodes; NULL for those that are down. */

@@ -142,7 +142,7 @@ static void serve_first(struct control *control, const struct key_groups *groups
     if (request->until_ms == 0 || (result == TORC_EAGAIN && has_lease)) {
         request->until_ms = now_ms + BEGIN_LIMIT_MS;
     }
-    if (result == TORC_EEXIST) {
+    if (result == TORC_EEXIST && has_lease) { /* else its view may be old */
         answer(control, NULL, NULL);
     } else if (result == TORC_EINVAL) {
         answer(control, "ERR ", why);

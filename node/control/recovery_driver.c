@@ -313,7 +313,7 @@ static void follow_plan(struct persistence_driver *driver, uint64_t now_ms)
               : plan->awaited >= 0       ? RECOVERY_WAITING
                                          : RECOVERY_STUCK,
               now_ms);
-        if (!plan->is_undecided) { /* once it is up, its files are of no use to the others */
+        if (!plan->must_not_serve) { /* once it is up, its files are of no use to the others */
             let_takeover_go_on(driver);
         }
     }

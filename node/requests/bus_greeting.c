@@ -9,8 +9,10 @@
 
 void bus_greeting_refuse(struct bus_connection *bus, const char *why)
 {
-    char from[SESSION_ADDRESS_SIZE];
-    net_peer_name(bus->transport.fd, from, sizeof(from));
+    char from[SESSION_ADDRESS_SIZE] = "another node"; /* a channel of a trunk has no socket */
+    if (bus->transport.fd >= 0) {
+        net_peer_name(bus->transport.fd, from, sizeof(from));
+    }
     log_warning(&bus->worker->node->log, "bus: refused a connection from %s: %s", from, why);
     struct frame frame = {.kind = FRAME_REFUSED,
                           .flags = 0,

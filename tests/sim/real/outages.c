@@ -601,3 +601,28 @@ void outages_after_a_save_at_a_late_node(struct client *client)
     scenario_end_load(client);
     journals_check(client);
 }
+
+/* A node whose view is old must not say that a wish is granted already. */
+void outages_with_wishes_at_a_late_node(struct client *client)
+{
+    static const char *const wishes[][2] = {
+        {"TORC.GROUP ADD late PREFIXES late:", "TORC.GROUP REMOVE late"},
+        {"CONFIG SET persist everysec", "CONFIG SET persist off"},
+        {"CONFIG SET persist off", "CONFIG SET persist always"}};
+    const char *const *pair = wishes[draw_index(COUNT_OF(wishes))];
+    client_connect_to(client, host_at(2));
+    must(client, client_call(client, "%s", pair[1]));
+    fiber_sleep(LEASE);
+    set_apart(host_at(2), true);
+    fiber_sleep(3 * LEASE);
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "%s", pair[0]));
+    client_connect_to(client, host_at(2));
+    const struct reply *reply = client_call(client, "%s", pair[1]);
+    if (reply != NULL && reply->type != REPLY_FAILURE) {
+        fail("errors", "a node that is cut off has granted %s", pair[1]);
+    }
+    set_apart(host_at(2), false);
+    client_close(client);
+    healing_await(client);
+}

@@ -21,6 +21,7 @@ void outages_after_a_partial_save(struct client *client);
 void outages_set_up_two_copies(void);
 void outages_after_the_saver_was_cut_off(struct client *client);
 void outages_after_a_save_at_a_late_node(struct client *client);
+void outages_with_wishes_at_a_late_node(struct client *client);
 
 void outages_set_up_without_acks(void);
 void outages_after_a_slow_replica(struct client *client);

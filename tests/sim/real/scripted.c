@@ -415,4 +415,5 @@ const struct script scripts[] = {
     {"outage-after-a-slow-replica", outages_set_up_without_acks, outages_after_a_slow_replica},
     {"outage-after-a-cut-off", outages_set_up_two_copies, outages_after_the_saver_was_cut_off},
     {"outage-after-a-late-save", outages_set_up_two_copies, outages_after_a_save_at_a_late_node},
+    {"wishes-at-a-late-node", outages_set_up_two_copies, outages_with_wishes_at_a_late_node},
     {NULL, NULL, NULL}};

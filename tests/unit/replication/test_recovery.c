@@ -356,6 +356,45 @@ START_TEST(damage_at_a_former_owner_does_not_lead_to_an_earlier_cut)
 }
 END_TEST
 
+START_TEST(a_short_copy_that_is_loaded_waits_for_a_holder_that_has_gone_since)
+{
+    claim_at_all(5);
+    held[other].in_memory = placed[other];
+    slot_set_put(&held[owners[0]].restored, SLOT, true);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+    ck_assert(!plan.must_not_serve);
+    take_down(owners[1]);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+    ck_assert(plan.must_not_serve);
+    ck_assert_int_eq(plan.awaited, owners[1]);
+}
+END_TEST
+
+START_TEST(a_former_owner_that_has_run_on_offers_its_memory)
+{
+    claim_at_all(5);
+    held[other] = (struct holdings){.running_claim = 5};
+    slot_set_put(&held[other].in_memory, SLOT, true);
+    ck_assert_int_eq(load_of(other), LOAD_NOTHING);
+    held[other].running_claim = 6;
+    ck_assert_int_eq(load_of(other), LOAD_MEMORY);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_ALL);
+}
+END_TEST
+
+START_TEST(with_always_short_slots_that_ended_earlier_take_no_others_back)
+{
+    claim_at_all(5);
+    CHANGE_VIEW(&rig, view->persistence.mode = PERSIST_ALWAYS);
+    held[other].is_whole = true;
+    ck_assert_int_eq(load_of(owners[0]), LOAD_NOTHING);
+    ck_assert_uint_eq(plan.wish.value, 5);
+    CHANGE_VIEW(&rig, view->nodes[owners[0]].last_up = view->nodes[owners[1]].last_up = 8);
+    ck_assert_int_eq(load_of(owners[0]), LOAD_ALL);
+    ck_assert_uint_eq(plan.wish.kind, WISH_NOTHING);
+}
+END_TEST
+
 START_TEST(holdings_come_back_and_no_part_of_them_passes)
 {
     static struct holdings read;
@@ -401,6 +440,9 @@ int main(void)
     tcase_add_test(tests, a_node_that_serves_still_tells_what_the_cut_left_out);
     tcase_add_test(tests, an_orderly_stop_during_a_recovery_keeps_what_was_served);
     tcase_add_test(tests, damage_at_a_former_owner_does_not_lead_to_an_earlier_cut);
+    tcase_add_test(tests, a_short_copy_that_is_loaded_waits_for_a_holder_that_has_gone_since);
+    tcase_add_test(tests, a_former_owner_that_has_run_on_offers_its_memory);
+    tcase_add_test(tests, with_always_short_slots_that_ended_earlier_take_no_others_back);
     tcase_add_test(tests, holdings_come_back_and_no_part_of_them_passes);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
