@@ -171,14 +171,17 @@ static uint64_t last_claim(const struct holdings *holdings, uint16_t slot)
     return last;
 }
 
-/* An owner that went down before the holders may have been the only one to claim the last cut. */
-static int find_absent_owner(const struct survey *survey, const struct slot_facts *facts)
+/* An owner that went down before the holders may have been the only one to claim the last cut.
+ * Returns such a node that is down, or with `damaged` one whose files are damaged; -1 = none. */
+static int find_silent_owner(const struct survey *survey, const struct slot_facts *facts,
+                             bool damaged)
 {
     uint16_t nodes[COPIES_MAX];
     for (size_t i = view_owners_placed(survey->view, facts->slot, nodes); i > 0; i--) {
         const struct view_node *node = &survey->view->nodes[nodes[i - 1]];
-        if (survey->all[nodes[i - 1]] == NULL && !node->lost &&
-            node->last_up >= survey->view->persistence.on_epoch &&
+        const struct holdings *holdings = survey->all[nodes[i - 1]];
+        if ((damaged ? holdings != NULL && holdings->is_damaged : holdings == NULL) &&
+            !node->lost && node->last_up >= survey->view->persistence.on_epoch &&
             facts->last_claim <= persistence_last_count(node->last_up)) {
             return nodes[i - 1];
         }
@@ -213,7 +216,7 @@ static struct slot_facts look_at(const struct survey *survey, uint16_t slot)
         facts.has_newcomer = facts.has_newcomer || claimed == 0;
     }
     if (facts.holder_count > 0 && facts.absent < 0 && !facts.whole) {
-        facts.absent = find_absent_owner(survey, &facts);
+        facts.absent = find_silent_owner(survey, &facts, false);
     }
     return facts;
 }
@@ -505,7 +508,8 @@ static struct census take_census(const struct survey *survey, struct recovery_pl
         *last = facts.last_up > *last && facts.holder_count > 0 ? facts.last_up : *last;
         census.all_whole = census.all_whole && !is_short;
         slot_set_put(&census.damaged, slot,
-                     facts.damaged || (facts.has_newcomer && survey->has_damage));
+                     facts.damaged || (facts.has_newcomer && survey->has_damage) ||
+                         find_silent_owner(survey, &facts, true) >= 0);
         slot_set_put(&census.held, slot, facts.holder_count > 0);
         if (facts.absent >= 0) {
             wait_for_holder(&facts, plan);

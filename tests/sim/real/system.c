@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -50,6 +52,26 @@ REPLACE(ssize_t, getrandom, void *out, size_t size, unsigned flags)
 REPLACE(int, RAND_bytes, unsigned char *out, int size)
 {
     return __wrap_getrandom(out, (size_t)size, 0) == size;
+}
+
+/* ---- the machine: INFO shows these, and the length of a reply changes a run ---- */
+
+REPLACE(pid_t, getpid, void)
+{
+    return 1;
+}
+
+REPLACE(int, uname, struct utsname *out)
+{
+    *out = (struct utsname){.sysname = "Linux"};
+    return 0;
+}
+
+REPLACE(int, getrusage, int who, struct rusage *out)
+{
+    (void)who;
+    *out = (struct rusage){0};
+    return 0;
 }
 
 /* ---- memory ---- */

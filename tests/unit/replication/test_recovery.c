@@ -395,6 +395,17 @@ START_TEST(with_always_short_slots_that_ended_earlier_take_no_others_back)
 }
 END_TEST
 
+START_TEST(damage_at_an_owner_that_went_down_earlier_does_not_lead_to_an_earlier_cut)
+{
+    claim_at_all(5);
+    claim(other, 6);
+    held[owners[1]] = (struct holdings){.is_damaged = true};
+    CHANGE_VIEW(&rig, view->nodes[owners[1]].last_up = 8);
+    expect_no_wish();
+    ck_assert(slot_set_has(&plan.stuck, SLOT));
+}
+END_TEST
+
 START_TEST(holdings_come_back_and_no_part_of_them_passes)
 {
     static struct holdings read;
@@ -443,6 +454,8 @@ int main(void)
     tcase_add_test(tests, a_short_copy_that_is_loaded_waits_for_a_holder_that_has_gone_since);
     tcase_add_test(tests, a_former_owner_that_has_run_on_offers_its_memory);
     tcase_add_test(tests, with_always_short_slots_that_ended_earlier_take_no_others_back);
+    tcase_add_test(tests,
+                   damage_at_an_owner_that_went_down_earlier_does_not_lead_to_an_earlier_cut);
     tcase_add_test(tests, holdings_come_back_and_no_part_of_them_passes);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
