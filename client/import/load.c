@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #define VERSION_OF_REDIS_7 10 /* of its RDB files */
 
@@ -153,6 +154,12 @@ static int load_commands(struct pass *pass, struct input *input, bool is_of_redi
     return result == TORC_OK ? target_drain(pass->target) : result;
 }
 
+/* From Redis 7 on, a manifest lists the files, but one may be given alone. */
+static bool is_named_as_listed(const char *name)
+{
+    return strstr(name, ".incr.aof") != NULL || strstr(name, ".base.aof") != NULL;
+}
+
 int load_input(struct pass *pass, struct input *input, enum share share, struct load_facts *facts)
 {
     job_begin(input->job, pass->planning ? "checking" : "copying", input->size);
@@ -164,7 +171,7 @@ int load_input(struct pass *pass, struct input *input, enum share share, struct 
         return result;
     }
     const struct bytes beginning = buf_bytes(&input->window);
-    bool is_of_redis_6 = !input->listed; /* later ones have a manifest */
+    bool is_of_redis_6 = !input->listed && !is_named_as_listed(input->name);
     if (rdb_file_begins(beginning)) {
         result = load_snapshot(pass, input, share, facts);
         is_of_redis_6 = facts->version < VERSION_OF_REDIS_7;

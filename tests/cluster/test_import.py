@@ -279,13 +279,14 @@ def test_keys_that_were_renewed_in_time_outlive_a_late_replay(target, tmp_path):
     assert code == PROBLEM and "which of several possible results sort had" in out
 
 
-@pytest.mark.parametrize("version, pending", [(None, [b"bob"]), (9, [b"bob"]), (10, [])])
-def test_a_deleted_entry_that_was_claimed_in_redis_6_stays_pending(target, tmp_path, version, pending):
+@pytest.mark.parametrize("version, name, pending", [
+    (None, "a.aof", [b"bob"]), (9, "a.aof", [b"bob"]), (10, "a.aof", []), (None, "a.aof.1.incr.aof", [])])
+def test_a_deleted_entry_that_was_claimed_in_redis_6_stays_pending(target, tmp_path, version, name, pending):
     claim = "XCLAIM s g {} 0 1-1 TIME 5 RETRYCOUNT 1 FORCE JUSTID LASTID 1-1"
     commands = ["XADD s 1-1 f v", "XGROUP CREATE s g 0", claim.format("ann"), "XDEL s 1-1",
                 claim.format("bob")]
     snapshot = b"REDIS%04d\xff" % version + bytes(8) if version else b""
-    path = tmp_path / "appendonly.aof"
+    path = tmp_path / name
     path.write_bytes(snapshot + b"".join(encode(*words.split()) for words in commands))
     well(target, "import", path)
     assert [entry[1] for entry in target[0].ask("XPENDING", "s", "g", "-", "+", 9)] == pending
