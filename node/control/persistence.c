@@ -337,7 +337,7 @@ bool persistence_files_are_needed(const struct control *control)
 static bool has_outgrown(const struct persistence_driver *driver)
 {
     const struct disk_report *report = &driver->report;
-    const uint64_t by_memory = node_memory(driver->node) * 11 / 5;
+    const uint64_t by_memory = node_memory(driver->node) * 9 / 5;
     const uint64_t by_files = driver->base_bytes * 3 / 2; /* some values take less room in memory */
     return report->file_bytes >
                DISK_GENERATION_BYTES_MIN + (by_memory > by_files ? by_memory : by_files) ||
