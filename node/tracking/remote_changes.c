@@ -43,27 +43,32 @@ struct remote_changes {
 
 /* ---- what is heard ---- */
 
+/* The links outlive the last client by a tick. Neither their reports nor their end may spoil the
+ * reads of other clients. */
+static void tell(const struct remote_changes *changes, uint16_t slot, struct bytes key,
+                 uint64_t writer)
+{
+    if (changes->worker->tracking.bcast_clients > 0) {
+        remote_reads_overtaken(changes->worker, slot);
+        tracking_tell_everywhere(changes->worker, key, writer);
+    }
+}
+
 /* Any key may have changed. */
 static void invalidate_all(struct remote_changes *changes)
 {
-    remote_reads_overtaken(changes->worker, FRAME_NO_SLOT);
-    tracking_tell_everywhere(changes->worker, (struct bytes){NULL, 0}, 0);
+    tell(changes, FRAME_NO_SLOT, (struct bytes){NULL, 0}, 0);
 }
 
 static void on_invalidation(struct link *link, const struct frame *frame)
 {
     struct remote_changes *changes = link->context;
-    /* The links stay until the next tick. Their reports must not spoil the reads of others. */
-    if (changes->worker->tracking.bcast_clients == 0) {
-        return;
-    }
     if (frame->slot == FRAME_NO_SLOT) {
         invalidate_all(changes);
         return;
     }
     struct bytes key = {frame->payload.size == 0 ? "" : frame->payload.data, frame->payload.size};
-    remote_reads_overtaken(changes->worker, frame->slot);
-    tracking_tell_everywhere(changes->worker, key, frame->id);
+    tell(changes, frame->slot, key, frame->id);
 }
 
 /* What the node had yet to report may never come. */

@@ -6,12 +6,13 @@ limit on the reads of a script. Each test asks at every node in turn, so that th
 client's own node once, and another one twice."""
 
 import contextlib
+import time
 
 import pytest
 
 from test_blocking import all_waiting
 from test_watch import transaction
-from torc_cluster import Cluster, encode, pairs, wait_until
+from torc_cluster import Cluster, encode, pairs, slot_of, wait_until
 from tracking_client import ALL, Client, resp3
 
 KEY, SPARE, NEAR = "{t}key", "{t}spare", "{t}near"  # in one slot; nothing changes SPARE
@@ -374,3 +375,22 @@ def test_a_script_that_reads_too_many_keys_invalidates_everything(observed, conn
         client = resp3(node.port, "ON")
         run(client, [("EVAL", text, 1, KEY, "x" * 1000)])
         assert ALL in wait_until(client.changes)
+
+
+def test_a_broadcast_that_has_ended_invalidates_nothing(new_cluster, connect):
+    """The reads wait at a frozen node while the reader's node gives up its connections for BCAST."""
+    cluster = new_cluster(3, ["--threads", 1])
+    node = cluster[0]
+    primaries = cluster.primaries()
+    key = next(key for key in map(str, range(100)) if primaries[slot_of(key.encode())] is cluster[1])
+    tracker, broadcast = resp3(node.port, "ON"), resp3(node.port, "ON", "BCAST")
+    tracker.ask("GET", key)
+    cluster[1].pause()
+    try:
+        tracker.send(encode("GET", key))
+        broadcast.ask("CLIENT", "TRACKING", "OFF")
+        time.sleep(0.3)  # some ticks; no command shows that the connections are closed
+    finally:
+        cluster[1].resume()
+    tracker.reply()
+    assert tracker.changes() == []
