@@ -60,7 +60,7 @@ struct policy *access_policy(struct access *access)
 bool access_is_current(const struct node *node)
 {
     const int forwarding = atomic_load(&node->forwarding);
-    const bool has_lease = clock_lease_ms() < atomic_load(&node->lease_until_ms);
+    const bool has_lease = node_has_lease(node);
     /* A leaving node forwards without a lease, but changes no longer wait for it then. */
     const bool needs_lease = forwarding == FORWARD_WITH_LEASE || atomic_load(&node->leaving);
     return forwarding != FORWARD_LATER && (has_lease || !needs_lease) &&

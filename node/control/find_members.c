@@ -199,8 +199,7 @@ static size_t count_missing(struct control *control)
 
 bool find_members_is_alone(struct control *control)
 {
-    return clock_lease_ms() >= atomic_load(&control->node->lease_until_ms) &&
-           count_missing(control) == count_others(control);
+    return !node_has_lease(control->node) && count_missing(control) == count_others(control);
 }
 
 /* True if the voters have taken this run of the node into a view, so it has reached them. */
@@ -217,7 +216,7 @@ static void look(struct control *control, uint64_t now_ms)
 {
     struct node *node = control->node;
     size_t missing = count_missing(control);
-    if (clock_lease_ms() < atomic_load(&node->lease_until_ms)) {
+    if (node_has_lease(node)) {
         control->alone_since_ms = 0;
         control->search_period_ms = missing > 0 ? MISSING_PERIOD_MS : 0;
         return;

@@ -135,7 +135,7 @@ static void serve_first(struct control *control, const struct key_groups *groups
 {
     struct groups_driver *driver = &control->groups;
     struct group_request *request = driver->first;
-    const bool has_lease = clock_lease_ms() < atomic_load(&control->node->lease_until_ms);
+    const bool has_lease = node_has_lease(control->node);
     const struct key_groups *next = NULL;
     char why[GROUPS_WHY_SIZE];
     const int result = key_groups_begin(groups, &request->wish, &next, why);

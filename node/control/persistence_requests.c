@@ -183,15 +183,10 @@ static bool say(struct reply_writer *writer, const char *status)
     return true;
 }
 
-static bool has_lease(const struct persistence_driver *driver)
-{
-    return clock_lease_ms() < atomic_load(&driver->node->lease_until_ms);
-}
-
 static bool is_out_of_contact(const struct persistence_driver *driver,
                               struct persist_request *request, uint64_t now_ms)
 {
-    if (request->until_ms == 0 || (driver->leader >= 0 && has_lease(driver))) {
+    if (request->until_ms == 0 || (driver->leader >= 0 && node_has_lease(driver->node))) {
         request->until_ms = now_ms + CONTACT_LIMIT_MS;
     }
     return now_ms > request->until_ms;
@@ -327,7 +322,7 @@ static bool step_mode(struct persistence_driver *driver, struct persist_request 
                       "UNCERTAIN the mode has not changed in time: most voters cannot be reached");
     }
     /* The view that has this mode may be an old one. */
-    if (request->mode == PERSIST_OFF ? !has_lease(driver)
+    if (request->mode == PERSIST_OFF ? !node_has_lease(driver->node)
                                      : !cuts_driver_has_polled(driver, &request->poll, now_ms)) {
         return is_out_of_contact(driver, request, now_ms) &&
                refuse(writer, "UNCERTAIN the mode may be another: this node is not serving");

@@ -36,7 +36,7 @@ void readiness_update(struct control *control, bool complete)
 bool readiness_look(const struct node *node)
 {
     return atomic_load(&node->control->ready) && watchdog_complaint(node) == NULL &&
-           clock_lease_ms() < atomic_load(&node->lease_until_ms);
+           node_has_lease(node);
 }
 
 static void explain_waiting(struct node *node, const struct persistence_status *status,
@@ -97,7 +97,7 @@ void readiness_of_stop(struct node *node, struct buf *reasons)
         buf_append_text(reasons, "this node has not joined a cluster yet\n");
         return;
     }
-    if (clock_lease_ms() >= atomic_load(&node->lease_until_ms)) {
+    if (!node_has_lease(node)) {
         buf_append_text(reasons, "this node has no lease, and may not know the others' state\n");
     }
     if (atomic_load(&node->unserved_slots) > 0) {

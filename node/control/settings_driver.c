@@ -306,7 +306,7 @@ static void take_changes(struct settings_driver *driver)
 /* A node that is syncing gets no lease, but it reaches the voters, or it would be down. */
 static bool is_connected(const struct settings_driver *driver)
 {
-    return driver->syncing || clock_lease_ms() < atomic_load(&driver->node->lease_until_ms);
+    return driver->syncing || node_has_lease(driver->node);
 }
 
 void settings_driver_tick(struct control *control)

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "node/commands/call.h"
 #include "node/core/worker.h"
+#include "node/os/clock.h"
 
 #include <stdlib.h>
 
@@ -117,6 +118,11 @@ void node_end_group_step(struct node *node, const struct key_groups *groups,
 {
     atomic_store(&node->group_step_end, groups->version << FAILURE_BITS | failure);
     node_wake_control(node);
+}
+
+bool node_has_lease(const struct node *node)
+{
+    return clock_lease_ms() < atomic_load(&node->lease_until_ms);
 }
 
 bool node_must_clean_again(const struct node *node, const struct key_groups *groups)

@@ -345,6 +345,9 @@ bool node_has_ended_group_step(const struct node *node, const struct key_groups 
 /* True if a slot may have come back from files since the mover began to delete the old keys. */
 bool node_must_clean_again(const struct node *node, const struct key_groups *groups);
 
+/* Any thread. */
+bool node_has_lease(const struct node *node);
+
 /* The settings of the cluster that are in force at this node, retained: the caller releases them.
  * NULL while there are none. Any thread. */
 const struct settings *node_settings(struct node *node);
