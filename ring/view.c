@@ -98,6 +98,7 @@ struct view *view_clone(const struct view *view)
     clone->databases = view->databases;
     clone->keeps_older = view->keeps_older;
     clone->settled_epoch = view->settled_epoch;
+    clone->outage_epoch = view->outage_epoch;
     clone->changing = view->changing;
     clone->turned_back = view->turned_back;
     memcpy(clone->moved, view->moved, sizeof(clone->moved));
@@ -600,7 +601,11 @@ int view_seal(struct view *view)
 
 int view_seal_proposal(struct view *view)
 {
-    return seal(view, true);
+    const int error = seal(view, true);
+    if (error == TORC_OK && view->level >= OUTAGE_LEVEL && !view_serves_all_slots(view)) {
+        view->outage_epoch = view->epoch;
+    }
+    return error;
 }
 
 struct view *view_retain(const struct view *view)

@@ -24,6 +24,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define OUTAGE_LEVEL 2 /* feature level */
+
 enum node_status {
     NODE_UP = 1,      /* holds every acknowledged write of the slots it owns, and serves */
     NODE_SYNCING = 2, /* is being refilled; owns nothing, but see view_owners */
@@ -73,8 +75,10 @@ struct view {
                                that is left; else it begins empty */
     uint64_t settled_epoch; /* newest epoch known to be carried out by every node that was up in it.
                                A node may drop slots that others took over in it or before */
-    bool changing;          /* a target ring is set */
-    bool turned_back;       /* the change is being undone: the target is the ring from before it */
+    uint64_t outage_epoch; /* newest epoch in which some slot had no owner up; 0 = none. Only such a
+                              slot can lose what was acknowledged. From OUTAGE_LEVEL on */
+    bool changing;         /* a target ring is set */
+    bool turned_back;      /* the change is being undone: the target is the ring from before it */
     struct view_node *nodes;
     size_t node_count;
     size_t node_capacity;
@@ -127,8 +131,8 @@ void view_expect_like(struct view *view, const struct view *known);
  * unsealed.
  */
 int view_seal(struct view *view) TORC_MUST_USE;
-/* The same for a view that is to be proposed. While the ring changes it also marks as moved the
- * slots that both rings place on the same nodes. */
+/* The same for a view that is to be proposed. It also sets outage_epoch, and while the ring changes
+ * it marks as moved the slots that both rings place on the same nodes. */
 int view_seal_proposal(struct view *view) TORC_MUST_USE;
 
 struct view *view_retain(const struct view *view);

@@ -13,6 +13,7 @@
 #define VIEW_FLAG_KEEPS_OLDER 4  /* from level 1 on */
 #define VIEW_FLAG_GROUPS 8       /* from level 2 on; they follow the level */
 #define VIEW_FLAG_PERSISTENCE 16 /* from level 2 on; it comes before the groups */
+#define VIEW_FLAG_OUTAGE 32      /* from level 2 on; its epoch comes before the persistence */
 #define VIEW_FLAGS 3             /* of level 0 */
 #define NODE_FLAG_LEAVING 1
 #define NODE_FLAG_PREFERRED 2
@@ -59,6 +60,7 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     const bool has_groups = view->groups != NULL && reader_level >= GROUPS_LEVEL;
     const bool has_persistence =
         view->persistence.mode_epoch != 0 && reader_level >= PERSISTENCE_LEVEL;
+    const bool has_outage = view->outage_epoch != 0 && reader_level >= OUTAGE_LEVEL;
     write_u16(out, has_level ? VERSION_OF_LEVEL_1 : VERSION_OF_LEVEL_0);
     write_u64(out, view->epoch);
     buf_append(out, view->cluster_id.bytes, NODE_ID_SIZE);
@@ -70,7 +72,8 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
                             (view->turned_back ? VIEW_FLAG_TURNED_BACK : 0) |
                             (has_level && view->keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) |
                             (has_groups ? VIEW_FLAG_GROUPS : 0) |
-                            (has_persistence ? VIEW_FLAG_PERSISTENCE : 0)));
+                            (has_persistence ? VIEW_FLAG_PERSISTENCE : 0) |
+                            (has_outage ? VIEW_FLAG_OUTAGE : 0)));
     write_u16(out, (uint16_t)view->node_count);
     for (size_t i = 0; i < view->node_count; i++) {
         const struct view_node *node = &view->nodes[i];
@@ -115,6 +118,9 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     if (has_level) {
         write_u16(out, view->databases);
         write_u16(out, view->level);
+    }
+    if (has_outage) {
+        write_u64(out, view->outage_epoch);
     }
     if (has_persistence) {
         persistence_write(&view->persistence, out);
@@ -221,7 +227,8 @@ static int read_view(struct reader *reader, struct view *view)
     uint8_t flags = read_u8(reader);
     int known = version == VERSION_OF_LEVEL_0
                     ? VIEW_FLAGS
-                    : VIEW_FLAGS | VIEW_FLAG_KEEPS_OLDER | VIEW_FLAG_GROUPS | VIEW_FLAG_PERSISTENCE;
+                    : VIEW_FLAGS | VIEW_FLAG_KEEPS_OLDER | VIEW_FLAG_GROUPS |
+                          VIEW_FLAG_PERSISTENCE | VIEW_FLAG_OUTAGE;
     if ((flags & ~known) != 0) {
         return TORC_ECORRUPT;
     }
@@ -253,6 +260,11 @@ static int read_view(struct reader *reader, struct view *view)
         view->databases = read_u16(reader);
         view->level = read_u16(reader);
         reader->failed = reader->failed || view->level == 0; /* or there were two encodings */
+    }
+    if ((flags & VIEW_FLAG_OUTAGE) != 0) {
+        view->outage_epoch = read_u64(reader);
+        reader->failed = reader->failed || view->level < OUTAGE_LEVEL || view->outage_epoch == 0 ||
+                         view->outage_epoch > view->epoch;
     }
     if ((flags & VIEW_FLAG_PERSISTENCE) != 0) {
         persistence_read(reader, &view->persistence);

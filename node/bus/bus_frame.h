@@ -47,7 +47,7 @@ enum frame_flag {
     FRAME_FLAG_WAIT = 4,     /* blocking command: the payload begins with its wait_terms */
     FRAME_FLAG_TRACKED = 16, /* read: note the keys, see remote_reads.h */
     FRAME_FLAG_WRITER = 32,  /* write: the payload has the client's id; level 1 */
-    FRAME_FLAG_DATABASE = 64, /* request: the payload has its key_terms; level 1 */
+    FRAME_FLAG_KEYS = 64,    /* request: the payload has its key_terms; level 1 */
     FRAME_FLAG_EPOCH = 128,  /* part of a command on all keys: the payload has the epoch; level 2 */
     FRAME_FLAG_DIRECT = 128, /* batch or script, which has a slot: from the direct port; level 2 */
     FRAME_FLAG_FIRST = 8,    /* request: the sender has no other in flight for this slot */
@@ -118,13 +118,20 @@ void frame_number_encode(struct buf *out, uint64_t number);
 /* Takes it from the front of a payload. 0 or TORC_ECORRUPT. */
 int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 
-/* The field of FRAME_FLAG_DATABASE: how the client uses keys, if not as a new one does. */
+/* The field of FRAME_FLAG_KEYS: how the request uses keys, if not as usual. All but the database
+ * need LEVEL_KEY_TERMS. */
 struct key_terms {
     uint16_t database;
-    bool no_touch; /* from LEVEL_NO_TOUCH on */
+    bool no_touch;
+    uint64_t groups_version; /* of the key groups by which all its keys were routed; or 0 */
+    uint64_t repeat_epoch;   /* see request_repeat_epoch */
 };
-#define LEVEL_NO_TOUCH 2 /* feature level */
-void key_terms_encode(struct buf *out, struct key_terms terms);
+#define LEVEL_KEY_TERMS 2 /* feature level */
+static inline bool key_terms_are_usual(const struct key_terms *terms)
+{
+    return (terms->database | terms->groups_version | terms->repeat_epoch) == 0 && !terms->no_touch;
+}
+void key_terms_encode(struct buf *out, const struct key_terms *terms);
 /* Takes them from the front of a payload. 0 or TORC_ECORRUPT. */
 int key_terms_decode(struct bytes *payload, struct key_terms *out) TORC_MUST_USE;
 

@@ -207,6 +207,10 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
         atomic_store(&node->term_epoch, view->epoch);
         atomic_fetch_add(&node->term, 1); /* what was executed before must not be answered */
     }
+    if (view->outage_epoch != atomic_load(&node->outage_epoch)) {
+        atomic_store(&node->outage_ms, clock_monotonic_ms());
+        atomic_store(&node->outage_epoch, view->outage_epoch);
+    }
     mark_streams(node, view);
     atomic_store(&node->handovers.stopped_us, clock_monotonic_us());
     assign_slots(node, adapter, &installed);

@@ -218,9 +218,11 @@ struct node {
      * deposed this node. */
     _Atomic uint64_t lease_until_ms; /* by clock_lease_ms */
     _Atomic uint64_t term;
-    _Atomic uint64_t term_epoch; /* of the view that began the term */
-    _Atomic bool leaving;        /* the node hands its slots over, then stops */
-    _Atomic int forwarding;      /* enum forwarding; only the control thread writes it */
+    _Atomic uint64_t term_epoch;   /* of the view that began the term */
+    _Atomic uint64_t outage_epoch; /* of the view; stored before a slot has that view */
+    _Atomic uint64_t outage_ms;    /* when the node learned of it; monotonic clock */
+    _Atomic bool leaving;          /* the node hands its slots over, then stops */
+    _Atomic int forwarding;        /* enum forwarding; only the control thread writes it */
 };
 
 /* A slot's keys are in one of the two stores, so figures of the node are sums of both. Any

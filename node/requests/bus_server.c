@@ -322,6 +322,8 @@ static struct request *add_request(struct bus_connection *bus, const struct fram
     request->is_direct = frame->slot != FRAME_NO_SLOT && (frame->flags & FRAME_FLAG_DIRECT) != 0;
     if (execution->write_name != NULL) {
         request->write_name = *execution->write_name;
+        request->named_epoch = execution->repeat_epoch;
+        request->is_repeated = execution->repeat_epoch != 0;
     }
     LIST_PREPEND(bus->first, request, next, previous);
     return request;
@@ -487,6 +489,12 @@ static void count_request(struct worker *worker, const struct command *command)
     }
 }
 
+/* The worker's key groups, if they are steady and of that version; else NULL. */
+static const struct key_groups *steady_groups(const struct worker *worker, uint64_t version)
+{
+    return key_groups_version(worker->groups.steady) == version ? worker->groups.steady : NULL;
+}
+
 /* `frame` is without the fields before its command. False: the peer has sent something invalid. */
 static inline __attribute__((always_inline)) bool
 serve_command(struct bus_connection *bus, const struct frame *frame,
@@ -511,6 +519,10 @@ serve_command(struct bus_connection *bus, const struct frame *frame,
         .slot = frame->slot,
         .database = fields->keys.database,
         .no_touch = fields->keys.no_touch,
+        .routed_by = TORC_UNLIKELY(fields->keys.groups_version != 0)
+                         ? steady_groups(worker, fields->keys.groups_version)
+                         : NULL,
+        .repeat_epoch = fields->keys.repeat_epoch,
         .session = &bus->session,
         .protocol = bus->session.protocol,
         .write_name = (frame->flags & FRAME_FLAG_NAMED) != 0 ? &fields->write_name : NULL,

@@ -113,6 +113,8 @@ static struct request *make_empty_request(struct connection *connection,
             large_logs_remember(request, execution->sent);
             request->script = rewritten_script(execution);
             request->reroute = execution->asker != NULL ? REROUTE_AFTER_MOVE : REROUTE_NEVER;
+        } else if (TORC_UNLIKELY(execution->routed_by != NULL)) {
+            request->is_routed = execution->routed_by == request->groups;
         }
     }
     return request;
@@ -614,6 +616,7 @@ static bool carry_out_by_detour(struct connection *connection, struct execution 
         return true;
     }
     request->reroute = REROUTE_AT_ONCE;
+    request->is_routed = false;
     replies_push(connection, request);
     order_fence(connection, FRAME_NO_SLOT);
     request_start(request);

@@ -35,7 +35,10 @@ struct execution {
 
     /* Usually zero. They stand together, so that few instructions clear them. */
     const struct write_name *write_name; /* of a named write; NULL = no name */
-    uint64_t write_name_age_ms; /* for a client's name: time since the write was first sent */
+    union {                              /* when it was first sent, if this is a repetition */
+        uint64_t write_name_age_ms;      /* from a client: the time since then */
+        uint64_t repeat_epoch;           /* from a peer: the epoch then */
+    };
     struct reservation *intake; /* on a helper: ends when the command begins; may be NULL */
     uint64_t writer;            /* id of the client that writes; 0 = that of the session */
     const struct asker *asker;  /* who gets the reply first; NULL = the client */

@@ -53,6 +53,7 @@ static void name_write(struct request *request)
         }
         request->write_name = (struct write_name){.origin = names->origin, .id = ++names->last_id};
         request->named_ms = clock_monotonic_ms();
+        request->named_epoch = worker->view_epoch;
         request->listed = true;
         LIST_APPEND(names->first, request, named_next, named_previous);
     }
@@ -67,9 +68,31 @@ void request_set_name(struct request *request, const struct write_name *write_na
     request->write_name = *write_name;
     request->origin = (struct request_origin){.id = fingerprint_of_name(write_name)};
     request->named_ms = now_ms > age_ms ? now_ms - age_ms : 0;
+    request->is_repeated = age_ms > 0;
+    /* A client knows no epochs. It only matters whether the last outage came later. */
+    const struct node *node = request->worker->node;
+    const uint64_t outage = atomic_load(&node->outage_epoch);
+    const bool is_older = outage != 0 && request->named_ms <= atomic_load(&node->outage_ms);
+    request->named_epoch = is_older ? outage : outage + 1;
 }
 
 /* ---- there ---- */
+
+/* Returns the flag that announces them, if there are any. */
+static uint8_t write_key_terms(const struct request *request, struct buf *before)
+{
+    struct key_terms terms = {.database = request->database};
+    if (node_feature_level(request->worker->node) >= LEVEL_KEY_TERMS) {
+        terms.no_touch = request->no_touch;
+        terms.groups_version = request->is_routed ? request->groups->version : 0;
+        terms.repeat_epoch = request_repeat_epoch(request);
+    }
+    if (key_terms_are_usual(&terms)) {
+        return 0;
+    }
+    key_terms_encode(before, &terms);
+    return FRAME_FLAG_KEYS;
+}
 
 /* Writes what precedes the command in the frame. Returns the frame's flags. */
 static uint8_t write_head(struct request *request, struct buf *before)
@@ -93,11 +116,9 @@ static uint8_t write_head(struct request *request, struct buf *before)
         frame_number_encode(before, request->writer);
         flags |= FRAME_FLAG_WRITER;
     }
-    const bool no_touch =
-        TORC_UNLIKELY(request->no_touch) && node_feature_level(worker->node) >= LEVEL_NO_TOUCH;
-    if (TORC_UNLIKELY(request->database != 0) || no_touch) {
-        key_terms_encode(before, (struct key_terms){request->database, no_touch});
-        flags |= FRAME_FLAG_DATABASE;
+    if (TORC_UNLIKELY(request->database != 0 || request->no_touch || request->is_routed ||
+                      request->uncertain || request->is_repeated)) {
+        flags |= write_key_terms(request, before);
     }
     if (request->slot == FRAME_NO_SLOT && command_is_node_wide(request->command) &&
         node_feature_level(worker->node) >= LEVEL_EPOCH_OF_PARTS) {

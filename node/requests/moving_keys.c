@@ -122,6 +122,7 @@ bool moving_keys_route_anew(struct request *request)
     size_t argc = 0;
     const struct bytes *argv = request_arguments(request, request->worker, &argc);
     request->groups = request->worker->groups.now;
+    request->is_routed = false;
     request->slot = key_groups_slot(request->groups, argv[request->command->first_key]);
     request->is_direct =
         request->is_direct && !key_groups_use_slot(request->groups, request->slot, false);

@@ -4,6 +4,7 @@
 #include "node/commands/messages.h"
 #include "node/core/worker.h"
 #include "node/replicas/publish.h"
+#include "node/requests/request.h"
 
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer)
@@ -33,6 +34,18 @@ bool outcome_answer_again(const struct slot *slot, const struct execution *execu
             messages_detach(&execution->answer->bytes, &execution->answer->messages);
         }
     }
+    return true;
+}
+
+bool outcome_refuse_if_lost(struct request *request)
+{
+    const uint64_t epoch = request_repeat_epoch(request);
+    if (epoch == 0 || epoch > atomic_load(&request->worker->node->outage_epoch)) {
+        return false;
+    }
+    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
+    reply_error(&writer, "UNCERTAIN a slot has been without an owner since the transaction was "
+                         "first sent; it may or may not have been made");
     return true;
 }
 

@@ -135,6 +135,7 @@ struct request {
     bool times_out_as_zero; /* WAIT: at the deadline its reply is 0, and no error */
     bool tracked;           /* the client caches what it reads: see tracking.h */
     bool no_touch;          /* CLIENT NO-TOUCH */
+    bool is_routed;         /* `groups` are steady, and have all its keys in its slot */
     bool is_incomplete;     /* EXEC: its reply must not leave yet: see late_commands.h */
     struct blocked *blocked; /* for a blocking command; owned; NULL otherwise */
 
@@ -142,12 +143,14 @@ struct request {
     struct link_request link_request;
     struct write_name write_name;                /* id 0 = no name */
     uint64_t named_ms;                           /* when it got the name; monotonic clock */
+    uint64_t named_epoch;                        /* of the view then, or a lower one */
     struct request *named_next, *named_previous; /* in the worker's list, by id */
     uint32_t invalidation_stamp;                 /* remote_reads_stamp when it was sent */
     uint16_t target_sent;                        /* the peer to which it was last sent */
     uint8_t reroute;                             /* enum reroute */
     bool listed;                                 /* the name was given by this worker */
     bool uncertain;                              /* it may have been executed */
+    bool is_repeated;                            /* its client, or the peer, has sent it before */
     uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
 
     /* These stand last: the next request takes their memory over. */
@@ -182,6 +185,12 @@ struct session *request_session(const struct request *request);
 struct read_keys *request_reads(struct request *request);
 /* Removes the name that this worker gave to a write: it will not be sent again under it. */
 void request_forget_name(struct request *request);
+
+/* For a write that may have been made already: the epoch in which it was first sent. Else 0. */
+static inline uint64_t request_repeat_epoch(const struct request *request)
+{
+    return request->uncertain || request->is_repeated ? request->named_epoch : 0;
+}
 
 static inline uint64_t request_timeout_ms(const struct worker *worker)
 {

@@ -25,8 +25,7 @@ static inline bool request_head_take(struct frame *frame, struct request_head *o
            ((flags & FRAME_FLAG_WAIT) == 0 || wait_terms_decode(payload, &out->terms) == TORC_OK) &&
            ((flags & FRAME_FLAG_WRITER) == 0 ||
             frame_number_decode(payload, &out->writer) == TORC_OK) &&
-           ((flags & FRAME_FLAG_DATABASE) == 0 ||
-            key_terms_decode(payload, &out->keys) == TORC_OK) &&
+           ((flags & FRAME_FLAG_KEYS) == 0 || key_terms_decode(payload, &out->keys) == TORC_OK) &&
            ((flags & FRAME_FLAG_EPOCH) == 0 || frame->slot != FRAME_NO_SLOT ||
             frame_number_decode(payload, &out->epoch) == TORC_OK);
 }

@@ -19,6 +19,7 @@
 #include "node/requests/fingerprint.h"
 #include "node/requests/key_check.h"
 #include "node/requests/long_command.h"
+#include "node/requests/outcome.h"
 #include "node/requests/request.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/crossing_sample.h"
@@ -334,7 +335,8 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
     if (result == HOLD_GRANTED) {
         /* The request may have come before, and have been carried out meanwhile. */
         const struct execution execution = execution_of(self);
-        made = execute_answer_again(worker->node, slot, &execution);
+        made = execute_answer_again(worker->node, slot, &execution) ||
+               outcome_refuse_if_lost(self->request);
         read_keys_reset(&self->request->reads, !made && request_reads(self->request) != NULL);
     }
     if (made) {

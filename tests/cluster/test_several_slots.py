@@ -15,7 +15,7 @@ from differential import Wire, seeded
 from recovery import fast_arguments
 from test_blocking import all_waiting, led_by, replied
 from test_transactions import TransactionCommands, compare_transactions
-from torc_cluster import Cluster, encode, slot_of, wait_until
+from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
 TRANSACTIONS = 150
 ACCOUNTS = [f"account:{number}" for number in range(8)]
@@ -532,6 +532,27 @@ def test_a_named_write_is_made_once(cluster):
     assert cluster[0].ask(*words) == b"OK"
     assert [node.ask(*words) for node in cluster.nodes] == [b"OK"] * 3
     assert cluster[0].client().mget("from", "to") == [None, b"x"]
+
+
+def test_a_named_write_is_not_repeated_if_its_outcome_may_be_lost(new_cluster):
+    """The first key's slot has the outcome, and loses its only copy."""
+    cluster = new_cluster(3, ["--copies", 1])
+    primaries = cluster.primaries()
+    home, other = (key_for(lambda slot, node=node: primaries[slot] is node) for node in cluster.nodes[1:])
+
+    def move(number, age):
+        return cluster[0].ask("TORC.ONCE", "5" * 32, number, 1, age, "LMOVE", home, other, "LEFT", "LEFT")
+
+    cluster[0].ask("RPUSH", home, "a")
+    assert move(1, 0) == b"a"
+    cluster[1].kill()
+    cluster[1].start()
+    wait_until(lambda: cluster[0].ask("EXISTS", home) == 0, 30)
+    cluster.wait_formed()
+    cluster[0].ask("RPUSH", home, "b")
+    assert str(move(1, 59_000)).startswith("UNCERTAIN a slot has been without an owner")
+    assert wait_until(lambda: move(2, 1) == b"b")  # first sent after the outage, and it got nowhere
+    assert cluster[0].ask("LRANGE", other, 0, -1) == [b"b", b"a"]
 
 
 def test_a_client_that_is_told_of_changes(cluster):

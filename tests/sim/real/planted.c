@@ -12,6 +12,7 @@
 #include "node/requests/blocking.h"
 #include "node/requests/forward.h"
 #include "node/requests/key_check.h"
+#include "node/requests/outcome.h"
 #include "node/scripts/engine.h"
 #include "node/transactions/slot_query.h"
 #include "replication/copy_transaction.h"
@@ -48,6 +49,7 @@ enum {
     OLD_KEYS_STAY,
     KEYS_UNCHECKED,
     PART_RENAMED,
+    OUTAGE_IGNORED,
     SHORT_IS_WHOLE,
     CLAIM_EARLY,
     FRAME_UNCOUNTED,
@@ -87,6 +89,7 @@ const struct planted_fault planted_faults[] = {
     [OLD_KEYS_STAY] = {"old-keys-stay", "key-groups"},
     [KEYS_UNCHECKED] = {"keys-unchecked", "group-before-a-late-write"},
     [PART_RENAMED] = {"part-renamed", "lost-responses"},
+    [OUTAGE_IGNORED] = {"outage-ignored", "home-slot-lost"},
     [SHORT_IS_WHOLE] = {"short-is-whole", "outage-after-a-late-cut"},
     [CLAIM_EARLY] = {"claim-early", "outage-after-a-slow-replica"},
     [FRAME_UNCOUNTED] = {"frame-uncounted", "outage-after-a-late-cut"},
@@ -342,6 +345,12 @@ bool __real_key_check_command(const struct key_groups *groups, const struct exec
 REPLACE(bool, key_check_command, const struct key_groups *groups, const struct execution *execution)
 {
     return is_planted(KEYS_UNCHECKED) || __real_key_check_command(groups, execution);
+}
+
+bool __real_outcome_refuse_if_lost(struct request *request);
+REPLACE(bool, outcome_refuse_if_lost, struct request *request)
+{
+    return !is_planted(OUTAGE_IGNORED) && __real_outcome_refuse_if_lost(request);
 }
 
 /* ---- persistence ---- */

@@ -1,5 +1,6 @@
 #include "tests/sim/real/scripted.h"
 
+#include "node/core/node.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
@@ -164,6 +165,54 @@ static void lose_responses(struct client *client)
     }
     back->delay = 0;
     scenario_start_node(host_at(1));
+    scenario_end_load(client);
+}
+
+static void with_one_copy(void)
+{
+    scenario = (struct scenario){.node_count = 3, .copies = 1, .threads = 2};
+}
+
+/* Writes the name of a key that the node leads. */
+static void find_key_at(struct client *client, struct host *host, char key[16])
+{
+    client_connect_to(client, host);
+    for (unsigned i = 0;; i++) {
+        snprintf(key, 16, "key:%u", i);
+        must(client, client_call(client, "SET %s 0", key));
+        const int64_t slot = must(client, client_call(client, "CLUSTER KEYSLOT %s", key))->number;
+        if (slot_leads(&host->node->slots[slot])) {
+            return;
+        }
+    }
+}
+
+/* A transaction commits, and its home slot loses its only copy before the response has left. It was
+ * once sent again, and executed twice in its other slot. */
+static void lose_the_home_slot(struct client *client)
+{
+    char home[16];
+    char other[16];
+    struct route *back = network_route(host_at(1), host_at(0));
+    find_key_at(client, host_at(1), home);
+    find_key_at(client, host_at(2), other);
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "CONFIG SET proxy-timeout-ms 60000"));
+    must(client, client_call(client, "MGET %s %s", home, other)); /* the links are open then */
+    back->delay = LEASE;
+    client_queue(
+        client,
+        "EVAL `redis.call('incr', KEYS[1]) redis.call('incr', KEYS[2] or ARGV[1])` %u %s %s",
+        1 + draw_index(2), home, other);
+    client_listen(client, 50 * MS);
+    host_kill(host_at(1), true);
+    back->delay = 0;
+    scenario_start_node(host_at(1));
+    (void)outcome_of(client, client_read(client));
+    healing_await(client);
+    if (must(client, client_call(client, "GET %s", other))->number > 1) {
+        fail("transactions", "a transaction was executed twice");
+    }
     scenario_end_load(client);
 }
 
@@ -381,6 +430,7 @@ const struct script scripts[] = {
     {"scripts-beside-long-commands", with_three_nodes_and_no_fault, scripts_beside_long_commands},
     {"pop-at-a-node-that-was-deposed", with_three_nodes, pop_at_a_node_that_was_deposed},
     {"lost-responses", with_three_nodes, lose_responses},
+    {"home-slot-lost", with_one_copy, lose_the_home_slot},
     {"many-keys-under-faults", with_busy_clients, many_keys_under_faults},
     {"scan-during-a-restart", with_one_node, scan_during_a_restart},
     {"event-of-a-lost-write", with_events, lose_a_write},

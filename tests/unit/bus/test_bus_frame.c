@@ -139,6 +139,34 @@ START_TEST(test_wait_terms)
 }
 END_TEST
 
+START_TEST(test_key_terms)
+{
+    struct buf out = {0};
+    struct key_terms decoded;
+    key_terms_encode(&out, &(struct key_terms){.database = 3});
+    ck_assert(bytes_equal(buf_bytes(&out), BYTES_LITERAL("\3\0"))); /* as level 1 reads it */
+    buf_reset(&out, 0);
+    key_terms_encode(&out,
+                     &(struct key_terms){
+                         .database = 3, .no_touch = true, .groups_version = 4, .repeat_epoch = 5});
+    const struct bytes all = BYTES_LITERAL("\3\340\4\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0");
+    ck_assert(bytes_equal(buf_bytes(&out), all));
+    buf_append_text(&out, "rest");
+    struct bytes payload = buf_bytes(&out);
+    ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_OK);
+    ck_assert(decoded.database == 3 && decoded.no_touch);
+    ck_assert(decoded.groups_version == 4 && decoded.repeat_epoch == 5);
+    ck_assert(bytes_equal(payload, BYTES_LITERAL("rest")));
+    for (size_t size = 0; size < all.size; size++) {
+        payload = (struct bytes){all.data, size};
+        ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_ECORRUPT);
+    }
+    payload = BYTES_LITERAL("\0\0");
+    ck_assert_int_eq(key_terms_decode(&payload, &decoded), TORC_ECORRUPT);
+    buf_deinit(&out);
+}
+END_TEST
+
 START_TEST(test_other_protocols_are_refused)
 {
     static const char *const openings[] = {
@@ -300,6 +328,7 @@ int main(void)
     tcase_add_test(tests, test_every_cut_is_incomplete);
     tcase_add_test(tests, test_refused);
     tcase_add_test(tests, test_wait_terms);
+    tcase_add_test(tests, test_key_terms);
     tcase_add_test(tests, test_other_protocols_are_refused);
     tcase_add_test(tests, test_hello);
     tcase_add_test(tests, test_hello_refused);

@@ -242,6 +242,35 @@ START_TEST(only_readers_of_level_1_get_tls_ports)
 }
 END_TEST
 
+static uint64_t outage_as_read_by(const struct view *view, uint16_t reader_level)
+{
+    struct view *back = NULL;
+    struct buf bytes = encode_for(view, reader_level);
+    ck_assert_int_eq(view_decode(&back, buf_bytes(&bytes), NULL), TORC_OK);
+    const uint64_t epoch = back->outage_epoch;
+    view_release(back);
+    buf_deinit(&bytes);
+    return epoch;
+}
+
+START_TEST(from_level_2_on_views_remember_the_last_outage)
+{
+    for (uint16_t level = 1; level <= 2; level++) {
+        struct view *view = make_view(level);
+        view->copies = 1; /* so the slots of the node that is down have no owner */
+        ck_assert_int_eq(view_seal_proposal(view), TORC_OK);
+        struct view *next = view_clone(view);
+        next->epoch++;
+        next->copies = 2;
+        ck_assert_int_eq(view_seal_proposal(next), TORC_OK);
+        ck_assert_uint_eq(outage_as_read_by(next, level), level == 2 ? view->epoch : 0);
+        ck_assert_uint_eq(outage_as_read_by(next, 1), 0);
+        view_release(next);
+        view_release(view);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("view_levels");
@@ -252,6 +281,7 @@ int main(void)
     tcase_add_test(tests, readers_of_level_0_get_an_outline);
     tcase_add_test(tests, no_view_has_two_encodings);
     tcase_add_test(tests, only_readers_of_level_1_get_tls_ports);
+    tcase_add_test(tests, from_level_2_on_views_remember_the_last_outage);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
