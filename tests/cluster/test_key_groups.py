@@ -91,8 +91,8 @@ def test_only_requests_for_moving_keys_wait(new_cluster):
     elsewhere = key_for(lambda slot, primaries=cluster.primaries(): primaries[slot] is not node, "q:")
     here = key_for(lambda slot, primaries=cluster.primaries(): primaries[slot] is node, "q:")
     read = ("EVAL_RO", "return redis.call('get', ARGV[1])", 0)
-    pops = [("BLPOP", here, 2), ("BLPOP", elsewhere, 2), ("BLPOP", here, elsewhere, 2),
-            ("XREAD", "BLOCK", 2000, "STREAMS", elsewhere, "$")]
+    pops = [("BLPOP", here, 4), ("BLPOP", elsewhere, 4), ("BLPOP", here, elsewhere, 4),
+            ("XREAD", "BLOCK", 4000, "STREAMS", elsewhere, "$")]
     waiting = [((*read, "q:a"), b"1"), (("SORT_RO", "names", "BY", "nosort", "GET", "q:*"), [b"1"]),
                (("EVAL_RO", "return {redis.call('get', KEYS[1]), redis.call('get', 'q:a')}", 1, "other"),
                 [b"2", b"1"]),
@@ -111,7 +111,9 @@ def test_only_requests_for_moving_keys_wait(new_cluster):
         node.ask("SET", "{other}neighbour", 1)
         node.ask("DEL", "{other}neighbour")
         poppers = [begin(words) for words in pops]
-        wait_blocked(node, len(pops))
+        # In each of their slots: the pause would hold one that is still on its way there.
+        wait_until(lambda: sum(each.ask("DEBUG", "REQUESTS").count(b"wait=value")
+                               for each in cluster.nodes) == 5)
         assert owner.ask("CLIENT", "PAUSE", int(LIMIT * 1000), "WRITE") == b"OK"  # it holds the copying up
         adder = begin(("TORC.GROUP", "ADD", "jobs", "PREFIXES", "q:"))
         wait_until(lambda: all("step copy" in each.log() for each in cluster.nodes), 60)

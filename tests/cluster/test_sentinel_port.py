@@ -14,6 +14,8 @@ ADDRESS = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME")
 @pytest.fixture(scope="module")
 def nodes():
     with Cluster(3, [*OPTIONS, "--sentinel-name", "cache"]) as cluster:
+        # Gossip has the Sentinel ports, and may be behind the view.
+        wait_until(lambda: all(len(ask(node, "SENTINEL", "SENTINELS", "any")) == 2 for node in cluster.nodes))
         yield cluster
 
 
