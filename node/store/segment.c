@@ -118,6 +118,9 @@ bool segment_insert(struct segment *segment, uint64_t hash, struct object *objec
     uint64_t *entries = segment_entries(segment);
     uint64_t tag = segment_tag(segment, hash);
     size_t at = segment_home(segment, tag);
+    if (segment_has_lower(segment, tag, at + SEGMENT_GROUP)) {
+        at = segment_leap(segment, tag, at + SEGMENT_GROUP);
+    }
     while (at < capacity && entries[at] != 0 && entry_tag(entries[at]) <= tag) {
         at++;
     }

@@ -48,6 +48,7 @@
 #define WINDOW_STEP 4u       /* bits the window moves by: one split in four reads the objects */
 #define SEGMENT_DENSE_MAX 8u /* one cache line; tables up to that have no gaps */
 #define SEGMENT_GROUP 8u     /* entries that a lookup compares at once */
+#define SEGMENT_LEAP 16u     /* a lookup that has walked so far leaps */
 #define SEGMENT_NOT_FOUND SIZE_MAX
 #define SEGMENT_PREFETCH_AHEAD 8u /* how far ahead of a walk objects are prefetched */
 #define EXPIRY_NONE UINT64_MAX
@@ -212,12 +213,33 @@ static inline bool segment_next_group(const struct segment *segment, uint64_t ta
     return true;
 }
 
+static inline bool segment_has_lower(const struct segment *segment, uint64_t tag, size_t at)
+{
+    const uint64_t entry = at < segment->capacity ? segment_entries(segment)[at] : 0;
+    return entry != 0 && entry_tag(entry) < tag;
+}
+
+/* For a long walk: passes most of the lower tags in few steps. A copy gets
+ * its keys in the order of their hashes, so they crowd at the front until the table is whole. */
+static inline size_t segment_leap(const struct segment *segment, uint64_t tag, size_t at)
+{
+    size_t step = SEGMENT_GROUP;
+    for (; segment_has_lower(segment, tag, at + step); step *= 2) {
+        at += step;
+    }
+    for (step /= 2; step >= SEGMENT_GROUP / 2; step /= 2) {
+        at += segment_has_lower(segment, tag, at + step) ? step : 0;
+    }
+    return at;
+}
+
 /* Index of the entry with that key; SEGMENT_NOT_FOUND if there is none. */
 static inline size_t segment_find(const struct segment *segment, struct bytes key, uint64_t hash)
 {
     const uint64_t *entries = segment_entries(segment);
     uint64_t tag = segment_tag(segment, hash);
-    size_t at = segment_home(segment, tag);
+    const size_t home = segment_home(segment, tag);
+    size_t at = home;
     size_t from;
     unsigned match;
     while (segment_next_group(segment, tag, &at, &from, &match)) {
@@ -226,6 +248,9 @@ static inline size_t segment_find(const struct segment *segment, struct bytes ke
             if (entries[found] != 0 && object_has_key(entry_object(entries[found]), key)) {
                 return found;
             }
+        }
+        if (TORC_UNLIKELY(at == home + SEGMENT_LEAP)) {
+            at = segment_leap(segment, tag, at);
         }
     }
     return SEGMENT_NOT_FOUND;

@@ -260,6 +260,30 @@ START_TEST(keys_chosen_to_collide_are_served_all_the_same)
 }
 END_TEST
 
+static void copy_key(void *copy, const struct object *object)
+{
+    const uint64_t number = key_number(object);
+    require(find_number(copy, number) == NULL);
+    set_number(copy, number, "first", 0);
+    set_number(copy, number, "second", 0);
+    assert_holds(find_number(copy, number), BYTES_LITERAL("second"));
+}
+
+/* As a refill does it. They crowd at the front of each table, where walks are long. */
+START_TEST(keys_may_come_in_the_order_of_a_scan)
+{
+    struct keyspace *copy = store_keyspace(store, 0);
+    for (uint64_t number = 0; number < KEYS_MAX; number++) {
+        set_number(keys, number, "value", 0);
+    }
+    ck_assert_uint_eq(keyspace_scan(keys, 0, SIZE_MAX, copy_key, copy), 0);
+    ck_assert_uint_eq(keyspace_count(copy), KEYS_MAX);
+    for (uint64_t number = 0; number < KEYS_MAX; number++) {
+        require(delete_number(copy, number));
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("scan");
@@ -270,6 +294,7 @@ int main(void)
     tcase_add_test(tests, a_budget_of_bytes);
     tcase_add_test(tests, cursors_of_others_are_harmless);
     tcase_add_loop_test(tests, scanning_while_the_table_grows_and_shrinks_misses_nothing, 0, 4);
+    tcase_add_test(tests, keys_may_come_in_the_order_of_a_scan);
     tcase_add_test(tests, random_keys_are_uniform);
     tcase_add_loop_test(tests, keys_chosen_to_collide_are_served_all_the_same, 0, 2);
     suite_add_tcase(suite, tests);
