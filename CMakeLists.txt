@@ -35,6 +35,12 @@ add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmi
                     -Wvla -fno-omit-frame-pointer)
 # Otherwise position-independent code inlines no public function, even within its own file.
 add_compile_options(-fno-semantic-interposition)
+# On x86, gcc clears a struct of a hundred bytes with `rep stos`, which is slow to start.
+include(CheckCCompilerFlag)
+check_c_compiler_flag(-mstringop-strategy=libcall TORC_HAS_STRINGOP_STRATEGY)
+if(TORC_HAS_STRINGOP_STRATEGY)
+  add_compile_options(-mstringop-strategy=libcall)
+endif()
 if(PROJECT_IS_TOP_LEVEL)
   add_compile_options(-Werror)
 endif()

@@ -138,26 +138,28 @@ struct copy {
     uint16_t source;    /* peer whose operations may change this copy */
     uint16_t index;     /* of the slot; constant */
     uint16_t level;     /* of the view: what every member reads; see ring/feature_level.h */
-    struct copy_member *members; /* owned; a follower has one in copy_send_whole */
-    uint64_t sequence;           /* of the last effect */
-    uint64_t effect_epoch;       /* of the last effect */
-    uint64_t generation;         /* of the stream that attached or refills this copy */
-    uint64_t epoch;              /* of the view that gave the role */
-    uint64_t acted;              /* COPY_FETCHING: as in struct copy_answers */
-    uint64_t none_since;         /* COPY_NONE: the epoch since which the slot is not on this node */
+    struct copy_member *members;    /* owned; a follower has one in copy_send_whole */
+    uint64_t sequence;              /* of the last effect */
+    uint64_t effect_epoch;          /* of the last effect */
+    uint64_t epoch;                 /* of the view that gave the role */
+    struct copy_member *disk;       /* if replies wait for it; owned; NULL = they do not */
+    struct copy_member *checkpoint; /* while the copy is being written; owned; or NULL */
+    struct outcomes *outcomes;      /* of named writes; owned; NULL = none */
+
+    /* What every write needs ends here: see struct slot. */
+    struct effect_history *history;    /* ends at `sequence`; owned; NULL = none */
+    struct transactions *transactions; /* over several slots; owned; NULL = none */
+    struct hold *hold;     /* primary: the transaction that executes here; owned; NULL = none */
+    uint64_t generation;   /* of the stream that attached or refills this copy */
+    uint64_t acted;        /* COPY_FETCHING: as in struct copy_answers */
+    uint64_t none_since;   /* COPY_NONE: the epoch since which the slot is not on this node */
     uint64_t refills_from; /* refills under older views are void: the epoch of the last view that
                               voided this node's attachments, or began the reign of the leader */
-    struct former_owner *formers;      /* primary; owned */
-    struct effect_history *history;    /* ends at `sequence`; owned; NULL = none */
-    struct outcomes *outcomes;         /* of named writes; owned; NULL = none */
-    struct outcomes *incoming;         /* the same, of the refill under way */
-    struct transactions *transactions; /* over several slots; owned; NULL = none */
+    struct former_owner *formers; /* primary; owned */
+    struct outcomes *incoming;    /* the same, of the refill under way */
     struct transactions *incoming_transactions;
-    struct hold *hold;        /* primary: the transaction that executes here; owned; NULL = none */
-    struct claims *claims;    /* primary: those that share it or wait; owned; NULL = none */
-    uint64_t last_hold;       /* the number of the last hold or share */
-    struct copy_member *disk; /* if replies wait for it; owned; NULL = they do not */
-    struct copy_member *checkpoint; /* while the copy is being written; owned; or NULL */
+    struct claims *claims;   /* primary: those that share it or wait; owned; NULL = none */
+    uint64_t last_hold;      /* the number of the last hold or share */
     uint64_t restored_epoch; /* in which it began to load; 0 = it has not, or the slot was served
                                 since. Such a copy counts, whatever the view says of its node */
 };

@@ -101,6 +101,7 @@ void disk_log_open(struct disk_log *log, uint32_t segment)
     log->is_open = true;
     log->is_broken = false;
     log->era++;
+    log->chained = (struct slot_set){0};
     log->segment = segment;
     log->claim_segment = 0;
 }
@@ -137,7 +138,7 @@ void disk_log_deinit(struct disk_log *log)
 static bool follow(struct disk_log *log, const struct op *op, enum disk_cause cause)
 {
     struct disk_chain *chain = &log->chains[op->slot];
-    const bool goes_on = chain->era == log->era;
+    const bool goes_on = slot_set_has(&log->chained, op->slot);
     if (op->kind == OP_EFFECT || (op->kind == OP_REFILL_END && (op->flags & OP_FLAG_KEEP) != 0)) {
         if ((op->flags & OP_FLAG_MISSED) != 0) {
             chain->since_count = op->view_epoch; /* it was made at a lower count */
@@ -146,6 +147,7 @@ static bool follow(struct disk_log *log, const struct op *op, enum disk_cause ca
     }
     if (op->kind == OP_STORED_GONE) {
         *chain = (struct disk_chain){0};
+        slot_set_put(&log->chained, op->slot, false);
         return true;
     }
     if (op->kind == OP_REFILL_BEGIN) {
@@ -159,8 +161,8 @@ static bool follow(struct disk_log *log, const struct op *op, enum disk_cause ca
     }
     if (op->kind == OP_REFILL_END) {
         const bool is_same = goes_on && cause == DISK_CHECKPOINT;
-        *chain = (struct disk_chain){.era = log->era,
-                                     .base_segment = chain->refill_segment,
+        slot_set_put(&log->chained, op->slot, true);
+        *chain = (struct disk_chain){.base_segment = chain->refill_segment,
                                      .since_count = is_same ? chain->since_count : op->view_epoch,
                                      .base_count = op->view_epoch};
     }
@@ -209,8 +211,8 @@ void disk_log_resume(struct disk_log *log, const struct op *op, uint32_t base_se
     assert(op->kind == OP_STORED_RESUME);
     log->position += op_size(op);
     if (log->is_open) {
-        log->chains[op->slot] = (struct disk_chain){.era = log->era,
-                                                    .base_segment = base_segment,
+        slot_set_put(&log->chained, op->slot, true);
+        log->chains[op->slot] = (struct disk_chain){.base_segment = base_segment,
                                                     .since_count = op->view_epoch,
                                                     .base_count = op->view_epoch};
         append(log, op, NULL);
@@ -253,9 +255,9 @@ uint32_t disk_log_needs(const struct disk_log *log, uint64_t cut)
     uint32_t oldest = log->is_open ? log->segment : 0;
     for (unsigned slot = 0; slot < SLOT_COUNT && oldest > 0; slot++) {
         const struct disk_chain *chain = &log->chains[slot];
-        if (chain->era == log->era && chain->base_count >= cut && chain->since_count < cut) {
+        if (disk_log_has_chain(log, slot) && chain->base_count >= cut && chain->since_count < cut) {
             oldest = 0;
-        } else if (chain->era == log->era && chain->base_segment < oldest) {
+        } else if (disk_log_has_chain(log, slot) && chain->base_segment < oldest) {
             oldest = chain->base_segment;
         }
         if (chain->refill_era == log->era && chain->refill_segment < oldest) {

@@ -23,12 +23,11 @@ struct disk_batch {
 };
 
 struct disk_chain {
-    uint32_t era;          /* in which it goes on */
-    uint32_t base_segment; /* in which its whole copy begins */
-    uint32_t refill_era;   /* the same two of a whole copy that has not ended */
-    uint32_t refill_segment;
-    uint64_t since_count; /* it has every state of the slot after this count, */
-    uint64_t base_count;  /* and after this one it needs no older segment */
+    uint32_t base_segment;   /* in which its whole copy begins */
+    uint32_t refill_era;     /* in which a whole copy has begun that has not ended, */
+    uint32_t refill_segment; /* and where */
+    uint64_t since_count;    /* it has every state of the slot after this count, */
+    uint64_t base_count;     /* and after this one it needs no older segment */
 };
 
 /* Zeroed = closed. */
@@ -47,6 +46,7 @@ struct disk_log {
     unsigned spare_count;
     uint32_t claim_segment;  /* that has `claim`; 0 = none */
     struct disk_claim claim; /* the last one */
+    struct slot_set chained; /* their chains go on in this era. Apart, because every effect asks */
     struct disk_chain chains[SLOT_COUNT];
 };
 
@@ -79,7 +79,7 @@ void disk_log_claim(struct disk_log *log, const struct disk_claim *claim);
 
 static inline bool disk_log_has_chain(const struct disk_log *log, unsigned slot)
 {
-    return log->is_open && log->chains[slot].era == log->era;
+    return log->is_open && slot_set_has(&log->chained, slot);
 }
 static inline bool disk_log_has_refill(const struct disk_log *log, unsigned slot)
 {

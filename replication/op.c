@@ -19,13 +19,21 @@ size_t op_size(const struct op *op)
 void op_encode_header(struct buf *out, const struct op *op)
 {
     assert(op_size(op) <= OP_HEADER_SIZE + BUS_FRAME_SIZE_MAX);
-    write_u32(out, (uint32_t)(op_size(op) - sizeof(uint32_t)));
-    write_u8(out, op->kind);
-    write_u8(out, op->flags);
-    write_u16(out, op->slot);
-    write_u64(out, op->view_epoch);
-    write_u64(out, op->epoch);
-    write_u64(out, op->sequence);
+    /* In one piece: each write to the buffer would load and store its end. */
+    const struct {
+        uint32_t size;
+        uint8_t kind, flags;
+        uint16_t slot;
+        uint64_t view_epoch, epoch, sequence;
+    } wire = {htole32((uint32_t)(op_size(op) - sizeof(uint32_t))),
+              op->kind,
+              op->flags,
+              htole16(op->slot),
+              htole64(op->view_epoch),
+              htole64(op->epoch),
+              htole64(op->sequence)};
+    static_assert(sizeof(wire) == OP_HEADER_SIZE, "no padding");
+    write_fixed(out, &wire, sizeof(wire));
 }
 
 void op_encode(struct buf *out, const struct op *op)

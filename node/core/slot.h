@@ -12,8 +12,10 @@
 #include "node/store/store.h"
 #include "replication/copy.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define PEER_NONE COPY_PEER_NONE
@@ -37,7 +39,7 @@ struct slot {
     _Atomic uint16_t tasks; /* any thread; of helpers, also those that have not begun */
 
     /* slot lock; `keys` is also read without it, to prefetch memory. What every command touches
-     * comes first, up to copy.sequence. */
+     * fills the first two cache lines, up to copy.outcomes. */
     _Atomic(struct keyspace *) keys;
     uint64_t commands; /* executed here since the node started */
     uint64_t clock_us; /* wall time at which it was last used: see slot_advance_clock */
@@ -63,7 +65,11 @@ struct slot {
     bool wanted;                     /* a request waits until a transaction has left the slot */
     uint64_t left_epoch; /* epoch of the last view that took the slot from this node while it served
                             it; the next primary must ask this node before it serves. 0 = none */
+    char padding[24];
 };
+
+static_assert(sizeof(struct slot) % CACHE_LINE == 0, "each slot begins a cache line");
+static_assert(offsetof(struct slot, copy.outcomes) < (size_t)2 * CACHE_LINE, "two are prefetched");
 
 static inline void slot_unlock(struct slot *slot)
 {
