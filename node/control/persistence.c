@@ -338,7 +338,7 @@ static bool has_outgrown(const struct persistence_driver *driver)
 {
     const struct disk_report *report = &driver->report;
     const uint64_t by_memory = node_memory(driver->node) * 9 / 5;
-    const uint64_t by_files = driver->base_bytes * 3 / 2; /* some values take less room in memory */
+    const uint64_t by_files = driver->base_bytes * 4 / 3; /* some values take less room in memory */
     return report->file_bytes >
                DISK_GENERATION_BYTES_MIN + (by_memory > by_files ? by_memory : by_files) ||
            report->manifest.last >= report->manifest.first + SEGMENTS_MAX;
@@ -364,7 +364,9 @@ static void follow_generations(struct persistence_driver *driver)
                           driver->report.manifest.first >= driver->orders.keep_from &&
                           driver->report.manifest.first >= atomic_load(&disk->pass_from);
     if (is_alone && driver->base_bytes == 0 && atomic_load(&disk->pass_from) != 0) {
-        driver->base_bytes = driver->report.file_bytes;
+        const uint64_t effects = disk_effect_bytes(disk) - driver->effects_before;
+        const uint64_t files = driver->report.file_bytes;
+        driver->base_bytes = files > effects ? files - effects : 1;
     }
     if (is_up(driver) &&
         (driver->news.rewrite > driver->rewrite || (is_alone && has_outgrown(driver)))) {
@@ -375,6 +377,7 @@ static void follow_generations(struct persistence_driver *driver)
             driver->news.rewrite > driver->rewrite ? driver->news.rewrite : driver->rewrite;
         driver->generation_count++;
         driver->last_pass = checkpoint_begin(driver->node, segment);
+        driver->effects_before = disk_effect_bytes(disk);
     }
 }
 

@@ -63,7 +63,8 @@ struct persistence_driver {
     uint64_t failure_count, errors_seen, generation_count;
     uint64_t retry_ms, retry_at_ms;
     uint64_t first_pass, last_pass; /* of this era */
-    uint64_t base_bytes;            /* of the files after the last generation; 0 = not known */
+    uint64_t base_bytes;            /* of the last generation, without its effects; 0 = not known */
+    uint64_t effects_before;        /* disk_effect_bytes when it began */
     uint64_t sync_at_ms, sync_position;
     uint64_t rewrite, rewritten; /* as in struct cut_news, of this node */
     bool serves;                 /* it has been up in this run, or is about to be */

@@ -44,6 +44,14 @@ uint64_t disk_position(struct disk *disk)
     return position;
 }
 
+uint64_t disk_effect_bytes(struct disk *disk)
+{
+    spin_lock(&disk->lock);
+    const uint64_t bytes = disk->log->effect_bytes;
+    spin_unlock(&disk->lock);
+    return bytes;
+}
+
 void disk_kick(struct disk *disk)
 {
     pthread_mutex_lock(&disk->mutex);

@@ -59,6 +59,8 @@ struct disk {
 uint64_t disk_add(struct disk *disk, const struct op *op, enum disk_cause cause);
 /* The position of all that was offered so far. */
 uint64_t disk_position(struct disk *disk);
+/* The size of all effects that the log has ever taken. */
+uint64_t disk_effect_bytes(struct disk *disk);
 /* Releases `lock` after a call that may have opened, closed or broken the log. */
 void disk_unlock(struct disk *disk);
 /* Wakes the writer. No lock held. */

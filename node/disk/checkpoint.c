@@ -14,7 +14,7 @@
 #define ROUND_BYTES_MAX (16 * ROUND_BYTES)                /* unless their writes outrun the pass */
 #define ROUND_SLOTS 256
 #define BYTES_PER_US 48 /* of the node, beside clients */
-#define EFFECT_FACTOR 3 /* bytes of the pass for each byte of the log */
+#define EFFECT_FACTOR 6 /* bytes of the pass for each byte of the log */
 #define ASKED_US 50000  /* for so long after a command, the worker counts as having clients */
 #define RETRY_US 10000  /* for slots that were busy */
 #define QUEUE_LOOK_NS 200000
