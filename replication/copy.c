@@ -423,6 +423,7 @@ static void take_epoch(struct copy *copy, const struct copy_host *host, const st
         copy->members[i].was_allowed = false; /* it may have had this view first */
     }
     if (copy->role != COPY_PRIMARY) {
+        copy->reads = READS_HERE;
         copy_free_formers(copy);
     }
 }

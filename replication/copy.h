@@ -100,7 +100,13 @@ struct copy_member {
     bool was_allowed; /* to answer reads, since the last effect and the last view */
 };
 
-/* An owner that a view has dropped, and that may still answer reads: see copy_reads.h. */
+enum reads_stage {                 /* of a primary: see copy_reads.h */
+                   READS_HERE,     /* no replica may answer any */
+                   READS_ANYWHERE, /* a replica has asked for that */
+                   READS_ENDING,   /* the replicas were told to stop, as former owners are */
+};
+
+/* A replica that was told to answer no more reads, and may not know yet: see copy_reads.h. */
 struct former_owner {
     struct replica_stream *stream;
     uint64_t position; /* replies wait for it */
@@ -134,6 +140,7 @@ struct copy {
     bool lets_read;     /* primary: its replicas may be made readable */
     bool owner_is_away; /* a node that is to have the slot is not up, and may have kept its copy */
     bool catching_up;   /* it has accepted its source's offer, and takes the missed effects */
+    uint8_t reads;      /* enum reads_stage */
     uint16_t leader;    /* peer that leads by the view; COPY_PEER_NONE = this node, or none */
     uint16_t source;    /* peer whose operations may change this copy */
     uint16_t index;     /* of the slot; constant */

@@ -76,7 +76,8 @@ void copy_forget_data(struct copy *copy, const struct copy_host *host);
 /* Primary: true if that member's copy may be made readable. */
 static inline bool copy_may_let_read(const struct copy *copy, const struct copy_member *member)
 {
-    return copy->lets_read && member->owner && member->stage == MEMBER_ATTACHED;
+    return copy->reads == READS_ANYWHERE && copy->lets_read && member->owner &&
+           member->stage == MEMBER_ATTACHED;
 }
 /* Follower: true if the operation, which is from the source, makes the copy readable. What was said
  * under an older view does not count: another node may have led the slot since. */

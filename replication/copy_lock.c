@@ -235,7 +235,7 @@ static enum obstacle find_obstacle(const struct copy *copy, const struct lock_re
     if (request->gives_way && writer == NULL && !has_younger) {
         return shares->count > 0 ? OBSTACLE_TRANSACTION : OBSTACLE_PASSES;
     }
-    return OBSTACLE_NONE;
+    return request->awaits_readers ? OBSTACLE_PASSES : OBSTACLE_NONE;
 }
 
 /* False if it is certainly not the turn of a transaction in the queue. That takes no time, however

@@ -46,9 +46,10 @@ struct lock_request {
     enum lock_mode mode;
     bool follows; /* it has the age of the transaction before it in its home slot */
     bool queues;  /* if it has to wait, it keeps its place until it gets the slot or is released */
-    bool is_queued; /* it has asked before: without a place in the queue it gets nothing */
-    bool has_voted; /* no older one can take its other slots, so it must not wait for one */
-    bool gives_way; /* to commands that wait for the slot, and are not part of a transaction */
+    bool is_queued;      /* it has asked before: without a place in the queue it gets nothing */
+    bool has_voted;      /* no older one can take its other slots, so it must not wait for one */
+    bool gives_way;      /* to commands that wait for the slot, and are not part of a transaction */
+    bool awaits_readers; /* replicas that still answer reads: see copy_reads.h */
 };
 
 enum hold_result {

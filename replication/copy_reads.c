@@ -7,6 +7,14 @@
 
 /* ---- primary ---- */
 
+void copy_share_reads(struct copy *copy, const struct copy_host *host)
+{
+    copy_step_formers(copy, host);
+    if (copy->lets_read && copy->hold == NULL && copy->former_count == 0) {
+        copy->reads = READS_ANYWHERE;
+    }
+}
+
 bool copy_may_allow_reads(struct copy *copy, uint16_t peer)
 {
     const struct copy_member *member = copy_find_member(copy, peer);
@@ -38,7 +46,7 @@ void copy_allow_reads(struct copy *copy, const struct copy_host *host, uint16_t 
 void copy_end_reads(struct copy *copy, const struct copy_host *host, struct copy_member *member)
 {
     /* A stream ends with a view that is decided only after the node's lease has ended. */
-    if (!member->owner || member->stream == NULL || copy->level < LEVEL_REPLICA_READS ||
+    if (!member->owner || member->stream == NULL || copy->reads != READS_ANYWHERE ||
         host->stream_ended(host->context, member->stream) || host->break_forget_former) {
         return;
     }
@@ -52,6 +60,17 @@ void copy_end_reads(struct copy *copy, const struct copy_host *host, struct copy
     copy_append(host, copy, &former, (struct op){.kind = OP_READS});
     formers[copy->former_count++] = (struct former_owner){former.stream, former.position};
     copy->formers = formers;
+}
+
+bool copy_recall_reads(struct copy *copy, const struct copy_host *host)
+{
+    for (size_t i = 0; i < copy->member_count; i++) {
+        copy_end_reads(copy, host, &copy->members[i]);
+        copy->members[i].was_allowed = false;
+    }
+    copy_step_formers(copy, host);
+    copy->reads = copy->former_count > 0 ? READS_ENDING : READS_HERE;
+    return copy->reads == READS_HERE;
 }
 
 void copy_free_formers(struct copy *copy)

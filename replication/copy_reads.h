@@ -9,6 +9,9 @@
  *
  * A view may take a slot from a replica that still has its lease. Replies then wait until this
  * *former owner* has acknowledged that it reads no more.
+ *
+ * A read at a replica comes before the writes that are still on their way there. So a write whose
+ * result depends on the time must not read the clock until the replicas have stopped.
  */
 #ifndef TORC_REPLICATION_COPY_READS_H
 #define TORC_REPLICATION_COPY_READS_H
@@ -23,6 +26,12 @@ static inline bool copy_commits_at_replica(const struct copy *copy)
 {
     return copy->member_count == 1 && copy->former_count == 0 && copy->disk == NULL;
 }
+
+/* Primary: a replica has forwarded a read. From now on copies may become readable, unless a
+ * transaction that writes has the slot. */
+void copy_share_reads(struct copy *copy, const struct copy_host *host);
+/* Primary: undoes that. False: a replica may still read; call it again after acknowledgements. */
+bool copy_recall_reads(struct copy *copy, const struct copy_host *host);
 
 /* Primary: true if that peer has a copy which could be readable, and has not been told so. */
 bool copy_may_allow_reads(struct copy *copy, uint16_t peer);

@@ -65,7 +65,8 @@ struct slot {
     bool wanted;                     /* a request waits until a transaction has left the slot */
     uint64_t left_epoch; /* epoch of the last view that took the slot from this node while it served
                             it; the next primary must ask this node before it serves. 0 = none */
-    char padding[24];
+    uint64_t unshared_until_ms; /* no replica is to answer reads before: see replica_read.h */
+    char padding[16];
 };
 
 static_assert(sizeof(struct slot) % CACHE_LINE == 0, "each slot begins a cache line");

@@ -53,6 +53,7 @@ struct replica_stream {
                                     reply waits for it, or for the next tick */
     uint64_t checked;         /* worker `shard`: end of the last copy check in it */
     _Atomic uint64_t waiting; /* bit w: wake worker w at the next acknowledgement */
+    _Atomic bool wakes_held;  /* then all workers try their held requests again */
     _Atomic uint64_t refused[SLOT_COUNT / 64]; /* slots whose refill or catch-up is refused */
     struct replica_stream *next_closed;        /* peers lock; kept until the node stops */
 };

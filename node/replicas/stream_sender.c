@@ -200,6 +200,10 @@ static void wake_waiting(struct stream_sender *sender)
 {
     uint64_t waiting = atomic_exchange(&sender->stream->waiting, 0);
     struct node *node = sender->worker->node;
+    if (TORC_UNLIKELY(atomic_load(&sender->stream->wakes_held))) {
+        atomic_store(&sender->stream->wakes_held, false);
+        workers_look_again(node);
+    }
     for (unsigned i = 0; waiting != 0 && i < node->worker_count; i++, waiting >>= 1) {
         if ((waiting & 1) == 0) {
             continue;

@@ -707,7 +707,8 @@ lock_and_run(struct worker *worker, const struct execution *execution, struct ru
         }
         if (TORC_UNLIKELY(!slot_serves(slot) || !worker->may_execute)) {
             executed = run_unserved(worker, slot, execution, run);
-        } else {
+        } else if (TORC_LIKELY(slot->copy.reads == READS_HERE) ||
+                   replica_recall_for(worker, slot, execution)) {
             if (is_long && execution->intake != NULL) {
                 ledger_release(worker->node,
                                execution->intake); /* its values count as the slot's */

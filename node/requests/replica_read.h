@@ -36,6 +36,13 @@ bool replica_may_read(const struct worker *worker, const struct slot *slot,
  * READONLY. */
 bool replica_may_read_stale(const struct slot *slot, const struct execution *execution);
 
+/* At the primary, before something whose result may depend on the time: see copy_reads.h. False:
+ * it has to wait, and the workers will look again. Slot lock held. */
+bool replica_recall_reads(struct worker *thread, struct slot *slot);
+/* The same before a command, if it is such a write. */
+bool replica_recall_for(struct worker *thread, struct slot *slot,
+                        const struct execution *execution);
+
 /* At the primary, after a read that the peer has forwarded: if it is a replica, lets it answer the
  * next ones itself. No slot lock may be held. */
 void replica_allow_reads(struct worker *worker, uint16_t slot, uint16_t peer);

@@ -298,6 +298,7 @@ static enum hold_result lock_home(struct coordinator *self, uint64_t now_ms)
     struct lock_request request = {.name = self->head.name,
                                    .age = self->head.age,
                                    .mode = self->head.mode,
+                                   .awaits_readers = self->head.recalls,
                                    .follows = self->follows,
                                    .is_queued =
                                        self->is_queued && now_ms < self->queued_ms + QUEUED_MS};
@@ -310,6 +311,7 @@ static enum hold_result lock_home(struct coordinator *self, uint64_t now_ms)
         self->votes_last = self->votes_last || (self->is_queued && !request.follows);
         self->head.age = request.age;
         self->follows = request.follows;
+        self->is_read_elsewhere = slot_is_read_elsewhere(home_of(self), &self->head);
     }
     self->is_queued = result == HOLD_WAITS || (self->is_queued && result == HOLD_REFUSED);
     return result;
@@ -514,17 +516,13 @@ static void begin_round(struct coordinator *self)
     }
 }
 
-/* True if a slot was used at a time when the transaction would have done something else. */
-static bool is_outdated(const struct coordinator *self)
-{
-    return self->head.latest_us >= self->clock.same_until_us;
-}
-
 /* Executes everything again, at the present time. It keeps its slots, so that their clocks cannot
- * overtake it again. Slots that have voted take no more steps. */
+ * overtake it again. Slots that have voted take no more steps, and reads at replicas have to end
+ * before it takes a slot. */
 static void execute_again(struct coordinator *self)
 {
-    if (self->votes_early) {
+    self->head.recalls = self->head.recalls || self->is_read_elsewhere;
+    if (self->votes_early || self->is_read_elsewhere) {
         self->lost = true;
         return;
     }

@@ -16,7 +16,7 @@
  * slots at later times before it takes them, and so come before it. Hence each step reports its
  * slot's clock, and until when it would have done the same: until a key that it has seen expires,
  * or only now if it has used the time. If a slot's clock is past that, everything is executed
- * again.
+ * again. Reads at a slot's replicas count as later than any time: see replication/copy_reads.h.
  *
  * A transaction is *long* if its request or its replies are large, or if a step would keep a worker
  * for more than about a millisecond; in the last case it begins again. Helpers then plan, execute,

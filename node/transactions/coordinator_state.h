@@ -53,6 +53,7 @@ struct coordinator {
     struct crossing_sample *sample; /* usually NULL */
     struct transaction_head head;   /* slot and hold: the home slot */
     struct transaction_clock clock; /* of this execution of the plan */
+    bool is_read_elsewhere;         /* replicas of a slot that it holds answer reads */
     struct ballot ballot;
     struct session *direct; /* see plan_origin; owned */
     uint64_t epoch;         /* of the view when this attempt took the home slot */
@@ -128,6 +129,14 @@ static inline void note_progress(struct coordinator *self)
         now_ms < self->request->began_ms + LONG_HOLD_SECONDS * UINT64_C(1000)) {
         slot_note_progress(home_of(self), now_ms);
     }
+}
+
+/* True if a slot may have been used at a time when the transaction would have done something else.
+ */
+static inline bool is_outdated(const struct coordinator *self)
+{
+    return self->head.latest_us >= self->clock.same_until_us ||
+           (self->is_read_elsewhere && self->clock.same_until_us != UINT64_MAX);
 }
 
 static inline struct execution execution_of(const struct coordinator *self)

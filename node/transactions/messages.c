@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define TIMES_PREFIX "$16\r\n"
+#define RECALLS_BIT 0x80u /* beside the mode */
 
 void transaction_head_encode(struct buf *out, const struct transaction_head *head)
 {
@@ -18,7 +19,7 @@ void transaction_head_encode(struct buf *out, const struct transaction_head *hea
     if (head->latest_us != 0) {
         write_u64(out, head->clock_us);
         write_u64(out, head->latest_us);
-        write_u8(out, (uint8_t)head->mode);
+        write_u8(out, (uint8_t)(head->mode | (head->recalls ? RECALLS_BIT : 0)));
     }
 }
 
@@ -36,7 +37,9 @@ int transaction_head_decode(struct bytes encoded, struct transaction_head *out)
     const bool has_clock = reader_left(&reader) > 0;
     out->clock_us = has_clock ? read_u64(&reader) : 0;
     out->latest_us = has_clock ? read_u64(&reader) : 0;
-    const uint8_t mode = has_clock ? read_u8(&reader) : LOCK_EXCLUSIVE;
+    const unsigned wanted = has_clock ? read_u8(&reader) : LOCK_EXCLUSIVE;
+    const unsigned mode = wanted & ~RECALLS_BIT;
+    out->recalls = (wanted & RECALLS_BIT) != 0;
     out->mode = (enum lock_mode)mode;
     return out->slot < SLOT_COUNT && mode <= LOCK_SHARED_BESIDE ? reader_finish(&reader)
                                                                 : TORC_ECORRUPT;

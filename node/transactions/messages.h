@@ -22,6 +22,7 @@ struct transaction_head {
     uint64_t clock_us;   /* at which the commands are executed */
     uint64_t latest_us;  /* of that, and of the clocks of the slots that it has taken so far */
     enum lock_mode mode; /* LOCK_EXCLUSIVE below LEVEL_LOCK_QUEUES */
+    bool recalls;        /* the slot's replicas must stop answering reads before it gets the hold */
 };
 
 #define LEVEL_ONE_CLOCK 2 /* feature level */
@@ -34,6 +35,9 @@ struct step_times {
     uint64_t slot_us;       /* the slot's clock when the step took it; 0: it had it before */
     uint64_t same_until_us; /* see transaction_clock */
 };
+
+/* As `slot_us` of a hold: the slot's replicas answer reads, at times that nobody knows. */
+#define SLOT_READ_ELSEWHERE UINT64_MAX
 
 /* Why torc.txn.run has executed nothing. */
 enum step_refusal {

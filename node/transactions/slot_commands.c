@@ -17,6 +17,7 @@
 #include "node/requests/execute.h"
 #include "node/requests/key_check.h"
 #include "node/requests/min_replicas.h"
+#include "node/requests/replica_read.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/coordinator.h"
 #include "node/transactions/messages.h"
@@ -59,6 +60,8 @@ enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
                                struct lock_request *request, uint64_t *hold)
 {
     struct lock_grant grant = {0};
+    request->awaits_readers =
+        request->awaits_readers && slot_leads(slot) && !replica_recall_reads(thread, slot);
     request->queues = node_feature_level(thread->node) >= LEVEL_LOCK_QUEUES;
     request->gives_way = request->queues && slot_must_give_way(slot);
     const enum hold_result result =
@@ -226,7 +229,7 @@ static void run(struct call *call, struct slot *slot, const struct transaction_h
     if (head->mode != LOCK_EXCLUSIVE) {
         slot_collect_acks(worker, slot, &call->answer->acks);
     }
-    if (copy_was_overtaken(&slot->copy, &head->name)) {
+    if (copy_was_overtaken(&slot->copy, &head->name) && slot_us < slot->clock_us) {
         slot_us = slot->clock_us;
     }
     if (has_clock) {
@@ -255,16 +258,19 @@ static void run_step(struct call *call, bool has_voted)
         reply_integer(call->reply, waits);
         return;
     }
-    const uint64_t slot_us = head.hold == 0 ? slot->clock_us : 0;
+    const bool locks = head.hold == 0;
     struct lock_request request = {.name = head.name,
                                    .age = head.age,
                                    .mode = head.mode,
+                                   .awaits_readers = head.recalls,
                                    .is_queued = call->attempt != ATTEMPT_FIRST,
                                    .has_voted = has_voted};
-    const enum hold_result result = head.hold == 0
-                                        ? slot_lock_for(call->worker, slot, &request, &head.hold)
+    const enum hold_result result = locks ? slot_lock_for(call->worker, slot, &request, &head.hold)
                                     : call->worker->has_lease ? HOLD_GRANTED
                                                               : HOLD_ELSEWHERE;
+    const uint64_t slot_us = !locks                                ? 0
+                             : slot_is_read_elsewhere(slot, &head) ? SLOT_READ_ELSEWHERE
+                                                                   : slot->clock_us;
     if (result == HOLD_GRANTED) {
         follow_clock(call->worker, slot, &head);
     }

@@ -21,6 +21,12 @@ bool slot_is_worth_waiting(const struct node *node, const struct slot *slot);
 /* See copy_hold; it sets `queues` and `gives_way`. HOLD_ELSEWHERE without a lease. */
 enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
                                struct lock_request *request, uint64_t *hold) TORC_MUST_USE;
+/* True if a read at a replica may miss what the transaction writes there. Slot lock held. */
+static inline bool slot_is_read_elsewhere(const struct slot *slot,
+                                          const struct transaction_head *head)
+{
+    return head->mode == LOCK_EXCLUSIVE && slot->copy.reads != READS_HERE;
+}
 /* See copy_release. */
 void slot_release(struct worker *thread, struct slot *slot, const struct transaction_name *name);
 

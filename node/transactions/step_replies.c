@@ -50,6 +50,7 @@ static void take_times(struct coordinator *self, struct buf *reply)
         self->lost = true;
         return;
     }
+    self->is_read_elsewhere = self->is_read_elsewhere || times.slot_us == SLOT_READ_ELSEWHERE;
     /* The slot's node may be ahead. The next execution would not reach its time either. */
     const uint64_t now_us = clock_wall_us();
     const uint64_t slot_us = times.slot_us < now_us ? times.slot_us : now_us;

@@ -69,13 +69,32 @@ def test_what_needs_the_primary_is_forwarded(cluster, words):
     with replica.raw() as client:
         client.command("HSET", "{r}hash", "field", 1)
         client.command("SET", "{r}lasting", 1, "EX", 1000)
-        assert answers(replica, client, "GET", "{r}lasting") == (b"1", True)
         client.command("SET", "{r}expiring", 1, "PX", 1500)
+        wait_until(lambda: answers(replica, client, "GET", "{r}lasting") == (b"1", True))
         before = replica_reads(replica)
         reply = client.command(*words)
         assert not isinstance(reply, Exception)
         # Once the primary has deleted the key, the replica knows that it is gone.
         assert reply is None or replica_reads(replica) == before
+
+
+@pytest.mark.parametrize("words, uses_time", [
+    (("SET", "{r}k", "value", "EX", 1000), True),
+    (("XADD", "{r}stream", "*", "f", 1), True),
+    (("EVAL", "return redis.call('incr', KEYS[1])", 1, "{r}count"), True),
+    (("MSETEX", 2, "{r}a", 1, "elsewhere", 1, "EX", 1000), True),
+    (("COPY", "{r}k", "another"), False),
+    (("DEL", "{r}a", "{r}b"), True),
+    (("DEL", "{r}a"), False),
+    (("HSET", "{r}hash", "f", 1), False),
+    (("RPUSH", "{r}list", 1), False),
+], ids=lambda value: " ".join(map(str, value[:3])) if isinstance(value, tuple) else "")
+def test_a_replica_stops_reading_before_a_write_that_may_use_the_time(cluster, words, uses_time):
+    replica = warm_up(cluster, "{r}k")
+    with replica.raw() as client:
+        assert not isinstance(client.command(*words), Exception)
+        assert answers(replica, client, "GET", "{r}k") == (b"value", not uses_time)
+        wait_until(lambda: answers(replica, client, "GET", "{r}k") == (b"value", True))
 
 
 def test_reads_are_forwarded_for_clients_that_cache(cluster):

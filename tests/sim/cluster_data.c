@@ -656,6 +656,7 @@ static bool may_read_replica(struct sim_node *node, const struct sim_request *as
 /* As if each replica had forwarded the read. */
 static void allow_reads(struct sim_node *node, struct copy *copy)
 {
+    copy_share_reads(copy, &node->host);
     for (size_t i = 0; i < copy->member_count && copy->former_count == 0; i++) {
         if (copy_may_allow_reads(copy, copy->members[i].peer)) {
             copy_allow_reads(copy, &node->host, copy->members[i].peer);

@@ -13,6 +13,7 @@
 #include "node/requests/forward.h"
 #include "node/requests/key_check.h"
 #include "node/requests/outcome.h"
+#include "node/requests/replica_read.h"
 #include "node/scripts/engine.h"
 #include "node/transactions/slot_query.h"
 #include "replication/copy_transaction.h"
@@ -40,6 +41,8 @@ enum {
     PREPARED_IGNORED,
     VOTE_FREES,
     FORMER_FORGOTTEN,
+    WRITE_UNRECALLED,
+    HOLD_UNRECALLED,
     SHARE_UNCOMMITTED,
     COUNT_UNHEARD,
     CHANGE_UNSAVED,
@@ -81,6 +84,8 @@ const struct planted_fault planted_faults[] = {
     [VOTE_FREES] = {"vote-frees", "read-behind-a-transaction"},
     [SHARE_UNCOMMITTED] = {"share-uncommitted", "read-behind-a-transaction"},
     [FORMER_FORGOTTEN] = {"former-forgotten", "read-at-a-former-owner"},
+    [WRITE_UNRECALLED] = {"write-unrecalled", "read-before-a-timed-write"},
+    [HOLD_UNRECALLED] = {"hold-unrecalled", "read-before-a-timed-write"},
     [COUNT_UNHEARD] = {"count-unheard", "export-under-load"},
     [CHANGE_UNSAVED] = {"change-unsaved", "export-under-load"},
     [COMMIT_ACROSS_CUT] = {"commit-across-cut", "export-under-load"},
@@ -351,6 +356,20 @@ bool __real_outcome_refuse_if_lost(struct request *request);
 REPLACE(bool, outcome_refuse_if_lost, struct request *request)
 {
     return !is_planted(OUTAGE_IGNORED) && __real_outcome_refuse_if_lost(request);
+}
+
+bool __real_replica_recall_for(struct worker *thread, struct slot *slot,
+                               const struct execution *execution);
+REPLACE(bool, replica_recall_for, struct worker *thread, struct slot *slot,
+        const struct execution *execution)
+{
+    return is_planted(WRITE_UNRECALLED) || __real_replica_recall_for(thread, slot, execution);
+}
+
+bool __real_replica_recall_reads(struct worker *thread, struct slot *slot);
+REPLACE(bool, replica_recall_reads, struct worker *thread, struct slot *slot)
+{
+    return is_planted(HOLD_UNRECALLED) || __real_replica_recall_reads(thread, slot);
 }
 
 /* ---- persistence ---- */

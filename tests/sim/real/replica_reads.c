@@ -151,6 +151,49 @@ void read_behind_a_transaction(struct client *client)
     scenario_end_load(client);
 }
 
+static int64_t read_clock_ms(struct client *reader)
+{
+    const struct reply *time = must(reader, client_call(reader, "TIME"));
+    return time->items[0].number * 1000 + time->items[1].number / 1000;
+}
+
+/* Each creates the key, which expires after so long. */
+#define LASTS_MS 100000
+static const char *const timed_writes[] = {
+    "SET %s 1 PX %d", "EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1])` 1 %s %d",
+    "EVAL `redis.call('set', KEYS[2], 1, 'px', ARGV[1])` 2 home %s %d",
+    "EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1]) redis.call('incr', KEYS[2])` 2 %s other "
+    "%d"};
+
+/* A read that misses a write comes before it. So the write's time is not before that read. */
+void read_before_a_timed_write(struct client *client)
+{
+    struct client readers[NODES];
+    struct route *slow = network_route(host_at(0), host_at(2));
+    lead_all_slots(client);
+    connect_everywhere(readers);
+    for (unsigned round = 0; round < KEYS; round++) {
+        const char key[] = {(char)('a' + round), '\0'};
+        struct client *writer = &readers[draw_index(2)];
+        warm_up(&readers[2], key);
+        slow->delay = LEASE / 10;
+        client_queue(writer, timed_writes[draw_index(COUNT_OF(timed_writes))], key, LASTS_MS);
+        send_and_sleep(writer, LEASE / 20);
+        const int64_t read_ms = read_clock_ms(&readers[2]);
+        const bool is_missed = read_number(&readers[2], key) == 0;
+        must(writer, client_read(writer));
+        slow->delay = 0;
+        const int64_t written_ms =
+            must(client, client_call(client, "PEXPIRETIME %s", key))->number - LASTS_MS;
+        if (is_missed && written_ms < read_ms) {
+            fail("replicas", "a write has an earlier time than a read before it");
+        }
+    }
+    expect_replica_reads(&readers[2]);
+    close_all(readers);
+    scenario_end_load(client);
+}
+
 static void write_and_read_far(struct client *client)
 {
     static unsigned last_key;

@@ -39,6 +39,7 @@ static void begin(uint8_t copies, uint16_t level)
     struct view *next = fake_next(view);
     next->level = level;
     install_everywhere(next);
+    copy_share_reads(copy_at(0), &cluster.nodes[0]->host);
 }
 
 static void teardown(void)
@@ -132,6 +133,23 @@ START_TEST(a_former_owner_is_awaited_until_it_reads_no_more)
 }
 END_TEST
 
+START_TEST(after_a_recall_no_replica_reads_until_one_asks_again)
+{
+    begin(2, LEVEL_REPLICA_READS);
+    const struct copy_host *host = &cluster.nodes[0]->host;
+    write_everywhere();
+    ck_assert(!copy_recall_reads(copy_at(0), host) && copy_at(1)->readable);
+    copy_share_reads(copy_at(0), host); /* too early */
+    fake_deliver_all(&cluster);
+    ck_assert(copy_recall_reads(copy_at(0), host) && !copy_at(1)->readable);
+    write_everywhere();
+    ck_assert(!copy_at(1)->readable && !copy_may_allow_reads(copy_at(0), 1));
+    copy_share_reads(copy_at(0), host);
+    write_everywhere();
+    ck_assert(copy_at(1)->readable);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("copy_reads");
@@ -142,6 +160,7 @@ int main(void)
     tcase_add_test(tcase, one_of_two_replicas_reads_when_it_is_told_that_both_have_all);
     tcase_add_test(tcase, what_the_primary_has_said_ends_with_its_reign);
     tcase_add_loop_test(tcase, a_former_owner_is_awaited_until_it_reads_no_more, 0, 2);
+    tcase_add_test(tcase, after_a_recall_no_replica_reads_until_one_asks_again);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
