@@ -61,6 +61,12 @@ static inline uint64_t persistence_first_count(uint64_t epoch)
     return epoch << 28;
 }
 
+/* Only the result of a recovery is a cut of such a number. */
+static inline bool persistence_is_first_count(uint64_t count)
+{
+    return count != 0 && count % persistence_first_count(1) == 0;
+}
+
 /* No round has a cut of this number: see "returns" in replication/recovery.h. */
 static inline uint64_t persistence_last_count(uint64_t epoch)
 {

@@ -338,7 +338,7 @@ static bool has_outgrown(const struct persistence_driver *driver)
 {
     const struct disk_report *report = &driver->report;
     const uint64_t by_memory = node_memory(driver->node) * 9 / 5;
-    const uint64_t by_files = driver->base_bytes * 4 / 3; /* some values take less room in memory */
+    const uint64_t by_files = driver->base_bytes * 7 / 5; /* some values take less room in memory */
     return report->file_bytes >
                DISK_GENERATION_BYTES_MIN + (by_memory > by_files ? by_memory : by_files) ||
            report->manifest.last >= report->manifest.first + SEGMENTS_MAX;

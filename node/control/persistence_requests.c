@@ -137,6 +137,9 @@ void waitaof_command(struct call *call)
         reply_error(call->reply, "ERR timeout is negative");
     } else if (request.local < 0 || request.replicas < 0) {
         reply_error(call->reply, "ERR value is out of range, must be positive");
+    } else if (!has_log && (request.local > 0 || request.replicas > 0) &&
+               !node_has_lease(worker_node(call->worker))) {
+        reply_error(call->reply, NO_CONTACT_ERROR); /* the mode may have changed */
     } else if (!has_log && (request.local > 0 || (request.replicas > 0 && !call_is_nested(call)))) {
         reply_error(call->reply,
                     "ERR WAITAOF cannot be used when %s is set but appendonly is disabled.",

@@ -572,6 +572,33 @@ void outages_after_the_saver_was_cut_off(struct client *client)
     journals_check(client);
 }
 
+void outages_set_up_two_logs(void)
+{
+    outages_set_up_two_copies();
+    scenario.persist = PERSIST_EVERYSEC;
+}
+
+/* Only node 2 has the last writes of some slots, and can claim nothing after the start. Node 0 gets
+ * them from it. The other slots once went back to a cut before the stop. */
+void outages_after_a_refill_from_a_bad_disk(struct client *client)
+{
+    static const unsigned order[] = {0, 2, 1};
+    begin();
+    journals_start(client);
+    for (size_t i = 0; i < COUNT_OF(order); i++) {
+        fiber_sleep(20 * MS);
+        ask_to_stop(host_at(order[i]));
+        must_stop();
+    }
+    scenario.phase = PHASE_SETTLING;
+    start_nodes();
+    trouble_disk(host_at(2), DISK_FAILS_WRITES, 3 * SECOND);
+    fiber_sleep(draw(LEASE, 3 * LEASE));
+    lose_all_power(client);
+    scenario_end_load(client);
+    journals_check(client);
+}
+
 static void *rejoin_soon(void *host)
 {
     fiber_sleep(5 * MS);
@@ -621,6 +648,10 @@ void outages_with_wishes_at_a_late_node(struct client *client)
     const struct reply *reply = client_call(client, "%s", pair[1]);
     if (reply != NULL && reply->type != REPLY_FAILURE) {
         fail("errors", "a node that is cut off has granted %s", pair[1]);
+    }
+    reply = client_call(client, "WAITAOF 1 0 1");
+    if (reply != NULL && strstr(reply->text, "disabled") != NULL) {
+        fail("errors", "a node that is cut off says that there is no log");
     }
     set_apart(host_at(2), false);
     client_close(client);
