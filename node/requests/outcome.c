@@ -4,7 +4,6 @@
 #include "node/commands/messages.h"
 #include "node/core/worker.h"
 #include "node/replicas/publish.h"
-#include "node/requests/request.h"
 
 bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
                           struct reply_writer *writer)
@@ -37,13 +36,14 @@ bool outcome_answer_again(const struct slot *slot, const struct execution *execu
     return true;
 }
 
-bool outcome_refuse_if_lost(struct request *request)
+bool outcome_refuse_if_lost(const struct node *node, const struct execution *execution)
 {
-    const uint64_t epoch = request_repeat_epoch(request);
-    if (epoch == 0 || epoch > atomic_load(&request->worker->node->outage_epoch)) {
+    const uint64_t epoch = execution->repeat_epoch;
+    if (epoch == 0 || epoch > atomic_load(&node->outage_epoch)) {
         return false;
     }
-    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
+    struct reply_writer writer = {.out = &execution->answer->bytes,
+                                  .protocol = execution->protocol};
     reply_error(&writer, "UNCERTAIN a slot has been without an owner since the transaction was "
                          "first sent; it may or may not have been made");
     return true;

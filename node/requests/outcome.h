@@ -10,7 +10,6 @@
 #include "node/requests/execution.h"
 
 struct node;
-struct request;
 
 /* Answers a write that was made before with its first reply. Refuses one if there is no room for
  * its name. True if it has replied. */
@@ -19,7 +18,7 @@ bool outcome_answer_again(const struct slot *slot, const struct execution *execu
 /* For a transaction over slots whose home slot has no outcome of it. If the slot may have lost its
  * data since an earlier attempt, other slots may have committed that one. True if it has replied.
  */
-bool outcome_refuse_if_lost(struct request *request);
+bool outcome_refuse_if_lost(const struct node *node, const struct execution *execution);
 /* The write has changed nothing. `before` is where its reply begins. */
 void outcome_publish_unchanged(struct slot *slot, const struct execution *execution,
                                const struct call *call, size_t before);

@@ -338,7 +338,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         /* The request may have come before, and have been carried out meanwhile. */
         const struct execution execution = execution_of(self);
         made = execute_answer_again(worker->node, slot, &execution) ||
-               outcome_refuse_if_lost(self->request);
+               outcome_refuse_if_lost(worker->node, &execution);
         read_keys_reset(&self->request->reads, !made && request_reads(self->request) != NULL);
     }
     if (made) {

@@ -146,6 +146,7 @@ static inline struct execution execution_of(const struct coordinator *self)
                               .protocol = request->protocol,
                               .write_name =
                                   request->write_name.id != 0 ? &request->write_name : NULL,
+                              .repeat_epoch = request_repeat_epoch(request),
                               .answer = &request->answer};
 }
 

@@ -352,10 +352,10 @@ REPLACE(bool, key_check_command, const struct key_groups *groups, const struct e
     return is_planted(KEYS_UNCHECKED) || __real_key_check_command(groups, execution);
 }
 
-bool __real_outcome_refuse_if_lost(struct request *request);
-REPLACE(bool, outcome_refuse_if_lost, struct request *request)
+bool __real_outcome_refuse_if_lost(const struct node *node, const struct execution *execution);
+REPLACE(bool, outcome_refuse_if_lost, const struct node *node, const struct execution *execution)
 {
-    return !is_planted(OUTAGE_IGNORED) && __real_outcome_refuse_if_lost(request);
+    return !is_planted(OUTAGE_IGNORED) && __real_outcome_refuse_if_lost(node, execution);
 }
 
 bool __real_replica_recall_for(struct worker *thread, struct slot *slot,
