@@ -334,25 +334,24 @@ static uint64_t find_return(const struct survey *survey, uint16_t slot, uint64_t
     return first;
 }
 
-/* The slots that the cut does not speak of. The result of a recovery lacks those whose loader could
- * not write. Nobody has served them before they returned, so that is as good as left out. */
-static struct slot_set find_left_out(const struct survey *survey, uint64_t cut)
+/* What all nodes together hold of the cut. The result of a recovery lacks the slots whose loader
+ * could not write. Nobody has served them before they returned, so that is as good as left out. */
+static struct held_cut join_claims(const struct survey *survey, uint64_t cut)
 {
-    struct slot_set left_out = {0};
-    struct slot_set claimed = {0};
+    struct held_cut all = {.cut = cut};
     for (size_t i = 0; i < survey->view->node_count; i++) {
         const struct held_cut *held = find_cut(survey->all[i], cut);
         if (held != NULL) {
-            slot_set_join(&left_out, &held->left_out);
-            slot_set_join(&claimed, &held->slots);
+            slot_set_join(&all.slots, &held->slots);
+            slot_set_join(&all.left_out, &held->left_out);
         }
     }
     for (uint32_t slot = 0; slot < SLOT_COUNT && persistence_is_first_count(cut); slot++) {
-        if (!slot_set_has(&claimed, slot) && find_return(survey, (uint16_t)slot, cut) != 0) {
-            slot_set_put(&left_out, slot, true);
+        if (!slot_set_has(&all.slots, slot) && find_return(survey, (uint16_t)slot, cut) != 0) {
+            slot_set_put(&all.left_out, slot, true);
         }
     }
-    return left_out;
+    return all;
 }
 
 /* What the view's recovery asks for in one slot. */
@@ -449,15 +448,9 @@ static enum load_kind plan_decided(const struct survey *survey, const struct slo
 static unsigned count_lacking(const struct survey *survey, const struct slot_set *needed,
                               uint64_t cut, struct slot_set *lacking)
 {
-    struct slot_set covered = find_left_out(survey, cut);
-    for (size_t i = 0; i < survey->view->node_count; i++) {
-        const struct held_cut *held = find_cut(survey->all[i], cut);
-        if (held != NULL) {
-            slot_set_join(&covered, &held->slots);
-        }
-    }
-    for (size_t i = 0; i < sizeof(covered.bits); i++) {
-        lacking->bits[i] = needed->bits[i] & (uint8_t)~covered.bits[i];
+    const struct held_cut all = join_claims(survey, cut);
+    for (size_t i = 0; i < sizeof(lacking->bits); i++) {
+        lacking->bits[i] = needed->bits[i] & (uint8_t) ~(all.slots.bits[i] | all.left_out.bits[i]);
     }
     return slot_set_count(lacking);
 }
@@ -584,7 +577,7 @@ void recovery_plan(const struct view *view, int self, const struct holdings *con
         survey.accepts_loss = survey.accepts_loss || (all[i] != NULL && all[i]->accepts_loss);
         survey.has_damage = survey.has_damage || (all[i] != NULL && all[i]->is_damaged);
     }
-    survey.left_out = find_left_out(&survey, view->persistence.recovery.cut);
+    survey.left_out = join_claims(&survey, view->persistence.recovery.cut).left_out;
     *plan = (struct recovery_plan){.awaited = -1};
     if (must_decide(&survey, plan)) {
         plan->must_not_serve = true;

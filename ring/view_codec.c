@@ -48,6 +48,36 @@ static void write_removed(const struct view *view, bool outline, struct buf *out
     }
 }
 
+static void write_node(const struct view_node *node, bool has_level, bool changing, struct buf *out)
+{
+    bool has_tls = has_level && node->tls_port != 0;
+    buf_append(out, node->id.bytes, NODE_ID_SIZE);
+    write_u64(out, node->incarnation);
+    write_bytes16(out, bytes_of(node->host));
+    write_u16(out, node->client_port);
+    write_u16(out, node->direct_port);
+    write_u16(out, node->http_port);
+    write_u16(out, node->bus_port);
+    write_bytes16(out, bytes_of(node->zone));
+    write_u8(out, (uint8_t)node->status);
+    write_u8(out, (uint8_t)((node->leaving ? NODE_FLAG_LEAVING : 0) |
+                            (node->preferred ? NODE_FLAG_PREFERRED : 0) |
+                            (node->removing ? NODE_FLAG_REMOVING : 0) |
+                            (node->lost ? NODE_FLAG_LOST : 0) |
+                            (has_level && node->left_out ? NODE_FLAG_LEFT_OUT : 0) |
+                            (has_tls ? NODE_FLAG_TLS : 0)));
+    if (has_tls) {
+        write_u16(out, node->tls_port);
+        write_u16(out, node->tls_direct_port);
+    }
+    write_u64(out, node->last_up);
+    write_u32(out, node->weight_asked);
+    write_u32(out, node->weight_current);
+    if (changing) {
+        write_u32(out, node->weight_target);
+    }
+}
+
 void view_encode(const struct view *view, struct buf *out)
 {
     view_encode_for(view, view->level, out);
@@ -76,33 +106,7 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
                             (has_outage ? VIEW_FLAG_OUTAGE : 0)));
     write_u16(out, (uint16_t)view->node_count);
     for (size_t i = 0; i < view->node_count; i++) {
-        const struct view_node *node = &view->nodes[i];
-        bool has_tls = has_level && node->tls_port != 0;
-        buf_append(out, node->id.bytes, NODE_ID_SIZE);
-        write_u64(out, node->incarnation);
-        write_bytes16(out, bytes_of(node->host));
-        write_u16(out, node->client_port);
-        write_u16(out, node->direct_port);
-        write_u16(out, node->http_port);
-        write_u16(out, node->bus_port);
-        write_bytes16(out, bytes_of(node->zone));
-        write_u8(out, (uint8_t)node->status);
-        write_u8(out, (uint8_t)((node->leaving ? NODE_FLAG_LEAVING : 0) |
-                                (node->preferred ? NODE_FLAG_PREFERRED : 0) |
-                                (node->removing ? NODE_FLAG_REMOVING : 0) |
-                                (node->lost ? NODE_FLAG_LOST : 0) |
-                                (has_level && node->left_out ? NODE_FLAG_LEFT_OUT : 0) |
-                                (has_tls ? NODE_FLAG_TLS : 0)));
-        if (has_tls) {
-            write_u16(out, node->tls_port);
-            write_u16(out, node->tls_direct_port);
-        }
-        write_u64(out, node->last_up);
-        write_u32(out, node->weight_asked);
-        write_u32(out, node->weight_current);
-        if (view->changing) {
-            write_u32(out, node->weight_target);
-        }
+        write_node(&view->nodes[i], has_level, view->changing, out);
     }
     if (view->changing) {
         buf_append(out, view->moved, sizeof(view->moved));

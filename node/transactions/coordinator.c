@@ -516,6 +516,13 @@ static void begin_round(struct coordinator *self)
     }
 }
 
+/* True if a slot may have been used at a time when the transaction would have acted otherwise. */
+static bool is_outdated(const struct coordinator *self)
+{
+    return self->head.latest_us >= self->clock.same_until_us ||
+           (self->is_read_elsewhere && self->clock.same_until_us != UINT64_MAX);
+}
+
 /* Executes everything again, at the present time. It keeps its slots, so that their clocks cannot
  * overtake it again. Slots that have voted take no more steps, and reads at replicas have to end
  * before it takes a slot. */

@@ -131,14 +131,6 @@ static inline void note_progress(struct coordinator *self)
     }
 }
 
-/* True if a slot may have been used at a time when the transaction would have done something else.
- */
-static inline bool is_outdated(const struct coordinator *self)
-{
-    return self->head.latest_us >= self->clock.same_until_us ||
-           (self->is_read_elsewhere && self->clock.same_until_us != UINT64_MAX);
-}
-
 static inline struct execution execution_of(const struct coordinator *self)
 {
     struct request *request = self->request;

@@ -18,7 +18,8 @@ void slot_leave(struct worker *thread, struct slot *slot);
 /* True if the slot is occupied for long, by something that will end. Without the lock too. */
 bool slot_is_worth_waiting(const struct node *node, const struct slot *slot);
 
-/* See copy_hold; it sets `queues` and `gives_way`. HOLD_ELSEWHERE without a lease. */
+/* See copy_hold; it sets `queues` and `gives_way`. With `awaits_readers` it recalls the reads of
+ * replicas, and clears that once they have ended. HOLD_ELSEWHERE without a lease. */
 enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
                                struct lock_request *request, uint64_t *hold) TORC_MUST_USE;
 /* True if a read at a replica may miss what the transaction writes there. Slot lock held. */
