@@ -162,8 +162,8 @@ static int64_t read_clock_ms(struct client *reader)
 static const char *const timed_writes[] = {
     "SET %s 1 PX %d", "EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1])` 1 %s %d",
     "EVAL `redis.call('set', KEYS[2], 1, 'px', ARGV[1])` 2 home %s %d",
-    "EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1]) redis.call('incr', KEYS[2])` 2 %s other "
-    "%d"};
+    ("EVAL `redis.call('set', KEYS[1], 1, 'px', ARGV[1]) redis.call('incr', KEYS[2])` "
+     "2 %s other %d")};
 
 /* A read that misses a write comes before it. So the write's time is not before that read. */
 void read_before_a_timed_write(struct client *client)
