@@ -97,6 +97,16 @@ def test_a_replica_stops_reading_before_a_write_that_may_use_the_time(cluster, w
         wait_until(lambda: answers(replica, client, "GET", "{r}k") == (b"value", True))
 
 
+def test_a_replica_stops_reading_before_a_transaction_in_its_slot(cluster):
+    replica = warm_up(cluster, "{r}k")
+    with replica.raw() as client:
+        client.send(encode("MULTI") + encode("SET", "{r}a", 1) + encode("EXPIRE", "{r}a", 1000) +
+                    encode("EXEC"))
+        assert [client.reply() for _ in range(4)][-1] == [b"OK", 1]
+        assert answers(replica, client, "GET", "{r}k") == (b"value", False)
+        wait_until(lambda: answers(replica, client, "GET", "{r}k") == (b"value", True))
+
+
 def test_reads_are_forwarded_for_clients_that_cache(cluster):
     replica = warm_up(cluster, "k")
     with replica.raw() as client, replica.raw() as other:

@@ -177,11 +177,18 @@ void read_before_a_timed_write(struct client *client)
         struct client *writer = &readers[draw_index(2)];
         warm_up(&readers[2], key);
         slow->delay = LEASE / 10;
+        const bool in_multi = round % 2 == 1;
+        if (in_multi) {
+            client_queue(writer, "MULTI");
+        }
         client_queue(writer, timed_writes[draw_index(COUNT_OF(timed_writes))], key, LASTS_MS);
+        if (in_multi) {
+            client_queue(writer, "EXEC");
+        }
         send_and_sleep(writer, LEASE / 20);
         const int64_t read_ms = read_clock_ms(&readers[2]);
         const bool is_missed = read_number(&readers[2], key) == 0;
-        must(writer, client_read(writer));
+        must(writer, in_multi ? client_read_exec(writer, 1) : client_read(writer));
         slow->delay = 0;
         const int64_t written_ms =
             must(client, client_call(client, "PEXPIRETIME %s", key))->number - LASTS_MS;
