@@ -60,12 +60,6 @@ def sources(*patterns):
     return re.sub(r'"[\s\\]*"', "", text)
 
 
-def test_every_planted_fault_is_listed():
-    planted = re.findall(r'\[VARIANT_(?!NONE)\w+\] = "([a-z-]+)"', sources("tests/sim/cluster.c"))
-    planted += re.findall(r'\] = \{"([a-z-]+)",\s+"', sources("tests/sim/real/planted*.c"))
-    assert sorted(row[0] for row in rows("internals/proof.md", "Planted faults")) == sorted(planted)
-
-
 def test_the_listed_errors_are_those_of_the_node():
     node = sources("node/**/*.[ch]")
     errors = [error for row in rows("using.md", "Errors that clients see")

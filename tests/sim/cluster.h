@@ -37,17 +37,17 @@ struct transaction_history;
 /* Deliberate mistakes: each must be seen by a checker. */
 enum variant {
     VARIANT_NONE,
-    VARIANT_LEASE_WAIT,         /* voters accept without waiting for leases */
-    VARIANT_PROMISE_NOT_KEPT,   /* voters forget at a restart */
-    VARIANT_RENEW_AFTER_ACCEPT, /* voters renew leases under an epoch they have voted to end */
-    VARIANT_TRUST_CLOCKS,       /* holders count the whole length of a lease */
-    VARIANT_SERVE_BEFORE_JOINED,
-    VARIANT_ATTACH_EARLY,
-    VARIANT_WRONG_CURSOR_SIDE,
-    VARIANT_MOVE_EARLY,
-    VARIANT_OLD_EPOCH,
-    VARIANT_ASK_NOBODY,
-    VARIANT_GO_ON,
+    VARIANT_LEASE_WAIT,            /* voters accept without waiting for leases */
+    VARIANT_PROMISE_NOT_KEPT,      /* voters forget at a restart */
+    VARIANT_RENEW_AFTER_ACCEPT,    /* voters renew leases under an epoch they have voted to end */
+    VARIANT_TRUST_CLOCKS,          /* holders count the whole length of a lease */
+    VARIANT_SERVE_BEFORE_JOINED,   /* a primary serves before its replicas are attached */
+    VARIANT_ATTACH_EARLY,          /* a refill ends before its last batch */
+    VARIANT_WRONG_CURSOR_SIDE,     /* what changes during a refill is not sent again */
+    VARIANT_MOVE_EARLY,            /* a slot moves before its new owners have it */
+    VARIANT_OLD_EPOCH,             /* a replica takes effects and refills of a deposed primary */
+    VARIANT_ASK_NOBODY,            /* a new primary serves before the others have the view */
+    VARIANT_GO_ON,                 /* an old primary goes on when it is told to stop */
     VARIANT_LEASE_NOT_CHECKED,     /* a reply leaves without a look at the lease */
     VARIANT_REPLY_FIRST,           /* a reply leaves before the replicas have acknowledged */
     VARIANT_INCARNATION_REUSED,    /* a restarted process says that it is the one before */

@@ -22,45 +22,46 @@
 
 #include <string.h>
 
+/* Each with the rule that it breaks. */
 enum {
-    LOOK_SKIPS_LOCKED,
-    WAIT_SKIPS_LOCKED,
-    OUTDATED_IS_EMPTY,
-    STAY_AT_NODE,
-    LEAVE_UNCANCELLED,
-    TAKE_KEPT,
-    KEEP_SPARE,
-    NO_LAST_LOOK,
-    ERROR_DROPPED,
-    GUESS_TRUSTED,
-    LOOP_TRUSTED,
-    MISLED_COMMITS,
-    READ_FORGOTTEN,
-    NO_TURNS,
-    LEASE_IGNORED,
-    PREPARED_IGNORED,
-    VOTE_FREES,
-    FORMER_FORGOTTEN,
-    WRITE_UNRECALLED,
-    HOLD_UNRECALLED,
-    SHARE_UNCOMMITTED,
-    COUNT_UNHEARD,
-    CHANGE_UNSAVED,
-    COMMIT_ACROSS_CUT,
-    SETTLE_AFTER_CUT,
-    SWITCH_EARLY,
-    OLD_KEYS_STAY,
-    KEYS_UNCHECKED,
-    PART_RENAMED,
-    OUTAGE_IGNORED,
-    SHORT_IS_WHOLE,
-    CLAIM_EARLY,
-    FRAME_UNCOUNTED,
-    DELETE_EARLY,
-    DAMAGE_IS_END,
-    REPLY_UNSYNCED,
-    VOID_RETURNS,
-    STOP_MARK_STAYS,
+    LOOK_SKIPS_LOCKED, /* a look waits for a slot that is locked */
+    WAIT_SKIPS_LOCKED, /* a wait also begins in a slot that is locked */
+    OUTDATED_IS_EMPTY, /* a wait that was taken out of its queues begins again */
+    STAY_AT_NODE,      /* a wait follows its slots to other nodes */
+    LEAVE_UNCANCELLED, /* a wait that moves is cancelled at the old node */
+    TAKE_KEPT,         /* a pop from many keys leaves the values that are kept for others */
+    KEEP_SPARE,        /* such a pop passes on the values that were kept for it in vain */
+    NO_LAST_LOOK,      /* such a pop does not time out beside a value that is only kept */
+    ERROR_DROPPED,     /* a script stops at a failed `redis.call`, also if it drops the reply */
+    GUESS_TRUSTED,     /* a script is repeated if a guessed reply was wrong */
+    LOOP_TRUSTED,      /* a transaction begins again if its script cannot be repeated */
+    MISLED_COMMITS,    /* what a script has written on a wrong guess is undone */
+    READ_FORGOTTEN,    /* a transaction's time is not before a read of a key that it then writes */
+    NO_TURNS,          /* commands that wait get their turn between two transactions */
+    LEASE_IGNORED,     /* a replica answers reads only with a lease */
+    PREPARED_IGNORED,  /* a replica does not answer for a prepared key */
+    VOTE_FREES,        /* a slot that a writer has only read stays locked until the decision */
+    FORMER_FORGOTTEN,  /* replies wait until a former owner has stopped answering */
+    WRITE_UNRECALLED,  /* a write that may use the time waits until no replica answers reads */
+    HOLD_UNRECALLED,   /* a transaction that uses the time does so too */
+    SHARE_UNCOMMITTED, /* shares end only when what they have read is acknowledged */
+    COUNT_UNHEARD,     /* a node raises its counter for cuts to what other nodes send */
+    CHANGE_UNSAVED,    /* during an export, a key's old value is saved before it changes */
+    COMMIT_ACROSS_CUT, /* a transaction that began before a cut is not decided after it */
+    SETTLE_AFTER_CUT,  /* a slot passes a cut only when its prepared transaction has settled */
+    SWITCH_EARLY,      /* keys get their new slots only when all have been copied */
+    OLD_KEYS_STAY,     /* keys that have moved are deleted in their former slots */
+    KEYS_UNCHECKED,    /* a slot refuses a key that is frozen or belongs elsewhere */
+    PART_RENAMED,      /* a part of a bundle is sent again with the same request ID */
+    OUTAGE_IGNORED,    /* no transaction is repeated whose outcome may have been lost */
+    SHORT_IS_WHOLE,    /* files that may lack acknowledged writes do not count as whole */
+    CLAIM_EARLY,       /* a cut is claimed only when all members have the effects below it */
+    FRAME_UNCOUNTED,   /* frames carry the counter, so that a cut on disk is one moment */
+    DELETE_EARLY,      /* old files stay until a durable cut no longer needs them */
+    DAMAGE_IS_END,     /* a bad batch in the synced part of a file is damage, not its end */
+    REPLY_UNSYNCED,    /* with --persist always, a reply waits for the sync */
+    VOID_RETURNS,      /* what a recovery has dropped stays void after another crash */
+    STOP_MARK_STAYS,   /* the mark of an orderly stop is removed before the node serves */
     FAULTS
 };
 
