@@ -178,6 +178,8 @@ def configuration_text(names: list[str]) -> str:
     text += ("\n**No effect**, because Torc does not have what they tune. They are accepted, and the node "
              "says so:\n")
     text += listed([name for name in names if name in idle and name not in own]) + ".\n"
+    text += ("But `save`, `appendonly` and `appendfsync` count once "
+             "[`persist` is set](persistence.md#commands-of-redis).\n")
     text += ("\n**Refused**, because a node without them would be open to others, or not do what it was set "
              "up\nfor. A node with such a line does not start:\n")
     text += listed([name for name in names if name in needed and name not in own]) + ".\n"
