@@ -60,6 +60,10 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
     for target in targets.values():
         target.fill(options.keys)
     targets["Torc, client port"] = servers.cluster_target(cluster)
+    targets["the same, reads at replicas"] = reading = servers.cluster_target(stack.enter_context(
+        torc_cluster.Cluster(PRIMARIES, [*servers.cluster_options(), "--replica-reads", "yes"])))
+    reading.fill(options.keys)
+    reading.read_everywhere()
     report.table("CPU of all processes per operation", targets)
     for label in filter(report.wants, LOADS):
         runs = {name: functools.partial(cpu_us, target, *LOADS[label]) for name, target in targets.items()}
