@@ -53,6 +53,7 @@ static void ask_node(struct coordinator *self, const char *command, size_t first
     bool same_here;
     const uint16_t leader = rpc_leader(self->worker, ballot->parts[first].slot, &here);
     ballot->parts[first].asked = true;
+    head.may_free = !self->is_read_elsewhere;
     for (size_t i = first + 1; others && i < ballot->count; i++) {
         struct ballot_part *part = &ballot->parts[i];
         if (!part->asked && rpc_leader(self->worker, part->slot, &same_here) == leader &&

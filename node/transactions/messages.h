@@ -23,6 +23,7 @@ struct transaction_head {
     uint64_t latest_us;  /* of that, and of the clocks of the slots that it has taken so far */
     enum lock_mode mode; /* LOCK_EXCLUSIVE below LEVEL_LOCK_QUEUES */
     bool recalls;        /* the slot's replicas must stop answering reads before it gets the hold */
+    bool may_free;       /* in prepare: no replica answers reads in any slot that it holds */
 };
 
 #define LEVEL_ONE_CLOCK 2 /* feature level */

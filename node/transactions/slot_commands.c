@@ -324,8 +324,6 @@ static void reply_votes(struct call *call, bool early)
         call->outcome = CALL_WAITS;
         return;
     }
-    const struct view *view = worker_view(call->worker);
-    const bool stays = early || view == NULL || view->copies > 1;
     if (call->argc > 2) {
         reply_array(call->reply, 2 * (call->argc - 1));
     }
@@ -337,7 +335,7 @@ static void reply_votes(struct call *call, bool early)
             transactions_hear(worker_node(call->worker), head.age.count);
             follow_clock(call->worker, slot, &head);
             vote = copy_prepare(&slot->copy, &call->worker->adapter->copies, &head.name, head.hold,
-                                stays || held_events_exist(slot));
+                                early || !head.may_free || held_events_exist(slot));
             if (vote != VOTE_NO) {
                 note_turnover(slot);
             }

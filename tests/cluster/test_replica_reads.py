@@ -172,3 +172,20 @@ def test_a_replica_answers_only_while_the_option_is_on(new_cluster):
         wait_until(lambda: answers(replica, client, "GET", "k") == (b"value", True))
         assert cluster[0].ask("CONFIG", "SET", "replica-reads", "no") == b"OK"
         assert answers(replica, client, "GET", "k") == (b"value", False)
+
+
+def test_slots_that_a_script_has_only_read_wait_for_no_replica_that_answers_no_reads(new_cluster):
+    cluster = new_cluster(3, ["--lease-ms", 60000])
+    candidates = [f"key{number}" for number in range(200)]
+    assert cluster[0].ask("MSET", *(word for key in candidates for word in (key, key))) == b"OK"
+    cluster.wait_copied(candidates)
+    keys = [key for key in candidates if cluster.primary(key) is not cluster[2] and
+            cluster[2].kept_raw().command("CLUSTER", "COUNTKEYSINSLOT", slot_of(key))]
+    assert {cluster.primary(key) for key in keys} == {cluster[0], cluster[1]}
+    home = cluster.primary(keys[0])  # a forwarded EVAL would leave its request ID at the replica
+    cluster[2].pause()
+    try:
+        assert home.ask("EVAL", "return redis.call('mget', unpack(KEYS))", len(keys),
+                        *keys) == [key.encode() for key in keys]
+    finally:
+        cluster[2].resume()
