@@ -641,7 +641,9 @@ static enum executed place_of_large(const struct worker *worker, struct slot *sl
         replica_may_read_stale(slot, execution)) {
         return EXECUTE_BY_HELPER;
     }
-    slot->wanted = slot->wanted || slot_leads(slot);
+    if (slot_leads(slot)) { /* else the field's cache line is not touched */
+        slot->wanted = true;
+    }
     return EXECUTE_ELSEWHERE;
 }
 
