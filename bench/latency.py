@@ -71,8 +71,9 @@ def start_replicated(stack: contextlib.ExitStack, program: str, network: netns.N
     return Target(primary.processes, primary.addresses)
 
 
-def start_nodes(stack: contextlib.ExitStack, copies: int, network: netns.Network | None) -> Target:
-    words = [*servers.cluster_options(copies), "--replica-reads", "yes"]
+def start_nodes(stack: contextlib.ExitStack, copies: int, replica_reads: str,
+                network: netns.Network | None) -> Target:
+    words = [*servers.cluster_options(copies), "--replica-reads", replica_reads]
     cluster = netns.NetCluster(network, words) if network else torc_cluster.Cluster(NODES, words)
     cluster.count = NODES
     return servers.cluster_target(stack.enter_context(cluster))
@@ -89,8 +90,9 @@ def mean_us(target: Target, texts: list[str], options: harness.Options) -> float
 def measure(options: harness.Options, report: Report, stack: contextlib.ExitStack) -> None:
     network = new_network(stack, options)
     targets = {name: start_replicated(stack, program, network) for name, program in options.releases.items()}
-    targets["Torc, two copies"] = start_nodes(stack, 2, network)
-    targets["Torc, three copies"] = start_nodes(stack, 3, network)
+    targets["Torc"] = start_nodes(stack, 2, "no", network)
+    targets["with reads at replicas"] = start_nodes(stack, 2, "yes", network)
+    targets["and three copies"] = start_nodes(stack, 3, "yes", network)
     for target in targets.values():
         target.namespace = network.namespaces[-1] if network else None
         target.fill(options.keys)
