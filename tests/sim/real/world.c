@@ -154,7 +154,8 @@ void print_stack(void)
     void *frames[FRAMES_MAX];
     char command[128 + FRAMES_MAX * 20];
     const int count = backtrace(frames, FRAMES_MAX);
-    int used = snprintf(command, sizeof(command), "addr2line -fips -e /proc/%d/exe", (int)getpid());
+    /* getpid is simulated, so the shell says who has called it. */
+    int used = snprintf(command, sizeof(command), "addr2line -fips -e /proc/$PPID/exe");
     for (int i = 1; i < count; i++) {
         used += snprintf(command + used, sizeof(command) - (size_t)used, " %p",
                          (void *)((char *)frames[i] - 1)); /* the call, not what follows it */
