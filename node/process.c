@@ -12,6 +12,7 @@
 #include "node/control/persistence.h"
 #include "node/control/quorum_driver.h"
 #include "node/control/settings_driver.h"
+#include "node/control/view_install.h"
 #include "node/core/held_events.h"
 #include "node/core/helpers.h"
 #include "node/core/node.h"
@@ -374,6 +375,7 @@ static int run_node(struct node *node, bool *again)
     }
     node_stop(node);
     http_stop(http);
+    view_install_finish(node, &node->control->adapter, node->control->peers_of_view);
     helpers_stop(node->helpers);
     for (unsigned i = 0; i < node->worker_count; i++) {
         pthread_join(node->workers[i]->thread, NULL);

@@ -12,6 +12,9 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
+
+#define LATE_LOOK_NS 1000000
 
 /* Finds the peer of each node of the view; PEER_NONE for this node. */
 static void map_peers(struct node *node, const struct view *view, uint16_t *peers)
@@ -251,6 +254,15 @@ void view_install_late(struct node *node, const struct copy_adapter *adapter, co
     late->demoted = late->demoted && late->count > 0;
     if (late->count < before) {
         workers_look_again(node);
+    }
+}
+
+void view_install_finish(struct node *node, const struct copy_adapter *adapter,
+                         const uint16_t *peers)
+{
+    while (node->late_slots.count > 0) {
+        nanosleep(&(struct timespec){.tv_nsec = LATE_LOOK_NS}, NULL);
+        view_install_late(node, adapter, peers);
     }
 }
 

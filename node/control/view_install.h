@@ -25,6 +25,9 @@ bool view_install(struct node *node, const struct copy_adapter *adapter, const s
  * Gives it the view if the command has ended. `peers` is what view_install has filled. */
 void view_install_late(struct node *node, const struct copy_adapter *adapter,
                        const uint16_t *peers);
+/* Does so until no slot is left. For a node that stops: a helper may wait for such a slot. */
+void view_install_finish(struct node *node, const struct copy_adapter *adapter,
+                         const uint16_t *peers);
 
 /* What this node still has to do to carry out its view. */
 struct view_progress {

@@ -7,7 +7,7 @@ import time
 import pytest
 import redis
 
-from torc_cluster import encode, key_for, wait_until
+from torc_cluster import encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 
 COUNT = """
@@ -299,6 +299,25 @@ def test_a_script_without_end_does_not_keep_a_node_from_stopping(new_cluster):
     running = Running(cluster[0], "redis.call('set', KEYS[1], 1) while true do end", 1, "key")
     time.sleep(0.2)
     cluster[0].terminate(20)
+    assert isinstance(running.wait(), redis.RedisError)
+
+
+def test_a_node_stops_while_a_view_and_a_command_wait_for_the_slot_of_a_script(new_cluster):
+    cluster = new_cluster(1, ["--leave-timeout", 1, "--busy-reply-threshold", 0], room=2)
+    node = cluster[0]
+    wait_until(lambda: "view 1 is applied" in node.log())  # or no other view would follow
+    running = Running(node, "redis.call('set', KEYS[1], 1) while true do end", 1, "key")
+
+    def on_helpers():
+        return node.ask("DEBUG", "REQUESTS").count(b"wait=helper")
+
+    wait_until(lambda: on_helpers() == 1)
+    cluster.add()
+    wait_until(lambda: "view 2:" in node.log())
+    with node.raw() as client:
+        client.send(encode("CLUSTER", "COUNTKEYSINSLOT", slot_of("key")))
+        wait_until(lambda: on_helpers() == 2)
+        assert node.terminate(20) == 0
     assert isinstance(running.wait(), redis.RedisError)
 
 
