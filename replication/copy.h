@@ -436,6 +436,9 @@ enum copy_verdict {
 enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
                                uint16_t sender, uint64_t generation, uint64_t own_epoch);
 
+/* Ends a catch-up, and drops what a refill has brought so far. Its sender will begin again. */
+void copy_stop_receiving(struct copy *copy, const struct copy_host *host);
+
 /* True if the sender must be told that the operation was skipped. No reply waits for the middle of
  * a refill or of a catch-up: its end is skipped as well. */
 static inline bool copy_reports_skip(const struct op *op)

@@ -68,8 +68,6 @@ static inline void copy_detach(struct copy *copy)
     copy->readable = false;
     copy->catching_up = false;
 }
-/* Ends a catch-up, and drops what a refill has brought so far. */
-void copy_stop_receiving(struct copy *copy, const struct copy_host *host);
 /* Leaves the copy empty, and not complete. */
 void copy_forget_data(struct copy *copy, const struct copy_host *host);
 

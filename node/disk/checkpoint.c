@@ -43,6 +43,7 @@ static enum slot_progress write_slice(struct disk *disk, struct copy *copy,
 {
     spin_lock(&disk->lock);
     const bool is_open = disk->log->is_open;
+    const bool withholds = disk->withholds;
     const bool has_refill = disk_log_has_refill(disk->log, copy->index);
     const bool is_written =
         disk_log_has_chain(disk->log, copy->index) &&
@@ -53,6 +54,10 @@ static enum slot_progress write_slice(struct disk *disk, struct copy *copy,
     }
     if (!is_open || !copy->is_logged) {
         return SLOT_DONE;
+    }
+    /* The pass would wait for this refill, which waits for acks, which wait for the pass. */
+    if (withholds && copy->receiving && (!has_refill || (copy->complete && !is_written))) {
+        copy_stop_receiving(copy, host);
     }
     if (copy->checkpoint == NULL && (is_written || !copy->complete || copy->role == COPY_NONE)) {
         return copy->receiving && !has_refill ? SLOT_LATER : SLOT_DONE;

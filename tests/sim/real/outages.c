@@ -599,6 +599,39 @@ void outages_after_a_refill_from_a_bad_disk(struct client *client)
     journals_check(client);
 }
 
+void outages_set_up_always(void)
+{
+    outages_set_up_two_copies();
+    scenario.persist = PERSIST_ALWAYS;
+    APPEND(scenario.options, "--memory 8mb "); /* so that every slot is large */
+}
+
+/* The refill of a large slot goes on only when its beginning is acknowledged, which needs the disk.
+ * That fails before any slot is whole, so no write waits for the node, and nobody accuses it. */
+void outages_after_a_refill_to_a_bad_disk(struct client *client)
+{
+    begin();
+    client_connect_to(client, host_at(0));
+    for (unsigned i = 0; i < 600; i++) {
+        must(client, client_call(client, "SET large:%u #8000", i));
+    }
+    crash(host_at(2), IS_KILLED);
+    network_route(host_at(2), host_at(0))->delay = 10 * MS;
+    network_route(host_at(2), host_at(1))->delay = 10 * MS;
+    start_nodes();
+    while (strstr(must(client, client_call(client, "CLUSTER INFO"))->text, "nodes_syncing:0") !=
+           NULL) {
+        fiber_sleep(MS);
+    }
+    fiber_sleep(draw(0, 40 * MS));
+    trouble_disk(host_at(2), DISK_FAILS_WRITES, LEASE);
+    journals_start(client);
+    heal(client);
+    lose_all_power(client);
+    scenario_end_load(client);
+    journals_check(client);
+}
+
 static void *rejoin_soon(void *host)
 {
     fiber_sleep(5 * MS);
