@@ -324,7 +324,8 @@ static bool make_room(struct call *call, uint64_t size)
         return headroom_await(helper, size, kept);
     }
     const bool is_reply = (call->command->flags & COMMAND_READONLY) != 0 && !call->inner;
-    const struct need need = {size, kept, .certain = true, .is_reply = is_reply, .is_local = true};
+    const struct need need = {size, kept, .certain = !helper->headroom.loads, .is_reply = is_reply,
+                              .is_local = true};
     const bool is_blocked = await_room(helper, need) == ROOM_BLOCKED;
     helper->headroom.refused = helper->headroom.refused || is_blocked;
     return !is_blocked;

@@ -44,6 +44,7 @@ struct headroom {
     uint64_t unasked;  /* bytes of small copies since it last asked */
     uint64_t asked_ms; /* when that ended */
     bool can_undo;     /* a script or a transaction runs, which fails as a whole if `refused` */
+    bool loads;        /* files. Nobody evicts meanwhile, so only compaction can make room */
     bool refused;
 };
 

@@ -201,6 +201,7 @@ static void load_slots(struct task *task, struct worker *helper, bool stopping)
     struct loader *loader = (struct loader *)task;
     struct load load;
     load_init(&load, loader, helper);
+    helper->headroom.loads = true;
     load.targets = stopping ? NULL : calloc(SLOT_COUNT, sizeof(*load.targets));
     loader->loaded = loader->emptied = (struct slot_set){0};
     loader->result = stopping ? TORC_ECLOSED : load.targets == NULL ? TORC_ENOMEM : TORC_OK;
