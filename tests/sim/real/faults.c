@@ -1,6 +1,8 @@
 #include "tests/sim/real/faults.h"
 
+#include "node/control/control.h"
 #include "node/core/node.h"
+#include "ring/quorum.h"
 #include "ring/view.h"
 #include "tests/sim/real/disk.h"
 #include "tests/sim/real/network.h"
@@ -26,7 +28,8 @@ static struct host *other_than(const struct host *host)
     return host_at((host->index + 1 + draw_index(scenario.node_count - 1)) % scenario.node_count);
 }
 
-/* True if this is the only fault, and all nodes agree that all are up. */
+/* True if this is the only fault, and all nodes agree that all are up. A view that some have
+ * accepted during an earlier fault may still take a node out. */
 static bool may_lose_a_node(void)
 {
     bool whole = under_way == 1 && (last_ended == 0 || world_now() > last_ended + LEASE);
@@ -39,6 +42,8 @@ static bool may_lose_a_node(void)
         }
         whole = whole && view->nodes[view_find(view, &host_at(i)->node->id)].incarnation ==
                              host_at(i)->node->incarnation;
+        const struct quorum *quorum = whole ? host_at(i)->node->control->quorum : NULL;
+        whole = quorum != NULL && quorum_pending_view(quorum) == NULL;
     }
     return whole;
 }
