@@ -331,7 +331,7 @@ enum outcome outcome_of(const struct client *client, const struct reply *reply)
         return OUTCOME_REFUSED;
     }
     if (begins(reply, "MISCONF") && disks_have_misbehaved()) {
-        return OUTCOME_REFUSED;
+        return strstr(reply->text, "script:") != NULL ? OUTCOME_PARTIAL : OUTCOME_REFUSED;
     }
     if (!scenario.is_calm && (begins(reply, "UNCERTAIN") || begins(reply, "CRASHED"))) {
         return OUTCOME_UNKNOWN;

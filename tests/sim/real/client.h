@@ -23,7 +23,7 @@ enum outcome {
     OUTCOME_UNKNOWN, /* it may have been executed; also while the reply is awaited */
     OUTCOME_DONE,
     OUTCOME_REFUSED, /* it has changed nothing */
-    OUTCOME_PARTIAL, /* an allocation failed in its middle: any of its commands may have run */
+    OUTCOME_PARTIAL, /* it failed in its middle: any of its commands may have run */
 };
 
 /* When a request was sent and answered, and with what outcome. */
