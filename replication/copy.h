@@ -145,6 +145,7 @@ struct copy {
     uint16_t source;    /* peer whose operations may change this copy */
     uint16_t index;     /* of the slot; constant */
     uint16_t level;     /* of the view: what every member reads; see ring/feature_level.h */
+    bool is_from_files; /* with `restored_epoch`: a recovery could load it again */
     struct copy_member *members;    /* owned; a follower has one in copy_send_whole */
     uint64_t sequence;              /* of the last effect */
     uint64_t effect_epoch;          /* of the last effect */
@@ -436,6 +437,12 @@ enum copy_verdict {
 enum copy_verdict copy_receive(struct copy *copy, const struct copy_host *host, const struct op *op,
                                uint16_t sender, uint64_t generation, uint64_t own_epoch);
 
+/* True if room has to be made for a refill that does not fit. No key is evicted for the second copy
+ * of an owner that is up: it is taken out, and can then give up the first. */
+static inline bool copy_needs_room(const struct copy *copy)
+{
+    return !(copy->holds && copy->may_serve) && (!copy->complete || copy->counts);
+}
 /* Ends a catch-up, and drops what a refill has brought so far. Its sender will begin again. */
 void copy_stop_receiving(struct copy *copy, const struct copy_host *host);
 

@@ -144,6 +144,7 @@ void copy_end_load(struct copy *copy, const struct copy_host *host, bool is_whol
 {
     if (copy->is_loading && is_whole) {
         copy->is_loading = false;
+        copy->is_from_files = true;
         copy->complete = true;
     } else if (copy->is_loading) {
         copy_forget_data(copy, host);
@@ -153,6 +154,7 @@ void copy_end_load(struct copy *copy, const struct copy_host *host, bool is_whol
 void copy_offer_memory(struct copy *copy)
 {
     copy->restored_epoch = copy->complete ? copy->epoch : 0;
+    copy->is_from_files = false;
 }
 
 /* ---- views ---- */
@@ -169,6 +171,9 @@ static void judge_restored(struct copy *copy, const struct copy_host *host, cons
         copy_free_members(copy);
         copy->role = COPY_NONE; /* so that a primary asks again */
         copy->stage = COPY_IDLE;
+    } else if (!copy->complete && !copy->is_loading) { /* it has made room for a refill */
+        copy_stop_receiving(copy, host);
+        copy->restored_epoch = 0;
     }
 }
 

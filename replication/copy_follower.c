@@ -194,6 +194,7 @@ static enum copy_verdict receive_end(struct copy *copy, const struct copy_host *
     copy_take_incoming(copy, host, op);
     copy_log_standing(copy, host, 0);
     copy->receiving = false;
+    copy->is_from_files = false;
     copy->complete = true;
     copy_restart_history(copy);
     return end_refill(copy, host, op, sender, generation);
@@ -239,6 +240,13 @@ static enum copy_verdict receive_confirm(struct copy *copy, const struct op *op,
     return COPY_APPLIED;
 }
 
+/* True if a view may rely on the copy in memory. One that was loaded and never served is still in
+ * the files: without a sender it is loaded again. */
+static bool is_relied_on(const struct copy *copy)
+{
+    return copy->counts && !(copy->is_from_files && copy->restored_epoch != 0 && !copy->may_serve);
+}
+
 /* Without memory for a second copy, the first is given up if nothing relies on it. */
 static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host *host,
                                        const struct op *op, uint16_t sender, uint64_t generation)
@@ -253,8 +261,10 @@ static enum copy_verdict receive_begin(struct copy *copy, const struct copy_host
         copy->receiving = true;
         copy_end_checkpoint(copy);
         copy_log(copy, host, (struct op){.kind = OP_REFILL_BEGIN}, false);
-    } else if (copy->complete && (!copy->counts || host->break_drop_counted)) {
+    } else if (copy->complete && (!is_relied_on(copy) || host->break_drop_counted)) {
+        const uint64_t restored_epoch = copy->counts ? copy->restored_epoch : 0;
         copy_forget_data(copy, host);
+        copy->restored_epoch = restored_epoch; /* so that it is not loaded again in this view */
     }
     copy->source = sender;
     copy->generation = generation;

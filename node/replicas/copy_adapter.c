@@ -639,13 +639,11 @@ static bool refill_refused(void *context, uint16_t slot, const struct copy_membe
     return refused;
 }
 
-/* No key is evicted for the second copy of an owner, which would need the room only for a moment.
- * The owner is taken out, and can then give up the first: see control/voter_report.c. */
 static bool incoming_reserve(void *context, uint16_t index, uint64_t size)
 {
     const struct copy_adapter *adapter = context;
     struct slot *slot = slot_of(adapter, index);
-    const bool needs_room = !slot->copy.holds && (!slot->copy.complete || slot->copy.counts);
+    const bool needs_room = copy_needs_room(&slot->copy);
     const bool fits =
         size <= INT64_MAX / SLOT_COUNT && excess_reserve_refill(adapter->node, size, needs_room);
     slot->incoming_size = slot->incoming_reserved = fits ? size : 0;

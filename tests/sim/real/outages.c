@@ -646,6 +646,46 @@ void outages_before_a_lower_limit(struct client *client)
     scenario_end_load(client);
 }
 
+void outages_set_up_small_nodes(void)
+{
+    outages_set_up_always();
+    APPEND(scenario.options, "--memory 3mb ");
+}
+
+/* The power fails while only one owner's disk has a write. The refill of that slot needs room for a
+ * second copy, in a node that is full and cannot be taken out. */
+void outages_with_a_large_slot(struct client *client)
+{
+    begin();
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "TORC.GROUP ADD large KEEP PREFIXES large"));
+    for (unsigned i = 0; i < 800; i++) {
+        (void)client_call(client, i % 16 == 0 ? "RPUSH large %u #8000" : "SET filler:%u #8000", i);
+    }
+    const int64_t length = must(client, client_call(client, "LLEN large"))->number;
+    trouble_disk(scenario_any_host(), DISK_STALLS, 100 * MS);
+    client_queue(client, "LSET large 0 #30000");
+    (void)socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+    fiber_sleep(50 * MS);
+    client_close(client);
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        crash(host_at(i), POWER_FAILS);
+    }
+    start_nodes();
+    fiber_sleep(draw(0, 3 * LEASE));
+    if (chance(0.7)) { /* perhaps the sender, after the receiver has given its copy up */
+        crash(scenario_any_host(), POWER_FAILS);
+        fiber_sleep(draw(0, 3 * LEASE));
+        start_nodes();
+    }
+    heal(client);
+    client_connect(client);
+    if (must(client, client_call(client, "LLEN large"))->number != length) {
+        fail("promises", "the large slot has lost acknowledged writes");
+    }
+    scenario_end_load(client);
+}
+
 static void *rejoin_soon(void *host)
 {
     fiber_sleep(5 * MS);

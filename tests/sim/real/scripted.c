@@ -468,6 +468,7 @@ const struct script scripts[] = {
     {"outage-after-a-bad-refill", outages_set_up_two_logs, outages_after_a_refill_from_a_bad_disk},
     {"refill-to-a-bad-disk", outages_set_up_always, outages_after_a_refill_to_a_bad_disk},
     {"outage-before-a-lower-limit", outages_set_up_two_logs, outages_before_a_lower_limit},
+    {"outage-with-a-large-slot", outages_set_up_small_nodes, outages_with_a_large_slot},
     {"outage-after-a-late-save", outages_set_up_two_copies, outages_after_a_save_at_a_late_node},
     {"wishes-at-a-late-node", outages_set_up_two_copies, outages_with_wishes_at_a_late_node},
     {NULL, NULL, NULL}};
