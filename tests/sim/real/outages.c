@@ -425,12 +425,17 @@ static void save(struct client *client)
     promises_saved(sent);
 }
 
-static void lose_all_power(struct client *client)
+static void cycle_all_power(void)
 {
     for (unsigned i = 0; i < scenario.node_count; i++) {
         crash(host_at(i), POWER_FAILS);
     }
     start_nodes();
+}
+
+static void lose_all_power(struct client *client)
+{
+    cycle_all_power();
     heal(client);
 }
 
@@ -668,10 +673,7 @@ void outages_with_a_large_slot(struct client *client)
     (void)socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
     fiber_sleep(50 * MS);
     client_close(client);
-    for (unsigned i = 0; i < scenario.node_count; i++) {
-        crash(host_at(i), POWER_FAILS);
-    }
-    start_nodes();
+    cycle_all_power();
     fiber_sleep(draw(0, 3 * LEASE));
     if (chance(0.7)) { /* perhaps the sender, after the receiver has given its copy up */
         crash(scenario_any_host(), POWER_FAILS);
