@@ -123,7 +123,7 @@ struct copy {
     bool owner;     /* follower: the node is an owner by the view */
     bool may_serve; /* the node is up by the view */
     bool holds;     /* primary: ours is one of the copies that count; else our data is void */
-    bool counts;    /* a view may rely on this copy, now or soon, so a refill must not cost it */
+    bool counts;    /* a view may rely on this copy, now or soon: see is_relied_on */
     bool movable;   /* primary: the slot is to move, and its new owners can be reached; changes only
                        in copy_install */
     bool acting;    /* primary: the view gives the slot to another node; served here until that one
