@@ -75,7 +75,14 @@ struct names {
     struct request *first; /* requests with such a name, oldest first */
 };
 
-#define CLIENT_NUMBERS 4096u /* see request->client. Several clients may have the same number */
+#define CLIENT_NUMBERS 4096u
+
+/* See requests/client_numbers.h. */
+struct client_numbers {
+    uint32_t users[CLIENT_NUMBERS]; /* how many connections have each */
+    uint32_t in_use;                /* how many have a user */
+    uint16_t last;                  /* that was given out */
+};
 
 /* What a worker knows of forwarding to one slot. It is together, so that it costs one cache miss.
  */
@@ -234,10 +241,10 @@ struct worker {
     bool knows_leaders; /* otherwise no route has one */
     uint32_t held_count[SLOT_COUNT];
     uint32_t coordinated[SLOT_COUNT]; /* those of a route's `sent` that are transactions here */
-    uint32_t
-        client_waits[CLIENT_NUMBERS]; /* requests that are held or are transactions: see admit.h */
-    uint64_t looks;                   /* how often it has tried the held requests again */
-    uint64_t last_sequence;           /* of the last request that began */
+    struct client_numbers client_numbers;
+    struct request *client_waits[CLIENT_NUMBERS]; /* held ones and transactions, by their client */
+    uint64_t looks;         /* how often it has tried the held requests again */
+    uint64_t last_sequence; /* of the last request that began */
     struct worker_tracking tracking;
     struct broadcast *key_uses; /* see requests/key_uses.h; NULL until needed */
     bool key_uses_due;

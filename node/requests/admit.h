@@ -37,7 +37,7 @@ static inline enum wait_reason admit(const struct worker *worker, const struct c
  * transactions of other clients, and a read also their held requests. */
 static inline bool may_pass_others(const struct request *request)
 {
-    return request->worker->client_waits[request->client] == 0;
+    return !request_client_waits(request);
 }
 
 /* True if the request must stay behind earlier ones for its slot that are under way. */

@@ -21,6 +21,7 @@
 #include "node/requests/bus_greeting.h"
 #include "node/requests/bus_prefetch.h"
 #include "node/requests/bus_working.h"
+#include "node/requests/client_numbers.h"
 #include "node/requests/execute.h"
 #include "node/requests/key_check.h"
 #include "node/requests/long_command.h"
@@ -289,15 +290,14 @@ static bool on_sent(void *context, ssize_t size)
 /* ---- requests ---- */
 
 /* For an older peer, all of its clients are one. */
-static uint16_t client_of(struct bus_connection *bus, const struct frame *frame)
+static uint32_t client_of(struct bus_connection *bus, const struct frame *frame)
 {
     /* While the level rises, a client's requests would have two numbers. */
     bus->names_clients =
         bus->names_clients ||
         (bus->first == NULL && node_feature_level(bus->worker->node) >= LEVEL_CLIENT_IN_ID);
-    const uint64_t spread = bus->number * 1021; /* the clients of all peers count from 1 */
-    return (uint16_t)((spread + (bus->names_clients ? frame->id >> FRAME_CLIENT_SHIFT : 0)) %
-                      CLIENT_NUMBERS);
+    const uint16_t number = (frame->id >> FRAME_CLIENT_SHIFT) % CLIENT_NUMBERS;
+    return client_of_peer(bus->number, bus->names_clients ? number : 0);
 }
 
 /* NULL after replying that there is no memory. */

@@ -12,6 +12,7 @@
 #include "node/requests/arrival.h"
 #include "node/requests/client_batch.h"
 #include "node/requests/client_index.h"
+#include "node/requests/client_numbers.h"
 #include "node/requests/large_request.h"
 #include "node/requests/order.h"
 #include "node/requests/pause.h"
@@ -76,6 +77,7 @@ void connection_open(struct worker *worker, int fd, enum listener_kind kind, str
     session_register(&worker->node->sessions, session);
     filters_began(worker, session);
     client_index_add(worker->client_index, connection);
+    connection->number = client_number_take(&worker->client_numbers);
     request_parser_init(&connection->parser);
     LIST_APPEND(worker->connections, connection, next, previous);
     transport_open(&connection->transport, &worker->transports, fd, &client_owner, connection);
@@ -117,6 +119,7 @@ void connection_close(struct connection *connection)
     struct worker *worker = connection->worker;
     filters_ended(worker->node, &connection->session);
     client_index_remove(worker->client_index, connection);
+    client_number_give_back(&worker->client_numbers, connection->number);
     session_unregister(&worker->node->sessions, &connection->session);
     pause_forgets(worker->node, &connection->session);
     unread_forget(connection);

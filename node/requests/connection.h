@@ -70,6 +70,7 @@ struct connection {
     struct order order;
     size_t pending_count;
     size_t reply_size;   /* recent average; estimates the size of the pending replies */
+    uint16_t number;     /* see client_numbers.h */
     bool waited_in_vain; /* its last pop from many slots has timed out: see transactions/waits.h */
     bool half_closed;    /* the client sends no more, but still gets its replies */
     bool gone;           /* it gets no replies either, but what it has sent is executed */

@@ -151,7 +151,7 @@ static inline bool send_to(struct request *request, const struct bundle_table *t
         return false;
     }
     request->link_request.deadline_ms = request->deadline_ms;
-    request->link_request.client = request->client;
+    request->link_request.client = (uint16_t)(request->client % CLIENT_NUMBERS);
     request->target_sent = peer->index;
     const uint8_t flags = write_head(request, before);
     if (table != NULL) {

@@ -65,7 +65,7 @@ void replies_publish_unasked(struct worker *worker, struct buf *messages)
 static void append_request(struct connection *connection, struct request *request)
 {
     request->connection = connection;
-    request->client = connection->session.id % CLIENT_NUMBERS;
+    request->client = connection->number;
     if (connection->last != NULL) {
         connection->last->next = request;
     } else {

@@ -216,3 +216,31 @@ struct execution request_execution(struct request *request, struct session *sess
                               .writer = request->writer,
                               .no_touch = request->no_touch};
 }
+
+/* ---- the waits of a client ---- */
+
+/* The list may also have requests of other clients. */
+static struct request **waits_of_client(const struct request *request)
+{
+    const uint32_t spread = request->client / CLIENT_NUMBERS * 1021; /* all peers count from 1 */
+    return &request->worker->client_waits[(request->client + spread) % CLIENT_NUMBERS];
+}
+
+void request_list_by_client(struct request *request, int change)
+{
+    struct request **list = waits_of_client(request);
+    if (change > 0) {
+        LIST_PREPEND(*list, request, client_next, client_previous);
+    } else {
+        LIST_REMOVE(*list, request, client_next, client_previous);
+    }
+}
+
+bool request_client_waits(const struct request *request)
+{
+    const struct request *at = *waits_of_client(request);
+    while (at != NULL && at->client != request->client) {
+        at = at->client_next;
+    }
+    return at != NULL;
+}

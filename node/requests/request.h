@@ -90,7 +90,8 @@ struct request {
     struct worker *worker;
     enum request_state state;
     enum wait_reason wait;
-    struct request *wait_next, *wait_previous; /* in the worker's list for that reason */
+    struct request *wait_next, *wait_previous;     /* in the worker's list for that reason */
+    struct request *client_next, *client_previous; /* see request_list_by_client */
     uint64_t sequence;    /* its place in the order in which the worker created requests */
     uint64_t began_ms;    /* monotonic clock */
     uint64_t deadline_ms; /* the same */
@@ -121,10 +122,10 @@ struct request {
         uint64_t awaited_read; /* a deferred write: the sequence of the last read before it; or 0 */
     };
     int protocol;
-    uint16_t slot;     /* FRAME_NO_SLOT: see `target` */
-    uint16_t target;   /* without a slot: the peer that executes it; PEER_NONE = this node */
-    uint16_t database; /* that the client had selected when it sent the command */
-    uint16_t client; /* below CLIENT_NUMBERS; the same for all requests of a client: see admit.h */
+    uint32_t client;        /* the same for all requests of a client: see client_numbers.h */
+    uint16_t slot;          /* FRAME_NO_SLOT: see `target` */
+    uint16_t target;        /* without a slot: the peer that executes it; PEER_NONE = this node */
+    uint16_t database;      /* that the client had selected when it sent the command */
     uint16_t data_slots;    /* where it writes data that later requests may refer to: see order.h */
     uint8_t rank;           /* enum command_rank, as its keys and its script make it */
     bool deferred;          /* its turn on the connection has not come: see order.h */
@@ -252,9 +253,13 @@ static inline void worker_count_sent(struct worker *worker, uint16_t slot, int c
     }
 }
 
+/* The request begins (1) or ends (-1) a wait that later requests of its client must not pass. */
+void request_list_by_client(struct request *request, int change);
+/* True if a request of the same client is in such a wait. */
+bool request_client_waits(const struct request *request);
+
 /* Keeps the worker's counts of what waits. `change` is 1 or -1. */
-static inline void request_count_wait(const struct request *request, enum wait_reason reason,
-                                      int change)
+static inline void request_count_wait(struct request *request, enum wait_reason reason, int change)
 {
     struct worker *worker = request->worker;
     const uint16_t slot = request->slot;
@@ -263,7 +268,7 @@ static inline void request_count_wait(const struct request *request, enum wait_r
         worker->lazy_count += (size_t)(change * request->answer.lazy);
     } else if (wait_is_held(reason) && reason != WAIT_GROUPS && slot != FRAME_NO_SLOT) {
         worker->held_count[slot] += (uint32_t)change;
-        worker->client_waits[request->client] += (uint32_t)change;
+        request_list_by_client(request, change);
         if (reason == WAIT_SLOT) {
             slot_count_waiter(&worker->node->slots[slot], change);
         }
@@ -274,7 +279,7 @@ static inline void request_count_wait(const struct request *request, enum wait_r
         worker_count_sent(worker, slot, change);
         if (reason == WAIT_TRANSACTION) {
             worker->coordinated[slot] += (uint32_t)change;
-            worker->client_waits[request->client] += (uint32_t)change;
+            request_list_by_client(request, change);
         }
     }
 }

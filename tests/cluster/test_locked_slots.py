@@ -83,6 +83,23 @@ def test_reads_of_other_keys_pass_also_while_writes_wait(cluster):
         assert {client: client.reply() for client in held} == held
 
 
+@pytest.mark.parametrize("writes_at, reads_at", [(1, 1), (2, 2), (0, 2), (2, 1)])
+def test_no_reader_is_taken_for_a_client_that_waits(new_cluster, writes_at, reads_at):
+    """Nodes tell clients apart by 4096 numbers. Here the readers go through all of them."""
+    cluster = new_cluster(3, ["--threads", 1, "--busy-reply-threshold", 0])
+    tags = tags_of(cluster)
+    assert cluster[0].ask("SET", tags[1] + "other", 7) == b"OK"
+    with cluster[writes_at].raw() as writer:
+        with running(cluster, "EVAL", WRITER, tags):
+            writer.send(encode("SET", tags[1] + "x", 1))
+            wait_until(lambda: waiting(cluster) == 1)
+            for _ in range(4200):
+                with cluster[reads_at].raw() as reader:
+                    assert reader.command("GET", tags[1] + "other") == b"7"
+            assert is_silent(writer)
+        assert writer.reply() == b"OK"
+
+
 @pytest.mark.parametrize("through", [0, 1, 2])
 def test_nothing_shows_an_unfinished_key_or_passes_its_own_write(cluster, through):
     tags = tags_of(cluster)
