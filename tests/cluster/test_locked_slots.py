@@ -2,6 +2,7 @@
 order."""
 
 import contextlib
+import itertools
 import select
 import threading
 
@@ -16,6 +17,7 @@ UNTIL_GO = "while #redis.call('keys', 'go') == 0 do end "
 WRITER = ("redis.call('mset', KEYS[1], 'half', KEYS[2], 'half') " + UNTIL_GO +
           "redis.call('mset', KEYS[1], 'new', KEYS[2], 'new') return 1")
 READER = "local seen = redis.call('mget', KEYS[1], KEYS[2]) " + UNTIL_GO + "return seen"
+RUNS = itertools.count()
 
 
 def waiting(cluster):
@@ -43,7 +45,9 @@ def tags_of(cluster):
 
 @contextlib.contextmanager
 def running(cluster, command, script, tags):
-    """The script has the keys "own" of the tags until the block ends."""
+    """The script has the keys "own" of the tags until the block ends. Its text is new each time: a node that
+    knows it may guess when "go" comes, and after a wrong guess it gives the slots up and begins again."""
+    script += f" -- {next(RUNS)}"
     keys = [tag + "own" for tag in tags]
     assert cluster[0].ask("MSET", keys[0], "old", keys[1], "old") == b"OK"
     with cluster[2].raw() as client:
