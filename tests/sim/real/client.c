@@ -32,6 +32,15 @@ static void append_argument(struct buf *out, const char *text, size_t size)
     buf_append_text(out, "\r\n");
 }
 
+void client_send(struct client *client)
+{
+    if (buf_size(&client->out) > 0) {
+        const ssize_t sent =
+            socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+        buf_consume(&client->out, sent < 0 ? 0 : (size_t)sent);
+    }
+}
+
 void client_queue(struct client *client, const char *format, ...)
 {
     char line[REQUEST_SIZE_MAX];
@@ -144,11 +153,7 @@ static const struct reply *take_reply(struct client *client)
 /* Sends and receives what it can. Otherwise it waits, at most until `deadline`. */
 static void exchange(struct client *client, uint64_t deadline)
 {
-    if (buf_size(&client->out) > 0) {
-        const ssize_t sent =
-            socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
-        buf_consume(&client->out, sent < 0 ? 0 : (size_t)sent);
-    }
+    client_send(client);
     char data[READ_SIZE];
     const ssize_t got = socket_receive(client->fd, data, sizeof(data));
     if (got > 0) {
@@ -202,11 +207,7 @@ bool client_receive(struct client *client)
     const uint64_t deadline = world_now() + REPLY_LIMIT;
     char data[READ_SIZE];
     for (;;) {
-        if (buf_size(&client->out) > 0) {
-            const ssize_t sent =
-                socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
-            buf_consume(&client->out, sent < 0 ? 0 : (size_t)sent);
-        }
+        client_send(client);
         const ssize_t got = socket_receive(client->fd, data, sizeof(data));
         if (got >= 0 || errno != EAGAIN) {
             buf_append(&client->in, data, got > 0 ? (size_t)got : 0);

@@ -55,6 +55,8 @@ void client_close(struct client *client);
 /* Queues a request. Blanks separate its arguments, but not within `...`. The argument #N stands
  * for N bytes. */
 void client_queue(struct client *client, const char *format, ...) TORC_PRINTF(2, 3);
+/* Sends as much of what is queued as the socket takes now. */
+void client_send(struct client *client);
 /* Sends what is queued, and waits for the next reply. NULL: the connection is lost. */
 const struct reply *client_read(struct client *client);
 #define client_call(client, ...) (client_queue(client, __VA_ARGS__), client_read(client))

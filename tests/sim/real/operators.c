@@ -59,8 +59,7 @@ static void read_late(struct client *client, unsigned key)
     for (unsigned i = 0; i < 3; i++) {
         client_queue(client, "GET padding:%u", key);
     }
-    const ssize_t sent = socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
-    buf_consume(&client->out, sent < 0 ? 0 : (size_t)sent);
+    client_send(client);
     fiber_sleep(draw(0, 50 * MS));
     for (unsigned i = 0; i < 3; i++) {
         (void)outcome_of(client, client_read(client));

@@ -657,6 +657,24 @@ void outages_set_up_small_nodes(void)
     APPEND(scenario.options, "--memory 3mb ");
 }
 
+/* Each number in the list is followed by 8000 bytes. The first number may have been replaced. */
+static void check_large_list(struct client *client, const unsigned *pushed, unsigned count)
+{
+    if (must(client, client_call(client, "LLEN large"))->number != 2 * (int64_t)count) {
+        fail("promises", "the large slot has lost acknowledged writes");
+    }
+    for (unsigned i = 0; i < 2 * count; i++) {
+        const struct reply *value = must(client, client_call(client, "LINDEX large %u", i));
+        const size_t padding = strspn(value->text, "x");
+        const bool is_right = i % 2 == 1     ? padding == 8000
+                              : padding == 0 ? value->number == pushed[i / 2]
+                                             : i == 0 && padding == 30000;
+        if (!is_right) {
+            fail("promises", "value %u of the large slot is wrong", i);
+        }
+    }
+}
+
 /* The power fails while only one owner's disk has a write. The refill of that slot needs room for a
  * second copy, in a node that is full and cannot be taken out. */
 void outages_with_a_large_slot(struct client *client)
@@ -664,13 +682,19 @@ void outages_with_a_large_slot(struct client *client)
     begin();
     client_connect_to(client, host_at(0));
     must(client, client_call(client, "TORC.GROUP ADD large KEEP PREFIXES large"));
+    unsigned pushed[800 / 16];
+    unsigned count = 0;
     for (unsigned i = 0; i < 800; i++) {
-        (void)client_call(client, i % 16 == 0 ? "RPUSH large %u #8000" : "SET filler:%u #8000", i);
+        if (i % 16 != 0) {
+            (void)client_call(client, "SET filler:%u #8000", i);
+        } else if (outcome_of(client, client_call(client, "RPUSH large %u #8000", i)) ==
+                   OUTCOME_DONE) {
+            pushed[count++] = i;
+        }
     }
-    const int64_t length = must(client, client_call(client, "LLEN large"))->number;
     trouble_disk(scenario_any_host(), DISK_STALLS, 100 * MS);
     client_queue(client, "LSET large 0 #30000");
-    (void)socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+    client_send(client);
     fiber_sleep(50 * MS);
     client_close(client);
     cycle_all_power();
@@ -682,9 +706,7 @@ void outages_with_a_large_slot(struct client *client)
     }
     heal(client);
     client_connect(client);
-    if (must(client, client_call(client, "LLEN large"))->number != length) {
-        fail("promises", "the large slot has lost acknowledged writes");
-    }
+    check_large_list(client, pushed, count);
     scenario_end_load(client);
 }
 

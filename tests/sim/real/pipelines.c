@@ -251,7 +251,7 @@ static void receive(struct client *client, struct pipeline *pipeline, unsigned c
 static void hang_up(struct client *client, struct pipeline *pipeline)
 {
     trace("%s hangs up", client->name);
-    (void)socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+    client_send(client);
     fiber_sleep(draw(0, 300));
     client_close(client);
     for (unsigned i = 0; i < pipeline->event_count; i++) {

@@ -65,9 +65,7 @@ static void cut_off(const struct host *host, unsigned cuts)
 static void send_and_sleep(struct client *client, uint64_t time)
 {
     while (buf_size(&client->out) > 0) {
-        const ssize_t sent =
-            socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
-        buf_consume(&client->out, sent > 0 ? (size_t)sent : 0);
+        client_send(client);
         fiber_sleep(time);
     }
 }

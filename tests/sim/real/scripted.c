@@ -154,8 +154,7 @@ static void lose_responses(struct client *client)
         for (size_t j = 0; j < COUNT_OF(pairs[i].requests) && pairs[i].requests[j] != NULL; j++) {
             client_queue(&clients[i], "%s", pairs[i].requests[j]);
         }
-        struct buf *out = &clients[i].out;
-        buf_consume(out, (size_t)socket_send(clients[i].fd, buf_head(out), buf_size(out)));
+        client_send(&clients[i]);
     }
     fiber_sleep(20 * MS);
     host_kill(host_at(1), true);
@@ -350,7 +349,7 @@ static void publish_and_hang_up(struct client *client)
     client_queue(client, "PING"); /* its unread reply makes the close a reset */
     client_queue(client, "SET k 1");
     client_queue(client, "PUBLISH news k");
-    (void)socket_send(client->fd, buf_head(&client->out), buf_size(&client->out));
+    client_send(client);
     fiber_sleep(LEASE / 16);
     client_close(client);
     client_listen(&subscriber, LEASE);
