@@ -94,7 +94,9 @@ def test_install_use_and_purge(shell):
     shell("apt-get purge -y torc-node torc-tools libtorc0 libtorc-dev")
     assert shell("find /etc /usr /var -name '*torc*'") == "/var/lib/torc"
     # passwd- and the like are the backups that userdel makes.
-    assert shell("grep -rlw --exclude='*-' torc /etc /proc/[0-9]*/comm || true") == ""
+    assert shell("grep -rlw --exclude='*-' torc /etc || test $? = 1") == ""
+    programs = shell("cat /proc/[0-9]*/comm || true")  # a process may end meanwhile
+    assert "systemd" in programs and "torc" not in programs
     shell(f"{INSTALL} /new/torc-node_*.deb")
     assert shell("redis-cli -p 7001 cluster myid") == identity
 
