@@ -22,6 +22,7 @@
 #include "node/requests/key_uses.h"
 #include "node/requests/long_command.h"
 #include "node/requests/outcome.h"
+#include "node/requests/overtaking.h"
 #include "node/requests/pause.h"
 #include "node/requests/redirect.h"
 #include "ring/slot.h"
@@ -34,6 +35,8 @@
 #define UNANSWERED                                                                                 \
     "UNCERTAIN the owner of the slot went away or did not answer in time; the write may or may "   \
     "not have been made"
+#define OVERTAKEN                                                                                  \
+    "TRYAGAIN the reply to this read was lost, and a later one in the pipeline has passed it"
 #define STEP_WAIT_MS 50 /* see call_attempt; less than the shortest --proxy-timeout-ms */
 #define TRY_AGAIN_SECONDS 0.01
 
@@ -538,6 +541,10 @@ static inline bool step_ready(struct request *request)
     if (TORC_UNLIKELY(reason != WAIT_NOTHING)) {
         return hold(request, reason);
     }
+    if (TORC_UNLIKELY(request->was_recalled) &&
+        read_is_overtaken(whole_of(request), request->slot)) {
+        return fail(request, OVERTAKEN);
+    }
     set_paused(request, false);
     return route(request);
 }
@@ -628,6 +635,7 @@ static bool recall(struct request *request)
     if (request->blocked == NULL && request->slot != FRAME_NO_SLOT) {
         struct slot_route *route = &request->worker->routes[request->slot];
         route->recalled = route->sent > 0;
+        request->was_recalled = true;
     }
     return wait_for(request, WAIT_LEADER);
 }
@@ -663,6 +671,7 @@ static inline bool take_response(struct request *request, int result, const stru
     const int status = result == TORC_OK ? frame->flags & ~RESPONSE_WITH_READS : -1;
     if (TORC_LIKELY(status == RESPONSE_DONE) || status == RESPONSE_NOTED ||
         status == RESPONSE_CROSSED) {
+        overtaking_note_answer(whole_of(request), request->slot);
         return forward_take_reply(request, frame, status == RESPONSE_NOTED)
                    ? replied(request, STATE_EXECUTED)
                    : fail(request, "UNCERTAIN the response of another node is malformed");

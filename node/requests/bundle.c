@@ -7,6 +7,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/forward.h"
 #include "node/requests/keys_by_slot.h"
+#include "node/requests/overtaking.h"
 #include "node/resp/request_text.h"
 
 #include <assert.h>
@@ -88,6 +89,7 @@ static void end_part(struct bundle *bundle, size_t at, int result, const struct 
     worker_count_sent(bundle->request->worker, part->slot, -1);
     if (result == TORC_OK && frame->flags == RESPONSE_DONE &&
         frame->payload.size <= REPLY_BYTES_MAX) {
+        overtaking_note_answer(bundle->request->parent, part->slot);
         bundle->type->take_reply(bundle->owner, part->index, frame->payload);
         return;
     }

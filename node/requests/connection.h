@@ -57,6 +57,12 @@ struct order {
     struct connection *next, *previous;
 };
 
+/* Answered reads in the queue that may have passed an earlier one: see overtaking.h. */
+struct overtakers {
+    struct last_reads *by_slot; /* usually NULL */
+    uint64_t unlisted;          /* the sequence of the last one for which it had no memory */
+};
+
 struct connection {
     struct worker *worker;
     struct transport transport;
@@ -68,6 +74,7 @@ struct connection {
     struct request *unfinished;   /* the first of them that is not complete; NULL = none */
     struct request *blocked;      /* the last of them, if it is a blocking command that waits */
     struct order order;
+    struct overtakers overtakers;
     size_t pending_count;
     size_t reply_size;   /* recent average; estimates the size of the pending replies */
     uint16_t number;     /* see client_numbers.h */

@@ -13,7 +13,7 @@
 
 struct last_reads; /* NULL is an empty table. One block: call free */
 
-/* `sequence` is above 0, and no lower than at the last call. Entries below `oldest` may be dropped.
+/* `sequence` is above 0, and no lower than the key has had. Entries below `oldest` may be dropped.
  * False: there is no memory, and nothing has changed. */
 bool last_reads_add(struct last_reads **table, uint64_t hash, uint64_t sequence,
                     uint64_t oldest) TORC_MUST_USE;

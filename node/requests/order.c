@@ -4,6 +4,7 @@
 #include "node/requests/advance.h"
 #include "node/requests/keys_by_slot.h"
 #include "node/requests/last_reads.h"
+#include "node/requests/overtaking.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -96,16 +97,6 @@ static bool is_unanswered_read(const struct request *request)
            request->state < STATE_EXECUTED;
 }
 
-/* No request with a lower sequence is unanswered. Chunks of replies are numbered out of turn. */
-static uint64_t oldest_sequence(const struct connection *connection)
-{
-    const struct request *at = connection->unfinished;
-    while (at != NULL && at->command == NULL) {
-        at = at->next;
-    }
-    return at != NULL ? at->sequence : UINT64_MAX;
-}
-
 static void list_key(struct order *order, uint64_t hash, uint64_t sequence, uint64_t oldest)
 {
     if (!last_reads_add(&order->reads, hash, sequence, oldest)) {
@@ -134,7 +125,7 @@ void order_list_read(struct connection *connection, const struct request *reques
     if (execution->slot == FRAME_NO_SLOT) {
         return;
     }
-    const uint64_t oldest = oldest_sequence(connection);
+    const uint64_t oldest = requests_oldest_sequence(connection);
     catch_up(connection, oldest);
     if ((command->flags & ORDER_HIDDEN_KEYS) != 0 || execution->argc > ARGUMENTS_LOOKED_AT) {
         list_key(order, execution->slot, request->sequence, oldest); /* stands for all its keys */
@@ -174,7 +165,7 @@ static uint64_t read_before(struct connection *connection, const struct prepared
         (command->flags & COMMAND_READONLY) != 0) {
         return 0;
     }
-    const uint64_t oldest = oldest_sequence(connection);
+    const uint64_t oldest = requests_oldest_sequence(connection);
     if (order->last_read < oldest) {
         forget_reads(order);
         return 0;
@@ -324,6 +315,7 @@ void order_note_progress(struct connection *connection)
         if (order->last_read != 0) {
             forget_reads(order);
         }
+        overtakers_forget(&connection->overtakers);
     }
 }
 
@@ -389,4 +381,5 @@ void order_forget(struct connection *connection)
     leave_list(connection);
     free(connection->order.deferred_slots);
     forget_reads(&connection->order);
+    overtakers_forget(&connection->overtakers);
 }

@@ -10,7 +10,8 @@
  *
  * A write also waits for the unanswered reads of its keys, in one of these two ways. If the reply
  * to a read is lost, the read is executed again, and must not find the write made. Reads that are
- * executed at once never join the queue, so they hold up nothing.
+ * executed at once never join the queue, so they hold up nothing. Reads do not wait for each other:
+ * see overtaking.h.
  *
  * Fences whose keys are in one slot need not wait for what is in that slot alone, since the slot
  * keeps them in order. One thread: the connection's worker.

@@ -244,3 +244,13 @@ bool request_client_waits(const struct request *request)
     }
     return at != NULL;
 }
+
+/* Chunks of replies are numbered out of turn. */
+uint64_t requests_oldest_sequence(const struct connection *connection)
+{
+    const struct request *at = connection->unfinished;
+    while (at != NULL && at->command == NULL) {
+        at = at->next;
+    }
+    return at != NULL ? at->sequence : UINT64_MAX;
+}

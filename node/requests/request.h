@@ -151,6 +151,7 @@ struct request {
     uint8_t reroute;                             /* enum reroute */
     bool listed;                                 /* the name was given by this worker */
     bool uncertain;                              /* it may have been executed */
+    bool was_recalled;                           /* it has come back without a reply */
     bool is_repeated;                            /* its client, or the peer, has sent it before */
     uint64_t heard; /* ack_set_heard when the deadline for the replicas was set */
 
@@ -186,6 +187,9 @@ struct session *request_session(const struct request *request);
 struct read_keys *request_reads(struct request *request);
 /* Removes the name that this worker gave to a write: it will not be sent again under it. */
 void request_forget_name(struct request *request);
+
+/* No request of the connection with a lower sequence is unanswered. */
+uint64_t requests_oldest_sequence(const struct connection *connection);
 
 /* For a write that may have been made already: the epoch in which it was first sent. Else 0. */
 static inline uint64_t request_repeat_epoch(const struct request *request)

@@ -167,6 +167,34 @@ static void lose_responses(struct client *client)
     scenario_end_load(client);
 }
 
+/* A large reply travels in parts, and small ones pass it. If the leader dies meanwhile, the first
+ * read was once repeated after the second. The key expires in between, which shows the order. */
+static void lose_a_large_reply(struct client *client)
+{
+    const bool is_split = chance(0.5);
+    struct route *back = network_route(host_at(1), host_at(0));
+    lead_all_slots(client, host_at(1));
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "SET large #%u", 16 * REQUEST_LARGE));
+    must(client, client_call(client, "PEXPIRE large %u", (unsigned)(LEASE / 2 / MS)));
+    back->delay = 5 * MS;
+    client_queue(client, is_split ? "MGET large a b" : "GET large");
+    client_queue(client, chance(0.5) ? "EXISTS large a b" : "STRLEN large");
+    client_send(client);
+    fiber_sleep(draw(0, 20 * MS));
+    host_kill(host_at(1), true);
+    const struct reply *first = client_read(client);
+    const bool was_gone = outcome_of(client, first) == OUTCOME_DONE &&
+                          (is_split ? first->items : first)->type == REPLY_NIL;
+    const struct reply *second = client_read(client);
+    if (outcome_of(client, second) == OUTCOME_DONE && was_gone && second->number != 0) {
+        fail("order", "a read finds the key that the read before it has missed");
+    }
+    back->delay = 0;
+    scenario_start_node(host_at(1));
+    scenario_end_load(client);
+}
+
 static void with_one_copy(void)
 {
     scenario = (struct scenario){.node_count = 3, .copies = 1, .threads = 2};
@@ -432,6 +460,7 @@ const struct script scripts[] = {
     {"home-slot-lost", with_one_copy, lose_the_home_slot},
     {"many-keys-under-faults", with_busy_clients, many_keys_under_faults},
     {"scan-during-a-restart", with_one_node, scan_during_a_restart},
+    {"lost-large-reply", with_three_nodes, lose_a_large_reply},
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
     {"publish-and-hang-up", with_three_nodes, publish_and_hang_up},
