@@ -111,11 +111,15 @@ void copy_stop_for_good(struct copy *copy, const struct copy_host *host)
 
 /* ---- loading ---- */
 
-void copy_begin_load(struct copy *copy, const struct copy_host *host)
+bool copy_begin_load(struct copy *copy, const struct copy_host *host)
 {
+    if (copy->attached && copy->source == copy->leader) {
+        return false;
+    }
     copy_forget_data(copy, host);
     copy->is_loading = true;
     copy->restored_epoch = copy->epoch;
+    return true;
 }
 
 bool copy_load(struct copy *copy, const struct copy_host *host, const struct op *op)

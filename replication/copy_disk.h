@@ -18,8 +18,9 @@ bool copy_checkpoint(struct copy *copy, const struct copy_host *host, size_t bud
 /* Gives that up, if it is under way. */
 void copy_end_checkpoint(struct copy *copy);
 
-/* Empties the copy for what the files have. A view or a refill may end the loading. */
-void copy_begin_load(struct copy *copy, const struct copy_host *host);
+/* Empties the copy for what the files have. A view or a refill may end the loading. False: the
+ * primary has filled the copy first, and it stays. */
+bool copy_begin_load(struct copy *copy, const struct copy_host *host) TORC_MUST_USE;
 /* Applies an operation of the slot's chain. False: it does not fit, and the loading has ended. */
 bool copy_load(struct copy *copy, const struct copy_host *host, const struct op *op) TORC_MUST_USE;
 /* The copy is complete from now on, or if not `is_whole`, empty again. */

@@ -104,11 +104,9 @@ static void begin_slot(struct load *load, uint16_t index)
     const bool is_free = slot->copy.epoch == loader->epoch && !slot->copy.receiving;
     if (is_free && kind == LOAD_MEMORY) {
         copy_offer_memory(&slot->copy);
-    } else if (is_free) {
-        copy_begin_load(&slot->copy, &load->helper->adapter->copies);
-        if (!slot_set_has(&loader->unfit, index)) {
-            load->targets[index] = recovery_target(&loader->recovery, loader->index, index, kind);
-        }
+    } else if (is_free && copy_begin_load(&slot->copy, &load->helper->adapter->copies) &&
+               !slot_set_has(&loader->unfit, index)) {
+        load->targets[index] = recovery_target(&loader->recovery, loader->index, index, kind);
     }
     slot_unlock(slot);
 }

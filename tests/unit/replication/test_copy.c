@@ -1,4 +1,5 @@
 #include "base/error.h"
+#include "replication/copy_disk.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -208,6 +209,17 @@ START_TEST(what_is_held_stays_until_the_end_of_a_refill)
     ck_assert(copy_is_ready(copy_at(1)));
     ck_assert_int_eq(receive(1, 0, (struct op){.kind = OP_REFILL_END, .view_epoch = 5}),
                      COPY_SKIPPED); /* an end without a begin */
+}
+END_TEST
+
+START_TEST(files_do_not_replace_what_the_primary_has_sent)
+{
+    ck_assert(!copy_begin_load(copy_at(1), &cluster.nodes[1]->host));
+    fake_expect_equal(&cluster, 0, 1, slot);
+    ck_assert(copy_is_ready(copy_at(1)));
+    copy_at(1)->attached = false;
+    ck_assert(copy_begin_load(copy_at(1), &cluster.nodes[1]->host));
+    ck_assert(copy_at(1)->is_loading && !copy_at(1)->complete);
 }
 END_TEST
 
@@ -600,6 +612,7 @@ int main(void)
     tcase_add_test(tcase, unlawful_operations_break_the_stream);
     tcase_add_test(tcase, another_stream_of_the_same_sender_is_not_the_one);
     tcase_add_test(tcase, what_is_held_stays_until_the_end_of_a_refill);
+    tcase_add_test(tcase, files_do_not_replace_what_the_primary_has_sent);
     tcase_add_test(tcase, a_keep_counts_only_when_it_is_true);
     tcase_add_test(tcase, what_belongs_to_a_later_view_waits_for_it);
     tcase_add_test(tcase, a_new_primary_hears_the_old_one_until_it_has_resolved);
