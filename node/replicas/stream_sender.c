@@ -267,21 +267,24 @@ static bool accept_acks(struct stream_sender *sender)
     struct replica_stream *stream = sender->stream;
     struct bytes all = buf_bytes(&sender->in);
     size_t used = 0;
-    bool skips = false;
     int result = TORC_OK;
     spin_lock(&stream->lock);
+    const uint64_t acked = stream->stream.acked;
     while (result == TORC_OK && !atomic_load(&stream->closed)) {
         enum ack_kind kind = ACK_UP_TO;
         uint64_t position = 0;
         result = ack_decode((struct bytes){all.data + used, all.size - used}, &kind, &position);
         if (result == TORC_OK) {
             result = accept_ack(sender, kind, position);
-            skips = skips || kind == ACK_SKIPPED;
             used += ACK_SIZE;
             stat_add(&stream->heard, 1);
         }
     }
     publish_acks(stream);
+    /* A slot sees a skip only when the acknowledgements have passed it. They may wait for a disk.
+     */
+    const bool skips = stream->stream.acked > acked &&
+                       stream_was_skipped(&stream->stream, acked + 1, stream->stream.acked);
     spin_unlock(&stream->lock);
     buf_consume(&sender->in, used < all.size ? used : all.size);
     if (skips) {

@@ -1,6 +1,7 @@
 #include "tests/sim/real/scripted.h"
 
 #include "node/core/node.h"
+#include "tests/sim/real/disk.h"
 #include "tests/sim/real/exports.h"
 #include "tests/sim/real/faults.h"
 #include "tests/sim/real/groups.h"
@@ -192,6 +193,41 @@ static void lose_a_large_reply(struct client *client)
     }
     back->delay = 0;
     scenario_start_node(host_at(1));
+    scenario_end_load(client);
+}
+
+static void with_a_sync_for_each_write(void)
+{
+    with_three_nodes();
+    scenario.persist = PERSIST_ALWAYS;
+}
+
+/* A replica reports a skipped effect at once, but its acknowledgements wait for its disk. The
+ * primary once looked too early, and never attached it again. */
+static void skip_before_a_sync(struct client *client)
+{
+    const uint16_t slot = slot_of_key(BYTES_LITERAL("k"));
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "SET k 1"));
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        host_at(i)->node->slots[slot].copy.attached = false; /* as after a failed allocation */
+        disk_misbehave(host_at(i), DISK_STALLS, 20 * MS);
+    }
+    for (unsigned i = 0; i < 2 * SLOT_COUNT; i++) { /* so that the stream waits for the disk */
+        client_queue(client, "SET other:%u 1", i);
+    }
+    client_queue(client, "SET k 1");
+    for (unsigned i = 0; i <= 2 * SLOT_COUNT; i++) {
+        (void)outcome_of(client, client_read(client));
+    }
+    fiber_sleep(LEASE);
+    for (unsigned i = 0; i < scenario.node_count; i++) {
+        const struct copy *copy = &host_at(i)->node->slots[slot].copy;
+        if (copy->role == COPY_FOLLOWER && !copy->attached) {
+            fail("healing", "the replica is not attached again");
+        }
+    }
+    must(client, client_call(client, "SET k 2"));
     scenario_end_load(client);
 }
 
@@ -461,6 +497,7 @@ const struct script scripts[] = {
     {"many-keys-under-faults", with_busy_clients, many_keys_under_faults},
     {"scan-during-a-restart", with_one_node, scan_during_a_restart},
     {"lost-large-reply", with_three_nodes, lose_a_large_reply},
+    {"skip-before-a-sync", with_a_sync_for_each_write, skip_before_a_sync},
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
     {"publish-and-hang-up", with_three_nodes, publish_and_hang_up},
