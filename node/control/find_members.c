@@ -127,14 +127,15 @@ struct acquaintance {
     uint16_t bus_port;
 };
 
-/* False: it is no Torc node, or one of another cluster. */
+/* False: it is no Torc node, or one of another cluster or of none. A clone that waits for its seeds
+ * has the id of a member, and would take its place in gossip. */
 static bool read_acquaintance(const struct control *control, const redisReply *reply,
                               struct acquaintance *out)
 {
     char id[NODE_ID_TEXT_SIZE];
     char cluster[NODE_ID_TEXT_SIZE];
     struct node_id cluster_id;
-    if (reply->type != REDIS_REPLY_STRING) {
+    if (reply->type != REDIS_REPLY_STRING || strstr(reply->str, "\ncluster_id:\r") != NULL) {
         return false;
     }
     read_field(reply, "node_id", id, sizeof(id));

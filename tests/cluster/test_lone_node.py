@@ -4,14 +4,14 @@ import shutil
 
 import pytest
 
-from torc_cluster import Cluster, Node, wait_until
+from torc_cluster import Cluster, Node, parse_info, wait_until
 
 GIVES_UP = "gives up its cluster"
 
 
 @pytest.fixture
 def empty():
-    cluster = Cluster(0, room=3)
+    cluster = Cluster(0, room=4)
     Cluster.live.append(cluster)
     yield cluster
     cluster.close()
@@ -69,6 +69,23 @@ def test_clones_with_equal_options_form_one_cluster(empty, options, users):
         start(node, [0, 1, 2], "--bootstrap", "yes", *options)
     empty.wait_formed()
     assert first.ask("ACL", "USERS") == [b"default", *users]
+
+
+def incarnation(node):
+    return int(parse_info(node.ask("INFO", "torc"))["incarnation"])
+
+
+def test_a_clone_that_waits_for_its_seed_is_not_taken_for_the_member(empty):
+    first, clone, joiner = installed(empty), new_node(empty), new_node(empty)
+    shutil.copytree(first.state_dir, clone.state_dir)
+    serves(first.start())
+    start(clone, [3]).wait_answers()
+    while incarnation(clone) <= incarnation(first):  # each start adds to it
+        clone.kill()
+        clone.start().wait_answers()
+    start(joiner, [0, 1])
+    wait_until(lambda: empty.formed([first, joiner]), 20)
+    assert "refused a connection" not in clone.log()
 
 
 def test_a_founder_keeps_its_cluster_for_nodes_that_join_it(empty):
