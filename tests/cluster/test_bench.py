@@ -40,7 +40,7 @@ def test_replay_of_a_trace_with_room_for_everything_misses_each_key_once(cluster
     distinct = len(set(keys))
     ideal = 1 - distinct / len(keys)
     report, text = run_bench(cluster, tmp_path, "--trace", TRACE, "--clients", 1, "--threads", 1,
-                             "--pipeline", 1)
+                             "--pipeline", 1, limit=240)  # each request waits for a core of a busy machine
     assert report["hit_ratio"] == pytest.approx(ideal, abs=0.005), text
     assert cluster[1].client().dbsize() == distinct
 

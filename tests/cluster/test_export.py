@@ -235,7 +235,9 @@ def test_ctrl_c_leaves_no_file_and_a_lost_node_only_delays(new_cluster, tmp_path
 
     def begin_export():
         """It waits for the slot of the script."""
-        process = begin(cluster, "export", tmp_path / "all.rdb")
+        # Tests that run in the background would pass on that SIGINT is ignored.
+        process = begin(cluster, "export", tmp_path / "all.rdb",
+                        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
         wait_until(lambda: exports() == 1)
         return process
 
