@@ -30,6 +30,11 @@ static inline void messages_cut(struct buf *messages, size_t size)
 {
     messages->end = messages->start + size;
 }
+/* Also true if there was no memory for the first one: messages_move must see that. */
+static inline bool messages_exist(const struct buf *messages)
+{
+    return buf_size(messages) > 0 || messages->failed;
+}
 /* Moves what came after the first `size` bytes to the end of another list. Ends the process if
  * there was no memory: subscribers would miss messages without knowing it. */
 void messages_move(struct buf *messages, size_t size, struct buf *to);

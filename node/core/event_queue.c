@@ -8,7 +8,7 @@ void event_queue_add(struct worker *thread)
     struct node *node = thread->node;
     struct event_queue *queue = &node->event_queue;
     struct answer *added = &thread->new_events;
-    if (buf_size(&added->messages) == 0) {
+    if (!messages_exist(&added->messages)) {
         return;
     }
     spin_lock(&queue->lock);

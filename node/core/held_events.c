@@ -32,7 +32,7 @@ const struct key_events *held_events_open(const struct worker *worker, struct sl
 
 bool held_events_exist(const struct slot *slot)
 {
-    return slot->held_events != NULL && buf_size(&slot->held_events->messages) > 0;
+    return slot->held_events != NULL && messages_exist(&slot->held_events->messages);
 }
 
 void held_events_release(struct worker *worker, struct slot *slot)

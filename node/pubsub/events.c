@@ -89,7 +89,7 @@ void events_publish(struct worker *worker, uint64_t now_ms)
 
 bool events_are_new(const struct worker *worker)
 {
-    return buf_size(&worker->new_events.messages) > 0 || has_queued(worker);
+    return messages_exist(&worker->new_events.messages) || has_queued(worker);
 }
 
 bool events_wait(const struct worker *worker)

@@ -1,6 +1,7 @@
 #include "node/replicas/publish.h"
 
 #include "node/commands/call.h"
+#include "node/commands/messages.h"
 #include "node/core/helpers.h"
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
@@ -129,7 +130,7 @@ bool slot_is_acknowledged(const struct slot *slot)
 void slot_guard_events(struct worker *worker, const struct slot *slot)
 {
     struct answer *events = &worker->new_events;
-    if (buf_size(&events->messages) == 0) {
+    if (!messages_exist(&events->messages)) {
         return;
     }
     slot_collect_acks(worker, slot, &events->acks);

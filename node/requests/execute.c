@@ -100,7 +100,7 @@ static inline void call_handler(struct worker *worker, struct call *call)
 /* What the command has published becomes part of its answer. */
 static inline void take_messages(struct worker *worker, const struct execution *execution)
 {
-    if (TORC_UNLIKELY(buf_size(&worker->messages) > 0 || worker->messages.failed)) {
+    if (TORC_UNLIKELY(messages_exist(&worker->messages))) {
         messages_move(&worker->messages, 0, &execution->answer->messages);
         buf_reset(&worker->messages, WORKER_BUFFER_KEPT);
     }
