@@ -49,6 +49,22 @@ bool outcome_refuse_if_lost(const struct node *node, const struct execution *exe
     return true;
 }
 
+void outcome_doubt_failure(struct buf *out, bool is_repeated)
+{
+    const struct bytes reply = buf_bytes(out);
+    /* The client's node deals with an error that says to try again. */
+    if (!is_repeated || reply.size == 0 || *reply.data != '-' || reply_says_unexecuted(reply) ||
+        bytes_begin_with(reply, BYTES_LITERAL("-CRASHED "))) {
+        return;
+    }
+    struct buf doubt = {0};
+    buf_append_text(&doubt,
+                    "-UNCERTAIN the write may yet be made by an earlier attempt; this one got ");
+    buf_append(&doubt, reply.data + 1, reply.size - 1);
+    buf_deinit(out);
+    *out = doubt;
+}
+
 bool reply_says_unexecuted(struct bytes reply)
 {
     static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY "};

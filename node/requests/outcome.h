@@ -19,6 +19,9 @@ bool outcome_answer_again(const struct slot *slot, const struct execution *execu
  * data since an earlier attempt, other slots may have committed that one. True if it has replied.
  */
 bool outcome_refuse_if_lost(const struct node *node, const struct execution *execution);
+/* For a transaction over slots that was undone, and has its reply. It leaves no outcome, so an
+ * earlier attempt may yet be made: an error then becomes UNCERTAIN. */
+void outcome_doubt_failure(struct buf *out, bool is_repeated);
 /* The write has changed nothing. `before` is where its reply begins. */
 void outcome_publish_unchanged(struct slot *slot, const struct execution *execution,
                                const struct call *call, size_t before);

@@ -475,6 +475,7 @@ static void begin_last_round(struct coordinator *self)
 /* Nothing is kept, and the client gets the reply that the request has by now. */
 static void fail(struct coordinator *self)
 {
+    outcome_doubt_failure(&self->request->answer.bytes, request_repeat_epoch(self->request) != 0);
     set_stage(self, STAGE_RELEASE);
     if (release_all(self)) {
         end(self, true);

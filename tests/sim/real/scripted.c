@@ -196,6 +196,30 @@ static void lose_a_large_reply(struct client *client)
     scenario_end_load(client);
 }
 
+/* A transaction over slots that is refused leaves no outcome. So its earlier attempt at a former
+ * leader may yet be made, as it once was after the client had been told of the refusal. */
+static void refuse_a_second_attempt(struct client *client)
+{
+    lead_all_slots(client, host_at(1));
+    client_connect_to(client, host_at(0));
+    must(client, client_call(client, "CONFIG SET min-replicas-to-write 3"));
+    const char *request =
+        chance(0.5) ? "MSETNX a 1 b 1" : "EVAL `redis.call('mset', 'a', 1, 'b', 1)` 2 a b";
+    const struct reply *first = client_call(client, "%s", request);
+    if (first == NULL || strncmp(first->text, "NOREPLICAS", strlen("NOREPLICAS")) != 0) {
+        fail("errors", "a first attempt is not refused");
+    }
+    client_queue(client, "%s", request);
+    client_send(client);
+    faults_pause(host_at(1), 3 * LEASE);
+    if (outcome_of(client, client_read(client)) != OUTCOME_UNKNOWN) {
+        fail("errors", "a second attempt speaks for the first");
+    }
+    healing_await(client);
+    must(client, client_call(client, "CONFIG SET min-replicas-to-write 0"));
+    scenario_end_load(client);
+}
+
 static void with_a_sync_for_each_write(void)
 {
     with_three_nodes();
@@ -498,6 +522,7 @@ const struct script scripts[] = {
     {"scan-during-a-restart", with_one_node, scan_during_a_restart},
     {"lost-large-reply", with_three_nodes, lose_a_large_reply},
     {"skip-before-a-sync", with_a_sync_for_each_write, skip_before_a_sync},
+    {"refused-second-attempt", with_three_nodes, refuse_a_second_attempt},
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
     {"publish-and-hang-up", with_three_nodes, publish_and_hang_up},
