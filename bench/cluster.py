@@ -63,7 +63,7 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
     targets["the same, reads at replicas"] = reading = servers.cluster_target(stack.enter_context(
         torc_cluster.Cluster(PRIMARIES, [*servers.cluster_options(), "--replica-reads", "yes"])))
     reading.fill(options.keys)
-    reading.read_everywhere()
+    reading.read_everywhere(options.quick)
     report.table("CPU of all processes per operation", targets)
     for label in filter(report.wants, LOADS):
         runs = {name: functools.partial(cpu_us, target, *LOADS[label]) for name, target in targets.items()}

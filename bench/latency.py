@@ -96,7 +96,7 @@ def measure(options: harness.Options, report: Report, stack: contextlib.ExitStac
     for target in targets.values():
         target.namespace = network.namespaces[-1] if network else None
         target.fill(options.keys)
-        target.read_everywhere()
+        target.read_everywhere(options.quick)
         for script in (ADD_JOB, READ_ALL):
             target.command("SCRIPT", "LOAD", script)
     where = f"round trip of {options.round_trip_ms:g} ms" if network else "loopback"

@@ -147,10 +147,11 @@ class Target:
         """Writes the keys that torc-bench uses with --keys."""
         self.bench("--keys", keys, "--size", size, "--load", "--seconds", 0, "--clients", 4)
 
-    def read_everywhere(self) -> None:
-        """Reads in every slot at each address: a replica forwards its first read in a slot."""
+    def read_everywhere(self, quick: bool) -> None:
+        """Reads in every slot at each address, unless `quick`: a replica forwards its first read there."""
+        times = 1000 if quick else 20 * torc_cluster.SLOT_COUNT
         for address in self.addresses:
-            dataclasses.replace(self, addresses=[address]).repeat("GET __key__", 20 * torc_cluster.SLOT_COUNT)
+            dataclasses.replace(self, addresses=[address]).repeat("GET __key__", times)
 
     def repeat(self, command: str, times: int) -> Figures:
         """Its __key__ has 10 bytes, and is nearly always a new one."""
