@@ -171,6 +171,14 @@ void copy_release(struct copy *copy, const struct copy_host *host,
     copy_open_again(copy);
 }
 
+void copy_release_hold(struct copy *copy, const struct copy_host *host)
+{
+    if (copy->hold != NULL) {
+        drop_hold(copy, host);
+        copy_open_again(copy);
+    }
+}
+
 void copy_pass_age_on(struct copy *copy)
 {
     const struct hold *hold = copy->hold;

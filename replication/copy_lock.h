@@ -84,6 +84,8 @@ bool copy_has_queue(const struct copy *copy);
  * of this slot wait for it, and a node that is to lead the home slot may need one first. */
 void copy_release(struct copy *copy, const struct copy_host *host,
                   const struct transaction_name *name);
+/* The same for whichever transaction has the hold, if any. */
+void copy_release_hold(struct copy *copy, const struct copy_host *host);
 
 /* In a slot that is COPY_HELD, or readable at a replica: true if the key may be read, by a command
  * or under a share. The read must change nothing, not even a key that has expired. */

@@ -4,6 +4,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "replication/copy_disk.h"
+#include "replication/copy_lock.h"
 
 #include <time.h>
 
@@ -61,6 +62,10 @@ static enum slot_progress write_slice(struct disk *disk, struct copy *copy,
     }
     if (copy->checkpoint == NULL && (is_written || !copy->complete || copy->role == COPY_NONE)) {
         return copy->receiving && !has_refill ? SLOT_LATER : SLOT_DONE;
+    }
+    /* A transaction may wait for acks too, in another slot. It loses this one. */
+    if (withholds) {
+        copy_release_hold(copy, host);
     }
     if (!copy_can_checkpoint(copy)) {
         return SLOT_LATER;

@@ -255,6 +255,37 @@ static void skip_before_a_sync(struct client *client)
     scenario_end_load(client);
 }
 
+static void with_one_node_that_syncs(void)
+{
+    scenario =
+        (struct scenario){.node_count = 1, .copies = 1, .threads = 2, .persist = PERSIST_ALWAYS};
+}
+
+/* After a disk error the node takes writes again when it has written all slots. It once waited for
+ * a script that had one of them, and that waited for a write. */
+static void fail_a_disk_under_a_script(struct client *client)
+{
+    struct client script = {.name = "script", .is_steady = true};
+    client_connect_to(&script, host_at(0));
+    client_queue(&script, "EVAL `redis.call('mset', KEYS[1], 1, KEYS[2], 1) "
+                          "while #redis.call('keys', 'go') == 0 do end` 2 a b");
+    client_send(&script);
+    fiber_sleep(MS);
+    client_connect_to(client, host_at(0));
+    disk_misbehave(host_at(0), DISK_FAILS_SYNCS, 10 * MS);
+    (void)outcome_of(client, client_call(client, "SET c 1"));
+    fiber_sleep(20 * MS); /* the disk works again */
+    for (unsigned i = 0; outcome_of(client, client_call(client, "SET go 1")) != OUTCOME_DONE; i++) {
+        if (i == 10) {
+            fail("healing", "the node takes no writes, though its disk works");
+        }
+        fiber_sleep(LEASE);
+    }
+    (void)outcome_of(&script, client_read(&script));
+    client_close(&script);
+    scenario_end_load(client);
+}
+
 static void with_one_copy(void)
 {
     scenario = (struct scenario){.node_count = 3, .copies = 1, .threads = 2};
@@ -523,6 +554,7 @@ const struct script scripts[] = {
     {"lost-large-reply", with_three_nodes, lose_a_large_reply},
     {"skip-before-a-sync", with_a_sync_for_each_write, skip_before_a_sync},
     {"refused-second-attempt", with_three_nodes, refuse_a_second_attempt},
+    {"bad-disk-under-a-script", with_one_node_that_syncs, fail_a_disk_under_a_script},
     {"event-of-a-lost-write", with_events, lose_a_write},
     {"all-keys-during-hand-overs", with_three_nodes, count_keys_during_hand_overs},
     {"publish-and-hang-up", with_three_nodes, publish_and_hang_up},
