@@ -136,22 +136,22 @@ def last_reply(node, commands):
 FIFTH = LARGE[:MEMORY // 5]
 
 
-@pytest.mark.parametrize("writes, reads", [
-    ([("MULTI",), ("SET", "large", FIFTH), ("EXEC",)], [("MULTI",), ("GET", "large"), ("EXEC",)]),
-    ([("MSET", "large", FIFTH, "other", "x")], [("MGET", "large", "other")]),
-    ([("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "large", FIFTH)],
+@pytest.mark.parametrize("value, writes, reads", [
+    (LARGE, [("MULTI",), ("SET", "large", LARGE), ("EXEC",)], [("MULTI",), ("GET", "large"), ("EXEC",)]),
+    (LARGE, [("MSET", "large", LARGE, "other", "x")], [("MGET", "large", "other")]),
+    (LARGE, [("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "large", LARGE)],
      [("EVAL", "return {redis.call('GET', KEYS[1])}", 1, "large")]),
-    ([("MULTI",), ("SET", "other", "x"), ("SET", "large", FIFTH), ("EXEC",)],
+    (FIFTH, [("MULTI",), ("SET", "other", "x"), ("SET", "large", FIFTH), ("EXEC",)],
      [("MULTI",), ("GET", "large"), ("GET", "other"), ("EXEC",)]),
 ], ids=["transaction", "several keys", "script", "transaction over slots"])
-def test_compound_commands_wait_for_room(full_node, writes, reads):
+def test_compound_commands_wait_for_room(full_node, value, writes, reads):
     with watched([full_node]) as peaks:
         last_reply(full_node, writes)
     assert peaks[0] <= 1.10
     fill(full_node, 45_000)
     wait_resident([full_node])
     with watched([full_node]) as peaks:
-        is_whole = last_reply(full_node, reads)[0] == FIFTH
+        is_whole = last_reply(full_node, reads)[0] == value
     assert is_whole and peaks[0] <= 1.10
 
 
