@@ -324,4 +324,11 @@ static inline bool worker_is_behind(const struct worker *worker, uint16_t slot)
     return worker->sent_total > 0 && slot < SLOT_COUNT && worker->routes[slot].sent > 0;
 }
 
+/* True if the worker holds requests for the slot. The list mostly tells, without the table. */
+static inline bool worker_has_held(const struct worker *worker, uint16_t slot)
+{
+    return TORC_UNLIKELY(worker->waits.held != NULL) && slot < SLOT_COUNT &&
+           worker->held_count[slot] > 0;
+}
+
 #endif

@@ -24,9 +24,7 @@ static inline enum wait_reason admit(const struct worker *worker, const struct c
     if (slot == FRAME_NO_SLOT) {
         return WAIT_NOTHING;
     }
-    /* The list tells for most requests, without a look into the table. */
-    if (TORC_UNLIKELY(worker->waits.held != NULL) && worker->held_count[slot] > 0 &&
-        !(is_first && pause_spares(worker->node, command))) {
+    if (worker_has_held(worker, slot) && !(is_first && pause_spares(worker->node, command))) {
         return WAIT_EARLIER;
     }
     return WAIT_NOTHING;

@@ -25,8 +25,7 @@ void overtakers_add(const struct request *whole, uint16_t slot);
 static inline void overtaking_note_answer(const struct request *whole, uint16_t slot)
 {
     const struct worker *worker = whole->worker;
-    if (worker_is_behind(worker, slot) ||
-        (worker->waits.held != NULL && slot != FRAME_NO_SLOT && worker->held_count[slot] > 0)) {
+    if (worker_is_behind(worker, slot) || worker_has_held(worker, slot)) {
         overtakers_add(whole, slot);
     }
 }
