@@ -59,6 +59,12 @@ class Shared:
     def give_back(self):
         if len(self.cluster.running()) < len(self.cluster.nodes):
             self.close()
+            return
+        try:
+            self.cluster.wait_nobody_waits()
+        except AssertionError:
+            self.close()
+            raise
 
     def close(self):
         cluster, self.cluster = self.cluster, None

@@ -34,12 +34,13 @@ class Waiters:
         self.cluster = cluster
         self.raws = []
 
-    def add(self, node, *words, direct=False):
+    def add(self, node, *words, slots=1, **options):
+        """`slots`: in how many the command waits. `options` are those of Node.raw."""
         before = all_waiting(self.cluster)
-        raw = node.raw(direct=direct)
+        raw = node.raw(**options)
         self.raws.append(raw)
         raw.send(encode(*words))
-        wait_until(lambda: all_waiting(self.cluster) == before + 1, 5, f"{words} waits")
+        wait_until(lambda: all_waiting(self.cluster) == before + slots, 5, f"{words} waits")
         return raw
 
     def close(self):

@@ -13,7 +13,7 @@ import redis
 
 from differential import Wire, seeded
 from recovery import fast_arguments
-from test_blocking import all_waiting, led_by, replied
+from test_blocking import Waiters, all_waiting, led_by, replied
 from test_transactions import TransactionCommands, compare_transactions
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
@@ -415,14 +415,13 @@ class Queue:
     def __init__(self, cluster):
         self.cluster = cluster
         self.keys = [led_by(cluster, node, "turn") for node in cluster.nodes[:2]]
+        self.waiters = Waiters(cluster)
         self.clients = []  # their lists, and their connections
 
     def add(self, node, *lists):
         """They are given by their places in self.keys."""
-        before = all_waiting(self.cluster)
-        raw = node.raw(limit=5)  # a command asks again after 30 s anyway
-        raw.send(encode("BLPOP", *(self.keys[at] for at in lists), 0))
-        wait_until(lambda: all_waiting(self.cluster) == before + len(lists))
+        raw = self.waiters.add(node, "BLPOP", *(self.keys[at] for at in lists), 0, slots=len(lists),
+                               limit=5)  # a command asks again after 30 s anyway
         self.clients.append((lists, raw))
 
     def next(self, values):
@@ -433,6 +432,8 @@ class Queue:
         assert at in first[0] and value == values.get(at)
         self.clients.remove(first)
         first[1].socket.close()
+        if not self.clients:
+            self.cluster.wait_nobody_waits()
         return at
 
     def push(self, at, value):
@@ -441,19 +442,24 @@ class Queue:
         assert not any(replied(raw) for _, raw in self.clients)
 
 
-def test_values_go_to_who_has_waited_longest(cluster):
+@pytest.fixture
+def queue(cluster):
+    made = Queue(cluster)
+    yield made
+    made.waiters.close()
+
+
+def test_values_go_to_who_has_waited_longest(cluster, queue):
     """In one slot or in several, and at whichever node."""
     rng, _ = seeded(lambda rng: rng)
-    queue = Queue(cluster)
     for number in range(12):
         queue.add(cluster[number % 3], *rng.choice([(0,), (1,), (0, 1), (1, 0), (0, 1)]))
     for number in range(12):
         queue.push(rng.choice([at for lists, _ in queue.clients for at in lists]), b"%d" % number)
 
 
-def test_one_client_does_not_hold_up_two_values(cluster):
+def test_one_client_does_not_hold_up_two_values(cluster, queue):
     """It hears of both, and takes one; the next client gets the other."""
-    queue = Queue(cluster)
     for node in cluster.nodes:
         for lists in (0, 1), (1, 0), (1,):
             queue.add(node, *lists)
@@ -464,8 +470,7 @@ def test_one_client_does_not_hold_up_two_values(cluster):
         queue.push(1, b"z")
 
 
-def test_a_client_that_is_gone_loses_its_turn(cluster):
-    queue = Queue(cluster)
+def test_a_client_that_is_gone_loses_its_turn(cluster, queue):
     for node in cluster.nodes:
         for lists in (0, 1), (0, 1), (0,):
             queue.add(node, *lists)

@@ -2,61 +2,29 @@
 survives the node that leads its stream."""
 
 import itertools
-import select
 import threading
 
 import pytest
 import redis
 
 from recovery import epoch, fast_arguments, wait_recovered
-from torc_cluster import Cluster, encode, key_for, parse_info, slot_of, wait_until
+from test_blocking import Waiters, led_by, replied
+from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
 NO_GROUP = "NOGROUP"
 OLD_ENTRIES = 4000
 
 
-def waiting(cluster):
-    return sum(int(parse_info(node.ask("INFO", "clients"))["commands_waiting"]) for node in cluster.running())
-
-
-class Readers:
-    """Connections that wait. Each begins when those before it do wait."""
-
-    def __init__(self, cluster):
-        self.cluster = cluster
-        self.raws = []
-
-    def add(self, node, *words, parts=1):
-        """`parts`: slots in which the command waits."""
-        before = waiting(self.cluster)
-        raw = node.raw()
-        self.raws.append(raw)
-        raw.send(encode(*words))
-        wait_until(lambda: waiting(self.cluster) == before + parts, 5, f"{words} waits")
-        return raw
-
-
 @pytest.fixture
 def readers(cluster):
-    made = Readers(cluster)
+    made = Waiters(cluster)
     yield made
-    for raw in made.raws:
-        raw.socket.close()
-    wait_until(lambda: waiting(cluster) == 0, 5, "nobody waits")
+    made.close()
 
 
 def read_words(group, consumer, *keys, block=0):
     ids = [">"] * len(keys)
     return ("XREADGROUP", "GROUP", group, consumer, "COUNT", 1, "BLOCK", block, "STREAMS", *keys, *ids)
-
-
-def replied(raw):
-    return bool(select.select([raw.socket], [], [], 0)[0])
-
-
-def led_by(cluster, node, prefix):
-    table = cluster.primaries()
-    return key_for(lambda slot: table[slot] is node, prefix)
 
 
 def test_readers_are_served_in_turn(cluster, readers):
@@ -65,7 +33,7 @@ def test_readers_are_served_in_turn(cluster, readers):
     for name in (key, other):
         cluster[1].ask("XGROUP", "CREATE", name, "g", "$", "MKSTREAM")
     places = [[cluster[0]], [cluster[1], other], [cluster[2]], [cluster[0]]]  # a node, and other streams
-    crowd = [readers.add(node, *read_words("g", f"c{number}", key, *more), parts=1 + len(more))
+    crowd = [readers.add(node, *read_words("g", f"c{number}", key, *more), slots=1 + len(more))
              for number, (node, *more) in enumerate(places)]
     for number, raw in enumerate(crowd):
         entry = cluster[number % 3].ask("XADD", key, "*", "f", number)
@@ -88,7 +56,7 @@ def test_who_waits_is_told_that_the_group_is_gone(cluster, readers, words):
     for name in (key, other):
         cluster[0].ask("XGROUP", "CREATE", name, "g", "$", "MKSTREAM")
     one = readers.add(cluster[1], *read_words("g", "c", key))
-    several = readers.add(cluster[2], *read_words("g", "d", other, key), parts=2)
+    several = readers.add(cluster[2], *read_words("g", "d", other, key), slots=2)
     cluster[2].ask(*(key if word == "KEY" else word for word in words))
     expected = "WRONGTYPE" if words[0] == "SET" else NO_GROUP
     for raw in (one, several):
@@ -110,9 +78,10 @@ def test_streams_of_several_slots(cluster, readers):
     assert str(refused).startswith(NO_GROUP)
     assert cluster[2].ask(*read_words("g", "c", *keys, block=20)) is None
     for number, key in enumerate(keys):
-        raw = readers.add(cluster[number], *read_words("g", "d", *keys), parts=3)
+        raw = readers.add(cluster[number], *read_words("g", "d", *keys), slots=3)
         entry = cluster[0].ask("XADD", key, "*", "f", "2")
         assert raw.reply() == [[key.encode(), [[entry, [b"f", b"2"]]]]]
+        cluster.wait_nobody_waits()
     assert cluster[1].ask(*read_words("g", "c", *keys, block="x")).args[0].startswith("ERR timeout")
 
 

@@ -447,6 +447,15 @@ class Cluster:
         wait_until(lambda: all(len(self.copies(slot_of(key))) == copies for key in keys), limit,
                    f"every key is on {copies} nodes")
 
+    def wait_nobody_waits(self):
+        """A command that has ended, or whose client has gone, may still count as waiting for a moment. A test that
+        took the count then would expect a wrong one later."""
+        def counts():
+            infos = [parse_info(node.ask("INFO", "clients")) for node in self.running()]
+            return {info[name] for info in infos for name in ("commands_waiting", "blocked_clients")}
+
+        wait_until(lambda: counts() == {"0"}, what="no command waits")
+
     def close(self, check=True):
         """Stops every node by its pid. With `check`, a node that had ended by itself, or that does not
         end well when told to, fails the test."""
