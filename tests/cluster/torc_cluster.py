@@ -31,6 +31,8 @@ SLOT_COUNT = 16384
 PATIENCE = float(os.environ.get("TORC_TEST_PATIENCE", "1"))
 # Options of the nodes of this build, unless a test names its own: "--io poll".
 OPTIONS = os.environ.get("TORC_TEST_OPTIONS", "").split()
+# What nodes are run by, so that their threads are late now and then: see tests/programs/jitter.c.
+JITTER = ("env", f"LD_PRELOAD={BUILD / 'tests' / 'programs' / 'libjitter.so'}")
 
 # Client, direct, HTTP, bus and Sentinel port of a node, counted from its --port. All stay below the range
 # from which the kernel takes ports for outgoing connections (32768 and up).
@@ -231,7 +233,8 @@ class Node:
     """One torc-node process, its ports and its folder."""
 
     host = "127.0.0.1"
-    runner: tuple[str, ...] = ()  # words before the program: what it is run by
+    # Words before the program: what it is run by.
+    runner: tuple[str, ...] = JITTER if os.environ.get("TORC_TEST_JITTER_MS") else ()
 
     def __init__(self, cluster, index, port, arguments):
         self.cluster = cluster
