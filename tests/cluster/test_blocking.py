@@ -13,6 +13,8 @@ from differential import Wire
 from recovery import epoch, fast_arguments, lease_seconds, wait_recovered
 from torc_cluster import Cluster, encode, key_for, parse_info, slot_of, wait_until
 
+RESERVED_SECONDS = 0.1  # a value, for a client that waits in several slots
+
 
 def clients_info(node):
     return parse_info(node.ask("INFO", "clients"))
@@ -34,10 +36,10 @@ class Waiters:
         self.cluster = cluster
         self.raws = []
 
-    def add(self, node, *words, slots=1, **options):
-        """`slots`: in how many the command waits. `options` are those of Node.raw."""
+    def add(self, node, *words, slots=1, direct=False):
+        """`slots`: in how many the command waits."""
         before = all_waiting(self.cluster)
-        raw = node.raw(**options)
+        raw = node.raw(direct=direct)
         self.raws.append(raw)
         raw.send(encode(*words))
         wait_until(lambda: all_waiting(self.cluster) == before + slots, 5, f"{words} waits")
@@ -75,6 +77,35 @@ def led_by(cluster, node, prefix="wait"):
 
 def replied(raw):
     return bool(select.select([raw.socket], [], [], 0)[0])
+
+
+class TurnMissed(Exception):
+    """A node was too slow to fetch a value that was reserved for its client, so the next one got it."""
+
+
+def await_turn(first, others, pushed_at, values=1):
+    """Returns when `first` has a reply. `others` have waited for less long."""
+    # A command asks again after 30 s anyway.
+    wait_until(lambda: replied(first) or sum(map(replied, others)) >= values, 5, "a client gets the value")
+    if not replied(first):
+        assert time.monotonic() - pushed_at >= RESERVED_SECONDS, "a later client got the value at once"
+        raise TurnMissed
+
+
+def play_in_turn(cluster, play):
+    """Calls play(waiters). On a busy machine a turn may be missed; the order of the rest then shows nothing,
+    and the play begins again."""
+    for _ in range(10):
+        crowd = Waiters(cluster)
+        try:
+            return play(crowd)
+        except TurnMissed:
+            pass
+        finally:
+            crowd.close()
+        cluster.wait_nobody_waits()
+        assert cluster[0].ask("FLUSHALL") == b"OK"
+    raise AssertionError("each time a client has missed its turn")
 
 
 def test_any_node_lets_wait(cluster, waiters):

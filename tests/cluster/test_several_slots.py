@@ -13,7 +13,7 @@ import redis
 
 from differential import Wire, seeded
 from recovery import fast_arguments
-from test_blocking import Waiters, all_waiting, led_by, replied
+from test_blocking import all_waiting, await_turn, led_by, play_in_turn, replied
 from test_transactions import TransactionCommands, compare_transactions
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
@@ -412,72 +412,74 @@ class Queue:
     """Clients that wait for values of two lists, led by different nodes; each begins when those before it
     wait."""
 
-    def __init__(self, cluster):
-        self.cluster = cluster
-        self.keys = [led_by(cluster, node, "turn") for node in cluster.nodes[:2]]
-        self.waiters = Waiters(cluster)
+    def __init__(self, waiters):
+        self.waiters = waiters
+        self.cluster = waiters.cluster
+        self.keys = [led_by(self.cluster, node, "turn") for node in self.cluster.nodes[:2]]
         self.clients = []  # their lists, and their connections
 
     def add(self, node, *lists):
         """They are given by their places in self.keys."""
-        raw = self.waiters.add(node, "BLPOP", *(self.keys[at] for at in lists), 0, slots=len(lists),
-                               limit=5)  # a command asks again after 30 s anyway
+        raw = self.waiters.add(node, "BLPOP", *(self.keys[at] for at in lists), 0, slots=len(lists))
         self.clients.append((lists, raw))
 
-    def next(self, values):
-        """The first client that waits for one of these lists gets its value. Returns the list."""
-        first = next(client for client in self.clients if any(at in client[0] for at in values))
-        key, value = first[1].reply()
-        at = self.keys.index(key.decode())
-        assert at in first[0] and value == values.get(at)
-        self.clients.remove(first)
-        first[1].socket.close()
-        if not self.clients:
-            self.cluster.wait_nobody_waits()
-        return at
-
-    def push(self, at, value):
-        assert self.cluster[2].ask("RPUSH", self.keys[at], value) == 1
-        self.next({at: value})
+    def push(self, values):
+        """One value for each of these lists. The first clients that wait for them get them."""
+        pushed_at = time.monotonic()
+        pushes = self.cluster[2].client().pipeline(transaction=len(values) > 1)
+        for at, value in values.items():
+            pushes.rpush(self.keys[at], value)
+        assert pushes.execute() == [1] * len(values)
+        while values:
+            first = next(client for client in self.clients if any(at in client[0] for at in values))
+            self.clients.remove(first)
+            await_turn(first[1], [raw for _, raw in self.clients], pushed_at, len(values))
+            key, value = first[1].reply()
+            at = self.keys.index(key.decode())
+            assert at in first[0] and value == values.pop(at)
+            first[1].socket.close()
         assert not any(replied(raw) for _, raw in self.clients)
 
 
-@pytest.fixture
-def queue(cluster):
-    made = Queue(cluster)
-    yield made
-    made.waiters.close()
-
-
-def test_values_go_to_who_has_waited_longest(cluster, queue):
+def test_values_go_to_who_has_waited_longest(cluster):
     """In one slot or in several, and at whichever node."""
     rng, _ = seeded(lambda rng: rng)
-    for number in range(12):
-        queue.add(cluster[number % 3], *rng.choice([(0,), (1,), (0, 1), (1, 0), (0, 1)]))
-    for number in range(12):
-        queue.push(rng.choice([at for lists, _ in queue.clients for at in lists]), b"%d" % number)
+
+    def play(waiters):
+        queue = Queue(waiters)
+        for number in range(12):
+            queue.add(cluster[number % 3], *rng.choice([(0,), (1,), (0, 1), (1, 0), (0, 1)]))
+        for number in range(12):
+            queue.push({rng.choice([at for lists, _ in queue.clients for at in lists]): b"%d" % number})
+
+    play_in_turn(cluster, play)
 
 
-def test_one_client_does_not_hold_up_two_values(cluster, queue):
+@pytest.mark.parametrize("index", range(3))
+def test_one_client_does_not_hold_up_two_values(cluster, index):
     """It hears of both, and takes one; the next client gets the other."""
-    for node in cluster.nodes:
+    def play(waiters):
+        queue = Queue(waiters)
         for lists in (0, 1), (1, 0), (1,):
-            queue.add(node, *lists)
-        cluster[2].client().pipeline().rpush(queue.keys[0], "x").rpush(queue.keys[1], "y").execute()
-        values = {0: b"x", 1: b"y"}  # at two nodes: the first client may hear of either first
-        while values:
-            del values[queue.next(values)]
-        queue.push(1, b"z")
+            queue.add(cluster[index], *lists)
+        queue.push({0: b"x", 1: b"y"})  # at two nodes: the first client may hear of either first
+        queue.push({1: b"z"})
+
+    play_in_turn(cluster, play)
 
 
-def test_a_client_that_is_gone_loses_its_turn(cluster, queue):
-    for node in cluster.nodes:
+@pytest.mark.parametrize("index", range(3))
+def test_a_client_that_is_gone_loses_its_turn(cluster, index):
+    def play(waiters):
+        queue = Queue(waiters)
         for lists in (0, 1), (0, 1), (0,):
-            queue.add(node, *lists)
+            queue.add(cluster[index], *lists)
         queue.clients.pop(0)[1].socket.close()
-        wait_until(lambda: int(node.client().info("clients")["blocked_clients"]) == 2)
-        queue.push(0, b"x")
-        queue.push(0, b"y")
+        wait_until(lambda: int(cluster[index].client().info("clients")["blocked_clients"]) == 2)
+        queue.push({0: b"x"})
+        queue.push({0: b"y"})
+
+    play_in_turn(cluster, play)
 
 
 def test_waiting_continues_after_a_slot_had_no_owner(new_cluster):

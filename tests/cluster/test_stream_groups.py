@@ -3,12 +3,13 @@ survives the node that leads its stream."""
 
 import itertools
 import threading
+import time
 
 import pytest
 import redis
 
 from recovery import epoch, fast_arguments, wait_recovered
-from test_blocking import Waiters, led_by, replied
+from test_blocking import Waiters, await_turn, led_by, play_in_turn, replied
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
 NO_GROUP = "NOGROUP"
@@ -27,18 +28,24 @@ def read_words(group, consumer, *keys, block=0):
     return ("XREADGROUP", "GROUP", group, consumer, "COUNT", 1, "BLOCK", block, "STREAMS", *keys, *ids)
 
 
-def test_readers_are_served_in_turn(cluster, readers):
+def test_readers_are_served_in_turn(cluster):
     key = led_by(cluster, cluster[0], "turn")
     other = led_by(cluster, cluster[1], "other")
-    for name in (key, other):
-        cluster[1].ask("XGROUP", "CREATE", name, "g", "$", "MKSTREAM")
     places = [[cluster[0]], [cluster[1], other], [cluster[2]], [cluster[0]]]  # a node, and other streams
-    crowd = [readers.add(node, *read_words("g", f"c{number}", key, *more), slots=1 + len(more))
-             for number, (node, *more) in enumerate(places)]
-    for number, raw in enumerate(crowd):
-        entry = cluster[number % 3].ask("XADD", key, "*", "f", number)
-        assert raw.reply() == [[key.encode(), [[entry, [b"f", b"%d" % number]]]]]
-        assert not any(replied(other) for other in crowd[number + 1:])
+
+    def play(readers):
+        for name in (key, other):
+            cluster[1].ask("XGROUP", "CREATE", name, "g", "$", "MKSTREAM")
+        crowd = [readers.add(node, *read_words("g", f"c{number}", key, *more), slots=1 + len(more))
+                 for number, (node, *more) in enumerate(places)]
+        for number, raw in enumerate(crowd):
+            added_at = time.monotonic()
+            entry = cluster[number % 3].ask("XADD", key, "*", "f", number)
+            await_turn(raw, crowd[number + 1:], added_at)
+            assert raw.reply() == [[key.encode(), [[entry, [b"f", b"%d" % number]]]]]
+            assert not any(map(replied, crowd[number + 1:]))
+
+    play_in_turn(cluster, play)
     assert cluster[2].ask("XPENDING", key, "g")[3] == [[b"c%d" % number, b"1"] for number in range(4)]
 
 
