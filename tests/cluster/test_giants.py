@@ -58,6 +58,21 @@ def fill(raw, key, members=MEMBERS):
         assert raw.command("ZADD", key, *words) == 5000
 
 
+def served_beside(busy, prober, *keys):
+    """How many writes of these keys are answered before `busy` has a reply."""
+    served = 0
+    while not select.select([busy.socket], [], [], 0)[0]:
+        assert prober.command("SET", keys[served % len(keys)], "y") == b"OK"
+        served += 1
+    return served
+
+
+def expect_others_served(run):
+    """run() returns what served_beside does. A command that stops its worker lets nobody pass in any run; a
+    busy machine may keep the prober from its core for all of one."""
+    wait_until(lambda: run() > 5, what="others are served meanwhile")
+
+
 @pytest.mark.parametrize("forwarded", [False, True], ids=["own key", "key of another node"])
 def test_others_are_served_beside_a_long_command(new_cluster, forwarded):
     cluster = new_cluster(2, ["--threads", "1"])
@@ -67,16 +82,18 @@ def test_others_are_served_beside_a_long_command(new_cluster, forwarded):
     other = key_for(lambda slot: table[slot] is node and slot != slot_of(tag), "other")
     with node.raw(limit=60) as busy, node.raw(limit=60) as counter, node.raw() as prober:
         fill(busy, tag + "a")
-        busy.send(encode("ZUNIONSTORE", tag + "b", 1, tag + "a") + encode("ZCARD", tag + "b")
-                  + encode("SET", other, "x") + encode("GET", other))
-        counter.send(encode("DBSIZE"))  # waits for the slot, and nobody for it
-        served = 0
-        while not select.select([busy.socket], [], [], 0)[0]:
-            assert prober.command("SET", other + "2", "y") == b"OK"  # its replica applies the long one too
-            served += 1
-        assert served > 5
-        assert [busy.reply() for _ in range(4)] == [MEMBERS, MEMBERS, b"OK", b"x"]
-        assert counter.reply() >= 2
+
+        def run():
+            busy.send(encode("ZUNIONSTORE", tag + "b", 1, tag + "a") + encode("ZCARD", tag + "b")
+                      + encode("SET", other, "x") + encode("GET", other))
+            counter.send(encode("DBSIZE"))  # waits for the slot, and nobody for it
+            served = served_beside(busy, prober, other + "2")  # its replica applies the long one too
+            assert [busy.reply() for _ in range(4)] == [MEMBERS, MEMBERS, b"OK", b"x"]
+            assert counter.reply() >= 2
+            return served
+
+        assert prober.command("SET", other + "2", "y") == b"OK"
+        expect_others_served(run)
         wait_until(lambda: prober.command("ZCARD", tag + "b") == MEMBERS)
 
 
@@ -94,14 +111,15 @@ def test_others_are_served_while_a_whole_stream_is_read(new_cluster, forwarded):
             busy.send(b"".join(encode("XADD", key, number, "f", number)
                                for number in range(first, first + 1000)))
             assert [busy.reply() for _ in range(1000)][-1] == b"%d-0" % (first + 999)
-        busy.send(encode("XREAD", "BLOCK", 0, "STREAMS", key, 0))
-        served = 0
-        while not select.select([busy.socket], [], [], 0)[0]:
-            assert prober.command("SET", other, "y") == b"OK"
-            served += 1
-        assert served > 5
-        [[name, entries]] = busy.reply()
-        assert name == key.encode() and len(entries) == MEMBERS
+
+        def run():
+            busy.send(encode("XREAD", "BLOCK", 0, "STREAMS", key, 0))
+            served = served_beside(busy, prober, other)
+            [[name, entries]] = busy.reply()
+            assert name == key.encode() and len(entries) == MEMBERS
+            return served
+
+        expect_others_served(run)
         busy.send(encode("XREAD", "BLOCK", 1, "STREAMS", key, MEMBERS))
         assert busy.reply() is None
 
@@ -149,10 +167,7 @@ def test_a_long_command_over_slots_outlasts_timeouts_and_its_primary(new_cluster
         fill(busy, source)
         assert prober.command("CONFIG", "SET", "proxy-timeout-ms", 1000) == b"OK"
         busy.send(encode(*words))
-        served = 0
-        while not select.select([busy.socket], [], [], 0)[0]:
-            assert prober.command("SET", others[served % 2], "y") == b"OK"
-            served += 1
+        served = served_beside(busy, prober, *others)
         assert busy.reply() == expected and served > 20
     cluster[1].kill()  # perhaps before it has applied the result
     left = cluster[0].client(socket_timeout=60)

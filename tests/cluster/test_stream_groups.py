@@ -10,6 +10,7 @@ import redis
 
 from recovery import epoch, fast_arguments, wait_recovered
 from test_blocking import Waiters, await_turn, led_by, play_in_turn, replied
+from test_giants import expect_others_served, served_beside
 from torc_cluster import Cluster, encode, key_for, slot_of, wait_until
 
 NO_GROUP = "NOGROUP"
@@ -244,17 +245,19 @@ def test_others_are_served_while_a_group_reads_much(cluster):
     other = led_by(cluster, cluster[0], "other")
     count = 200_000
     with cluster[0].raw(limit=60) as busy, cluster[0].raw() as prober:
-        busy.command("XGROUP", "CREATE", key, "g", "0", "MKSTREAM")
         for first in range(1, count, 1000):
             busy.send(b"".join(encode("XADD", key, number, "f", number)
                                for number in range(first, first + 1000)))
             assert [busy.reply() for _ in range(1000)][-1] == b"%d-0" % (first + 999)
-        busy.send(encode("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", key, ">"))
-        served = 0
-        while not replied(busy):
-            assert prober.command("SET", other, "x") == b"OK"
-            served += 1
-        assert served > 5
-        [[_, entries]] = busy.reply()
-        assert len(entries) == count
-        assert busy.command("XPENDING", key, "g")[0] == count
+
+        def run():
+            busy.command("XGROUP", "DESTROY", key, "g")
+            assert busy.command("XGROUP", "CREATE", key, "g", "0") == b"OK"
+            busy.send(encode("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", key, ">"))
+            served = served_beside(busy, prober, other)
+            [[_, entries]] = busy.reply()
+            assert len(entries) == count
+            assert busy.command("XPENDING", key, "g")[0] == count
+            return served
+
+        expect_others_served(run)
