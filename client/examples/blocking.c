@@ -14,8 +14,8 @@ static void *work(void *context)
 {
     struct torc *torc = context;
     for (;;) {
-        /* For two seconds at most; the deadline of the call is as much later. */
-        redisReply *reply = torc_command(torc, "BLPOP %s 2", "blocking:queue");
+        /* For 30 seconds at most; the deadline of the call is as much later. */
+        redisReply *reply = torc_command(torc, "BLPOP %s 30", "blocking:queue");
         if (reply == NULL || reply->type != REDIS_REPLY_ARRAY) {
             fprintf(stderr, "blocking: %s\n", reply == NULL ? torc_error(torc) : "nothing came");
             torc_reply_free(reply);

@@ -122,17 +122,15 @@ def test_libraries_survive_restarts_and_reach_nodes_that_join_or_were_away(new_c
             return None
 
     for node in (cluster[2], cluster[3]):
-        wait_until(lambda node=node: first_answer(node), 30)
-        assert first_answer(node) == 2
+        assert wait_until(lambda node=node: first_answer(node), 30) == 2
     cluster.wait_formed()
     for node in cluster.nodes:
         node.kill()
     for node in cluster.nodes:
         node.start()
     for node in cluster.nodes:
-        wait_until(lambda node=node: first_answer(node), 30)
-        assert first_answer(node) == 2
-        assert node.client().function_list()[0][1] == b"l"
+        assert wait_until(lambda node=node: first_answer(node), 30) == 2
+        assert wait_until(node.client().function_list, 30)[0][1] == b"l"
 
 
 def test_a_large_library_reaches_every_node_as_it_is(functions):

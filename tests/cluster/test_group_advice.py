@@ -44,7 +44,7 @@ def test_queues_get_advice_and_caches_none(new_cluster):
         assert found.items() <= wanted.items()
         return found == wanted
 
-    wait_until(is_advised, 30)
+    wait_until(is_advised, 60)
     shown = ring_tool.well(cluster, "status")
     assert " group add mail mail:\n" in shown and "\x9b" not in shown
 

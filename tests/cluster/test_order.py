@@ -24,10 +24,10 @@ def clients(node):
         yield opened
 
 
-def hold_up(busy):
+def hold_up(busy, seconds=0.3):
     """Epoll looks first at the client that it returned last; PING makes that this one."""
     assert busy.command("PING") == b"PONG"
-    busy.send(encode("DEBUG", "SLEEP", "0.3"))
+    busy.send(encode("DEBUG", "SLEEP", seconds))
 
 
 def send_in_turn(opened, requests):
@@ -75,8 +75,7 @@ def test_requests_of_other_nodes(owner_and_others):
     with contextlib.ExitStack() as stack:
         busy = stack.enter_context(owner.raw())
         opened = [stack.enter_context(node.raw()) for node in others]
-        assert busy.command("PING") == b"PONG"
-        busy.send(encode("DEBUG", "SLEEP", "0.7"))
+        hold_up(busy, 0.7)
         for number, (node, raw) in enumerate(zip(others, opened)):
             before = forwarded(node)
             raw.send(encode("RPUSH", key, number))
@@ -91,7 +90,7 @@ def test_who_waits_longest_at_any_node_gets_the_first_value(owner_and_others):
     key, owner, (first, second, _) = owner_and_others
     assert second.ask("GET", key) is None
     with owner.raw() as busy, first.raw() as longest, second.raw() as later:
-        busy.send(encode("DEBUG", "SLEEP", "0.5"))
+        hold_up(busy, 0.7)
         longest.send(encode("BLPOP", key, 0))
         wait_until(lambda: parse_info(first.ask("INFO", "clients"))["blocked_clients"] == "1", 5)
         later.send(encode("BLPOP", key, 0))

@@ -306,7 +306,7 @@ def test_a_ping_comes_behind_what_was_changed_before(alone):
 
 def test_expiry_and_eviction(alone):
     client = resp3(alone.direct_port, "ON")
-    client.ask("SET", "soon", "v", "PX", int(500 * PATIENCE))
+    client.ask("SET", "soon", "v", "PX", int(1500 * PATIENCE))
     assert client.changes() == []
     assert client.value("soon") == "v"
     wait_until(lambda: "soon" in client.changes(), 5, "the sweep deletes it, and that is told")
@@ -647,7 +647,7 @@ def test_what_was_read_at_another_node(quick):
     keys = led_by(quick, owner, "far")[:20] + led_by(quick, asked, "near")[:20]
     to, client = subscriber(asked.port), resp3(asked.port, "ON", "OPTOUT")
     other = redirected(asked.port, to)
-    owner.ask("SET", keys[0], "v", "PX", int(100 * PATIENCE))
+    owner.ask("SET", keys[0], "v", "PX", int(1500 * PATIENCE))  # both must read it before
     for key in keys[:10]:
         client.value(key)
     for _ in range(2):  # what is asked for again is noted once

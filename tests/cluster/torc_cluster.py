@@ -60,7 +60,7 @@ def wait_until(condition, limit=10.0, what=None):
             seen = condition()
             if seen:
                 return seen
-        except (redis.RedisError, OSError) as error:
+        except (redis.RedisError, OSError, EOFError) as error:
             seen = error
         if time.monotonic() >= deadline:
             name = what or getattr(condition, "__name__", "condition")
