@@ -697,8 +697,9 @@ static void consume_input(struct bus_connection *bus)
         buf_reset(&bus->in, KEEP_BYTES + READ_SIZE);
     }
     peer_intake_go_on(bus);
+    /* A wait for room has a limit, so it must not begin again at each tick. */
     if (TORC_UNLIKELY(bus->intake.bytes > 0) && buf_size(&bus->in) < PEER_INTAKE_MIN &&
-        bus->parts == NULL) {
+        bus->parts == NULL && bus->read_waiter.since_ms == 0) {
         peer_intake_end(bus);
     }
     transport_want_send(&bus->transport);
