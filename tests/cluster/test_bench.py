@@ -27,7 +27,7 @@ def run_bench(cluster, tmp_path, *arguments, limit=60, code=0):
 def test_load_without_errors(cluster, tmp_path, mode):
     report, text = run_bench(cluster, tmp_path, "--mode", mode, "--clients", 8, "--pipeline", 8,
                              "--keys", 1000, "--size", 64, "--seconds", 1)
-    assert report["operations"] > 8 * 8, text  # more than the first requests of each client
+    assert report["operations"] > 1000, text
     assert report["failed"] == 0 and report["errors"] == {}, text
     assert report["hit_ratio"] == 1, text
     assert cluster[0].client().dbsize() == 1000

@@ -130,7 +130,8 @@ def test_libraries_survive_restarts_and_reach_nodes_that_join_or_were_away(new_c
         node.start()
     for node in cluster.nodes:
         assert wait_until(lambda node=node: first_answer(node), 30) == 2
-        assert wait_until(node.client().function_list, 30)[0][1] == b"l"
+        [libraries] = wait_until(lambda node=node: [node.client().function_list()], 30)  # also if empty
+        assert libraries[0][1] == b"l"
 
 
 def test_a_large_library_reaches_every_node_as_it_is(functions):

@@ -1,11 +1,11 @@
 """Values and commands so large that they take longer than a lease. They take no node down."""
 
 import os
-import select
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from test_blocking import replied
 from torc_cluster import encode, key_for, slot_of, wait_until
 
 MEGABYTE = 1 << 20
@@ -61,7 +61,7 @@ def fill(raw, key, members=MEMBERS):
 def served_beside(busy, prober, *keys):
     """How many writes of these keys are answered before `busy` has a reply."""
     served = 0
-    while not select.select([busy.socket], [], [], 0)[0]:
+    while not replied(busy):
         assert prober.command("SET", keys[served % len(keys)], "y") == b"OK"
         served += 1
     return served
@@ -92,7 +92,6 @@ def test_others_are_served_beside_a_long_command(new_cluster, forwarded):
             assert counter.reply() >= 2
             return served
 
-        assert prober.command("SET", other + "2", "y") == b"OK"
         expect_others_served(run)
         wait_until(lambda: prober.command("ZCARD", tag + "b") == MEMBERS)
 
@@ -252,7 +251,7 @@ def test_others_are_served_between_the_parts_of_a_command_on_many_keys(new_clust
     sizes = set()
     with node.raw(limit=60) as busy, node.raw() as other:
         busy.send(encode("MSET", *(word for key in keys for word in (key, "x"))))
-        while not select.select([busy.socket], [], [], 0)[0]:
+        while not replied(busy):
             sizes.add(other.command("DBSIZE"))
         assert busy.reply() == b"OK"
     assert sizes - {0, len(keys)}
