@@ -58,7 +58,7 @@
 /* The same of nodes whose feature level is 0: they close a connection that sends more. */
 #define REQUEST_ARGUMENTS_LEVEL_0 (1024 * 1024)
 #define REQUEST_INLINE_SIZE_MAX (64u * 1024) /* inline request limit of Redis */
-/* A request of so many bytes takes a millisecond and more: see requests/long_command.h. */
+/* A request of so many bytes takes a millisecond and more: see requests/machine/long_command.h. */
 #define REQUEST_LARGE (512u * 1024)
 #define CONNECTION_BATCH_MAX 32 /* requests parsed, hashed and prefetched together */
 #define CONNECTION_PENDING_MAX                                                                     \

@@ -17,7 +17,7 @@ set_target_properties(Lua PROPERTIES IMPORTED_LOCATION ${LUA_ARCHIVE}
 # The rooms of the node, each a library that links only rooms before it; see tools/check_layers.py for
 # the same order of includes. add_room(ROOM LIBRARY...): what it links, besides base/.
 function(add_room room)
-  file(GLOB sources CONFIGURE_DEPENDS ${room}/*.c)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${room}/*.c)
   add_library(torc_${room} STATIC ${sources})
   target_link_libraries(torc_${room} PUBLIC ${ARGN} torc_base)
   torc_check_layer(torc_${room})
@@ -52,8 +52,8 @@ add_room(admin torc_sentinel torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgC
 # GET and SET pass through these files.
 set(hot_sources
   commands/call.c commands/common.c commands/string_get.c commands/string_set.c core/headroom.c
-  core/prefetch.c replicas/copy_adapter.c requests/advance.c requests/dispatch.c requests/execute.c
-  requests/forward.c requests/request.c store/keyspace.c store/object.c)
+  core/prefetch.c replicas/copy_adapter.c requests/machine/advance.c requests/client/dispatch.c requests/execute/execute.c
+  requests/machine/forward.c requests/machine/request.c store/keyspace.c store/object.c)
 # A canary in each function that takes the address of a local variable would cost them 3 %. Here only
 # functions with an array of characters get one.
 if(TORC_HARDEN)

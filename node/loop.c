@@ -23,25 +23,25 @@
 #include "node/replicas/snapshot.h"
 #include "node/replicas/stream_receiver.h"
 #include "node/replicas/stream_sender.h"
-#include "node/requests/admission.h"
-#include "node/requests/advance.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/blocking.h"
-#include "node/requests/bundle.h"
-#include "node/requests/bus_server.h"
-#include "node/requests/client_batch.h"
-#include "node/requests/client_socket.h"
-#include "node/requests/connection.h"
-#include "node/requests/forward.h"
-#include "node/requests/key_uses.h"
-#include "node/requests/large_request.h"
-#include "node/requests/order.h"
-#include "node/requests/pause.h"
-#include "node/requests/refused_client.h"
-#include "node/requests/replies.h"
-#include "node/requests/request.h"
-#include "node/requests/room_request.h"
-#include "node/requests/unread.h"
+#include "node/requests/client/accepted_socket.h"
+#include "node/requests/client/client_batch.h"
+#include "node/requests/client/client_socket.h"
+#include "node/requests/client/large_request.h"
+#include "node/requests/client/lingering_close.h"
+#include "node/requests/execute/key_uses.h"
+#include "node/requests/fanout/bundle.h"
+#include "node/requests/fanout/room_request.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/blocking.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/forward.h"
+#include "node/requests/machine/pause.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/peer/bus_server.h"
+#include "node/requests/replies/async_reply.h"
+#include "node/requests/replies/order.h"
+#include "node/requests/replies/replies.h"
+#include "node/requests/replies/unread.h"
 #include "node/scripts/script_worker.h"
 #include "node/sentinel/moving.h"
 #include "node/sentinel/sentinel.h"
@@ -106,7 +106,7 @@ static void on_acceptable(struct ev_loop *loop, ev_io *watcher, int events)
     for (int i = 0; i < ACCEPTS_PER_EVENT; i++) {
         int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
-            admission_begin(listener, fd);
+            accepted_socket_begin(listener, fd);
         } else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
             pause_accepting(listener->worker);
             return;
@@ -230,7 +230,7 @@ static void on_wake(struct ev_loop *loop, ev_async *watcher, int events)
     worker->acks_arrived = true;
     retry_held(worker);
     if (!mailbox_is_empty(&worker->arrivals)) {
-        admission_collect(worker);
+        accepted_socket_collect(worker);
     }
     if (atomic_exchange(&worker->stats_reset, false)) {
         command_stats_restart(&worker->command_stats);
@@ -516,7 +516,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     pubsub_tick(worker, now_ms);
     sentinel_tick(worker, now_ms);
     moving_tick(worker, now_ms);
-    refused_clients_tick(worker, now_ms);
+    lingering_close_tick(worker, now_ms);
     worker->tracking.is_over_limit =
         worker->tracking.is_over_limit || tracking_is_over(worker->node);
     unread_tick(worker, now_ms, connection_close);
@@ -648,7 +648,7 @@ static void close_everything(struct worker *worker)
     while (worker->connections != NULL) {
         connection_close(worker->connections);
     }
-    refused_clients_close(worker);
+    lingering_close_all(worker);
     while (worker->bus_connections != NULL) {
         bus_connection_close(worker->bus_connections);
     }

@@ -13,7 +13,7 @@
 #include "node/replicas/copy_audit.h"
 #include "node/replicas/histories.h"
 #include "node/replicas/refills.h"
-#include "node/requests/client_index.h"
+#include "node/requests/client/client_index.h"
 #include "node/tracking/remote_reads.h"
 
 /* The listeners and filters of the modules: see core/listener.h and core/filter.h. */

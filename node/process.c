@@ -31,7 +31,7 @@
 #include "node/pubsub/pubsub.h"
 #include "node/replicas/copy_audit.h"
 #include "node/replicas/snapshot.h"
-#include "node/requests/admission.h"
+#include "node/requests/client/accepted_socket.h"
 #include "node/scripts/confined_call.h"
 #include "node/scripts/read_only_form.h"
 #include "node/security/credentials.h"
@@ -104,7 +104,7 @@ static int create_parts(struct node *node)
 
 static void destroy_parts(struct node *node)
 {
-    admission_stop(node);
+    accepted_socket_stop(node);
     if (node->control != NULL) {
         settings_driver_stop(node->control);
         groups_driver_stop(node->control);
@@ -221,7 +221,7 @@ static void find_announce(struct node *node)
 static int listen_everywhere(struct node *node)
 {
     node->credentials = credentials_create(&node->config, &node->log, node->announce);
-    int result = node->credentials == NULL ? TORC_EINVAL : admission_start(node);
+    int result = node->credentials == NULL ? TORC_EINVAL : accepted_socket_start(node);
     for (unsigned i = 0; i < node->worker_count && result == TORC_OK; i++) {
         result = worker_listen(node->workers[i]);
     }

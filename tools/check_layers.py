@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks that each folder includes only headers of itself and of folders before it.
 
-In the folders of WITHOUT_CYCLES the modules (a header and its source) are in such an order too.
-The linker checks the same for calls: see cmake/layer.cmake.
+A large folder is split into rooms, which are in such an order too. In the folders of WITHOUT_CYCLES so are the
+modules (a header and its source). The linker checks the order of folders for calls: see cmake/layer.cmake.
 """
 import graphlib
 import re
@@ -28,26 +28,45 @@ ORDER = [
     "base ring rdb torc client/secure+client/rules client/engine client/api client/import client/ring",
 ]
 
+# The rooms of a folder, from the ground up and in the same notation. A dot is the folder itself. A room may use
+# all that its folder may use, and whoever may use the folder may use all of its rooms.
+ROOMS = {
+    "node/requests": "execute machine replies fanout peer client commands",
+}
+
 WITHOUT_CYCLES = ["node/requests"]
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
 
 
-def allowed_folders(order: list[str]) -> dict[str, set[str]]:
-    """For each folder those it may include, itself among them."""
+def allowed_in_order(order: list[str]) -> dict[str, set[str]]:
+    """For each name those that it may use, itself among them."""
     allowed: dict[str, set[str]] = {}
     for line in order:
         before: set[str] = set()
         for group in line.split():
-            for folder in group.split("+"):
-                allowed.setdefault(folder, before | {folder})
+            for name in group.split("+"):
+                allowed.setdefault(name, before | {name})
             before = before | set(group.split("+"))
     return allowed
 
 
-def wrong_includes(root: Path, order: list[str]) -> list[str]:
+def allowed_folders(order: list[str], rooms: dict[str, str]) -> dict[str, set[str]]:
+    """For each folder and room those that it may include, itself among them."""
+    def rooms_of(folder: str) -> dict[str, set[str]]:
+        return {str(Path(folder, room)): {str(Path(folder, used)) for used in uses}
+                for room, uses in allowed_in_order([rooms.get(folder, ".")]).items()}
+
+    allowed: dict[str, set[str]] = {}
+    for folder, uses in allowed_in_order(order).items():
+        below = {room for used in uses - {folder} for room in rooms_of(used)}
+        allowed.update({room: below | inside for room, inside in rooms_of(folder).items()})
+    return allowed
+
+
+def wrong_includes(root: Path, order: list[str], rooms: dict[str, str]) -> list[str]:
     """A line for each include of a header that the folder may not use."""
-    allowed = allowed_folders(order)
+    allowed = allowed_folders(order, rooms)
     wrong = []
     for folder in allowed:
         for path in sorted((root / folder).glob("*.[ch]")):
@@ -60,13 +79,17 @@ def wrong_includes(root: Path, order: list[str]) -> list[str]:
 
 
 def include_cycle(root: Path, folder: str) -> list[str]:
-    """A line if modules of the folder include each other."""
+    """A line if modules of the folder, in whichever of its rooms, include each other."""
+    def module(path: Path) -> str:
+        return str(path.relative_to(folder).with_suffix(""))
+
     uses: dict[str, set[str]] = {}
-    for path in sorted((root / folder).glob("*.[ch]")):
+    for path in sorted((root / folder).rglob("*.[ch]")):
+        name = module(path.relative_to(root))
         matches = map(INCLUDE.match, path.read_text(encoding="utf-8").splitlines())
         headers = [Path(match[1]) for match in matches if match is not None]
-        uses.setdefault(path.stem, set()).update(
-            header.stem for header in headers if str(header.parent) == folder and header.stem != path.stem)
+        used = {module(header) for header in headers if header.is_relative_to(folder)}
+        uses.setdefault(name, set()).update(used - {name})
     try:
         graphlib.TopologicalSorter(uses).prepare()
     except graphlib.CycleError as error:
@@ -77,7 +100,7 @@ def include_cycle(root: Path, folder: str) -> list[str]:
 def main() -> int:
     """Prints what is wrong; 1 if anything is."""
     root = Path(__file__).resolve().parent.parent
-    wrong = wrong_includes(root, ORDER)
+    wrong = wrong_includes(root, ORDER, ROOMS)
     for folder in WITHOUT_CYCLES:
         wrong += include_cycle(root, folder)
     for line in wrong:

@@ -6,10 +6,10 @@
 #include "node/access/seed_login.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/connection.h"
-#include "node/requests/dispatch.h"
-#include "node/requests/long_command.h"
-#include "node/requests/request.h"
+#include "node/requests/client/dispatch.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/long_command.h"
+#include "node/requests/machine/request.h"
 
 #define EXEC_DENIED "EXECABORT Transaction discarded because of: NOPERM"
 

@@ -3,7 +3,7 @@
 #include "node/access/access.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
-#include "node/requests/session_commands.h"
+#include "node/requests/commands/session_commands.h"
 
 #include <stdio.h>
 

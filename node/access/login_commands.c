@@ -5,8 +5,8 @@
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/session_commands.h"
+#include "node/requests/commands/session_commands.h"
+#include "node/requests/replies/async_reply.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "base/limits.h"
-#include "node/requests/shared_change.h"
+#include "node/requests/commands/shared_change.h"
 
 #include <stdlib.h>
 

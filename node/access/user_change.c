@@ -3,8 +3,8 @@
 #include "base/codec.h"
 #include "node/access/access.h"
 #include "node/core/worker.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/shared_change.h"
+#include "node/requests/commands/shared_change.h"
+#include "node/requests/replies/async_reply.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #include "node/access/access.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
-#include "node/requests/shared_change.h"
+#include "node/requests/commands/shared_change.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -5,10 +5,10 @@
 #include "node/core/helpers.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
-#include "node/requests/asker.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/connection.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/asker.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/replies/async_reply.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

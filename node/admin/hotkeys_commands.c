@@ -10,10 +10,10 @@
 #include "node/commands/help.h"
 #include "node/core/worker.h"
 #include "node/hotkeys/key_stats.h"
-#include "node/requests/asker.h"
-#include "node/requests/replies.h"
-#include "node/requests/request.h"
-#include "node/requests/rewrite.h"
+#include "node/requests/execute/rewrite.h"
+#include "node/requests/machine/asker.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/replies/replies.h"
 #include "node/resp/element.h"
 
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "node/core/node.h"
 #include "node/core/session.h"
 #include "node/os/clock.h"
-#include "node/requests/slot_visit.h"
+#include "node/requests/execute/slot_visit.h"
 #include "node/resp/number.h"
 #include "ring/slot.h"
 

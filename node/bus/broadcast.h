@@ -1,7 +1,7 @@
 /*
  * How a node reaches all others. `struct recipients` says who they are. A client's command goes to
- * each of them once, as a child of a join (requests/gather.h). `struct broadcast` serves whatever
- * talks to them again and again: subscriptions, messages, MONITOR, tracking.
+ * each of them once, as a child of a join (requests/fanout/gather.h). `struct broadcast` serves
+ * whatever talks to them again and again: subscriptions, messages, MONITOR, tracking.
  *
  *      joins ──► idle ── write ──► in flight ── reply, error or timeout ──► take_reply ──► idle
  *

@@ -1,7 +1,7 @@
 /*
  * A connection that a peer has opened to this node. It carries either requests
- * (requests/bus_server.c) or a replication stream (replicas/stream_receiver.c). One thread: the
- * worker that accepted it.
+ * (requests/peer/bus_server.c) or a replication stream (replicas/stream_receiver.c). One thread:
+ * the worker that accepted it.
  */
 #ifndef TORC_NODE_BUS_BUS_CONNECTION_H
 #define TORC_NODE_BUS_BUS_CONNECTION_H

@@ -38,12 +38,12 @@ enum call_attempt { ATTEMPT_FIRST, ATTEMPT_AGAIN, ATTEMPT_LAST };
 
 enum call_outcome {
     CALL_REPLIED,
-    CALL_BLOCKS,        /* it waits for a value: see call_wait */
-    CALL_TAKES_LONG,    /* a helper is to call it again: see call_defer */
-    CALL_NEEDS_SLOTS,   /* a script wants a key of another slot, and was undone */
-    CALL_WAITS,         /* for a slot that a transaction has locked: it is called again */
-    CALL_REWRITTEN,     /* another command is executed in its place: see requests/rewrite.h */
-    CALL_REPLIES_LATER, /* see requests/async_reply.h */
+    CALL_BLOCKS,      /* it waits for a value: see call_wait */
+    CALL_TAKES_LONG,  /* a helper is to call it again: see call_defer */
+    CALL_NEEDS_SLOTS, /* a script wants a key of another slot, and was undone */
+    CALL_WAITS,       /* for a slot that a transaction has locked: it is called again */
+    CALL_REWRITTEN,   /* another command is executed in its place: see requests/execute/rewrite.h */
+    CALL_REPLIES_LATER, /* see requests/replies/async_reply.h */
 };
 
 /* What a client's command without keys goes on as, by its outcome. */
@@ -57,8 +57,9 @@ struct call_wait {
     size_t count; /* of the keys */
     size_t first; /* index of the first key's argument */
     enum object_type type;
-    bool if_gone;    /* execute it also when a key holds another type, or nothing */
-    uint16_t ticket; /* under which values are kept for it; 0 = none: see requests/blocking.h */
+    bool if_gone; /* execute it also when a key holds another type, or nothing */
+    uint16_t
+        ticket; /* under which values are kept for it; 0 = none: see requests/machine/blocking.h */
 };
 
 /* What a call on a helper thread knows about large values. The replicas are sent one of them from
@@ -105,22 +106,22 @@ struct call {
     uint32_t expired;                /* keys that had expired and were deleted by this call */
     uint32_t expired_fields;         /* the same for fields of hashes */
     enum call_outcome outcome;
-    uint16_t database;         /* that the client has selected; only where `keys` is NULL */
-    bool applying;             /* a replica applies an effect: only the primary expires keys */
-    bool from_replica;         /* a replica is read: change nothing, not even expired keys */
-    bool for_primary;          /* a replica answers in its place: see requests/replica_read.h */
-    bool paused;               /* CLIENT PAUSE: a read changes nothing, as at a replica */
-    bool no_touch;             /* CLIENT NO-TOUCH: reads do not count for eviction */
-    bool may_defer;            /* see call_defer */
-    bool under_pressure;       /* the node is short of memory: see call_defer_copy */
-    bool inner;                /* part of another command: see requests/inner_command.h */
-    bool may_cross;            /* that command is undone after CALL_NEEDS_SLOTS */
-    bool changes_databases;    /* keys of other databases may have changed too */
-    bool no_memory;            /* for COMMAND_SCRIPT: the node is over --memory */
-    bool lacks_replicas;       /* likewise: the slot has fewer than --min-replicas-to-write */
-    bool may_consume;          /* nobody needs its arguments again: see base/consume.h */
-    uint8_t attempt;           /* enum call_attempt */
-    bool *must_wait;           /* NULL unless it reads a locked slot: see requests/locked_read.h */
+    uint16_t database;   /* that the client has selected; only where `keys` is NULL */
+    bool applying;       /* a replica applies an effect: only the primary expires keys */
+    bool from_replica;   /* a replica is read: change nothing, not even expired keys */
+    bool for_primary;    /* a replica answers in its place: see requests/execute/replica_read.h */
+    bool paused;         /* CLIENT PAUSE: a read changes nothing, as at a replica */
+    bool no_touch;       /* CLIENT NO-TOUCH: reads do not count for eviction */
+    bool may_defer;      /* see call_defer */
+    bool under_pressure; /* the node is short of memory: see call_defer_copy */
+    bool inner;          /* part of another command: see requests/execute/inner_command.h */
+    bool may_cross;      /* that command is undone after CALL_NEEDS_SLOTS */
+    bool changes_databases; /* keys of other databases may have changed too */
+    bool no_memory;         /* for COMMAND_SCRIPT: the node is over --memory */
+    bool lacks_replicas;    /* likewise: the slot has fewer than --min-replicas-to-write */
+    bool may_consume;       /* nobody needs its arguments again: see base/consume.h */
+    uint8_t attempt;        /* enum call_attempt */
+    bool *must_wait; /* NULL unless it reads a locked slot: see requests/execute/locked_read.h */
     struct buf *used_keys;     /* `for_primary`: gets what it touches, for eviction; else NULL */
     struct call_wait *wait;    /* for blocking commands; otherwise NULL */
     struct answer *answer;     /* where `keys` is NULL: what the reply has to wait for */

@@ -67,7 +67,7 @@ enum command_route {
     ROUTE_ALL_CONCAT,  /* KEYS: all nodes; arrays, joined */
     ROUTE_ALL_OK,      /* FLUSHALL: all nodes */
     ROUTE_ALL_PICK, /* RANDOMKEY: all nodes; one reply is chosen, weighted by the numbers of keys */
-    ROUTE_ALL_SCAN, /* SCAN: see requests/scan_commands.c */
+    ROUTE_ALL_SCAN, /* SCAN: see requests/commands/scan_commands.c */
     ROUTE_ALL_TEXT, /* CLIENT LIST: all nodes; texts, joined */
     ROUTE_ALL_ANY,  /* CLIENT KILL: all nodes; integers, added up, or +OK if one says so. An error
                        counts only if nobody says anything else, as in the next one above */

@@ -122,8 +122,8 @@ struct config {
     _Atomic int eviction;              /* enum eviction_policy; default EVICTION_S3FIFO */
     _Atomic int log_level;
     _Atomic uint32_t proxy_timeout_ms;        /* default 5000 */
-    _Atomic int replica_reads;                /* see requests/replica_read.h; default no */
-    _Atomic uint32_t min_replicas;            /* see requests/min_replicas.h; default 0 */
+    _Atomic int replica_reads;                /* see requests/execute/replica_read.h; default no */
+    _Atomic uint32_t min_replicas;            /* see requests/execute/min_replicas.h; default 0 */
     _Atomic uint32_t snapshot_every_s;        /* default 300; 0 = never */
     _Atomic uint32_t batch_wait_us;           /* see os/pacing.h; default 200; 0 = never */
     _Atomic uint32_t busy_reply_threshold_ms; /* see core/script_run.h; default 5000; 0 = never */

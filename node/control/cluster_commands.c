@@ -8,7 +8,7 @@
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"
-#include "node/requests/slot_visit.h"
+#include "node/requests/execute/slot_visit.h"
 #include "node/resp/number.h"
 #include "node/store/databases.h"
 #include "ring/slot.h"

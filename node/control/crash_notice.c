@@ -8,7 +8,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/fingerprint.h"
+#include "node/requests/execute/fingerprint.h"
 #include "node/resp/number.h"
 
 #include <poll.h>

@@ -4,7 +4,7 @@
  * not encrypt or allocate: it leaves the sending to the control thread, and waits a moment for it.
  *
  *      a peer's request      to that peer, which does not send it again
- *      a client's request    to all peers, which refuse it once: see requests/fingerprint.h
+ *      a client's request    to all peers, which refuse it once: see requests/execute/fingerprint.h
  *
  * The same goes for a request in which a worker or helper is stuck.
  */

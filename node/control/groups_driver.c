@@ -9,8 +9,8 @@
 #include "node/core/node.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/forward.h"
+#include "node/requests/machine/forward.h"
+#include "node/requests/replies/async_reply.h"
 #include "ring/quorum.h"
 
 #include <assert.h>

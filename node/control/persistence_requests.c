@@ -4,8 +4,8 @@
 #include "node/control/persistence_state.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/late_commands.h"
+#include "node/requests/client/late_commands.h"
+#include "node/requests/replies/async_reply.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -12,8 +12,8 @@
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/os/clock.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/shared_change.h"
+#include "node/requests/commands/shared_change.h"
+#include "node/requests/replies/async_reply.h"
 #include "ring/settings_agreement.h"
 
 #include <stddef.h>

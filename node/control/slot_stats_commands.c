@@ -4,7 +4,7 @@
 #include "node/commands/handlers.h"
 #include "node/control/cluster_commands.h"
 #include "node/core/node.h"
-#include "node/requests/slot_visit.h"
+#include "node/requests/execute/slot_visit.h"
 #include "node/store/databases.h"
 
 struct slot_stats {

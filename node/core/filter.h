@@ -27,7 +27,7 @@ enum filtered {
     FILTER_REWRITE = 3,    /* execute what its function `rewrite` returns */
 };
 
-/* Where a request stands in the order of its connection: see requests/order.h. */
+/* Where a request stands in the order of its connection: see requests/replies/order.h. */
 struct place {
     uint8_t rank;    /* enum command_rank */
     bool only_reads; /* a transaction without writes */

@@ -187,7 +187,7 @@ struct node {
     _Atomic uint64_t queue_warning_due_ms; /* see memory/evict.c; wall clock */
     _Atomic uint64_t http_warning_due_ms;  /* no warning is logged before; monotonic clock */
     _Atomic uint32_t missed_user_changes;  /* times it learned of new users or limits late */
-    _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/fingerprint.h */
+    _Atomic uint64_t banned_fingerprint, banned_until_ms; /* see requests/execute/fingerprint.h */
     _Atomic bool stopping;
     _Atomic bool keeps_expired; /* DEBUG SET-ACTIVE-EXPIRE 0: only commands delete expired keys */
     _Atomic unsigned quiet_seconds; /* see rest.h */

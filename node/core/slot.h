@@ -78,7 +78,7 @@ static inline void slot_unlock(struct slot *slot)
 }
 
 /* False: a long command holds the slot; look again later. Workers and the control thread never wait
- * for one, since it may be waiting for them. For helpers see requests/slot_visit.h. */
+ * for one, since it may be waiting for them. For helpers see requests/execute/slot_visit.h. */
 static inline bool slot_try_lock(struct slot *slot)
 {
     return spin_try_lock(&slot->lock);

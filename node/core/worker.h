@@ -46,7 +46,7 @@ struct mover;
 struct request;
 struct refills;
 struct histories;
-struct refused_client;
+struct lingering_close;
 struct copy_adapter;
 struct stream_sender;
 
@@ -77,7 +77,7 @@ struct names {
 
 #define CLIENT_NUMBERS 4096u
 
-/* See requests/client_numbers.h. */
+/* See requests/peer/client_numbers.h. */
 struct client_numbers {
     uint32_t users[CLIENT_NUMBERS]; /* how many connections have each */
     uint32_t in_use;                /* how many have a user */
@@ -95,7 +95,8 @@ struct slot_route {
     bool has_copy; /* with a `leader`: this node is a replica, and may be able to answer reads */
 };
 
-/* Each request that waits is in one of these lists, by its reason: see requests/request.h. */
+/* Each request that waits is in one of these lists, by its reason: see requests/machine/request.h.
+ */
 struct wait_lists {
     struct request *held;           /* are tried again at each tick, and when a view comes */
     struct request *unacknowledged; /* by the replicas */
@@ -125,7 +126,7 @@ struct worker_tracking {
     bool is_over_limit;                    /* more keys are tracked than allowed */
 };
 
-/* The key groups, as a worker routes by them: see requests/moving_keys.h and groups/. */
+/* The key groups, as a worker routes by them: see requests/machine/moving_keys.h and groups/. */
 struct worker_groups {
     const struct key_groups *now;    /* they change with the worker's view, so never in a batch */
     const struct key_groups *steady; /* the same; NULL while a change is under way */
@@ -164,7 +165,7 @@ struct worker {
     struct mailbox posted;     /* blocked requests of this worker that were served or taken out */
     struct mailbox tasks_done; /* by helpers: see helpers.h */
     struct mailbox async_replies; /* given by other threads: see async_reply.h */
-    struct mailbox arrivals;      /* from handshakers: see admission.h */
+    struct mailbox arrivals;      /* from handshakers: see accepted_socket.h */
     struct mailbox invalidations; /* for its clients */
 
     /* this worker */
@@ -195,7 +196,7 @@ struct worker {
     struct call_tally tally;  /* of the commands inside it */
     bool serves_waiters;      /* it is serving blocked commands of a slot: see blocking.c */
     struct answer chunk;      /* replies of the batch under way */
-    struct buf early_reply;   /* of a filter or a refusal: see requests/refuse.h */
+    struct buf early_reply;   /* of a filter or a refusal: see requests/replies/refuse.h */
     struct worker_transactions transactions;
     struct script_worker *scripts;     /* see script_worker.h; NULL until needed */
     struct cross_script *cross_script; /* whose handler is being called; or NULL */
@@ -208,11 +209,11 @@ struct worker {
     struct copy_adapter *adapter;
     struct refills *refills;
     struct histories *histories;
-    struct copy_audit_walk *audit_walk;     /* its part in checking copies */
-    uint64_t now_wall_us, now_wall_ms;      /* when the present batch began */
-    struct session peer_session;            /* the session under which effects are applied */
-    struct connection *connections;         /* the oldest first */
-    struct refused_client *refused_clients; /* the same; and how many */
+    struct copy_audit_walk *audit_walk;       /* its part in checking copies */
+    uint64_t now_wall_us, now_wall_ms;        /* when the present batch began */
+    struct session peer_session;              /* the session under which effects are applied */
+    struct connection *connections;           /* the oldest first */
+    struct lingering_close *lingering_closes; /* the same; and how many */
     unsigned refused_count;
     struct client_index *client_index; /* the same connections, by client id */
     struct connection *turns;          /* clients with requests that may go on, in order */
@@ -246,7 +247,7 @@ struct worker {
     uint64_t looks;         /* how often it has tried the held requests again */
     uint64_t last_sequence; /* of the last request that began */
     struct worker_tracking tracking;
-    struct broadcast *key_uses; /* see requests/key_uses.h; NULL until needed */
+    struct broadcast *key_uses; /* see requests/execute/key_uses.h; NULL until needed */
     bool key_uses_due;
     uint32_t sent_total;    /* sum of all `sent`: usually 0, and then the table is not read */
     uint16_t sweep_slot;    /* where the expiry sweep goes on */
@@ -261,7 +262,7 @@ struct worker {
     uint64_t accept_paused_until_ms;
     uint64_t freed_at_us; /* when it last freed part of a big value; monotonic clock */
     uint64_t room_request, room_request_ms; /* worker 0: the last one sent, and when */
-    bool holds_clients;                     /* some connection may be held: see requests/pause.h */
+    bool holds_clients; /* some connection may be held: see requests/machine/pause.h */
 };
 
 /* Any thread. Makes the worker look at acknowledgements, views, kills and streams. */

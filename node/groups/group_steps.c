@@ -5,10 +5,10 @@
 #include "node/groups/mover.h"
 #include "node/groups/room_check.h"
 #include "node/hotkeys/key_stats.h"
-#include "node/requests/advance.h"
-#include "node/requests/blocked.h"
-#include "node/requests/connection.h"
-#include "node/requests/moving_keys.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/blocking_state.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/moving_keys.h"
 
 #define DRAIN_TIMEOUTS 2 /* of a request; only a long command or a pause lasts longer */
 

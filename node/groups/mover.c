@@ -2,9 +2,9 @@
 
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/advance.h"
-#include "node/requests/join.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/join.h"
+#include "node/requests/machine/request.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"

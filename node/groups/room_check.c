@@ -3,9 +3,9 @@
 #include "node/bus/broadcast.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
-#include "node/requests/advance.h"
-#include "node/requests/join.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/join.h"
+#include "node/requests/machine/request.h"
 #include "node/resp/element.h"
 #include "node/resp/request_text.h"
 

@@ -6,7 +6,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
-#include "node/requests/slot_visit.h"
+#include "node/requests/execute/slot_visit.h"
 #include "node/store/databases.h"
 
 #define KEYS_BATCH 1000 /* visited while holding a slot's lock */

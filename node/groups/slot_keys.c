@@ -12,7 +12,7 @@
 #include "node/commands/handlers.h"
 #include "node/core/listener.h"
 #include "node/core/worker.h"
-#include "node/requests/inner_command.h"
+#include "node/requests/execute/inner_command.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
 #include "node/store/databases.h"

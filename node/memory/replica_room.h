@@ -1,7 +1,7 @@
 /*
  * Room for a replica. Each primary bounds the sum of its slots, but large values can gather at one
  * replica, and a node cannot evict its copies. So a node that lacks room asks the others to shrink
- * the slots that it copies: see requests/room_request.h. This is the side that is asked.
+ * the slots that it copies: see requests/fanout/room_request.h. This is the side that is asked.
  *
  * The slots stay at the lower size while the replica repeats its request. Writes are neither
  * delayed nor refused for that.

@@ -6,7 +6,7 @@
 #include "node/core/shown_command.h"
 #include "node/observe/observe.h"
 #include "node/os/clock.h"
-#include "node/requests/dispatch.h"
+#include "node/requests/client/dispatch.h"
 
 #define FEED_UNREAD_MS 5000 /* then the feed stops */
 

@@ -1,9 +1,9 @@
 #include "node/pubsub/delivery.h"
 
 #include "node/pubsub/pubsub.h"
-#include "node/requests/connection.h"
-#include "node/requests/replies.h"
-#include "node/requests/unread.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/replies/replies.h"
+#include "node/requests/replies/unread.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>

@@ -6,12 +6,12 @@
 #include "node/commands/handlers.h"
 #include "node/pubsub/outbox.h"
 #include "node/pubsub/pubsub.h"
-#include "node/requests/advance.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/connection.h"
-#include "node/requests/late_commands.h"
-#include "node/requests/replies.h"
-#include "node/requests/request.h"
+#include "node/requests/client/late_commands.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/replies/async_reply.h"
+#include "node/requests/replies/replies.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>

@@ -10,8 +10,8 @@
 #include "node/pubsub/outbox.h"
 #include "node/pubsub/publish.h"
 #include "node/pubsub/subscriptions.h"
-#include "node/requests/client_socket.h"
-#include "node/requests/connection.h"
+#include "node/requests/client/client_socket.h"
+#include "node/requests/machine/connection.h"
 
 #include <assert.h>
 #include <stdlib.h>

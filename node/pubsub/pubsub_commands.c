@@ -1,5 +1,5 @@
 /* PUBSUB: who listens. On the client port each node answers for its own clients, and the replies
- * are put together: see requests/gather.c. */
+ * are put together: see requests/fanout/gather.c. */
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/commands/help.h"

@@ -5,8 +5,8 @@
 #include "node/commands/command.h"
 #include "node/core/filter.h"
 #include "node/pubsub/subscriptions.h"
-#include "node/requests/connection.h"
-#include "node/requests/dispatch.h"
+#include "node/requests/client/dispatch.h"
+#include "node/requests/machine/connection.h"
 
 static enum filtered before(struct connection *connection, const struct prepared *prepared,
                             struct reply_writer *writer)

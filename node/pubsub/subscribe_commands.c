@@ -6,10 +6,10 @@
 #include "node/pubsub/listening.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/subscriptions.h"
-#include "node/requests/advance.h"
-#include "node/requests/async_reply.h"
-#include "node/requests/connection.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/replies/async_reply.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>

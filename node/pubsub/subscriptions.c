@@ -5,8 +5,8 @@
 #include "node/access/login.h"
 #include "node/pubsub/listening.h"
 #include "node/pubsub/pubsub.h"
-#include "node/requests/connection.h"
-#include "node/requests/order.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/replies/order.h"
 
 static struct channels *channels_of(const struct connection *connection)
 {

@@ -7,7 +7,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/fiber.h"
-#include "node/requests/inner_command.h"
+#include "node/requests/execute/inner_command.h"
 #include "node/resp/request_text.h"
 #include "node/scripts/script_worker.h"
 #include "ring/slot.h"

@@ -1,7 +1,7 @@
 #include "node/scripts/library_set.h"
 
 #include "base/codec.h"
-#include "node/requests/shared_change.h"
+#include "node/requests/commands/shared_change.h"
 #include "rdb/rdb_functions.h"
 
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * executed whole: nobody sees a part of it, and replicas get its effects as one.
  *
  * A worker gives it about a millisecond. If that is not enough, everything is undone, and a helper
- * executes it again, for as long as it takes (requests/long_command.h). For keys of several slots
- * see cross_execution.h.
+ * executes it again, for as long as it takes (requests/machine/long_command.h). For keys of several
+ * slots see cross_execution.h.
  */
 #ifndef TORC_NODE_SCRIPTS_RUN_SCRIPT_H
 #define TORC_NODE_SCRIPTS_RUN_SCRIPT_H

@@ -4,7 +4,7 @@
 #include "node/commands/handlers.h"
 #include "node/commands/help.h"
 #include "node/core/worker.h"
-#include "node/requests/gather.h"
+#include "node/requests/fanout/gather.h"
 #include "node/scripts/known_scripts.h"
 #include "node/scripts/script_worker.h"
 

@@ -2,8 +2,8 @@
 
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/requests/connection.h"
-#include "node/requests/replies.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/replies/replies.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
 

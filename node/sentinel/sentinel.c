@@ -2,9 +2,9 @@
 
 #include "base/error.h"
 #include "node/commands/command_errors.h"
-#include "node/requests/client_socket.h"
-#include "node/requests/connection.h"
-#include "node/requests/prepared.h"
+#include "node/requests/client/client_socket.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/prepared.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/subscribers.h"
 

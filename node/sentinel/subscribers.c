@@ -1,8 +1,8 @@
 #include "node/sentinel/subscribers.h"
 
-#include "node/requests/connection.h"
-#include "node/requests/prepared.h"
-#include "node/requests/replies.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/prepared.h"
+#include "node/requests/replies/replies.h"
 #include "node/resp/glob.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"

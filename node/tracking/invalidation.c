@@ -4,10 +4,10 @@
 #include "node/core/session.h"
 #include "node/core/worker.h"
 #include "node/os/mailbox.h"
-#include "node/requests/bus_server.h"
-#include "node/requests/client_index.h"
-#include "node/requests/connection.h"
-#include "node/requests/replies.h"
+#include "node/requests/client/client_index.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/peer/bus_server.h"
+#include "node/requests/replies/replies.h"
 #include "node/resp/reply.h"
 
 #include <stdlib.h>

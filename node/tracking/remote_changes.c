@@ -6,7 +6,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/async_reply.h"
+#include "node/requests/replies/async_reply.h"
 #include "node/tracking/remote_reads.h"
 #include "node/tracking/tracking.h"
 

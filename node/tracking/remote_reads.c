@@ -4,7 +4,7 @@
 #include "node/core/peers.h"
 #include "node/core/session.h"
 #include "node/core/worker.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/request.h"
 #include "node/tracking/tracking.h"
 #include "ring/slot.h"
 

@@ -9,8 +9,8 @@
 #include "node/core/session.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/connection.h"
-#include "node/requests/replies.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/replies/replies.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/remote_reads.h"
 

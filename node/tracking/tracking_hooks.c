@@ -7,8 +7,8 @@
 #include "node/core/filter.h"
 #include "node/core/listener.h"
 #include "node/core/session.h"
-#include "node/requests/connection.h"
-#include "node/requests/dispatch.h"
+#include "node/requests/client/dispatch.h"
+#include "node/requests/machine/connection.h"
 #include "node/tracking/remote_reads.h"
 #include "node/tracking/tracking.h"
 

@@ -4,9 +4,9 @@
  *
  *      torc.txn.visit <epoch and head> command argument ...
  *
- * and takes no slot for it: see requests/slot_visit.h for what it sees. FLUSHDB and FLUSHALL first
- * ask in this way which slots have keys. Then they empty each of those in an ordinary step, which
- * can be undone.
+ * and takes no slot for it: see requests/execute/slot_visit.h for what it sees. FLUSHDB and
+ * FLUSHALL first ask in this way which slots have keys. Then they empty each of those in an
+ * ordinary step, which can be undone.
  */
 #ifndef TORC_NODE_TRANSACTIONS_ALL_NODES_H
 #define TORC_NODE_TRANSACTIONS_ALL_NODES_H

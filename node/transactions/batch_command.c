@@ -3,8 +3,8 @@
 #include "node/commands/handlers.h"
 #include "node/core/slot.h"
 #include "node/core/worker.h"
-#include "node/requests/inner_command.h"
-#include "node/requests/key_check.h"
+#include "node/requests/execute/inner_command.h"
+#include "node/requests/execute/key_check.h"
 #include "node/resp/request_text.h"
 #include "node/transactions/batch.h"
 

@@ -13,14 +13,14 @@
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/publish.h"
-#include "node/requests/admit.h"
-#include "node/requests/advance.h"
-#include "node/requests/execute.h"
-#include "node/requests/fingerprint.h"
-#include "node/requests/key_check.h"
-#include "node/requests/long_command.h"
-#include "node/requests/outcome.h"
-#include "node/requests/request.h"
+#include "node/requests/execute/execute.h"
+#include "node/requests/execute/fingerprint.h"
+#include "node/requests/execute/key_check.h"
+#include "node/requests/execute/outcome.h"
+#include "node/requests/machine/admit.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/long_command.h"
+#include "node/requests/machine/request.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/crossing_sample.h"
 #include "node/transactions/plan.h"
@@ -41,7 +41,8 @@
 #define NO_NODE_MS 10    /* before the next attempt, if a slot had no leader */
 #define ROUNDS_AT_ONCE 2 /* that need no other node, however late the worker is */
 /* A transaction on all keys waits so long for a move of keys, whose end the client's node may have
- * seen already. Then that node is to wait (requests/moving_keys.h): here it would hold up the move.
+ * seen already. Then that node is to wait (requests/machine/moving_keys.h): here it would hold up
+ * the move.
  */
 #define VIEW_LAG_MS 200
 

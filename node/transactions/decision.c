@@ -12,7 +12,7 @@
  */
 #include "base/error.h"
 #include "node/replicas/publish.h"
-#include "node/requests/outcome.h"
+#include "node/requests/execute/outcome.h"
 #include "node/resp/element.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/rpc.h"

@@ -2,8 +2,8 @@
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "node/requests/inner_command.h"
-#include "node/requests/late_commands.h"
+#include "node/requests/client/late_commands.h"
+#include "node/requests/execute/inner_command.h"
 #include "node/transactions/transaction.h"
 
 /* Redis refuses the first four. The others are about the replies or reads that follow them. */

@@ -2,7 +2,7 @@
  * The commands of a transaction that are not about keys, but about the client, its node or the
  * cluster, such as INFO and CONFIG SET. Many could not be undone if the transaction began again. So
  * the batch has torc.placeholder for each, and they follow once it has committed: see
- * requests/late_commands.h.
+ * requests/client/late_commands.h.
  */
 #ifndef TORC_NODE_TRANSACTIONS_LOCAL_COMMANDS_H
 #define TORC_NODE_TRANSACTIONS_LOCAL_COMMANDS_H

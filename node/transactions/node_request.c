@@ -2,8 +2,8 @@
 
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
-#include "node/requests/advance.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/request.h"
 #include "node/transactions/slot_query.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /*
  * The RPCs of a transaction, each to the node that leads a slot, which may be this one. An RPC is
- * the child of a join (requests/join.h), whose `part` is the slot. It is sent at most once. One
- * thread: the worker that sends.
+ * the child of a join (requests/machine/join.h), whose `part` is the slot. It is sent at most once.
+ * One thread: the worker that sends.
  */
 #ifndef TORC_NODE_TRANSACTIONS_RPC_H
 #define TORC_NODE_TRANSACTIONS_RPC_H

@@ -3,7 +3,7 @@
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
-#include "node/requests/inner_command.h"
+#include "node/requests/execute/inner_command.h"
 #include "node/store/databases.h"
 
 struct keyspace *scratch_keys(struct worker *worker, unsigned database)

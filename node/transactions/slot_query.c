@@ -5,11 +5,11 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/requests/advance.h"
-#include "node/requests/asker.h"
-#include "node/requests/blocking.h"
-#include "node/requests/execute.h"
-#include "node/requests/request.h"
+#include "node/requests/execute/execute.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/asker.h"
+#include "node/requests/machine/blocking.h"
+#include "node/requests/machine/request.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
 #include "node/resp/request_text.h"
@@ -211,7 +211,7 @@ static struct slot_list execute_here(struct slot_query *query, struct request *c
                                      struct slot_replies *replies)
 {
     struct worker *worker = child->worker;
-    struct blocked *blocked = child->blocked;
+    struct blocking_state *blocked = child->blocked;
     struct execution execution = request_execution(child, &worker->peer_session);
     struct slot_list left = {list.slots, 0};
     size_t at = 0;
@@ -325,7 +325,7 @@ static void ask_leaders(struct slot_query *query, struct slot_list list, bool ag
 void slot_query_take_child(struct slot_query *query, struct request *child)
 {
     struct join *join = &query->parent->join;
-    const struct blocked *blocked = child->blocked;
+    const struct blocking_state *blocked = child->blocked;
     const struct bytes reply = reply_in(&child->answer);
     if (child->slot != FRAME_NO_SLOT || blocked == NULL || (reply.size > 0 && *reply.data == '-')) {
         take(query, child->slot == FRAME_NO_SLOT ? 0 : child->slot, reply);

@@ -19,7 +19,7 @@
 
 #include "base/attributes.h"
 #include "base/bytes.h"
-#include "node/requests/keys_by_slot.h"
+#include "node/requests/machine/keys_by_slot.h"
 #include "node/transactions/wait_parent.h"
 
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 /* How a coordinator takes the replies to its steps. */
 #include "base/error.h"
-#include "node/requests/long_command.h"
+#include "node/requests/machine/long_command.h"
 #include "node/resp/element.h"
 #include "node/transactions/coordinator_state.h"
 #include "node/transactions/rpc.h"

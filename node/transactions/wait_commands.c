@@ -5,7 +5,7 @@
 #include "node/commands/handlers.h"
 #include "node/commands/stream_read_options.h"
 #include "node/core/worker.h"
-#include "node/requests/blocking.h"
+#include "node/requests/machine/blocking.h"
 #include "node/resp/number.h"
 
 #include <string.h>

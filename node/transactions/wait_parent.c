@@ -2,9 +2,9 @@
 
 #include "base/error.h"
 #include "node/core/worker.h"
-#include "node/requests/advance.h"
-#include "node/requests/blocking.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/blocking.h"
+#include "node/requests/machine/request.h"
 #include "node/resp/request_text.h"
 
 #include <assert.h>
@@ -29,7 +29,7 @@ static void end_empty(struct wait_parent *parent)
 
 bool wait_parent_end_if_unblocked(struct wait_parent *parent)
 {
-    const struct blocked *blocked = parent->request->blocked;
+    const struct blocking_state *blocked = parent->request->blocked;
     const bool ends = blocked->gone || blocked->recalled || blocked->reason != UNBLOCK_NONE;
     if (ends) {
         end_empty(parent);

@@ -7,7 +7,7 @@
 #define TORC_NODE_TRANSACTIONS_WAIT_PARENT_H
 
 #include "base/buf.h"
-#include "node/requests/join.h"
+#include "node/requests/machine/join.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/core/worker.h"
-#include "node/requests/inner_command.h"
+#include "node/requests/execute/inner_command.h"
 #include "node/resp/number.h"
 #include "node/transactions/plan.h"
 

@@ -20,14 +20,30 @@ def test_wrong_includes(tmp_path):
     write(tmp_path, "high/b.c", '#include "low/a.h"\n#include <stdio.h>\n#include "high/b.h"\n')
     write(tmp_path, "beside/c.c", "")
     order = ["low high+beside", "low outside"]
-    assert check_layers.wrong_includes(tmp_path, order) == []
+    assert check_layers.wrong_includes(tmp_path, order, {}) == []
     write(tmp_path, "low/a.c", '\n#include "high/b.h"\n')
     write(tmp_path, "beside/c.c", '#include "high/b.h"\n')
     write(tmp_path, "outside/d.c", ' # include "nowhere/e.h"\n')
-    assert check_layers.wrong_includes(tmp_path, order) == [
+    assert check_layers.wrong_includes(tmp_path, order, {}) == [
         "low/a.c:2: low/ may not include high/b.h",
         "beside/c.c:1: beside/ may not include high/b.h",
         "outside/d.c:1: outside/ may not include nowhere/e.h"]
+
+
+def test_rooms_have_an_order(tmp_path):
+    write(tmp_path, "house/cellar/a.c", '#include "ground/x.h"\n')
+    write(tmp_path, "house/b.c", '#include "house/cellar/a.h"\n')
+    write(tmp_path, "house/attic/c.c", '#include "house/b.h"\n#include "house/cellar/a.h"\n')
+    write(tmp_path, "roof/d.c", '#include "house/attic/c.h"\n')
+    order, rooms = ["ground house roof"], {"house": "cellar . attic"}
+    assert check_layers.wrong_includes(tmp_path, order, rooms) == []
+    write(tmp_path, "ground/x.c", '#include "house/cellar/a.h"\n')
+    write(tmp_path, "house/cellar/a.c", '#include "house/b.h"\n')
+    write(tmp_path, "house/b.c", '#include "house/attic/c.h"\n')
+    assert check_layers.wrong_includes(tmp_path, order, rooms) == [
+        "ground/x.c:1: ground/ may not include house/cellar/a.h",
+        "house/cellar/a.c:1: house/cellar/ may not include house/b.h",
+        "house/b.c:1: house/ may not include house/attic/c.h"]
 
 
 def test_a_cycle_of_modules(tmp_path):
@@ -36,11 +52,14 @@ def test_a_cycle_of_modules(tmp_path):
     assert check_layers.include_cycle(tmp_path, "one") == []
     write(tmp_path, "one/b.h", '#include "one/a.h"\n')
     assert check_layers.include_cycle(tmp_path, "one") == ["one/ has a cycle of includes: a -> b -> a"]
+    write(tmp_path, "one/b.h", '#include "one/room/c.h"\n')
+    write(tmp_path, "one/room/c.c", '#include "one/b.h"\n')
+    assert check_layers.include_cycle(tmp_path, "one") == ["one/ has a cycle of includes: b -> room/c -> b"]
 
 
 def test_every_folder_of_code_has_a_place():
     """A new room that nobody has given a place would not be checked."""
-    placed = check_layers.allowed_folders(check_layers.ORDER)
+    placed = check_layers.allowed_folders(check_layers.ORDER, check_layers.ROOMS)
     for top in ("base", "ring", "rdb", "replication", "node", "client"):
         for path in (ROOT / top).rglob("*.c"):
             assert path.parent.relative_to(ROOT).as_posix() in placed, path

@@ -38,7 +38,7 @@ endif()
 
 # Whole clusters. The pure folders are built a second time, with 32 slots in place of 16384, so that
 # a view costs little and a run is a fraction of a second.
-file(GLOB core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/ring/*.c
+file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/ring/*.c
      ${PROJECT_SOURCE_DIR}/replication/*.c ${PROJECT_SOURCE_DIR}/node/store/*.c)
 add_library(torc_sim_core STATIC ${core_sources})
 target_compile_definitions(torc_sim_core PUBLIC SLOT_BITS=5 PLACEMENT_TOKENS_PER_UNIT=32

@@ -1,8 +1,8 @@
 # The simulator of real nodes: docs/internals/proof.md. The node's sources are built a second time, with 64
 # slots, so that a view costs little, and with helpers that take over after little work.
 set(top ${PROJECT_SOURCE_DIR})
-file(GLOB node_sources CONFIGURE_DEPENDS ${top}/ring/*.c ${top}/rdb/*.c ${top}/replication/*.c ${top}/node/*.c
-     ${top}/node/*/*.c)
+file(GLOB_RECURSE node_sources CONFIGURE_DEPENDS ${top}/ring/*.c ${top}/rdb/*.c ${top}/replication/*.c
+     ${top}/node/*.c)
 list(REMOVE_ITEM node_sources ${top}/node/main.c ${top}/node/os/signals.c)
 add_library(torc_sim_node STATIC ${node_sources})
 target_compile_definitions(torc_sim_node PUBLIC SLOT_BITS=6 PLACEMENT_TOKENS_PER_UNIT=32

@@ -6,7 +6,7 @@
 #include "node/pubsub/delivery.h"
 #include "node/pubsub/pubsub.h"
 #include "node/pubsub/subscriptions.h"
-#include "node/requests/connection.h"
+#include "node/requests/machine/connection.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

@@ -1,13 +1,13 @@
 /* A command whose reply another thread gives: asked of a node that is put together in memory, of
  * which no thread runs. */
-#include "node/requests/async_reply.h"
+#include "node/requests/replies/async_reply.h"
 
 #include "node/commands/call.h"
-#include "node/requests/connection.h"
-#include "node/requests/dispatch.h"
-#include "node/requests/execute.h"
-#include "node/requests/replies.h"
-#include "node/requests/request.h"
+#include "node/requests/client/dispatch.h"
+#include "node/requests/execute/execute.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/replies/replies.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

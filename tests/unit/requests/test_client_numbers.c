@@ -1,6 +1,6 @@
 /* How a worker tells its clients apart. */
-#include "node/requests/client_numbers.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/peer/client_numbers.h"
 
 #include <check.h>
 

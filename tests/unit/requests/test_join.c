@@ -1,7 +1,7 @@
 /* A parent and its children, which the test answers itself. */
-#include "node/requests/advance.h"
-#include "node/requests/join.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/join.h"
+#include "node/requests/machine/request.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

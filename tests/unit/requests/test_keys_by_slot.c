@@ -1,4 +1,4 @@
-#include "node/requests/keys_by_slot.h"
+#include "node/requests/machine/keys_by_slot.h"
 
 #include "base/prng.h"
 #include "ring/slot.h"

@@ -1,5 +1,5 @@
 /* The table of the last read of each key. */
-#include "node/requests/last_reads.h"
+#include "node/requests/machine/last_reads.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -3,12 +3,12 @@
  */
 #include "base/error.h"
 #include "node/os/clock.h"
-#include "node/requests/advance.h"
-#include "node/requests/bus_server.h"
-#include "node/requests/connection.h"
-#include "node/requests/dispatch.h"
-#include "node/requests/replies.h"
-#include "node/requests/request.h"
+#include "node/requests/client/dispatch.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/peer/bus_server.h"
+#include "node/requests/replies/replies.h"
 #include "ring/slot.h"
 #include "tests/unit/node/support/fake_node.h"
 

@@ -1,7 +1,7 @@
 /* A replica without room for a large operation: asked of a node that is put together in memory. */
 #include "node/bus/bus_connection.h"
 #include "node/os/clock.h"
-#include "node/requests/peer_intake.h"
+#include "node/requests/peer/peer_intake.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

@@ -1,6 +1,6 @@
 #include "base/error.h"
 #include "node/commands/key_log.h"
-#include "node/requests/read_keys.h"
+#include "node/requests/execute/read_keys.h"
 
 #include <check.h>
 

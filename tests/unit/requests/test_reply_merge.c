@@ -1,6 +1,6 @@
 /* The replies to the parts of a command, merged by each route. */
 #include "base/prng.h"
-#include "node/requests/reply_merge.h"
+#include "node/requests/fanout/reply_merge.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "node/requests/scan_cursor.h"
+#include "node/requests/fanout/scan_cursor.h"
 
 #include <check.h>
 

@@ -1,7 +1,7 @@
 #include "base/error.h"
 #include "node/commands/command.h"
-#include "node/requests/scan_cursor.h"
-#include "node/requests/scan_merge.h"
+#include "node/requests/fanout/scan_cursor.h"
+#include "node/requests/fanout/scan_merge.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "node/requests/waiters.h"
+#include "node/requests/machine/waiters.h"
 
 #include "base/error.h"
 #include "node/store/store.h"

@@ -3,7 +3,7 @@
 
 #include "base/error.h"
 #include "node/os/clock.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/request.h"
 #include "node/resp/request_text.h"
 #include "node/tracking/invalidation.h"
 #include "node/tracking/tracking.h"

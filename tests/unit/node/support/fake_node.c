@@ -7,7 +7,7 @@
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"
 #include "node/pubsub/pubsub.h"
-#include "node/requests/request.h"
+#include "node/requests/machine/request.h"
 #include "node/scripts/confined_call.h"
 #include "node/scripts/read_only_form.h"
 #include "node/table/command_table.h"

@@ -11,7 +11,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/loop.h"
-#include "node/requests/bus_server.h"
+#include "node/requests/peer/bus_server.h"
 #include "replication/op.h"
 
 #include <stdbool.h>

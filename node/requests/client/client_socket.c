@@ -1,0 +1,365 @@
+#include "node/requests/client/client_socket.h"
+
+#include "base/error.h"
+#include "base/list.h"
+#include "node/core/filter.h"
+#include "node/core/worker.h"
+#include "node/memory/deferred_free.h"
+#include "node/memory/intake.h"
+#include "node/os/clock.h"
+#include "node/os/net.h"
+#include "node/requests/client/client_batch.h"
+#include "node/requests/client/client_index.h"
+#include "node/requests/client/large_request.h"
+#include "node/requests/client/lingering_close.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/pause.h"
+#include "node/requests/peer/arrival.h"
+#include "node/requests/peer/client_numbers.h"
+#include "node/requests/replies/order.h"
+#include "node/requests/replies/replies.h"
+#include "node/requests/replies/unread.h"
+#include "node/resp/reply.h"
+#include "node/security/tunnel.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define REPLY_SIZE_EXPECTED CONNECTION_PENDING_BYTES /* until some are known */
+
+static const struct transport_owner client_owner;
+
+/* ---- life ---- */
+
+/* As in Redis, both ends of a Unix socket have its path and port 0. */
+static void name_addresses(struct session *session, const struct config *config)
+{
+    if (session->is_unix) {
+        snprintf(session->address, sizeof(session->address), "%.*s:0", SESSION_ADDRESS_SIZE - 3,
+                 config->unix_socket);
+        memcpy(session->local_address, session->address, sizeof(session->address));
+    } else {
+        net_peer_name(session->fd, session->address, sizeof(session->address));
+        net_local_name(session->fd, session->local_address, sizeof(session->local_address));
+    }
+}
+
+void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel)
+{
+    struct connection *connection = calloc(1, sizeof(*connection));
+    if (connection == NULL) {
+        transport_discard(fd, tunnel_codec(tunnel));
+        return;
+    }
+    net_tune(fd);
+    net_keep_alive(
+        fd, atomic_load_explicit(&worker->node->config.tcp_keepalive_s, memory_order_relaxed));
+    connection->worker = worker;
+    connection->reply_size = REPLY_SIZE_EXPECTED;
+    struct session *session = &connection->session;
+    session->access =
+        kind == LISTEN_DIRECT || kind == LISTEN_TLS_DIRECT ? ACCESS_DIRECT : ACCESS_ANY;
+    session->is_sentinel = kind == LISTEN_SENTINEL;
+    session->is_unix = kind == LISTEN_UNIX;
+    session->fd = fd;
+    session->tls = tunnel != NULL && tunnel->kind == TUNNEL_CERTIFICATE;
+    session->has_secret = tunnel != NULL && tunnel->kind == TUNNEL_SECRET;
+    session->worker_index = worker->index;
+    session->created_ms = clock_wall_ms();
+    session->protocol = 2;
+    session->protocol_shown = 2;
+    session->last_active_ms = session->created_ms;
+    name_addresses(session, &worker->node->config);
+    session_register(&worker->node->sessions, session);
+    filters_began(worker, session);
+    client_index_add(worker->client_index, connection);
+    connection->number = client_number_take(&worker->client_numbers);
+    request_parser_init(&connection->parser);
+    LIST_APPEND(worker->connections, connection, next, previous);
+    transport_open(&connection->transport, &worker->transports, fd, &client_owner, connection);
+    transport_set_codec(&connection->transport, tunnel_codec(tunnel));
+}
+
+static void forget_requests(struct connection *connection)
+{
+    struct request *request = connection->first;
+    bool is_behind = false; /* an earlier request is not done */
+    while (request != NULL) {
+        struct request *next = request->next;
+        request->connection = NULL; /* it is freed when it finishes */
+        request->deferred = false;
+        if (is_behind && request->state >= STATE_EXECUTED && request->wait != WAIT_PUBLISH) {
+            buf_reset(&request->answer.messages, 0); /* they would overtake that one */
+        }
+        is_behind = is_behind || request->state != STATE_COMMITTED;
+        if (request->state == STATE_COMMITTED) {
+            client_asker.deliver(request); /* its messages still leave */
+        } else if (request->wait == WAIT_ORDER) {
+            request_destroy(request);
+        } else if (request->blocked != NULL) {
+            blocking_abandon(request);
+        }
+        request = next;
+    }
+}
+
+static void leave_turns(struct connection *connection)
+{
+    if (connection->turn_wanted) {
+        LIST_REMOVE(connection->worker->turns, connection, turn_next, turn_previous);
+    }
+}
+
+void connection_close(struct connection *connection)
+{
+    struct worker *worker = connection->worker;
+    filters_ended(worker->node, &connection->session);
+    client_index_remove(worker->client_index, connection);
+    client_number_give_back(&worker->client_numbers, connection->number);
+    session_unregister(&worker->node->sessions, &connection->session);
+    pause_forgets(worker->node, &connection->session);
+    unread_forget(connection);
+    large_request_end(connection);
+    if (TORC_UNLIKELY(connection->refused)) {
+        lingering_close_begin(worker, transport_release(&connection->transport));
+    } else {
+        transport_close(&connection->transport);
+    }
+    if (connection->blocked != NULL) {
+        connection_unblock(connection);
+    }
+    leave_turns(connection);
+    order_forget(connection);
+    replies_forget_pushes(connection);
+    forget_requests(connection);
+    LIST_REMOVE(worker->connections, connection, next, previous);
+    request_parser_deinit(&connection->parser);
+    deferred_free_buffer(worker, &connection->in);
+    deferred_free_buffer(worker, &connection->out);
+    free(connection);
+}
+
+bool connection_end_waiting(struct connection *connection)
+{
+    int wanted = atomic_load(&connection->session.blocking);
+    if (connection->blocked == NULL || wanted <= SESSION_BLOCKED) {
+        return false;
+    }
+    blocking_end_early(connection->blocked,
+                       wanted == SESSION_UNBLOCK_ERROR ? UNBLOCK_ERROR : UNBLOCK_TIMEOUT);
+    return true;
+}
+
+/* ---- writing ---- */
+
+static struct bytes next_output(void *context)
+{
+    struct connection *connection = context;
+    if (connection->gone || connection->out.failed || buf_size(&connection->out) == 0) {
+        return (struct bytes){NULL, 0};
+    }
+    return buf_bytes(&connection->out);
+}
+
+/* True if nothing more is to be said. A client that is blocked and has stopped sending looks the
+ * same as one that is gone. */
+static bool is_finished(const struct connection *connection)
+{
+    if (TORC_LIKELY(!connection->session.close_after_reply && !connection->half_closed)) {
+        return false;
+    }
+    return (connection->blocked != NULL && connection->half_closed &&
+            !connection_completes_exec(connection)) ||
+           (buf_size(&connection->out) == 0 &&
+            (connection->gone || !transport_holds_output(&connection->transport)) &&
+            connection->first == NULL && !connection->stalled);
+}
+
+static size_t blocked_input_max(const struct connection *connection)
+{
+    return ledger_is_under_pressure(&connection->worker->node->ledger) ? INTAKE_SMALL
+           : connection->session.anonymous                             ? ANONYMOUS_INPUT_MAX
+                                                                       : CONNECTION_BLOCKED_INPUT;
+}
+
+static bool wants_input(const struct connection *connection)
+{
+    if (connection->half_closed || connection->large.waits) {
+        return false;
+    }
+    return TORC_UNLIKELY(connection->blocked != NULL)
+               ? buf_size(&connection->in) < blocked_input_max(connection)
+               : !connection->stalled && client_batch_accepts(connection);
+}
+
+static bool has_unsent_messages(const struct connection *connection)
+{
+    const struct request *at = connection->unfinished;
+    while (at != NULL && (at->state < STATE_EXECUTED || buf_size(&at->answer.messages) == 0)) {
+        at = at->next;
+    }
+    return at != NULL;
+}
+
+/* The socket has failed. A client that sends a pipeline and closes its socket expects all of it to
+ * be executed, also what waits for its turn. False: nothing does, and the connection is closed. */
+static bool outlive_socket(struct connection *connection)
+{
+    if (!connection->gone && !connection->order.stalled && connection->order.deferred_count == 0 &&
+        connection->session.after_exec == NULL && !has_unsent_messages(connection)) {
+        connection_close(connection);
+        return false;
+    }
+    connection->gone = connection->half_closed = true;
+    return true;
+}
+
+static bool on_sent(void *context, ssize_t size)
+{
+    struct connection *connection = context;
+    struct buf *out = &connection->out;
+    const bool no_memory = out->failed || connection->in.failed;
+    if (no_memory) {
+        log_warning(&connection->worker->node->log, "out of memory for the client %s: closing it",
+                    connection->session.address);
+    }
+    if (size > 0) {
+        connection_count_sent(connection, (size_t)size);
+        buf_consume_releasing(out, (size_t)size);
+    }
+    if (TORC_UNLIKELY(size < 0 || connection->gone)) {
+        if (!outlive_socket(connection)) {
+            return false;
+        }
+        buf_consume(out, buf_size(out));
+    }
+    if (no_memory || is_finished(connection) ||
+        (TORC_UNLIKELY(buf_size(out) != stat_read(&connection->session.output_bytes)) &&
+         !unread_note(connection))) {
+        connection_close(connection);
+        return false;
+    }
+    if (buf_size(out) == 0) {
+        buf_reset(out, CONNECTION_KEPT_BYTES);
+    }
+    if (TORC_UNLIKELY(connection->large.is_executed)) {
+        large_request_note_sent(connection);
+    }
+    if (connection->stalled || connection_completes_exec(connection)) {
+        client_batch_resume(connection);
+    }
+    transport_set_reading(&connection->transport, wants_input(connection));
+    return buf_size(out) > 0;
+}
+
+/* ---- reading ---- */
+
+/* The room for the next read: enough for the rest of a large request, so that it is read directly
+ * into place, and never copied as it grows. But the size is the client's claim, so only a little is
+ * reserved until a part of it has come. */
+static size_t room_wanted(const struct connection *connection, size_t most)
+{
+    const size_t room = buf_room(&connection->in);
+    size_t size = buf_size(&connection->in);
+    const struct request_parser *parser = &connection->parser;
+    size_t end = parser->bulk_size > 0 ? parser->offset + (size_t)parser->bulk_size + 2 : 0;
+    size_t claimed = end > size ? end - size : 0;
+    size_t least = claimed > 0 && claimed < CONNECTION_READ_SIZE ? claimed : CONNECTION_READ_SIZE;
+    least = least < most ? least : most;
+    if (room >= least) {
+        return least;
+    }
+    const size_t little = CONNECTION_READ_TRUST / 4;
+    const uint64_t guess = request_parser_guess_rest(parser);
+    const size_t rest =
+        claimed + (guess < REQUEST_BULK_SIZE_MAX ? (size_t)guess : REQUEST_BULK_SIZE_MAX);
+    const size_t wanted = size >= little ? rest : claimed < little ? claimed : little;
+    return wanted > least ? wanted : least;
+}
+
+/* A client without an incomplete request receives into shared memory: most need no buffer. */
+static bool find_room(void *context, struct io_call *call)
+{
+    struct connection *connection = context;
+    connection_want_flush(connection);
+    if (TORC_LIKELY(buf_size(&connection->in) == 0 && connection->large.skip == 0 &&
+                    !intake_is_short(&connection->worker->node->ledger))) {
+        return true;
+    }
+    size_t most = 0;
+    const enum large_step step = large_request_step(connection, &most);
+    if (step != LARGE_READ || buf_size(&connection->in) == 0) {
+        call->size = most < call->size ? most : call->size;
+        return step != LARGE_WAITS;
+    }
+    if (TORC_UNLIKELY(buf_size(&connection->in) > CONNECTION_INPUT_MAX)) {
+        log_warning(&connection->worker->node->log, "%s: a request of over %zu bytes: closing it",
+                    connection->session.address, (size_t)CONNECTION_INPUT_MAX);
+        connection_close(connection);
+        return false;
+    }
+    const bool has_room = transport_room_in(&connection->in, room_wanted(connection, most), call);
+    call->size = most < call->size ? most : call->size;
+    return has_room;
+}
+
+/* Notes the result of a receive. True if it has brought requests. May close the connection. */
+static bool note_received(struct connection *connection, const struct transfer *transfer)
+{
+    struct worker *worker = connection->worker;
+    const ssize_t got = transfer->call.result;
+    if (TORC_UNLIKELY(got <= 0)) {
+        if (got == 0) {
+            connection->half_closed = true;
+        } else if (got != -EAGAIN) {
+            (void)outlive_socket(connection);
+        }
+        return false;
+    }
+    if (TORC_UNLIKELY(connection->large.skip > 0)) { /* bytes of an argument that was refused */
+        connection->large.skip -= (uint64_t)got;
+        return false;
+    }
+    if (TORC_UNLIKELY(stat_read(&connection->session.bytes_in) == 0) &&
+        arrival_divert(connection, (struct bytes){transfer->call.data, (size_t)got})) {
+        connection_close(connection);
+        return false;
+    }
+    connection->large.is_burst = (size_t)got == transfer->call.size;
+    stat_add(&worker->stats.bytes_in, (uint64_t)got);
+    stat_add(&connection->session.bytes_in, (uint64_t)got);
+    if (!transfer->shared) {
+        buf_commit(&connection->in, (size_t)got);
+    }
+    if (!transfer->shared || got >= INTAKE_SMALL) {
+        large_request_note_read(connection, (size_t)got);
+    }
+    return true;
+}
+
+static void on_received(struct transfer *transfers, size_t count)
+{
+    struct client_input inputs[TRANSPORT_BATCH_MAX];
+    size_t input_count = 0;
+    for (const struct transfer *at = transfers; at < transfers + count; at++) {
+        struct connection *connection = at->transport == NULL ? NULL : at->transport->context;
+        if (connection != NULL && note_received(connection, at)) {
+            inputs[input_count++] = at->shared
+                                        ? (struct client_input){.connection = connection,
+                                                                .data = at->call.data,
+                                                                .size = (size_t)at->call.result,
+                                                                .borrowed = true}
+                                        : client_input_kept(connection);
+        }
+    }
+    if (input_count > 0) {
+        client_batch_run(inputs, input_count);
+    }
+}
+
+static const struct transport_owner client_owner = {
+    .room = find_room, .received_many = on_received, .output = next_output, .sent = on_sent};

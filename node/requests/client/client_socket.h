@@ -1,0 +1,21 @@
+/*
+ * Receives a client's requests and sends its replies. Stops reading while too much is outstanding
+ * or unread. One thread: the connection's worker.
+ */
+#ifndef TORC_NODE_REQUESTS_CLIENT_CLIENT_SOCKET_H
+#define TORC_NODE_REQUESTS_CLIENT_CLIENT_SOCKET_H
+
+#include "node/requests/machine/connection.h"
+
+#include <stdbool.h>
+
+struct tunnel;
+
+/* Takes over the socket and its tunnel (NULL = none), and closes them on failure. */
+void connection_open(struct worker *worker, int fd, enum listener_kind kind, struct tunnel *tunnel);
+/* Frees the connection. Requests that have begun finish without it. */
+void connection_close(struct connection *connection);
+/* Ends the wait of a blocking command if CLIENT UNBLOCK has asked for that. False if it has not. */
+bool connection_end_waiting(struct connection *connection);
+
+#endif

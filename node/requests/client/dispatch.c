@@ -1,0 +1,753 @@
+#include "node/requests/client/dispatch.h"
+#include "node/requests/execute/group_search.h"
+#include "node/requests/execute/rewrite.h"
+#include "node/requests/machine/moving_keys.h"
+
+#include "base/error.h"
+#include "base/limits.h"
+#include "node/commands/command_errors.h"
+#include "node/commands/handlers.h"
+#include "node/core/filter.h"
+#include "node/core/peers.h"
+#include "node/core/worker.h"
+#include "node/requests/execute/execute.h"
+#include "node/requests/execute/inner_command.h"
+#include "node/requests/fanout/gather.h"
+#include "node/requests/fanout/large_copy.h"
+#include "node/requests/fanout/large_route.h"
+#include "node/requests/machine/admit.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/blocking.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/forward.h"
+#include "node/requests/machine/keys_by_slot.h"
+#include "node/requests/machine/long_command.h"
+#include "node/requests/machine/named_write.h"
+#include "node/requests/machine/redirect.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/replies/async_reply.h"
+#include "node/requests/replies/large_logs.h"
+#include "node/requests/replies/order.h"
+#include "node/requests/replies/refuse.h"
+#include "node/requests/replies/replies.h"
+#include "node/resp/request_text.h"
+#include "ring/slot.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LEVEL_TOGETHER 1 /* feature level of transactions over several slots */
+
+void dispatch_prepare(struct worker *worker, struct prepared *prepared)
+{
+    const struct node *node = worker->node;
+    prepared->argv = worker->arguments.items + prepared->request.first;
+    prepared->slot = FRAME_NO_SLOT;
+    prepared->named = false;
+    prepared->command = command_find(node->commands, prepared->argv[0]);
+    if (prepared->command == NULL) {
+        return;
+    }
+    if (TORC_UNLIKELY((prepared->command->flags & COMMAND_NAMES_WRITE) != 0)) {
+        named_write_unwrap(node->commands, prepared);
+    }
+    if (prepared->command->subcommands != NULL) {
+        const struct command *resolved =
+            command_resolve(prepared->command, prepared->argv, prepared->request.count);
+        prepared->command = resolved != NULL ? resolved : prepared->command;
+    }
+    size_t first_key = (size_t)prepared->command->first_key; /* never negative */
+    if (first_key > 0 && first_key < prepared->request.count) {
+        struct bytes key = prepared->argv[first_key];
+        prepared->slot = key_groups_slot(worker->groups.now, key);
+        prepared->hash = key_hash(key);
+    }
+}
+
+static bool is_node_wide(enum command_route route)
+{
+    return route != ROUTE_LOCAL && route != ROUTE_SLOT && !route_is_split(route);
+}
+
+/* EVAL and its kin are counted before they turn into a command for a slot. Whoever sees the reply
+ * at the client's node counts a failure. NULL for other commands. */
+static const struct command *rewritten_script(const struct execution *execution)
+{
+    const struct command *sent = execution->sent->command;
+    return execution->is_rewritten && (sent->flags & COMMAND_SCRIPT) != 0 ? sent : NULL;
+}
+
+/* True if the client is to route the command itself. A cluster client cannot know key groups, so
+ * for their keys it is served as on the client port. */
+static bool is_direct(const struct connection *connection, const struct execution *execution)
+{
+    return connection->session.access == ACCESS_DIRECT &&
+           !moving_keys_any_grouped(connection->worker->groups.now, execution->command,
+                                    execution->argv, execution->argc);
+}
+
+/* Creates a request, still without its text. NULL if there is no memory. */
+static struct request *make_empty_request(struct connection *connection,
+                                          const struct execution *execution)
+{
+    struct request *request = request_create(
+        connection->worker, execution->asker != NULL ? execution->asker : &client_asker);
+    if (request != NULL) {
+        request->command = execution->command;
+        request->slot = execution->slot;
+        request->database = execution->database;
+        request->protocol = execution->protocol;
+        request->silent = connection->session.reply_mode != REPLY_ON;
+        request->is_direct = is_direct(connection, execution);
+        request->tracked = execution->tracked;
+        request->rank = execution->rank;
+        request->deferred = execution->deferred;
+        request->writer = session_writer(&connection->session);
+        request->no_touch =
+            atomic_load_explicit(&connection->session.no_touch, memory_order_relaxed);
+        if (execution->write_name != NULL) {
+            request_set_name(request, execution->write_name, execution->write_name_age_ms);
+        }
+        if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
+            large_logs_remember(request, execution->sent);
+            request->script = rewritten_script(execution);
+            request->reroute = execution->asker != NULL ? REROUTE_AFTER_MOVE : REROUTE_NEVER;
+        } else if (TORC_UNLIKELY(execution->routed_by != NULL)) {
+            request->is_routed = execution->routed_by == request->groups;
+        }
+    }
+    return request;
+}
+
+/* Creates a request for a command that cannot be answered now. NULL if there is no memory. */
+static struct request *make_request(struct connection *connection,
+                                    const struct execution *execution)
+{
+    struct request *request = make_empty_request(connection, execution);
+    if (request == NULL) {
+        return NULL;
+    }
+    if (TORC_UNLIKELY(connection->large_request.size > 0 && execution->write_name == NULL &&
+                      !execution->is_rewritten)) {
+        connection_take_request(connection, &request->text);
+    } else if (TORC_UNLIKELY(execution->is_rewritten || connection->large_request.size > 0)) {
+        large_copy_write(connection, request, execution->argc, execution->argv);
+    } else {
+        request_append(&request->text, execution->argc, execution->argv);
+    }
+    return request;
+}
+
+static void refuse_execution(struct connection *connection, const struct execution *execution,
+                             const char *error)
+{
+    refuse_with(connection, execution->command, &connection->worker->chunk.bytes, error);
+}
+
+static void refuse_without_memory(struct connection *connection, const struct execution *execution)
+{
+    refuse_execution(connection, execution, "ERR out of memory");
+}
+
+/* Queues the request that waits for the parts of a command. NULL: it has replied with an error. */
+static struct request *begin_parent(struct connection *connection,
+                                    const struct execution *execution)
+{
+    struct request *request = make_empty_request(connection, execution);
+    if (request == NULL) {
+        refuse_without_memory(connection, execution);
+        return NULL;
+    }
+    request->slot = FRAME_NO_SLOT;
+    large_logs_remember(request, execution->sent);
+    if (execution->asker != NULL) { /* it needs the reply, and may want to know what was asked */
+        request_append(&request->text, execution->argc, execution->argv);
+    }
+    replies_push(connection, request);
+    request_wait(request, WAIT_CHILDREN);
+    return request;
+}
+
+/* The command was executed at once, in that slot or in several. Its reply may wait for replicas. */
+static inline void note_executed(struct connection *connection, const struct execution *execution,
+                                 uint16_t slot)
+{
+    if (connection->worker->chunk.acks.count != 0 && execution->rank != RANK_READ) {
+        order_note_executed(&connection->order,
+                            (struct place){.rank = execution->rank, .slot = slot});
+    }
+}
+
+/* For keys in several slots, each of which has its own part of the command. */
+static void carry_out_by_slot(struct connection *connection, const struct execution *execution)
+{
+    struct gather *gather = gather_execute(connection, execution);
+    if (gather == NULL) {
+        refuse_without_memory(connection, execution);
+    } else if (execution->asker == NULL && gather_reply_at_once(gather, execution)) {
+        note_executed(connection, execution, FRAME_NO_SLOT);
+    } else {
+        struct request *request = begin_parent(connection, execution);
+        request != NULL ? gather_keys(gather, request, execution) : gather_destroy(gather);
+    }
+}
+
+/* Begins a request, because the command was not executed at once. `why`: EXECUTE_ELSEWHERE also
+ * if earlier requests for the slot are waiting. */
+static void begin_request(struct connection *connection, const struct execution *execution,
+                          enum executed why)
+{
+    struct worker *worker = connection->worker;
+    struct reply_writer writer = early_reply_writer(connection);
+    if (why == EXECUTE_ELSEWHERE && is_direct(connection, execution) &&
+        redirect_moved(worker, execution->slot, connection->session.tls, &writer)) {
+        refuse(connection, execution->command, &worker->chunk.bytes);
+        return;
+    }
+    struct request *request = make_request(connection, execution);
+    if (request == NULL) {
+        refuse_without_memory(connection, execution);
+        return;
+    }
+    if (TORC_UNLIKELY(connection->large.intake.bytes > 0)) { /* it has the request now */
+        request->intake = connection->large.intake;
+        connection->large.intake = (struct reservation){0};
+    }
+    replies_push(connection, request);
+    order_note_if_read(connection, request, execution);
+    if (TORC_UNLIKELY(request_is_large(buf_size(&request->text)))) {
+        order_fence(connection,
+                    FRAME_NO_SLOT); /* it leaves in parts: what follows would overtake it */
+    }
+    request_start(request);
+}
+
+/* For INFO clients. */
+static void note_awaited_keys(struct session *session, const struct execution *execution)
+{
+    const struct command *command = execution->command;
+    const unsigned of_group = COMMAND_KEY_STREAMS | COMMAND_WRITE;
+    const size_t first = (size_t)command->first_key;
+    const size_t count = command_moves_value(command)
+                             ? 1
+                             : command_keys_end(command, execution->argv, execution->argc) - first;
+    atomic_store_explicit(&session->awaits_deletion, (command->flags & of_group) == of_group,
+                          memory_order_relaxed);
+    noted_keys_add(&session->awaited_keys, execution->database, execution->argv + first, count);
+}
+
+static void begin_blocking(struct connection *connection, const struct execution *execution,
+                           bool crosses)
+{
+    struct request *request = make_request(connection, execution);
+    if (request == NULL ||
+        blocking_of_client(request, execution->argv, execution->argc) != TORC_OK) {
+        if (request != NULL) {
+            request_destroy(request);
+        }
+        refuse_without_memory(connection, execution);
+        return;
+    }
+    request->crosses = crosses;
+    connection->blocked = request;
+    connection->session.halted = true;
+    replies_push(connection, request);
+    request_start(request);
+    if (connection->blocked != NULL) {
+        note_awaited_keys(&connection->session, execution);
+        atomic_store(&connection->session.blocking, SESSION_BLOCKED);
+        atomic_fetch_add_explicit(&connection->worker->node->blocked_clients, 1,
+                                  memory_order_relaxed);
+    }
+}
+
+static inline bool is_public(const struct command *command)
+{
+    return command != NULL && (command->flags & COMMAND_INTERNAL) == 0;
+}
+
+/* True for an MSET whose last key has no value. */
+static inline bool lacks_value(const struct command *command, size_t argc)
+{
+    return command->route == ROUTE_SPLIT_OK && argc % (size_t)command->key_step != 1;
+}
+
+static inline bool is_lawful(const struct connection *connection, const struct prepared *prepared)
+{
+    const struct command *command = prepared->command;
+    return prepared_is_lawful(prepared) && is_public(command) &&
+           !lacks_value(command, prepared->request.count) &&
+           ((command->flags & COMMAND_LOADING) != 0 || worker_view(connection->worker) != NULL);
+}
+
+static void refuse_unlawful(struct connection *connection, const struct prepared *prepared)
+{
+    const struct command *command = prepared->command;
+    const struct bytes *argv = prepared->argv;
+    const size_t argc = prepared->request.count;
+    struct reply_writer writer = early_reply_writer(connection);
+    /* As in Redis, these two names reveal an HTTP request whose first line did not look like one.
+     */
+    if (bytes_equal_nocase(argv[0], "post") || bytes_equal_nocase(argv[0], "host:")) {
+        refuse_input(connection, request_error_http);
+        return;
+    }
+    if (!is_public(command)) {
+        reply_unknown_command(&writer, argv, argc);
+    } else if (command->handler == NULL && argc >= 2) {
+        reply_unknown_subcommand(&writer, command, argv, argc);
+    } else if (!prepared_is_lawful(prepared) || lacks_value(command, argc)) {
+        reply_wrong_arity(&writer, command);
+    } else {
+        reply_error(&writer, CALL_NOT_JOINED);
+    }
+    refuse(connection, command, &connection->worker->chunk.bytes);
+}
+
+/* True if the request goes to another node without a look at the slot. */
+static inline bool is_forwarded(const struct connection *connection,
+                                const struct execution *execution)
+{
+    return is_for_other_node(connection->worker, execution->command, execution->slot) &&
+           connection->session.access == ACCESS_ANY;
+}
+
+/* True if the client's commands may have keys in several slots. */
+static bool may_cross(const struct connection *connection, const struct execution *execution)
+{
+    return (connection->session.access == ACCESS_ANY ||
+            moving_keys_excuse_crossing(connection->worker->groups.now, execution->command,
+                                        execution->argv, execution->argc)) &&
+           node_feature_level(connection->worker->node) >= LEVEL_TOGETHER;
+}
+
+/* True if it waits for what comes behind the last entry of a stream: which one that is has to be
+ * known before it waits anywhere. See transactions/stream_waits.h. */
+static bool waits_behind_last(const struct execution *execution)
+{
+    const struct command *command = execution->command;
+    const bool reads =
+        (command->flags & (COMMAND_KEY_STREAMS | COMMAND_WRITE)) == COMMAND_KEY_STREAMS;
+    const size_t keys_end = command_keys_end(command, execution->argv, execution->argc);
+    for (size_t i = keys_end; reads && i < execution->argc; i++) {
+        if (bytes_equal(execution->argv[i], BYTES_LITERAL("$"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void wait_for_keys(struct connection *connection, const struct execution *execution)
+{
+    static_assert(WAITED_KEYS_MAX == 100000, "the error names it");
+    const struct command *command = execution->command;
+    const size_t keys =
+        command_keys_end(command, execution->argv, execution->argc) - (size_t)command->first_key;
+    const bool too_long = execution->argc > REQUEST_ARGUMENTS_LEVEL_0;
+    const bool crosses =
+        !too_long && !keys_in_one_slot(connection->worker->groups.now, command, execution->argv,
+                                       execution->argc, execution->slot);
+    if (crosses && !may_cross(connection, execution)) {
+        refuse_execution(connection, execution, CROSSSLOT_ERROR);
+    } else if (too_long || (crosses && keys > WAITED_KEYS_MAX)) {
+        refuse_execution(
+            connection, execution,
+            "ERR a blocking command may have 1048576 arguments, and 100000 keys if they "
+            "are in several slots");
+    } else {
+        begin_blocking(connection, execution, crosses || waits_behind_last(execution));
+    }
+}
+
+/* True if a command for all nodes means this one alone. So it is on the direct port; and on the
+ * client port for DBSIZE, once a client has asked for CLUSTER NODES: `redis-cli --cluster` then
+ * asks each of them, and adds up. */
+static bool means_this_node(const struct session *session, const struct execution *execution)
+{
+    return (session->access == ACCESS_DIRECT && !execution->is_rewritten) ||
+           (session->counts_nodes && execution->command->route == ROUTE_ALL_SUM);
+}
+
+/* True if the reply repeats a large argument, which would stall the worker. A subscriber's PING has
+ * another reply, and a helper knows no subscriptions. */
+static bool echoes_much(const struct connection *connection, const struct execution *execution)
+{
+    return (execution->command->flags & COMMAND_ECHOES) != 0 &&
+           connection->large_request.size > 0 && !session_is_subscribed(&connection->session) &&
+           connection->worker->has_lease;
+}
+
+/* Leaves a request with very many arguments to a helper. Takes `rewrite` over; it may be NULL. */
+static void carry_out_large(struct connection *connection, const struct execution *execution,
+                            struct rewrite *rewrite)
+{
+    struct request *request = make_empty_request(connection, execution);
+    if (request == NULL || !large_route_begin(connection, request, rewrite)) {
+        if (request != NULL) {
+            request_destroy(request);
+        }
+        if (rewrite != NULL) {
+            rewrite->release(rewrite);
+        }
+        refuse_without_memory(connection, execution);
+    }
+}
+
+/* True if a look at each key would stall the worker. */
+static bool has_many_keys(const struct connection *connection, const struct execution *execution)
+{
+    return TORC_UNLIKELY(connection->large_request.size > 0) && !execution->is_rewritten &&
+           execution->write_name == NULL &&
+           large_route_is_due(
+               connection->worker,
+               command_keys_end(execution->command, execution->argv, execution->argc));
+}
+
+static void carry_out_rewrite(struct connection *connection, const struct execution *execution,
+                              struct rewrite *rewrite);
+static void carry_out_together(struct connection *connection, const struct execution *execution);
+
+/* Carries out a command without keys at this node. */
+static void carry_out_here(struct connection *connection, struct execution *execution)
+{
+    union call_sequel sequel = {NULL};
+    const enum call_outcome outcome =
+        echoes_much(connection, execution)
+            ? CALL_TAKES_LONG
+            : execute_for_client(connection->worker, execution, &sequel);
+    if (outcome == CALL_TAKES_LONG) {
+        execution->slot = FRAME_NO_SLOT;
+        begin_request(connection, execution, EXECUTE_BY_HELPER);
+    } else if (outcome == CALL_REPLIES_LATER) {
+        async_reply_push(connection, sequel.request);
+    } else if (outcome == CALL_REWRITTEN) {
+        carry_out_rewrite(connection, execution, sequel.rewrite);
+    }
+}
+
+static void carry_out_on_all_keys(struct connection *connection, const struct execution *execution)
+{
+    struct rewrite *in_group = group_search_rewrite(connection->worker, execution);
+    if (in_group == NULL) {
+        struct request *request = begin_parent(connection, execution);
+        if (request != NULL) {
+            gather_nodes(request, execution, NULL);
+        }
+        return;
+    }
+    command_stats_called(&connection->worker->command_stats, execution->command);
+    carry_out_rewrite(connection, execution, in_group);
+}
+
+/* Handles what is long from the start, WAIT, and the commands that wait for values. */
+static void carry_out_blocking(struct connection *connection, struct execution *execution)
+{
+    if ((execution->command->flags & COMMAND_LONG) != 0) {
+        execution->slot = FRAME_NO_SLOT;
+        begin_request(connection, execution, EXECUTE_BY_HELPER);
+    } else if (execution->command->route == ROUTE_LOCAL) {
+        carry_out_here(connection, execution);
+    } else {
+        wait_for_keys(connection, execution);
+    }
+}
+
+/* This is always inlined, so that the common commands need no call for it. */
+static inline __attribute__((always_inline)) void carry_out(struct connection *connection,
+                                                            struct execution *execution)
+{
+    struct worker *worker = connection->worker;
+    enum command_route route = execution->command->route;
+    const unsigned flags = execution->command->flags;
+    if (TORC_UNLIKELY((flags & (COMMAND_BLOCKING | COMMAND_LONG | COMMAND_KEY_PATTERNS)) != 0)) {
+        if ((flags & COMMAND_KEY_PATTERNS) == 0) {
+            carry_out_blocking(connection, execution);
+            return;
+        }
+        if (command_leaves_slot(flags, worker->groups.now)) {
+            carry_out_together(connection, execution);
+            return;
+        }
+    }
+    if (route == ROUTE_LOCAL ||
+        (is_node_wide(route) && means_this_node(&connection->session, execution))) {
+        carry_out_here(connection, execution);
+        return;
+    }
+    if (is_node_wide(route) && worker_view(worker) == NULL) { /* it knows no other nodes yet */
+        execution->is_rewritten ? refuse_execution(connection, execution, CALL_NOT_JOINED)
+                                : carry_out_here(connection, execution);
+        return;
+    }
+    if (is_node_wide(route)) {
+        carry_out_on_all_keys(connection, execution);
+        return;
+    }
+    bool single_key = execution->command->last_key == execution->command->first_key;
+    if (!single_key && has_many_keys(connection, execution)) {
+        carry_out_large(connection, execution, NULL);
+        return;
+    }
+    if (!single_key && (route_is_split(route) || route == ROUTE_SLOT) &&
+        !keys_in_one_slot(connection->worker->groups.now, execution->command, execution->argv,
+                          execution->argc, execution->slot)) {
+        if (route_is_split(route) && connection->session.access == ACCESS_ANY &&
+            execution->write_name == NULL) {
+            carry_out_by_slot(connection, execution);
+        } else {
+            carry_out_together(connection, execution);
+        }
+        return;
+    }
+    enum executed executed = EXECUTE_ELSEWHERE;
+    if (execution->asker == NULL && !execution->deferred && !is_forwarded(connection, execution)) {
+        executed = execute_at_once(worker, execution, connection->first == NULL);
+    }
+    if (executed != EXECUTED) {
+        begin_request(connection, execution, executed);
+    } else {
+        note_executed(connection, execution, execution->slot);
+    }
+}
+
+/* The asker of what a command is rewritten to. While keys move, a fence needs one: it may use keys
+ * that it does not name, so its reply must be seen before the client gets it. See moving_keys.h. */
+static const struct asker *asker_for(const struct connection *connection,
+                                     const struct execution *execution, const struct asker *wanted)
+{
+    return wanted == NULL && execution->rank == RANK_FENCE && connection->worker->groups.is_changing
+               ? &client_asker
+               : wanted;
+}
+
+/* Carries out a command that has turned out to be a fence. */
+static void carry_out_first(struct connection *connection, struct execution *execution)
+{
+    carry_out(connection, execution);
+    order_fence(connection, FRAME_NO_SLOT);
+}
+
+/* Carries out a command whose keys are in several slots. The node that leads the slot of the first
+ * one sees to it: see transactions/coordinator.h. */
+static void carry_out_together(struct connection *connection, const struct execution *execution)
+{
+    struct worker *worker = connection->worker;
+    const struct command *command = execution->command;
+    if (!may_cross(connection, execution)) {
+        refuse_execution(connection, execution, CROSSSLOT_ERROR);
+        return;
+    }
+    struct bytes *argv = malloc((execution->argc + 2) * sizeof(*argv));
+    if (argv == NULL) {
+        refuse_without_memory(connection, execution);
+        return;
+    }
+    argv[0] = together_name(command);
+    argv[1] = execution->argv[command->first_key];
+    memcpy(argv + 2, execution->argv, execution->argc * sizeof(*argv));
+    struct execution next = *execution;
+    next.command = command_find(worker->node->commands, argv[0]);
+    next.argv = argv;
+    next.argc = execution->argc + 2;
+    next.asker = asker_for(connection, execution, execution->asker);
+    next.is_rewritten = true;
+    carry_out_first(connection, &next);
+    free(argv);
+}
+
+/* Carries out what a handler wants instead of its command. */
+static void carry_out_rewrite(struct connection *connection, const struct execution *execution,
+                              struct rewrite *rewrite)
+{
+    struct execution next = *execution;
+    next.command = rewrite->command;
+    next.argv = rewrite->argv;
+    next.argc = rewrite->argc;
+    next.asker = (next.command->flags & COMMAND_BATCH) != 0
+                     ? asker_for(connection, execution, rewrite->asker)
+                     : rewrite->asker;
+    next.is_rewritten = true;
+    if (TORC_UNLIKELY(rewrite->complete != NULL)) {
+        carry_out_large(connection, &next, rewrite);
+        return;
+    }
+    if (next.command->first_key > 0) {
+        next.slot =
+            key_groups_slot(connection->worker->groups.now, next.argv[next.command->first_key]);
+        next.hash = key_hash(next.argv[next.command->first_key]);
+    }
+    if (rewrite->any_slot) {
+        carry_out_together(connection, &next);
+    } else if (next.asker != NULL) {
+        carry_out_first(connection, &next);
+    } else {
+        const struct buf *replies = &connection->worker->chunk.bytes;
+        const size_t before = buf_size(replies);
+        carry_out(connection, &next);
+        if (buf_size(replies) > before && buf_head(replies)[before] == '-' &&
+            rewritten_script(&next) != NULL) {
+            command_stats_failed(&connection->worker->command_stats, rewritten_script(&next));
+        }
+    }
+    large_copy_finish(connection, rewrite);
+}
+
+/* The first attempt of a repeated write may have been made before its key moved to or from a key
+ * group. Only the former slot knows, so the write goes there first. False: the key has not moved.
+ */
+static bool carry_out_by_detour(struct connection *connection, struct execution *execution)
+{
+    const size_t count =
+        key_groups_former_slots(connection->worker->groups.now,
+                                execution->argv[execution->command->first_key], &execution->slot);
+    if (count == 0) {
+        return false;
+    }
+    if (count > 1 || connection->large_request.size > 0) {
+        refuse_execution(
+            connection, execution,
+            "UNCERTAIN the key has changed its key group since the write was first sent");
+        return true;
+    }
+    struct request *request = make_request(connection, execution);
+    if (request == NULL) {
+        refuse_without_memory(connection, execution);
+        return true;
+    }
+    request->reroute = REROUTE_AT_ONCE;
+    request->is_routed = false;
+    replies_push(connection, request);
+    order_fence(connection, FRAME_NO_SLOT);
+    request_start(request);
+    return true;
+}
+
+/* `plain`: the session has no modes. */
+static inline __attribute__((always_inline)) void carry_out_lawful(struct connection *connection,
+                                                                   const struct prepared *prepared,
+                                                                   struct execution *execution,
+                                                                   bool plain)
+{
+    struct session *session = &connection->session;
+    struct write_name write_name;
+    if (TORC_UNLIKELY(!plain)) {
+        execution->database = atomic_load_explicit(&session->database, memory_order_relaxed);
+    }
+    if (TORC_UNLIKELY(prepared->named)) {
+        named_write_read(prepared, &write_name, &execution->write_name_age_ms);
+        execution->write_name = &write_name;
+    }
+    atomic_store_explicit(&session->last_command, prepared->command, memory_order_relaxed);
+    if (TORC_LIKELY(!prepared->named) || execution->write_name_age_ms == 0 ||
+        !carry_out_by_detour(connection, execution)) {
+        carry_out(connection, execution);
+    }
+    execution->write_name = NULL;
+}
+
+void dispatch_late(struct connection *connection, const struct prepared *prepared)
+{
+    struct execution execution = {.command = prepared->command,
+                                  .argv = prepared->argv,
+                                  .argc = prepared->request.count,
+                                  .sent = prepared,
+                                  .slot = FRAME_NO_SLOT,
+                                  .session = &connection->session,
+                                  .protocol = connection->session.protocol,
+                                  .answer = &connection->worker->chunk,
+                                  .rank = RANK_FENCE};
+    execution.answer->count++;
+    carry_out_lawful(connection, prepared, &execution, false);
+}
+
+/* A filter has answered the request with an early reply, or replaces it. */
+static void take_filtered(struct connection *connection, const struct execution *execution,
+                          bool is_error, struct rewrite *rewrite)
+{
+    struct worker *worker = connection->worker;
+    if (is_error && rewrite == NULL) {
+        refuse(connection, execution->command, &worker->chunk.bytes);
+        return;
+    }
+    take_early_reply(worker, &worker->chunk.bytes);
+    if (rewrite != NULL) {
+        carry_out_rewrite(connection, execution, rewrite);
+    }
+}
+
+/* True if the reply at that offset confirms a subscription, or its end. It is a push, which CLIENT
+ * REPLY does not silence. */
+static bool is_confirmation(const struct command *command, const struct buf *replies, size_t at)
+{
+    return order_is_subscription(command) && buf_size(replies) > at &&
+           (buf_head(replies)[at] == '*' || buf_head(replies)[at] == '>');
+}
+
+bool dispatch(struct connection *connection, const struct prepared *prepared)
+{
+    struct place place;
+    const enum turn turn = order_turn(connection, prepared, &place);
+    if (TORC_UNLIKELY(turn == TURN_STALLED)) {
+        return false;
+    }
+    struct answer *chunk = &connection->worker->chunk;
+    struct session *session = &connection->session;
+    struct execution execution = {.command = prepared->command,
+                                  .argv = prepared->argv,
+                                  .argc = prepared->request.count,
+                                  .slot = prepared->slot,
+                                  .hash = prepared->hash,
+                                  .routed_by = connection->worker->groups.steady,
+                                  .session = session,
+                                  .protocol = session->protocol,
+                                  .answer = chunk,
+                                  .sent = prepared,
+                                  .rank = place.rank,
+                                  .deferred = turn == TURN_DEFERRED};
+    const bool plain = atomic_load_explicit(&session->modes, memory_order_relaxed) == 0;
+    enum filtered filtered = FILTER_PASS;
+    struct rewrite *rewrite = NULL;
+    bool is_error = false;
+    if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REQUEST,
+                        prepared->request.consumed)) {
+        large_logs_add_request(connection, prepared);
+    }
+    if (TORC_UNLIKELY(!plain)) { /* a filter may seal the chunk */
+        struct reply_writer answer = early_reply_writer(connection);
+        filtered =
+            filters_before(connection->worker->node, connection, prepared, &answer, &rewrite);
+        is_error = answer.errors > 0;
+        execution.tracked = filtered == FILTER_NOTE_READS;
+    }
+    const size_t before = buf_size(&chunk->bytes);
+    const struct request *last = connection->last;
+    if (session->reply_mode == REPLY_SKIP_NEXT) {
+        session->reply_mode = REPLY_SKIP_THIS;
+    }
+    chunk->count++;
+    if (TORC_UNLIKELY(filtered >= FILTER_ANSWERED)) {
+        take_filtered(connection, &execution, is_error, rewrite);
+    } else if (TORC_UNLIKELY(!is_lawful(connection, prepared))) {
+        refuse_unlawful(connection, prepared);
+    } else {
+        carry_out_lawful(connection, prepared, &execution, plain);
+    }
+    if (TORC_UNLIKELY(place.rank == RANK_FENCE)) {
+        order_fence(connection, place.slot);
+    }
+    if (TORC_UNLIKELY(session->reply_mode != REPLY_ON)) {
+        if (connection->last == last && buf_size(&chunk->bytes) >= before &&
+            !is_confirmation(prepared->command, &chunk->bytes, before)) {
+            chunk->bytes.end = chunk->bytes.start + before;
+            chunk->count--;
+        }
+        if (session->reply_mode == REPLY_SKIP_THIS) {
+            session->reply_mode = REPLY_ON;
+        }
+    }
+    if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY, buf_size(&chunk->bytes))) {
+        large_logs_add_reply(connection, prepared, before);
+    }
+    return true;
+}

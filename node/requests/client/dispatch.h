@@ -1,0 +1,24 @@
+/*
+ * Decides what happens to a client's request: it is refused, executed here, sent to the slot's
+ * leader, answered with MOVED, or split over several nodes.
+ */
+#ifndef TORC_NODE_REQUESTS_CLIENT_DISPATCH_H
+#define TORC_NODE_REQUESTS_CLIENT_DISPATCH_H
+
+#include "node/requests/machine/prepared.h"
+
+#include <stdbool.h>
+
+struct connection;
+struct worker;
+
+/* Finds the command and the slot. */
+void dispatch_prepare(struct worker *worker, struct prepared *prepared);
+/* Executes or forwards the request. Replies go to the worker's chunk or to the connection's
+ * queue. False: its turn has not come (order.h), and nothing was done. */
+bool dispatch(struct connection *connection, const struct prepared *prepared);
+/* The same for a command without keys that a transaction has queued: see late_commands.h. It has
+ * passed the filters then, and its turn is that of the EXEC. */
+void dispatch_late(struct connection *connection, const struct prepared *prepared);
+
+#endif

@@ -1,0 +1,55 @@
+/*
+ * The commands of a transaction that are carried out once it has committed, as if the client had
+ * sent them one by one. The reply to EXEC stays first in the client's queue meanwhile, so nothing
+ * leaves. Their replies queue behind it, and are moved into it. One thread: the client's worker.
+ * The numbers of receivers of its messages are put in as well, which only this node learns.
+ *
+ * A list has two RESP elements for each command: its index in the reply, and its arguments.
+ */
+#ifndef TORC_NODE_REQUESTS_CLIENT_LATE_COMMANDS_H
+#define TORC_NODE_REQUESTS_CLIENT_LATE_COMMANDS_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct argument_list;
+struct call;
+struct connection;
+struct request;
+struct session;
+
+/* A PUBLISH or SPUBLISH among the commands that were executed in the transaction. */
+struct late_count {
+    size_t index;          /* in the reply */
+    uint64_t channel_hash; /* key_hash */
+    bool is_shard;
+    bool is_known;
+    size_t receivers;
+};
+
+void late_list_add(struct buf *list, size_t index, const struct bytes *argv, size_t argc);
+/* True if the first command of the list has that index. */
+bool late_list_next_is(const struct buf *list, size_t index);
+/* Consumes the first command of the list; `out` borrows from its memory. False without memory. */
+bool late_list_take(struct buf *list, struct argument_list *out) TORC_MUST_USE;
+
+/* At EXEC: moves the list and an array of late_count to the session. False without memory. */
+bool late_commands_keep(struct session *session, struct buf *list,
+                        struct buf *counts) TORC_MUST_USE;
+void late_commands_drop(struct session *session);
+/* Before the EXEC is delivered. Its reply is an array, with any element for each late command. */
+void late_commands_begin(struct request *exec);
+/* The counts that the reply to the request waits for, in order; none for most requests. */
+struct late_count *late_counts_of(const struct request *request, size_t *count);
+/* True if the next one can be carried out, or the reply be completed. */
+bool late_commands_are_due(const struct connection *connection);
+/* In the client's turn, if they are due. Goes on until one has to wait. */
+void late_commands_go_on(struct connection *connection);
+/* True if the command is part of a transaction, late or not, or of a script. */
+bool call_is_nested(const struct call *call);
+
+#endif

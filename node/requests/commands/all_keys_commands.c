@@ -1,0 +1,335 @@
+/*
+ * This node's part of the commands that concern all keys. Slots are locked one at a time, so that
+ * no client waits for the whole command. Each slot itself says whether this node serves it.
+ */
+#include "node/commands/common.h"
+#include "node/commands/handlers.h"
+#include "node/core/listener.h"
+#include "node/core/node.h"
+#include "node/replicas/publish.h"
+#include "node/replicas/snapshot.h"
+#include "node/requests/execute/min_replicas.h"
+#include "node/requests/execute/slot_visit.h"
+#include "node/resp/glob.h"
+#include "node/resp/number.h"
+#include "node/store/databases.h"
+#include "ring/slot.h"
+
+#include <sys/random.h>
+
+#define KEYS_BATCH 1000 /* keys visited while holding a slot's lock: some tens of microseconds */
+#define RANDOM_LIVE_TRIES_MAX 64 /* random draws from a slot that may all find expired keys */
+
+static struct slot *call_slots(const struct call *call)
+{
+    return worker_node(call->worker)->slots;
+}
+
+/* Adds the number of the slot's keys in the client's database, with expired ones that are not
+ * deleted yet. */
+static bool slot_count(struct slot_visit *visit, struct slot *slot, size_t *count)
+{
+    if (!slot_visit_read(visit, slot, visit->call->database)) {
+        return false;
+    }
+    *count += visit->keys.count;
+    slot_visit_end(visit, slot);
+    return true;
+}
+
+void dbsize_command(struct call *call)
+{
+    struct slot *slots = call_slots(call);
+    struct slot_visit visit = {.call = call};
+    size_t count = 0;
+    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
+        if (!slot_count(&visit, &slots[i], &count)) {
+            return;
+        }
+    }
+    reply_integer(call->reply, (int64_t)count);
+}
+
+struct keys_search {
+    struct bytes pattern;
+    uint64_t now_ms; /* of the present slot */
+    size_t found;
+    bool all;
+    struct reply_writer writer;
+};
+
+static void keys_visit(void *context, const struct viewed_key *key)
+{
+    struct keys_search *search = context;
+    if (!object_expired_at(key->expire_at_ms, search->now_ms) &&
+        (search->all || glob_match(search->pattern, key->name, false))) {
+        reply_bulk(&search->writer, key->name);
+        search->found++;
+    }
+}
+
+static bool keys_of_slot(struct slot_visit *visit, struct keys_search *search, struct slot *slot)
+{
+    uint64_t place = 0;
+    do {
+        if (!slot_visit_read(visit, slot, visit->call->database)) {
+            return false;
+        }
+        search->now_ms = visit->now_ms;
+        /* Each batch pays for the whole journal, if the view has to undo one. */
+        place = key_view_scan(&visit->keys, place, KEYS_BATCH + visit->keys.capacity, keys_visit,
+                              search);
+        slot_visit_end(visit, slot);
+    } while (place != 0);
+    return true;
+}
+
+/* Frees what it has found. */
+static void reply_keys(struct call *call, struct keys_search *search)
+{
+    struct buf *found = search->writer.out;
+    if (found->failed) {
+        call_reply_no_memory(call);
+    } else {
+        reply_array(call->reply, search->found);
+        buf_append(call->reply->out, buf_head(found), buf_size(found));
+    }
+    buf_deinit(found);
+}
+
+void keys_command(struct call *call)
+{
+    if (call->may_defer && call_defer(call, node_key_count(worker_node(call->worker)))) {
+        return;
+    }
+    struct slot *slots = call_slots(call);
+    struct buf found = {0};
+    struct keys_search search = {.pattern = call->argv[1],
+                                 .all = bytes_equal(call->argv[1], BYTES_LITERAL("*")),
+                                 .writer = {.out = &found, .protocol = call->reply->protocol}};
+    struct slot_visit visit = {.call = call};
+    bool complete = true;
+    for (uint32_t i = 0; i < SLOT_COUNT && complete; i++) {
+        complete = keys_of_slot(&visit, &search, &slots[i]);
+    }
+    if (!complete) {
+        buf_deinit(&found);
+        return;
+    }
+    reply_keys(call, &search);
+}
+
+/* torc.keysslot key pattern: as KEYS, but only in the slot of the key. */
+void torc_keysslot_command(struct call *call)
+{
+    if (call->must_wait != NULL) { /* a transaction has the slot, and may change any key */
+        *call->must_wait = true;
+        return;
+    }
+    if (call_defer(call, keyspace_count(call->keys))) {
+        return;
+    }
+    struct buf found = {0};
+    struct keys_search search = {.pattern = call->argv[2],
+                                 .now_ms = call->now_ms,
+                                 .writer = {.out = &found, .protocol = call->reply->protocol}};
+    struct key_view keys;
+    key_view_init(&keys, call->keys);
+    uint64_t place = 0;
+    do {
+        place = key_view_scan(&keys, place, KEYS_BATCH, keys_visit, &search);
+    } while (place != 0);
+    reply_keys(call, &search);
+}
+
+/* Chooses a slot, weighted by its number of keys, so that all keys are equally likely. NULL if
+ * there are no keys. False: an error was replied. */
+static bool choose_slot(struct slot_visit *visit, struct slot *slots, struct prng *prng,
+                        struct slot **chosen)
+{
+    size_t total = 0;
+    *chosen = NULL;
+    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
+        const size_t before = total;
+        if (!slot_count(visit, &slots[i], &total)) {
+            return false;
+        }
+        if (total > before && prng_below(prng, total) < total - before) {
+            *chosen = &slots[i];
+        }
+    }
+    return true;
+}
+
+/* Replies with a random live key of the slot, or an error. False if it found none. */
+static bool random_of_slot(struct slot_visit *visit, struct slot *slot, struct prng *prng)
+{
+    struct call *call = visit->call;
+    bool found = false;
+    if (!slot_visit_read(visit, slot, call->database)) {
+        return true;
+    }
+    for (int i = 0; !found && i < RANDOM_LIVE_TRIES_MAX && visit->keys.count > 0; i++) {
+        const struct viewed_key key = key_view_random(&visit->keys, prng);
+        found = !object_expired_at(key.expire_at_ms, visit->now_ms);
+        if (found) {
+            reply_bulk(call->reply, key.name);
+        }
+    }
+    slot_visit_end(visit, slot);
+    return found;
+}
+
+void randomkey_command(struct call *call)
+{
+    struct slot *slots = call_slots(call);
+    uint64_t seed = call->now_ms;
+    if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed)) {
+        seed ^= (uintptr_t)call; /* cannot happen for so few bytes; any key would be right anyway */
+    }
+    struct prng prng;
+    prng_init(&prng, seed);
+    struct slot_visit visit = {.call = call};
+    struct slot *slot;
+    if (!choose_slot(&visit, slots, &prng, &slot)) {
+        return;
+    }
+    if (slot == NULL) {
+        reply_null(call->reply);
+        return;
+    }
+    /* If it finds only expired keys, it tries the next slots. */
+    uint32_t first = (uint32_t)(slot - slots);
+    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
+        if (random_of_slot(&visit, &slots[(first + i) % SLOT_COUNT], &prng)) {
+            return;
+        }
+    }
+    reply_null(call->reply);
+}
+
+/* In all databases, or only in that of the client. */
+static bool flush_slot(struct slot_visit *visit, struct slot *slot, uint32_t index, bool all)
+{
+    struct call *call = visit->call;
+    char text[NUMBER_INT64_SIZE];
+    const struct bytes effect[] = {BYTES_LITERAL("torc.flushslot"),
+                                   {text, format_uint64(text, index)}};
+    if (!slot_visit_lock(visit, slot)) {
+        return false;
+    }
+    if (snapshot_is_on(worker_node(call->worker))) {
+        snapshot_before_changes(call->worker, slot);
+    }
+    const bool is_long = slot->snapshot != NULL; /* the keys are saved first */
+    if (is_long) {
+        slot_is_long(slot);
+        node_count_task(worker_node(call->worker), slot, 1);
+    }
+    for (struct keyspace *keys = slot_keys(slot); slot_serves(slot) && keys != NULL;
+         keys = keyspace_next(keys)) {
+        if (keyspace_count(keys) > 0 && (all || keyspace_number(keys) == call->database)) {
+            keyspace_discard(keys);
+            call->keys = keys;
+            slot_replicate(call, slot, 2, effect);
+        }
+    }
+    call->keys = NULL;
+    if (slot_serves(slot) && slot_is_listened(worker_node(call->worker), slot)) {
+        listeners_flushed(worker_node(call->worker), slot, call->worker);
+    }
+    if (is_long) {
+        node_count_task(worker_node(call->worker), slot, -1);
+    }
+    is_long ? slot_unlock_long(slot) : slot_unlock(slot);
+    return true;
+}
+
+/* What a flush does at each node if it is part of a transaction: it replies with a key of each
+ * slot that has to be emptied. See transactions/all_nodes.h. */
+static void list_filled_slots(struct call *call, bool all)
+{
+    struct slot_visit visit = {.call = call};
+    struct buf list = {0};
+    struct reply_writer writer = {.out = &list, .protocol = call->reply->protocol};
+    size_t count = 0;
+    for (uint16_t i = 0; i < SLOT_COUNT; i++) {
+        struct slot *slot = &call_slots(call)[i];
+        if (!slot_visit_lock(&visit, slot)) {
+            buf_deinit(&list);
+            return;
+        }
+        const struct keyspace *keys = keyspace_find_in(slot_keys(slot), call->database);
+        const size_t held = all            ? databases_count(slot_keys(slot))
+                            : keys == NULL ? 0
+                                           : keyspace_count(keys);
+        /* The keys that another transaction has deleted may come back. */
+        if (visit.is_own && (held > 0 || !slot_serves(slot))) {
+            char key[SLOT_KEY_SIZE];
+            slot_make_key(i, key);
+            reply_bulk(&writer, (struct bytes){key, sizeof(key)});
+            count++;
+        }
+        slot_unlock(slot);
+    }
+    if (list.failed) {
+        call_reply_no_memory(call);
+    } else {
+        reply_array(call->reply, count);
+        buf_append(call->reply->out, buf_head(&list), buf_size(&list));
+    }
+    buf_deinit(&list);
+}
+
+/* ASYNC and SYNC do the same: memory is freed in the background. */
+static void flush(struct call *call, bool all)
+{
+    if (call->argc > 2 || (call->argc == 2 && !call_argument_is(call, 1, "async") &&
+                           !call_argument_is(call, 1, "sync"))) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    if (call->transaction != NULL) {
+        list_filled_slots(call, all);
+        return;
+    }
+    if (node_lacks_replicas(worker_node(call->worker))) {
+        reply_error(call->reply, "%s", no_replicas_error(worker_node(call->worker)));
+        return;
+    }
+    /* If it were deferred halfway, it would empty some slots twice. But a node of feature level 0
+     * sends the client's next write at once, which would overtake a helper. */
+    if (node_feature_level(worker_node(call->worker)) >= 1 && call_defer(call, UINT64_MAX)) {
+        return;
+    }
+    struct slot *slots = call_slots(call);
+    struct slot_visit visit = {.call = call};
+    bool complete = true;
+    for (uint32_t i = 0; i < SLOT_COUNT && complete; i++) {
+        complete = flush_slot(&visit, &slots[i], i, all);
+    }
+    listeners_flushed_all(worker_node(call->worker), call->worker);
+    if (complete) {
+        reply_ok(call->reply);
+    }
+}
+
+void flushall_command(struct call *call)
+{
+    flush(call, true);
+}
+
+void flushdb_command(struct call *call)
+{
+    flush(call, false);
+}
+
+void torc_flushslot_command(struct call *call)
+{
+    if (!call->applying || call->keys == NULL) {
+        reply_error(call->reply, "ERR torc.flushslot is an effect, for replicas to apply");
+        return;
+    }
+    keyspace_discard(call->keys);
+    reply_ok(call->reply);
+}

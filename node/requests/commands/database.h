@@ -1,0 +1,24 @@
+/*
+ * Numbers of databases in commands: SELECT, MOVE, COPY and SWAPDB. Clients of the direct port know
+ * one database, as in Redis Cluster.
+ */
+#ifndef TORC_NODE_REQUESTS_COMMANDS_DATABASE_H
+#define TORC_NODE_REQUESTS_COMMANDS_DATABASE_H
+
+#include "base/attributes.h"
+#include "node/commands/call.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* True if the client knows only database 0. */
+bool database_is_only(const struct call *call);
+/* Reads the number of a database from an argument. `refusal`: what is replied on the direct port to
+ * every other number than 0. False after an error reply. */
+bool database_read(struct call *call, size_t index, const char *refusal,
+                   unsigned *out) TORC_MUST_USE;
+/* Has the rest of the call, which has a slot, work in another database. False after it has replied
+ * that there is no memory. Go back with call->keys. */
+bool database_enter(struct call *call, unsigned database) TORC_MUST_USE;
+
+#endif

@@ -1,0 +1,58 @@
+/* Which acknowledgements the reply of a call waits for. For execute.c; slot lock held. */
+#ifndef TORC_NODE_REQUESTS_EXECUTE_CALL_ACKS_H
+#define TORC_NODE_REQUESTS_EXECUTE_CALL_ACKS_H
+
+#include "node/commands/call.h"
+#include "node/commands/command.h"
+#include "node/core/worker.h"
+#include "node/replicas/publish.h"
+#include "node/requests/execute/command_to_execute.h"
+
+/* Commands that may use other keys than those which their row names. */
+#define OTHER_KEYS (COMMAND_ANY_KEY | COMMAND_BATCH | COMMAND_KEY_PATTERNS | COMMAND_INTERNAL)
+
+static inline bool names_one_key(const struct command *command)
+{
+    return command->first_key == command->last_key;
+}
+
+/* For struct effects. */
+static inline uint64_t hash_of_only_key(const struct execution *execution)
+{
+    const struct command *command = execution->command;
+    return (command->flags & (OTHER_KEYS | COMMAND_KEY_STORE)) == 0 && names_one_key(command)
+               ? execution->hash
+               : 0;
+}
+
+static inline void collect_acks_of_keys(const struct slot *slot, const struct call *call,
+                                        struct ack_set *acks)
+{
+    const struct command *command = call->command;
+    const size_t end = command_keys_end(command, call->argv, call->argc);
+    for (size_t i = (size_t)command->first_key; i < end; i = command_key_next(command, i)) {
+        slot_collect_key_acks(call->worker, slot, key_hash(call->argv[i]), acks);
+    }
+}
+
+/* A read rests on the last writes of its keys, all else on all that the members were sent. So does
+ * a read in a pause, which may take a key for expired without deleting it. */
+static inline __attribute__((always_inline)) void
+call_collect_acks(const struct slot *slot, const struct execution *execution,
+                  const struct call *call)
+{
+    const unsigned flags = execution->command->flags;
+    struct ack_set *acks = &execution->answer->acks;
+    if (call->changes > 0 || (flags & (COMMAND_READONLY | OTHER_KEYS)) != COMMAND_READONLY ||
+        TORC_UNLIKELY(call->paused || execution->write_name != NULL)) {
+        const bool needs_all = TORC_LIKELY(call->worker->node->config.acks != ACKS_PRIMARY) ||
+                               (flags & COMMAND_ALL_ACKS) != 0;
+        needs_all ? slot_collect_all_acks(slot, acks) : slot_collect_acks(call->worker, slot, acks);
+    } else if (names_one_key(execution->command)) {
+        slot_collect_key_acks(call->worker, slot, execution->hash, acks);
+    } else if (!slot_is_acknowledged(slot)) {
+        collect_acks_of_keys(slot, call, acks);
+    }
+}
+
+#endif

@@ -1,0 +1,52 @@
+/* Counts what has become of a call, for INFO. The thread that has executed it. */
+#ifndef TORC_NODE_REQUESTS_EXECUTE_CALL_COUNTS_H
+#define TORC_NODE_REQUESTS_EXECUTE_CALL_COUNTS_H
+
+#include "node/commands/call.h"
+#include "node/core/worker.h"
+#include "node/requests/execute/outcome.h"
+
+static inline void count_failure(struct worker *worker, const struct call *call, size_t before)
+{
+    worker_count_errors(worker, call_reply_from(call, before), call->reply->errors);
+    command_stats_failed(&worker->command_stats, call->command);
+}
+
+/* What became of keys. */
+static inline __attribute__((always_inline)) void count_keys(struct worker *worker,
+                                                             const struct call *call)
+{
+    struct worker_stats *stats = &worker->stats;
+    if (call->hits != 0) {
+        stat_add(&stats->hits, call->hits);
+    }
+    if (call->misses != 0) {
+        stat_add(&stats->misses, call->misses);
+    }
+    if (call->expired != 0 || call->expired_fields != 0) {
+        stat_add(&stats->expired, call->expired);
+        stat_add(&stats->expired_fields, call->expired_fields);
+    }
+}
+
+/* Counts a command that was executed. `before`: where its reply begins. */
+static inline __attribute__((always_inline)) void count_call(struct worker *worker,
+                                                             const struct call *call, size_t before)
+{
+    command_stats_called(&worker->command_stats, call->command);
+    count_keys(worker, call);
+    if (TORC_UNLIKELY(call->reply->errors != 0)) {
+        count_failure(worker, call, before);
+    }
+}
+
+/* The handler was not called. */
+static inline void count_refusal(struct worker *worker, const struct call *call, size_t before)
+{
+    if (call->reply->errors > 0) {
+        worker_count_errors(worker, call_reply_from(call, before), call->reply->errors);
+        command_stats_refused(&worker->command_stats, call->command);
+    }
+}
+
+#endif

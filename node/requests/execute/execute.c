@@ -1,0 +1,792 @@
+#include "node/requests/execute/execute.h"
+#include "node/requests/execute/call_acks.h"
+#include "node/requests/execute/call_counts.h"
+
+#include "base/error.h"
+#include "node/commands/messages.h"
+#include "node/core/held_events.h"
+#include "node/core/listener.h"
+#include "node/core/peers.h"
+#include "node/core/session.h"
+#include "node/core/worker.h"
+#include "node/hotkeys/key_stats.h"
+#include "node/memory/intake.h"
+#include "node/memory/memory.h"
+#include "node/os/clock.h"
+#include "node/replicas/copy_adapter.h"
+#include "node/replicas/publish.h"
+#include "node/replicas/snapshot.h"
+#include "node/requests/execute/fingerprint.h"
+#include "node/requests/execute/key_check.h"
+#include "node/requests/execute/key_uses.h"
+#include "node/requests/execute/locked_read.h"
+#include "node/requests/execute/min_replicas.h"
+#include "node/requests/execute/outcome.h"
+#include "node/requests/execute/read_keys.h"
+#include "node/requests/execute/replica_read.h"
+#include "node/store/databases.h"
+#include "replication/copy_transaction.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define UNDEFERRED_US_MAX 5000 /* CALL_STEPS_MAX on a slow machine */
+
+/* True if any call of the command may reach `slow_us`, so that a sample would miss slow ones. A
+ * worker hands long commands on keys to a helper (see call_defer), and long scripts too. EXEC only
+ * hands its commands on. */
+static bool may_be_slow(const struct worker *worker, const struct command *command,
+                        uint64_t slow_us)
+{
+    const unsigned flags = command->flags;
+    const bool unbounded =
+        (flags & (COMMAND_SCRIPT | COMMAND_IN_MULTI)) == 0 &&
+        ((flags & COMMAND_BATCH) != 0 || (command->first_key == 0 && (flags & COMMAND_FAST) == 0));
+    return slow_us != CONFIG_OFF && (worker->is_helper || unbounded || slow_us < UNDEFERRED_US_MAX);
+}
+
+static void call_and_time(struct worker *worker, struct call *call)
+{
+    const struct node *node = worker->node;
+    struct command_stats *stats = &worker->command_stats;
+    const size_t before = buf_size(call->reply->out);
+    uint64_t started_ns = clock_monotonic_ns();
+    headroom_call(call);
+    if (call_is_deferred(call) || (call->must_wait != NULL && *call->must_wait)) {
+        return;
+    }
+    const uint64_t time_ns = clock_monotonic_ns() - started_ns;
+    const uint64_t slow_us = config_slow_us(&node->config);
+    if (command_stats_due(stats, call->command)) {
+        bool keep = atomic_load_explicit(&node->config.latency_tracking, memory_order_relaxed) != 0;
+        const struct timed_call timed = {
+            .ended_ns = started_ns + time_ns,
+            .time_ns = time_ns,
+            .weight = command_stats_time(stats, call->command, time_ns, keep),
+            .reply_size = buf_size(call->reply->out) - before};
+        key_stats_sample(call, &timed);
+    }
+    if (may_be_slow(worker, call->command, slow_us)) {
+        command_stats_time_next(stats, call->command->number);
+    }
+    if (time_ns / 1000 >= slow_us && node->note_slow_call != NULL) {
+        node->note_slow_call(call, time_ns / 1000);
+    }
+}
+
+/* The event of a miss must not pass that of the write which has deleted the key. A call that has
+ * changed something guards its events when it publishes its effects. */
+static void guard_misses(struct worker *worker, const struct call *call)
+{
+    const bool is_done = !call_is_deferred(call) && (call->must_wait == NULL || !*call->must_wait);
+    if (worker->events != NULL && call->events == worker->events && call->misses > 0 &&
+        call->changes == 0 && !call->from_replica && is_done) {
+        slot_guard_events(worker, &worker->node->slots[call->copy->index]);
+    }
+}
+
+static inline void call_handler(struct worker *worker, struct call *call)
+{
+    if (TORC_UNLIKELY(command_stats_due(&worker->command_stats, call->command) ||
+                      worker->wraps_calls)) {
+        call_and_time(worker, call);
+        guard_misses(worker, call);
+    } else {
+        call->command->handler(call);
+    }
+}
+
+/* What the command has published becomes part of its answer. */
+static inline void take_messages(struct worker *worker, const struct execution *execution)
+{
+    if (TORC_UNLIKELY(messages_exist(&worker->messages))) {
+        messages_move(&worker->messages, 0, &execution->answer->messages);
+        buf_reset(&worker->messages, WORKER_BUFFER_KEPT);
+    }
+}
+
+/* True if a replica is so far behind that no more writes should be accepted. */
+static bool replicas_overloaded(const struct slot *slot)
+{
+    for (unsigned i = 0; i < slot->copy.member_count; i++) {
+        const struct replica_stream *stream = slot->copy.members[i].stream;
+        bool waited_for = slot->copy.members[i].stage == MEMBER_ATTACHED;
+        if (waited_for && atomic_load_explicit(&stream->backlog_size, memory_order_relaxed) >
+                              STREAM_BACKLOG_SIZE_MAX) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True if it has replied to a request that has crashed another node, or was executed before. */
+static inline __attribute__((always_inline)) bool answer_known(struct node *node,
+                                                               const struct slot *slot,
+                                                               const struct execution *execution,
+                                                               struct reply_writer *writer)
+{
+    return (TORC_UNLIKELY(fingerprint_any_banned(node)) &&
+            fingerprint_refuse(node, execution, writer)) ||
+           (TORC_UNLIKELY(execution->write_name != NULL) &&
+            outcome_answer_again(slot, execution, writer));
+}
+
+bool execute_answer_again(struct node *node, const struct slot *slot,
+                          const struct execution *execution)
+{
+    struct reply_writer writer = {.out = &execution->answer->bytes,
+                                  .protocol = execution->protocol};
+    return execution->write_name != NULL && answer_known(node, slot, execution, &writer);
+}
+
+/* A transaction is refused in the words of Redis. */
+static __attribute__((noinline)) void refuse_call(struct call *call, const char *error)
+{
+    const bool is_exec = (call->command->flags &
+                          (COMMAND_BATCH | COMMAND_SCRIPT | COMMAND_TOGETHER)) == COMMAND_BATCH;
+    reply_error(call->reply, "%s%s", is_exec ? EXEC_ABORTED : "", error);
+}
+
+/* True if it has replied. A script decides itself, and each slot of a transaction over several. */
+static bool refuse_without_replicas(struct call *call)
+{
+    call->lacks_replicas = true;
+    if ((call->command->flags & (COMMAND_SCRIPT | COMMAND_TOGETHER)) != 0) {
+        return false;
+    }
+    refuse_call(call, no_replicas_error(call->worker->node));
+    return true;
+}
+
+/* Replies without the handler, if the write cannot be made now. True if it has. Slot lock held. */
+static inline __attribute__((always_inline)) bool refuse_write(const struct slot *slot,
+                                                               struct call *call, bool no_memory)
+{
+    if (TORC_UNLIKELY(no_memory) && (call->command->flags & COMMAND_SCRIPT) != 0) {
+        call->no_memory = true;
+    } else if (TORC_UNLIKELY(no_memory)) {
+        refuse_call(call, NO_MEMORY_ERROR);
+        return true;
+    }
+    if ((call->command->flags & COMMAND_WRITE) == 0) {
+        return false;
+    }
+    if (TORC_UNLIKELY(slot->copy.disk != NULL) &&
+        atomic_load(&slot->copy.disk->stream->backlog_size) > STREAM_BACKLOG_SIZE_MAX) {
+        reply_error(call->reply, "TRYAGAIN the disk is too far behind");
+        return true;
+    }
+    if (TORC_UNLIKELY(replicas_overloaded(slot))) {
+        reply_error(call->reply, "TRYAGAIN a replica of slot %u is too far behind",
+                    slot->copy.index);
+        return true;
+    }
+    return TORC_UNLIKELY(slot_lacks_replicas(call->worker->node, slot)) &&
+           refuse_without_replicas(call);
+}
+
+static void stop_without_memory(struct worker *worker)
+{
+    log_error(&worker->node->log, "out of memory for replication: stopping");
+    abort();
+}
+
+/* Free the result. */
+static struct bytes *changed_keys(struct worker *worker, const struct call *call, size_t *count)
+{
+    struct bytes *keys = call->log.buffer->failed ? NULL : key_log_changed_keys(&call->log, count);
+    if (keys == NULL) {
+        stop_without_memory(worker);
+    }
+    return keys;
+}
+
+/* Sends the effects of the call to the members. `before` is where its reply begins. Slot lock
+ * held. */
+static void tell_members(struct worker *worker, struct slot *slot,
+                         const struct execution *execution, const struct call *call,
+                         const struct write_name *write_name, size_t before)
+{
+    const struct large_value value = call->large != NULL ? *call->large : (struct large_value){0};
+    struct effects effects = {
+        .write_name = write_name,
+        .value = value.effect,
+        .value_at = value.effect_at,
+        .database = call->changes_databases ? DATABASE_ANY : (uint16_t)keyspace_number(call->keys)};
+    struct bytes reply = {buf_head(&execution->answer->bytes) + before,
+                          buf_size(&execution->answer->bytes) - before};
+    if (TORC_UNLIKELY(answer_is_incomplete(execution->answer))) {
+        reply = (struct bytes){NULL, 0}; /* who asks again learns only that the write was made */
+    }
+    /* Any argument may be a key. It does no harm to name one that is not. */
+    struct bytes *changed = NULL;
+    if (TORC_LIKELY((execution->command->flags & (COMMAND_ANY_KEY | COMMAND_BATCH)) == 0)) {
+        effects.keys = execution->argv + 1;
+        effects.key_count = execution->argc - 1;
+        effects.hash = hash_of_only_key(execution);
+    } else if ((execution->command->flags & COMMAND_ANY_KEY) == 0) {
+        effects.keys = changed = changed_keys(worker, call, &effects.key_count);
+    }
+    /* Only a node names a script or a transaction, whose answer then has no other replies. */
+    if (TORC_UNLIKELY((execution->command->flags & COMMAND_BATCH) != 0) && write_name != NULL) {
+        struct buf storage = {0};
+        effects.reply = outcome_of_write(worker->node, reply,
+                                         buf_bytes(&execution->answer->messages), &storage);
+        slot_publish(worker, slot, &effects);
+        buf_deinit(&storage);
+    } else {
+        effects.reply = reply;
+        slot_publish(worker, slot, &effects);
+    }
+    free(changed);
+}
+
+/* The buffer for the log of a call's keys; NULL if nobody will ask for it. Replicas and hot keys do
+ * if the command executes others. Slot lock held. */
+static inline struct buf *log_buffer(struct worker *worker, const struct slot *slot,
+                                     const struct execution *execution)
+{
+    const bool wanted = slot_is_listened(worker->node, slot) || execution->tracked ||
+                        (execution->command->flags & COMMAND_BATCH) != 0;
+    return TORC_UNLIKELY(wanted) ? &worker->key_log : NULL;
+}
+
+/* Tells the listeners what the call has read and changed, and empties its log. Slot lock held. */
+static void report_keys(struct worker *worker, struct slot *slot, const struct execution *execution,
+                        struct call *call)
+{
+    const struct session *session = execution->session;
+    const bool is_read = execution->tracked && !call_is_deferred(call);
+    const struct key_user user = {.reader = is_read ? session : NULL,
+                                  .writer = execution->writer != 0          ? execution->writer
+                                            : session->access == ACCESS_BUS ? 0
+                                                                            : session->id};
+    if (is_read && (call->command->flags & COMMAND_BATCH) == 0) {
+        key_log_add_command(&call->log, execution->database, call->command, call->argv, call->argc);
+    }
+    if (execution->reads != NULL) {
+        read_keys_set(execution->reads, &call->log);
+    }
+    if (is_read || (call->changes > 0 && slot_is_listened(worker->node, slot))) {
+        listeners_used(worker, slot, &call->log, &user);
+    }
+    buf_reset(call->log.buffer, WORKER_BUFFER_KEPT);
+}
+
+/* Numbers the effects of the call, and sends them to the members. Slot lock held. */
+static inline void publish(struct worker *worker, struct slot *slot,
+                           const struct execution *execution, const struct call *call,
+                           const struct write_name *write_name, size_t before)
+{
+    if (!TORC_LIKELY(copy_publish_unread(&slot->copy, write_name))) {
+        tell_members(worker, slot, execution, call, write_name, before);
+        return;
+    }
+    stat_add(&worker->stats.changes, 1);
+    if (TORC_UNLIKELY(worker->events != NULL)) {
+        slot_guard_events(worker, slot);
+    }
+}
+
+/* A script or a transaction reads the clock for itself: scripts make unique names of TIME. */
+static inline bool has_own_clock(const struct command *command)
+{
+    return (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) != 0;
+}
+
+/* Before a command is executed in the slot. Another thread may have used the slot since this one
+ * has read the clock, and time must not go back there. Slot lock held. */
+static inline void update_clocks(struct worker *worker, struct slot *slot,
+                                 const struct command *command)
+{
+    if (TORC_UNLIKELY(slot->clock_us > worker->now_wall_us || has_own_clock(command))) {
+        worker_read_clock(worker);
+    }
+    slot->clock_us = worker->now_wall_us;
+}
+
+/* Slot lock held. */
+static inline __attribute__((always_inline)) struct call
+call_in_slot(struct worker *worker, struct slot *slot, const struct execution *execution,
+             struct reply_writer *writer)
+{
+    return (struct call){
+        .command = execution->command,
+        .argv = execution->argv,
+        .argc = execution->argc,
+        .now_ms = worker->now_wall_ms,
+        .now_us = worker->now_wall_us,
+        .keys = slot_keys(slot),
+        .hash = execution->hash,
+        .reply = writer,
+        .session = execution->session,
+        .worker = worker,
+        .prng = &worker->prng,
+        .effects = slot_effects_buffer(worker, slot),
+        .events = worker->events,
+        .log.buffer = log_buffer(worker, slot, execution),
+        .no_touch = execution->no_touch ||
+                    atomic_load_explicit(&execution->session->no_touch, memory_order_relaxed),
+        .copy = &slot->copy};
+}
+
+/* What a handler has replied before it called call_defer is dropped. */
+static void drop_reply(const struct execution *execution, size_t before)
+{
+    struct buf *out = &execution->answer->bytes;
+    out->end = out->start + before;
+}
+
+/* For a client that has selected another database than 0. False after it has replied that there is
+ * no memory for that. */
+static bool enter_database(struct call *call, uint16_t database)
+{
+    call->keys = keyspace_in(call->keys, database);
+    if (call->keys == NULL) {
+        call_reply_no_memory(call);
+    }
+    return call->keys != NULL;
+}
+
+/* Evicts for a command that adds data. True if it must be refused. */
+static inline bool lacks_memory(struct worker *worker, const struct execution *execution)
+{
+    return (execution->command->flags & COMMAND_DENYOOM) != 0 &&
+           !memory_admit(worker, execution->slot, execution->argv, execution->argc,
+                         execution->intake != NULL ? execution->intake->bytes : 0);
+}
+
+/* A helper's arguments lie in one request, which stays until the replicas are told. */
+static void lend_request(struct call *call, struct large_value *large)
+{
+    const char *first = call->argv->data;
+    const struct bytes last = call->argv[call->argc - 1];
+    large->request = (struct bytes){first, (size_t)(last.data - first) + last.size};
+    call->large = large;
+    call->may_consume = (call->command->flags & COMMAND_BATCH) == 0; /* a batch may begin again */
+}
+
+/* Notes in the slot what the call has changed. */
+static void note_effects(struct worker *worker, struct slot *slot, const struct call *call)
+{
+    struct effects effects = {.text = buf_bytes(&worker->effects)};
+    if (worker->effects.failed) {
+        stop_without_memory(worker);
+    }
+    struct bytes *keys = changed_keys(worker, call, &effects.key_count);
+    effects.keys = keys;
+    copy_note_effects(&slot->copy, &worker->adapter->copies, &effects);
+    free(keys);
+    buf_reset(&worker->effects, WORKER_BUFFER_KEPT);
+}
+
+/* ---- the one way to a handler in a slot ---- */
+
+/* Who executes, and why. */
+enum run_mode {
+    RUN_REQUEST, /* a worker, for a request that has just come or was held */
+    RUN_LONG,    /* a helper, for such a request */
+    RUN_WAITER,  /* for a blocked command, in the middle of the one that has brought its value */
+    RUN_STEP,    /* for the transaction that has locked the slot, which publishes at its end */
+    RUN_STALE,   /* a read of a copy that another node leads, after READONLY */
+    RUN_REPLICA, /* a linearizable read of such a copy: see replica_read.h */
+};
+
+struct run {
+    enum run_mode mode;
+    bool no_memory;                  /* the command adds data, and nothing can be evicted */
+    struct value_waiter *waiter;     /* RUN_REQUEST of a blocking command; else NULL */
+    struct transaction_clock *clock; /* RUN_STEP */
+    const struct key_events *events; /* RUN_STEP: they wait for the decision */
+    struct buf *log;                 /* RUN_WAITER: the worker's is in use */
+    bool *must_wait;                 /* see struct call */
+};
+
+/* What differs between the modes before the handler is called. */
+static inline __attribute__((always_inline)) void
+prepare_call(struct worker *worker, struct call *call, struct run run, struct large_value *large)
+{
+    call->must_wait = run.must_wait;
+    if (TORC_UNLIKELY(node_is_paused(worker->node, worker->now_wall_ms))) {
+        call->paused = true;
+    }
+    switch (run.mode) {
+    case RUN_REQUEST:
+        call->may_defer = true;
+        call->under_pressure = ledger_is_under_pressure(&worker->node->ledger);
+        break;
+    case RUN_LONG: lend_request(call, large); break;
+    case RUN_WAITER: call->log.buffer = run.log; break;
+    case RUN_STEP:
+        call_set_clock(call, run.clock);
+        call->effects = &worker->effects; /* also without members: the slot may have some later */
+        call->events = run.events;
+        call->log.buffer = &worker->key_log;
+        call->may_defer = !worker->is_helper;
+        call->may_consume = worker->is_helper; /* a step is never repeated */
+        break;
+    case RUN_REPLICA:
+        call->may_defer = call->for_primary = true;
+        call->under_pressure = ledger_is_under_pressure(&worker->node->ledger);
+        call->used_keys = &worker->used_keys;
+        call->now_ms += REPLICA_EXPIRY_MARGIN_MS;
+        break;
+    case RUN_STALE:
+        call->effects = NULL;
+        call->from_replica = true;
+        call->under_pressure = ledger_is_under_pressure(&worker->node->ledger);
+        call->may_defer = !worker->is_helper && run.waiter == NULL;
+        break;
+    }
+}
+
+/* False: it has replied without the handler. */
+static inline __attribute__((always_inline)) bool may_call(struct slot *slot,
+                                                           const struct execution *execution,
+                                                           struct call *call, struct run run,
+                                                           size_t before)
+{
+    if (TORC_UNLIKELY(execution->database != 0) && !enter_database(call, execution->database)) {
+        return false;
+    }
+    /* The request of a transaction or a waiter was admitted when it began. */
+    const bool is_new = run.mode == RUN_REQUEST || run.mode == RUN_LONG;
+    if (run.mode != RUN_STEP && answer_known(call->worker->node, slot, execution, call->reply)) {
+        return false;
+    }
+    const struct key_groups *groups = node_groups(call->worker->node);
+    if (TORC_UNLIKELY(groups != execution->routed_by) && !key_check_command(groups, execution)) {
+        reply_error(call->reply, KEYS_MOVED_ERROR);
+        return false;
+    }
+    const bool refused = is_new && refuse_write(slot, call, run.no_memory);
+    if (TORC_UNLIKELY(refused) && execution->write_name != NULL) {
+        outcome_publish_unchanged(slot, execution, call, before);
+    }
+    return !refused;
+}
+
+/* After an outcome other than CALL_REPLIED. All that the handler may have done is to delete expired
+ * keys. `before`: where its reply begins. */
+static void suspend(struct slot *slot, const struct execution *execution, struct call *call,
+                    struct run run, size_t before)
+{
+    if (call->outcome != CALL_BLOCKS) {
+        assert(call_is_deferred(call));
+        drop_reply(execution, before);
+    } else if (run.waiter != NULL &&
+               run.waiter->begin(run.waiter, slot, execution, call->wait) != TORC_OK) {
+        call->outcome = CALL_REPLIED;
+        call_reply_no_memory(call);
+    }
+}
+
+/* Passes on what the call has done: to the replicas, to those who observe its keys, and to the
+ * answer. */
+static inline __attribute__((always_inline)) void end_call(struct slot *slot,
+                                                           const struct execution *execution,
+                                                           struct call *call, enum run_mode mode,
+                                                           size_t before)
+{
+    struct worker *worker = call->worker;
+    const bool replied = call->outcome == CALL_REPLIED;
+    if (mode == RUN_STEP || mode == RUN_STALE || mode == RUN_REPLICA) {
+        assert(mode == RUN_STEP || call->changes == 0);
+        if (call->changes > 0) {
+            note_effects(worker, slot, call);
+        }
+        buf_reset(&worker->key_log, WORKER_BUFFER_KEPT);
+        return;
+    }
+    if (call->changes > 0) {
+        publish(worker, slot, execution, call, replied ? execution->write_name : NULL, before);
+    }
+    if (TORC_UNLIKELY(call->log.buffer != NULL)) {
+        report_keys(worker, slot, execution, call);
+    }
+    if (copy_has_readers(&slot->copy) && replied) {
+        call_collect_acks(slot, execution, call);
+    }
+}
+
+/*
+ * Every command on keys of a slot gets to its handler through here, with the slot's lock held:
+ * the guard of the lease, the handler, its effects, its observers, the acknowledgements, the
+ * counts. Always inlined, so that where the mode is known, most commands pay nothing for the
+ * others.
+ */
+static inline __attribute__((always_inline)) enum call_outcome
+run_in_slot(struct worker *worker, struct slot *slot, const struct execution *execution,
+            struct run run)
+{
+    struct answer *answer = execution->answer;
+    struct reply_writer writer = {.out = &answer->bytes, .protocol = execution->protocol};
+    const size_t before = buf_size(writer.out);
+    if (run.mode != RUN_STEP && run.mode != RUN_STALE) {
+        answer_guard(answer, worker->term);
+        update_clocks(worker, slot, execution->command);
+    }
+    struct call call = call_in_slot(worker, slot, execution, &writer);
+    struct call_wait wait = {0};
+    struct large_value large = {0};
+    const bool may_block =
+        run.mode == RUN_WAITER || (run.mode == RUN_REQUEST && run.waiter != NULL);
+    call.wait = may_block ? &wait : NULL;
+    prepare_call(worker, &call, run, &large);
+    if (TORC_UNLIKELY(!may_call(slot, execution, &call, run, before))) {
+        call.log.lacks_reads = writer.errors == 0; /* the reply is that of an earlier execution */
+        end_call(slot, execution, &call, run.mode, before);
+        count_refusal(worker, &call, before);
+        return CALL_REPLIED;
+    }
+    if (!snapshot_is_on(worker->node) || snapshot_admits(slot, &call)) {
+        call_handler(worker, &call);
+    }
+    if (run.must_wait != NULL) {
+        assert(call.changes == 0);
+        call.outcome = *run.must_wait ? CALL_WAITS : call.outcome;
+    }
+    if (TORC_UNLIKELY(call.outcome != CALL_REPLIED)) {
+        suspend(slot, execution, &call, run, before);
+    } else if (run.mode != RUN_STEP && run.mode != RUN_WAITER) {
+        take_messages(worker, execution); /* else they belong to the command around this one */
+    }
+    if ((run.mode == RUN_LONG || (run.mode == RUN_STEP && worker->is_helper)) && call.changes > 0 &&
+        call.outcome == CALL_REPLIED) {
+        headroom_protect_value(&call);
+    }
+    end_call(slot, execution, &call, run.mode, before);
+    if (TORC_LIKELY(call.outcome == CALL_REPLIED)) {
+        if (TORC_UNLIKELY(execution->write_name != NULL) && call.changes == 0 &&
+            run.mode != RUN_STEP) {
+            outcome_publish_unchanged(slot, execution, &call, before);
+        }
+        count_call(worker, &call, before);
+    } else if (run.mode != RUN_STEP) {
+        call.hits = call.outcome == CALL_BLOCKS ? call.hits : 0; /* it will look again */
+        call.misses = call.outcome == CALL_BLOCKS ? call.misses : 0;
+        count_keys(worker, &call);
+    }
+    return call.outcome;
+}
+
+/* The same, compiled once for all modes. */
+static __attribute__((noinline)) enum call_outcome
+run_in_any_mode(struct worker *worker, struct slot *slot, const struct execution *execution,
+                struct run run)
+{
+    return run_in_slot(worker, slot, execution, run);
+}
+
+bool execute_waiting(struct worker *worker, struct slot *slot, const struct execution *execution)
+{
+    struct buf log = {0};
+    const struct run run = {.mode = RUN_WAITER, .log = &log};
+    const enum call_outcome outcome = run_in_any_mode(worker, slot, execution, run);
+    buf_deinit(&log);
+    return outcome == CALL_REPLIED;
+}
+
+/* For a command that may only read, since others have the slot too. */
+static enum call_outcome read_locked(struct worker *worker, struct slot *slot,
+                                     const struct execution *execution, struct run run)
+{
+    if (!locked_read_may_run(worker, slot->copy.index, execution->command, execution->argv,
+                             execution->argc)) {
+        return CALL_WAITS;
+    }
+    const struct messages_mark messages = worker_mark_messages(worker);
+    bool must_wait = false;
+    run.must_wait = &must_wait;
+    const enum call_outcome outcome = run_in_any_mode(worker, slot, execution, run);
+    if (must_wait) {
+        worker_cut_messages(worker, messages);
+    }
+    return outcome;
+}
+
+enum call_outcome execute_held(struct worker *worker, struct slot *slot,
+                               const struct execution *execution, struct transaction_clock *clock,
+                               bool is_shared)
+{
+    struct run run = {.mode = RUN_STEP, .clock = clock};
+    if (is_shared) {
+        return read_locked(worker, slot, execution, run);
+    }
+    run.events = held_events_open(worker, slot);
+    return run_in_any_mode(worker, slot, execution, run);
+}
+
+/* ---- requests, which have to lock the slot first ---- */
+
+static inline enum executed executed_after(enum call_outcome outcome)
+{
+    return outcome == CALL_TAKES_LONG    ? EXECUTE_BY_HELPER
+           : outcome == CALL_NEEDS_SLOTS ? EXECUTE_OVER_SLOTS
+           : outcome == CALL_BLOCKS      ? EXECUTE_BLOCKS
+           : outcome == CALL_WAITS       ? EXECUTE_LATER
+                                         : EXECUTED;
+}
+
+/* Slot lock held. */
+static enum executed place_of_large(const struct worker *worker, struct slot *slot,
+                                    const struct execution *execution)
+{
+    /* A transaction over slots takes its place in the slot's queue, unless it may be banned. */
+    const bool queues = (execution->command->flags & COMMAND_TOGETHER) != 0 && slot_leads(slot) &&
+                        node_feature_level(worker->node) >= LEVEL_LOCK_QUEUES &&
+                        !fingerprint_any_banned(worker->node);
+    if (((slot_serves(slot) || queues) && worker->has_lease) ||
+        replica_may_read_stale(slot, execution)) {
+        return EXECUTE_BY_HELPER;
+    }
+    if (slot_leads(slot)) { /* else the field's cache line is not touched */
+        slot->wanted = true;
+    }
+    return EXECUTE_ELSEWHERE;
+}
+
+enum executed execute_place_large(struct worker *worker, const struct execution *execution)
+{
+    struct slot *slot = &worker->node->slots[execution->slot];
+    if (!slot_try_lock(slot)) {
+        return EXECUTE_LATER;
+    }
+    const enum executed where = place_of_large(worker, slot, execution);
+    slot_unlock(slot);
+    return where;
+}
+
+/* What it cannot answer at once goes to the primary. Slot lock held. */
+static enum executed read_at_replica(struct worker *worker, struct slot *slot,
+                                     const struct execution *execution)
+{
+    const bool replied =
+        read_locked(worker, slot, execution, (struct run){.mode = RUN_REPLICA}) == CALL_REPLIED;
+    if (replied) {
+        stat_add(&worker->stats.replica_reads, 1);
+        key_uses_add(worker, slot);
+    }
+    buf_reset(&worker->used_keys, WORKER_BUFFER_KEPT);
+    return replied ? EXECUTED : EXECUTE_ELSEWHERE;
+}
+
+/* The slot is locked, or this thread cannot execute the request as its primary. Slot lock held. */
+static enum executed run_unserved(struct worker *worker, struct slot *slot,
+                                  const struct execution *execution, struct run run)
+{
+    const bool large = worker->has_lease && !worker->may_execute;
+    if (replica_may_read(worker, slot, execution)) {
+        return read_at_replica(worker, slot, execution);
+    }
+    if (worker->may_execute && slot_leads(slot) &&
+        (execution->command->flags & COMMAND_TOGETHER) == 0) {
+        const enum call_outcome outcome = read_locked(worker, slot, execution, run);
+        if (outcome != CALL_WAITS) {
+            slot->commands += outcome == CALL_REPLIED || outcome == CALL_BLOCKS;
+            return executed_after(outcome);
+        }
+    }
+    if (large || !replica_may_read_stale(slot, execution)) {
+        return place_of_large(worker, slot, execution);
+    }
+    run.mode = RUN_STALE;
+    return executed_after(run_in_any_mode(worker, slot, execution, run));
+}
+
+static inline __attribute__((always_inline)) enum executed
+lock_and_run(struct worker *worker, const struct execution *execution, struct run run)
+{
+    const bool is_long = run.mode == RUN_LONG;
+    struct slot *slot = &worker->node->slots[execution->slot];
+    const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
+    enum executed executed = EXECUTE_LATER;
+    run.no_memory = lacks_memory(worker, execution);
+    if (TORC_LIKELY(slot_try_lock(slot))) {
+        if (is_long) {
+            slot_is_long(slot);
+        }
+        if (TORC_UNLIKELY(!slot_serves(slot) || !worker->may_execute)) {
+            executed = run_unserved(worker, slot, execution, run);
+        } else if (TORC_LIKELY(slot->copy.reads == READS_HERE) ||
+                   replica_recall_for(worker, slot, execution)) {
+            if (is_long && execution->intake != NULL) {
+                ledger_release(worker->node,
+                               execution->intake); /* its values count as the slot's */
+            }
+            executed = executed_after(is_long || run.waiter != NULL
+                                          ? run_in_any_mode(worker, slot, execution, run)
+                                          : run_in_slot(worker, slot, execution, run));
+            slot->commands += executed == EXECUTED || executed == EXECUTE_BLOCKS;
+        }
+        is_long ? slot_unlock_long(slot) : slot_unlock(slot);
+    }
+    activity_leave(&worker->activity, outer);
+    return executed;
+}
+
+enum executed execute_in_slot(struct worker *worker, const struct execution *execution)
+{
+    return lock_and_run(worker, execution, (struct run){.mode = RUN_REQUEST});
+}
+
+enum executed execute_long(struct worker *helper, const struct execution *execution)
+{
+    assert(helper->is_helper);
+    return lock_and_run(helper, execution, (struct run){.mode = RUN_LONG});
+}
+
+enum executed execute_blocking(struct worker *worker, const struct execution *execution,
+                               struct value_waiter *waiter)
+{
+    assert(waiter != NULL && !worker->is_helper);
+    return lock_and_run(worker, execution, (struct run){.mode = RUN_REQUEST, .waiter = waiter});
+}
+
+/* ---- commands without a slot ---- */
+
+enum call_outcome execute_for_client(struct worker *worker, const struct execution *execution,
+                                     union call_sequel *sequel)
+{
+    const unsigned flags = execution->command->flags;
+    if (has_own_clock(execution->command)) {
+        worker_read_clock(worker);
+    }
+    struct reply_writer writer = {.out = &execution->answer->bytes,
+                                  .protocol = execution->protocol};
+    struct call call = {.command = execution->command,
+                        .argv = execution->argv,
+                        .argc = execution->argc,
+                        .now_ms = worker->now_wall_ms,
+                        .now_us = worker->now_wall_us,
+                        .reply = &writer,
+                        .session = execution->session,
+                        .worker = worker,
+                        .database = execution->database,
+                        .may_defer = !worker->is_helper && (flags & COMMAND_BATCH) == 0,
+                        .may_consume = worker->is_helper && (flags & COMMAND_ECHOES) != 0,
+                        .answer = execution->answer,
+                        .attempt = execution->attempt,
+                        .sequel = sequel};
+    if (command_is_node_wide(execution->command)) {
+        answer_guard(execution->answer, worker->term);
+    }
+    size_t before = buf_size(&execution->answer->bytes);
+    const struct command *outer = activity_enter(&worker->activity, execution->command, execution);
+    call_handler(worker, &call);
+    activity_leave(&worker->activity, outer);
+    if (TORC_UNLIKELY(call_is_deferred(&call))) {
+        assert(!worker->is_helper);
+        drop_reply(execution, before);
+        return call.outcome == CALL_WAITS ? CALL_WAITS : CALL_TAKES_LONG;
+    }
+    take_messages(worker, execution);
+    count_call(worker, &call, before);
+    return call.outcome;
+}
+
+enum executed execute_local(struct worker *worker, const struct execution *execution)
+{
+    return executed_after(execute_for_client(worker, execution, NULL));
+}

@@ -1,0 +1,69 @@
+/*
+ * Executes commands on this node, under the slot's lock, and tells the replicas.
+ */
+#ifndef TORC_NODE_REQUESTS_EXECUTE_EXECUTE_H
+#define TORC_NODE_REQUESTS_EXECUTE_EXECUTE_H
+
+#include "base/attributes.h"
+#include "node/commands/call.h"
+#include "node/commands/command.h"
+#include "node/core/answer.h"
+#include "node/core/slot.h"
+#include "node/requests/execute/command_to_execute.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct node;
+struct worker;
+
+enum executed {
+    EXECUTED,
+    EXECUTE_BLOCKS,     /* it waits for a value now: see execute_blocking */
+    EXECUTE_ELSEWHERE,  /* this node does not serve the slot now, or has no lease */
+    EXECUTE_LATER,      /* a long command holds the slot; or a step waits for its slot */
+    EXECUTE_BY_HELPER,  /* it would take long: see long_command.h */
+    EXECUTE_OVER_SLOTS, /* a script wants keys of other slots: see transactions/coordinator.h */
+};
+/* If the result is not EXECUTED, nothing was done. */
+enum executed execute_in_slot(struct worker *worker,
+                              const struct execution *execution) TORC_MUST_USE;
+/* Where a large request can be executed; never EXECUTED. Does not look at its arguments. */
+enum executed execute_place_large(struct worker *worker, const struct execution *execution);
+/* As execute_in_slot, for a helper, which may take as long as it needs. */
+enum executed execute_long(struct worker *helper, const struct execution *execution) TORC_MUST_USE;
+
+/* Called when a blocking command has to wait for values. */
+struct value_waiter {
+    /* The command has found nothing and written no reply. Makes it wait for what `wait` says. Slot
+     * lock held. 0 or TORC_ENOMEM. */
+    int (*begin)(struct value_waiter *waiter, struct slot *slot, const struct execution *execution,
+                 const struct call_wait *wait);
+};
+/* The same as execute_in_slot, for a blocking command. */
+enum executed execute_blocking(struct worker *worker, const struct execution *execution,
+                               struct value_waiter *waiter) TORC_MUST_USE;
+/* Executes a command that has been waiting. Slot lock held, and this node must serve the slot.
+ * False: it still has to wait, and there is no reply. */
+bool execute_waiting(struct worker *worker, struct slot *slot,
+                     const struct execution *execution) TORC_MUST_USE;
+/* Executes a command for a transaction that has locked the slot (replication/copy_transaction.h).
+ * Its effects are noted there, and not published. Slot lock held. CALL_WAITS: a share is not
+ * enough. Any other outcome but CALL_REPLIED: it takes too long for a worker. A part may have been
+ * executed then, so give up the hold. */
+enum call_outcome execute_held(struct worker *worker, struct slot *slot,
+                               const struct execution *execution, struct transaction_clock *clock,
+                               bool is_shared) TORC_MUST_USE;
+/* True if a named write was made before, has crashed a node, or has no room for its name: then it
+ * has replied. Slot lock held. */
+bool execute_answer_again(struct node *node, const struct slot *slot,
+                          const struct execution *execution);
+/* Executes a command without a slot, or this node's part of a command that concerns all nodes.
+ * EXECUTED; or on a worker EXECUTE_BY_HELPER, if it would take long or have to wait for a slot. */
+enum executed execute_local(struct worker *worker, const struct execution *execution) TORC_MUST_USE;
+/* The same for a client's own command, which may have any outcome that needs no slot. */
+enum call_outcome execute_for_client(struct worker *worker, const struct execution *execution,
+                                     union call_sequel *sequel) TORC_MUST_USE;
+
+#endif

@@ -1,0 +1,185 @@
+#include "node/requests/execute/inner_command.h"
+
+#include "node/core/headroom.h"
+#include "node/core/slot.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/replicas/snapshot.h"
+#include "node/requests/execute/locked_read.h"
+#include "node/store/databases.h"
+
+#include <string.h>
+
+/* A script may read for ever. Beyond so many bytes, the log of keys takes only changes. */
+#define LOGGED_READS_BYTES_MAX (4u * 1024 * 1024)
+
+static void log_keys(struct call *call)
+{
+    const struct command *command = call->command;
+    if (call->log.buffer == NULL || command->first_key == 0 ||
+        (command->flags & COMMAND_BATCH) != 0) {
+        return;
+    }
+    if (call->log.size < LOGGED_READS_BYTES_MAX) {
+        key_log_add_command(&call->log, keyspace_number(call->keys), command, call->argv,
+                            call->argc);
+    } else if ((command->flags & COMMAND_READONLY) != 0) {
+        call->log.lacks_reads = true;
+    }
+}
+
+void inner_command_run(struct call *call, const struct command *command, const struct bytes *argv,
+                       size_t argc, struct reply_writer *reply, bool may_defer)
+{
+    if (TORC_UNLIKELY(call->must_wait != NULL) &&
+        !locked_read_may_run(call->worker, call->copy->index, command, argv, argc)) {
+        *call->must_wait = true;
+        call->outcome = CALL_WAITS;
+        return;
+    }
+    struct call_wait wait = {0};
+    struct call one = *call;
+    one.command = command;
+    one.argv = argv;
+    one.argc = argc;
+    one.hash = command->first_key > 0 ? key_hash(argv[command->first_key]) : 0;
+    one.reply = reply;
+    one.wait = (command->flags & COMMAND_BLOCKING) != 0 ? &wait : NULL;
+    one.may_defer = may_defer;
+    one.inner = true;
+    one.sequel = NULL;
+    if (call->worker == NULL || !snapshot_is_on(call->worker->node) || !snapshot_defers(&one)) {
+        headroom_call(&one);
+    }
+    if (call->worker != NULL && call->worker->is_helper) {
+        activity_advance(&call->worker->activity); /* it may have any number of commands */
+    }
+    log_keys(&one);
+    if (one.outcome == CALL_BLOCKS) {
+        one.outcome = CALL_REPLIED;
+        command_moves_value(command) ? reply_null(reply) : reply_null_array(reply);
+    }
+    call->changes = one.changes;
+    call->hits = one.hits;
+    call->misses = one.misses;
+    call->expired = one.expired;
+    call->expired_fields = one.expired_fields;
+    call->outcome = one.outcome;
+    call->log = one.log;
+    call->keys = one.keys; /* SELECT */
+    call->changes_databases = one.changes_databases;
+}
+
+void inner_command_run_tallied(struct call *call, struct call_tally *tally,
+                               const struct command *command, const struct bytes *argv, size_t argc,
+                               struct reply_writer *reply, bool may_defer)
+{
+    const struct reply_writer before = *reply;
+    const size_t at = buf_size(reply->out);
+    struct command_stats *stats = &call->worker->command_stats;
+    const bool needs_time = call->clock == NULL && call_tally_is_due(tally, command);
+    /* What a helper executes may take any time, so an earlier call says nothing about it. */
+    uint64_t time_ns =
+        needs_time && !call->worker->is_helper ? command_stats_inner_ns(stats, command) : 0;
+    const uint64_t started_ns = needs_time && time_ns == 0 ? clock_monotonic_ns() : 0;
+    inner_command_run(call, command, argv, argc, reply, may_defer);
+    if (started_ns != 0) {
+        time_ns = clock_monotonic_ns() - started_ns;
+        command_stats_time_inner(stats, command, time_ns);
+    }
+    call_tally_called(tally, command, time_ns);
+    if (reply->errors != before.errors && buf_size(reply->out) > at &&
+        buf_head(reply->out)[at] == '-') {
+        call_tally_failed(tally, command,
+                          (struct bytes){buf_head(reply->out) + at, buf_size(reply->out) - at});
+    }
+    reply->errors = before.errors;
+}
+
+void inner_commands_settle(const struct call *call, bool took_effect)
+{
+    struct call_tally *tally = &call->worker->tally;
+    if (call->inner && call->clock == NULL) {
+        return; /* the transaction around it does that */
+    }
+    if (took_effect && call->clock == NULL && (call->must_wait == NULL || !*call->must_wait)) {
+        call_tally_commit(tally, call->worker);
+    } else {
+        call_tally_reset(tally);
+    }
+}
+
+static bool is_one_of(const struct command *command, const char *const *names)
+{
+    while (*names != NULL && strcmp(command->name, *names) != 0) {
+        names++;
+    }
+    return *names != NULL;
+}
+
+bool command_moves_value(const struct command *command)
+{
+    static const char *const names[] = {"blmove", "brpoplpush", "lmove", "rpoplpush", NULL};
+    return is_one_of(command, names);
+}
+
+/* The commands without keys that have a scope. Those that change a node or a client have none: they
+ * could not be undone when the transaction begins again. */
+static const struct scope_row {
+    const char *commands;
+    enum command_scope scope;
+    bool in_scripts;
+} scopes[] = {
+    {"echo ping publish select spublish time unwatch", SCOPE_SLOT, true},
+    {"dbsize flushall flushdb keys randomkey scan pubsub|channels pubsub|numpat pubsub|numsub "
+     "pubsub|shardchannels pubsub|shardnumsub",
+     SCOPE_ALL_NODES, true},
+    {"script|exists", SCOPE_ALL_NODES, false},
+    {"script|load", SCOPE_COORDINATOR, false},
+    {"info lastsave lolwut wait waitaof cluster|keyslot command|count command|docs "
+     "command|getkeys command|getkeysandflags command|info command|list",
+     SCOPE_NODE, true},
+};
+
+static enum command_scope find_scope(const struct command *command, bool in_script)
+{
+    /* An XREAD whose keys were not found only replies what is wrong with its options. */
+    if (command->first_key > 0 || (command->flags & COMMAND_KEY_STREAMS) != 0) {
+        return SCOPE_SLOT;
+    }
+    for (size_t i = 0; i < sizeof(scopes) / sizeof(*scopes); i++) {
+        if (command_is_among(command, scopes[i].commands)) {
+            return in_script && !scopes[i].in_scripts ? SCOPE_NONE : scopes[i].scope;
+        }
+    }
+    return strstr(command->name, "|help") != NULL && (command->flags & COMMAND_ADMIN) == 0
+               ? SCOPE_NODE
+               : SCOPE_NONE;
+}
+
+enum command_scope command_scope(const struct command *command)
+{
+    return find_scope(command, false);
+}
+
+enum command_scope command_scope_in_script(const struct command *command)
+{
+    return find_scope(command, true);
+}
+
+void find_home_key(struct worker *thread, char key[SLOT_KEY_SIZE])
+{
+    uint16_t index = (uint16_t)prng_below(&thread->prng, SLOT_COUNT);
+    for (unsigned tries = 0; tries < SLOT_COUNT; tries++) {
+        index = (uint16_t)((index + 1) % SLOT_COUNT);
+        struct slot *slot = &thread->node->slots[index];
+        if (slot_try_lock(slot)) {
+            const bool serves = slot_serves(slot);
+            slot_unlock(slot);
+            if (serves) {
+                break;
+            }
+        }
+    }
+    slot_make_key(index, key);
+}

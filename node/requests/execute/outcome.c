@@ -1,0 +1,114 @@
+#include "node/requests/execute/outcome.h"
+
+#include "node/commands/command.h"
+#include "node/commands/messages.h"
+#include "node/core/worker.h"
+#include "node/replicas/publish.h"
+
+bool outcome_answer_again(const struct slot *slot, const struct execution *execution,
+                          struct reply_writer *writer)
+{
+    if (TORC_UNLIKELY(outcomes_settled(slot->copy.outcomes, execution->write_name))) {
+        reply_error(writer, "UNCERTAIN the write has been answered before"); /* to nobody */
+        return true;
+    }
+    struct bytes reply = outcomes_find(slot->copy.outcomes, execution->write_name);
+    if (reply.data == NULL) {
+        if (TORC_LIKELY(!outcomes_full(slot->copy.outcomes, execution->write_name))) {
+            return false;
+        }
+        reply_error(writer, "ONCEFULL slot %u keeps the outcomes of %u clients already",
+                    execution->slot, (unsigned)OUTCOME_CLIENTS_MAX);
+        return true;
+    }
+    const bool unchanged = bytes_equal(reply, OUTCOME_UNCHANGED);
+    if (unchanged && !outcomes_overtaken(slot->copy.outcomes, execution->write_name)) {
+        return false;
+    }
+    if (reply.size == 0 || unchanged) {
+        reply_error(writer, "UNCERTAIN the write was made, and its reply was too long to keep");
+    } else {
+        buf_append(&execution->answer->bytes, reply.data, reply.size);
+        if (messages_are_attached(&execution->answer->bytes)) {
+            messages_detach(&execution->answer->bytes, &execution->answer->messages);
+        }
+    }
+    return true;
+}
+
+bool outcome_refuse_if_lost(const struct node *node, const struct execution *execution)
+{
+    const uint64_t epoch = execution->repeat_epoch;
+    if (epoch == 0 || epoch > atomic_load(&node->outage_epoch)) {
+        return false;
+    }
+    struct reply_writer writer = {.out = &execution->answer->bytes,
+                                  .protocol = execution->protocol};
+    reply_error(&writer, "UNCERTAIN a slot has been without an owner since the transaction was "
+                         "first sent; it may or may not have been made");
+    return true;
+}
+
+void outcome_doubt_failure(struct buf *out, bool is_repeated)
+{
+    const struct bytes reply = buf_bytes(out);
+    /* The client's node deals with an error that says to try again. */
+    if (!is_repeated || reply.size == 0 || *reply.data != '-' || reply_says_unexecuted(reply) ||
+        bytes_begin_with(reply, BYTES_LITERAL("-CRASHED "))) {
+        return;
+    }
+    struct buf doubt = {0};
+    buf_append_text(&doubt,
+                    "-UNCERTAIN the write may yet be made by an earlier attempt; this one got ");
+    buf_append(&doubt, reply.data + 1, reply.size - 1);
+    buf_deinit(out);
+    *out = doubt;
+}
+
+bool reply_says_unexecuted(struct bytes reply)
+{
+    static const char *const codes[] = {"-CLUSTERDOWN ", "-TRYAGAIN ", "-BUSY "};
+    const bool is_error = reply.size > 0 && *reply.data == '-';
+    for (size_t i = 0; is_error && i < sizeof(codes) / sizeof(*codes); i++) {
+        if (bytes_begin_with(reply, bytes_of(codes[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct bytes outcome_of_write(const struct node *node, struct bytes reply, struct bytes messages,
+                              struct buf *storage)
+{
+    if (TORC_LIKELY(messages.size == 0) || node_feature_level(node) < LEVEL_MESSAGES_IN_REPLIES) {
+        return reply;
+    }
+    if (reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {
+        return (struct bytes){NULL, 0}; /* the reply alone would say that they have left */
+    }
+    buf_append(storage, reply.data, reply.size);
+    messages_attach(storage, messages);
+    return storage->failed ? (struct bytes){NULL, 0} : buf_bytes(storage);
+}
+
+void outcome_publish_unchanged(struct slot *slot, const struct execution *execution,
+                               const struct call *call, size_t before)
+{
+    const unsigned flags = execution->command->flags;
+    struct bytes reply = call_reply_from(call, before);
+    /* After such an error a client sends the same name again. A node passes the error on. */
+    const bool is_retried =
+        (execution->write_name->origin & WRITE_NAME_OF_CLIENT) != 0 && reply_says_unexecuted(reply);
+    if (is_retried || (flags & COMMAND_BLOCKING) != 0) { /* nothing follows a blocking command */
+        return;
+    }
+    struct buf storage = {0};
+    if (answer_is_incomplete(execution->answer)) {
+        reply = (struct bytes){NULL, 0};
+    } else if ((flags & COMMAND_BATCH) != 0) { /* as in tell_members */
+        reply = outcome_of_write(call->worker->node, reply, buf_bytes(&execution->answer->messages),
+                                 &storage);
+    }
+    slot_publish_unchanged(call->worker, slot, execution->write_name, reply);
+    buf_deinit(&storage);
+}

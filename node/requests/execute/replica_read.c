@@ -1,0 +1,122 @@
+#include "node/requests/execute/replica_read.h"
+
+#include "node/commands/handlers.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/replicas/copy_adapter.h"
+#include "node/replicas/publish.h"
+#include "replication/copy_reads.h"
+
+#define UNSHARED_MS 20 /* after a recall, so that the write which waits gets its turn */
+
+/* A replica may learn of a change later than the client that caches the key. */
+static bool is_tracking(const struct session *session)
+{
+    return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_TRACKING) != 0;
+}
+
+static bool is_turned_on(const struct node *node)
+{
+    return atomic_load_explicit(&node->config.replica_reads, memory_order_relaxed) != 0;
+}
+
+bool replica_may_read(const struct worker *worker, const struct slot *slot,
+                      const struct execution *execution)
+{
+    const struct node *node = worker->node;
+    if (!slot->copy.readable || !is_turned_on(node) || !worker->may_execute || worker->is_helper ||
+        execution->session->access != ACCESS_ANY || !command_suits_replica(execution->command) ||
+        execution->write_name != NULL || !worker_is_current(worker)) {
+        return false;
+    }
+    /* With BCAST, which reaches every node, a client may read on any of its connections. */
+    const bool is_observed =
+        is_tracking(execution->session) ||
+        atomic_load_explicit(&node->listened_everywhere, memory_order_relaxed) != 0 ||
+        (worker->all_events.classes & EVENT_MISS) != 0;
+    /* No key moves before every node has seen that it is about to. */
+    return !is_observed && node_groups(node) == worker->groups.now && !worker->groups.is_changing;
+}
+
+bool replica_may_read_stale(const struct slot *slot, const struct execution *execution)
+{
+    const struct session *session = execution->session;
+    return session != NULL && session->readonly && session->access == ACCESS_DIRECT &&
+           !is_tracking(session) && (execution->command->flags & COMMAND_WRITE) == 0 &&
+           slot->copy.role == COPY_FOLLOWER && slot->copy.owner && slot->copy.attached &&
+           slot->copy.transactions == NULL;
+}
+
+bool replica_recall_reads(struct worker *thread, struct slot *slot)
+{
+    struct copy *copy = &slot->copy;
+    if (copy->reads == READS_HERE) {
+        return true;
+    }
+    slot->unshared_until_ms = clock_coarse_ms() + UNSHARED_MS;
+    if (!copy_recall_reads(copy, &thread->adapter->copies)) {
+        for (size_t i = 0; i < copy->former_count; i++) {
+            atomic_store(&copy->formers[i].stream->wakes_held, true);
+        }
+        /* An acknowledgement may have come before that. */
+        if (!copy_recall_reads(copy, &thread->adapter->copies)) {
+            return false;
+        }
+    }
+    slot_advance_clock(slot, clock_wall_us());
+    return true;
+}
+
+/* True for a write that is known not to use the time. It has one key, because a replica leaves a
+ * key that expires soon to the primary, but would answer for another one. */
+static bool is_timeless(const struct execution *execution)
+{
+    static command_handler *const handlers[] = {
+        incr_command,        decr_command,    incrby_command,       decrby_command,
+        incrbyfloat_command, setnx_command,   getset_command,       append_command,
+        setrange_command,    hset_command,    hmset_command,        hsetnx_command,
+        hdel_command,        hincrby_command, hincrbyfloat_command, del_command};
+    const struct command *command = execution->command;
+    if (command_key_next(command, (size_t)command->first_key) <
+            command_keys_end(command, execution->argv, execution->argc) ||
+        (command->flags & (COMMAND_ANY_KEY | COMMAND_BATCH | COMMAND_KEY_PATTERNS)) != 0) {
+        return false;
+    }
+    switch (command->group) {
+    case GROUP_LIST:
+    case GROUP_SET:
+    case GROUP_SORTED_SET:
+    case GROUP_BITMAP:
+    case GROUP_HYPERLOGLOG:
+    case GROUP_GEO: return true;
+    default: break;
+    }
+    bool is_listed = execution->argc == 3 &&
+                     (command->handler == set_command || command->handler == mset_command);
+    for (size_t i = 0; i < sizeof(handlers) / sizeof(*handlers) && !is_listed; i++) {
+        is_listed = command->handler == handlers[i];
+    }
+    return is_listed;
+}
+
+bool replica_recall_for(struct worker *thread, struct slot *slot, const struct execution *execution)
+{
+    /* A transaction over slots asks when it locks them. */
+    return (execution->command->flags & (COMMAND_WRITE | COMMAND_TOGETHER)) != COMMAND_WRITE ||
+           is_timeless(execution) || replica_recall_reads(thread, slot);
+}
+
+void replica_allow_reads(struct worker *worker, uint16_t index, uint16_t peer)
+{
+    struct slot *slot = &worker->node->slots[index];
+    if (is_turned_on(worker->node) && slot_try_lock(slot)) {
+        if (slot->copy.reads != READS_ANYWHERE && copy_has_member(&slot->copy, peer) &&
+            clock_coarse_ms() >= slot->unshared_until_ms) {
+            copy_share_reads(&slot->copy, &worker->adapter->copies);
+        }
+        if (copy_may_allow_reads(&slot->copy, peer) && slot_is_acknowledged(slot)) {
+            copy_allow_reads(&slot->copy, &worker->adapter->copies, peer);
+        }
+        slot_unlock(slot);
+    }
+}

@@ -1,0 +1,174 @@
+#include "node/requests/execute/slot_visit.h"
+
+#include "base/error.h"
+#include "node/core/helpers.h"
+#include "node/core/long_hold.h"
+#include "node/core/node.h"
+#include "node/core/slot_turns.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/store/databases.h"
+#include "replication/copy_transaction.h"
+
+#include <assert.h>
+
+#define LOCK_SLEEP_NS 20000
+#define LEVEL_WAIT_FOR_HAND_OVER 2 /* older nodes do not ask again under a newer view */
+
+/* The only function that blocks on a slot. */
+static void wait_for_slot(struct worker *helper, struct slot *slot)
+{
+    assert(helper->is_helper);
+    activity_advance(&helper->activity);
+    while (!slot_try_lock(slot)) {
+        helpers_sleep(helper, LOCK_SLEEP_NS); /* a script may have it for any time */
+    }
+}
+
+bool slot_lock_or_defer(struct call *call, struct slot *slot)
+{
+    if (call->worker->is_helper) {
+        wait_for_slot(call->worker, slot);
+        return true;
+    }
+    /* A task that has not begun yet comes first: it may be a request of the same client. */
+    const bool locked = !slot_is_busy(slot) && slot_try_lock(slot);
+    call->outcome = locked ? CALL_REPLIED : CALL_TAKES_LONG;
+    return locked;
+}
+
+/* Waits a moment for the slot's transaction or hand-over. False: the command must end. */
+static bool wait_a_moment(struct slot_visit *visit, const struct slot *slot, bool is_leaving)
+{
+    struct call *call = visit->call;
+    const struct node *node = call->worker->node;
+    if (!call->worker->is_helper) {
+        call->outcome = CALL_TAKES_LONG; /* the transaction may need this worker */
+        return false;
+    }
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (visit->ends_ms == 0 || slot_makes_progress(slot)) {
+        visit->ends_ms = now_ms + node->config.proxy_timeout_ms;
+    }
+    if (now_ms >= visit->ends_ms || atomic_load(&node->stopping)) {
+        reply_error(call->reply, "TRYAGAIN %s still has slot %u; the command has not seen it",
+                    is_leaving ? "its old primary" : "a transaction",
+                    (unsigned)(slot - node->slots));
+        return false;
+    }
+    helpers_sleep(call->worker, 1000000);
+    return true;
+}
+
+/* The command takes expired keys for gone, so no later one may use an earlier time in the slot. A
+ * transaction goes by its own clock: the node's would outdate it in every slot that it takes next.
+ */
+static void follow_clock(struct slot_visit *visit, struct slot *slot)
+{
+    const struct call *call = visit->call;
+    if (TORC_LIKELY(call->transaction == NULL)) {
+        slot_advance_clock(slot, call->now_us);
+        visit->now_ms = call->now_ms;
+        return;
+    }
+    const uint64_t own_us = call->clock->now_us;
+    slot_advance_clock(slot, own_us < call->now_us ? own_us : call->now_us);
+    visit->now_ms =
+        (copy_is_held_at(&slot->copy, call->transaction, own_us) ? own_us : slot->clock_us) / 1000;
+}
+
+static bool is_primary_in_view(const struct worker *thread, const struct slot *slot)
+{
+    uint16_t owners[COPIES_MAX];
+    return view_owners(thread->view, slot->copy.index, owners) > 0 &&
+           node_id_equal(&thread->view->nodes[owners[0]].id, &thread->node->id);
+}
+
+/* `only_reads`: then it need not wait for transactions that have written nothing here. *waits: it
+ * counts among those who wait for the slot. */
+static bool lock_when_free(struct slot_visit *visit, struct slot *slot, bool only_reads,
+                           bool *waits)
+{
+    struct call *call = visit->call;
+    const bool in_transaction = call->transaction != NULL;
+    while (slot_lock_or_defer(call, slot)) {
+        visit->is_own = in_transaction ? is_primary_in_view(call->worker, slot) : slot_leads(slot);
+        if (TORC_UNLIKELY(visit->is_own && !slot_leads(slot))) {
+            slot_unlock(slot);
+            reply_error(call->reply, "TRYAGAIN slot %u is changing its primary", slot->copy.index);
+            return false;
+        }
+        /* The part of the slot's next primary will have it. */
+        const bool is_leaving =
+            !in_transaction && slot->copy.acting && slot->copy.level >= LEVEL_WAIT_FOR_HAND_OVER;
+        if (!visit->is_own || (slot_serves(slot) && !is_leaving) ||
+            (in_transaction && !transactions_has_prepared(slot->copy.transactions)) ||
+            (only_reads && !is_leaving && copy_may_read_all(&slot->copy))) {
+            follow_clock(visit, slot);
+            return true;
+        }
+        if (!*waits) {
+            *waits = true;
+            slot_count_waiter(slot, 1);
+        }
+        slot_unlock(slot);
+        if (!wait_a_moment(visit, slot, is_leaving)) {
+            break;
+        }
+    }
+    return false;
+}
+
+static bool lock(struct slot_visit *visit, struct slot *slot, bool only_reads)
+{
+    bool waits = false;
+    const bool locked = lock_when_free(visit, slot, only_reads, &waits);
+    if (TORC_UNLIKELY(waits)) {
+        slot_count_waiter(slot, -1);
+        slot_end_turn(visit->call->worker->node, slot);
+    }
+    return locked;
+}
+
+bool slot_visit_lock(struct slot_visit *visit, struct slot *slot)
+{
+    return lock(visit, slot, false);
+}
+
+/* False: the call is deferred, or has replied. */
+static bool view_keys(struct slot_visit *visit, const struct slot *slot, struct keyspace *keys)
+{
+    struct call *call = visit->call;
+    if (TORC_LIKELY(slot->copy.hold == NULL) || call->transaction == NULL ||
+        copy_is_held_at(&slot->copy, call->transaction, call->clock->now_us)) {
+        key_view_init(&visit->keys, keys);
+        return true;
+    }
+    if (call_defer_bytes(call, keyspace_journal_memory(keys))) {
+        return false;
+    }
+    if (key_view_init_committed(&visit->keys, keys) != TORC_OK) {
+        reply_error(call->reply, "TRYAGAIN there is no memory to read slot %u", slot->copy.index);
+        return false;
+    }
+    return true;
+}
+
+bool slot_visit_read(struct slot_visit *visit, struct slot *slot, unsigned database)
+{
+    if (!lock(visit, slot, true)) {
+        return false;
+    }
+    struct keyspace *keys = visit->is_own ? keyspace_find_in(slot_keys(slot), database) : NULL;
+    if (keys != NULL && !view_keys(visit, slot, keys)) {
+        slot_visit_end(visit, slot);
+        return false;
+    }
+    return true;
+}
+
+void slot_visit_end(struct slot_visit *visit, struct slot *slot)
+{
+    key_view_deinit(&visit->keys);
+    slot_unlock(slot);
+}

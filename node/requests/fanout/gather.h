@@ -1,0 +1,56 @@
+/*
+ * Commands over several slots or all nodes. Each part is executed here at once, or is a child of a
+ * join (join.h), or shares one with others (bundle.h). Their replies are merged into that of the
+ * request (reply_merge.h), a request that stands in its client's queue. There is none if all parts
+ * are executed at once. One thread: the request's worker.
+ */
+#ifndef TORC_NODE_REQUESTS_FANOUT_GATHER_H
+#define TORC_NODE_REQUESTS_FANOUT_GATHER_H
+
+#include "base/attributes.h"
+#include "base/bytes.h"
+#include "node/commands/command.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct connection;
+struct execution;
+struct gather;
+struct request;
+struct worker;
+
+/* Splits a client's command by the slots of its keys (ROUTE_SPLIT_...), and executes in one pass
+ * all parts that need not wait. NULL: there is no memory, and nothing was executed. Give the result
+ * to one of the next three functions at once: it borrows the arguments. */
+struct gather *gather_execute(struct connection *connection,
+                              const struct execution *execution) TORC_MUST_USE;
+/* True if no part is left, and the reply is in the execution's answer. Then the gather is gone. */
+bool gather_reply_at_once(struct gather *gather, const struct execution *execution) TORC_MUST_USE;
+/* Starts the parts that are left, and later finishes `request`. Takes the gather over. */
+void gather_keys(struct gather *gather, struct request *request, const struct execution *execution);
+void gather_destroy(struct gather *gather); /* NULL is allowed */
+
+/* Each node's part is sent as the arguments of another command: `command argument part ...`. */
+struct gather_wrapper {
+    const struct command *command;
+    struct bytes argument;
+    enum command_route route; /* by which the replies are merged */
+    bool only_here;           /* no other node gets a part */
+};
+/* The same for a command that goes to every node that is up (ROUTE_ALL_...). `wrapper` may be NULL.
+ * With one, the request needs no client. */
+void gather_nodes(struct request *request, const struct execution *execution,
+                  const struct gather_wrapper *wrapper);
+
+/* gather_keys for very many keys, in two steps. A helper writes the parts; NULL without memory. */
+struct gather *gather_split(struct request *request, const struct bytes *argv,
+                            size_t argc) TORC_MUST_USE;
+/* Then the worker starts a few of them in each round of its loop. Takes the gather over. */
+void gather_in_turns(struct gather *gather);
+
+/* Sends a command to every other node that is up. Nobody waits for the replies, so a node may miss
+ * it. */
+void notify_other_nodes(struct worker *worker, const struct bytes *argv, size_t argc);
+
+#endif

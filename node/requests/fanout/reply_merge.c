@@ -1,0 +1,245 @@
+#include "node/requests/fanout/reply_merge.h"
+
+#include "base/prng.h"
+#include "node/requests/fanout/scan_merge.h"
+#include "node/resp/element.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Consumes the first line of a reply, and returns its number. An error counts as 0. */
+static int64_t take_number(struct buf *reply)
+{
+    struct bytes body = {NULL, 0};
+    const int64_t number = part_is_error(reply) ? 0 : element_number(buf_bytes(reply), &body);
+    buf_consume(reply, buf_size(reply) - body.size);
+    return number;
+}
+
+static bool begins_with(const struct buf *reply, const char *prefix)
+{
+    return bytes_begin_with(buf_bytes(reply), bytes_of(prefix));
+}
+
+static void append(struct reply_writer *writer, const struct buf *reply)
+{
+    buf_append(writer->out, buf_head(reply), buf_size(reply));
+}
+
+static int64_t take_sum(const struct part_replies *parts)
+{
+    int64_t sum = 0;
+    for (size_t i = 0; i < parts->count; i++) {
+        sum += take_number(&parts->items[i]);
+    }
+    return sum;
+}
+
+static void merge_arrays(const struct part_replies *parts, struct reply_writer *writer)
+{
+    reply_array(writer, (size_t)take_sum(parts));
+    for (size_t i = 0; i < parts->count; i++) {
+        append(writer, &parts->items[i]);
+    }
+}
+
+/* Each part has the strings of its keys, in their order. */
+static void merge_by_key(const struct part_replies *parts, struct reply_writer *writer)
+{
+    const size_t one = strlen("*1\r\n");
+    reply_array(writer, parts->key_count);
+    if (parts->count == parts->key_count) { /* each has one key, so nothing has to be parsed */
+        for (size_t i = 0; i < parts->count; i++) {
+            const struct buf *part = &parts->items[parts->part_of[i]];
+            const size_t size = buf_size(part);
+            buf_append_consuming(writer->out, buf_head(part) + one, size > one ? size - one : 0);
+        }
+        return;
+    }
+    (void)take_sum(parts);
+    for (size_t i = 0; i < parts->key_count; i++) {
+        struct buf *part = &parts->items[parts->part_of[i]];
+        const size_t size = element_size(buf_bytes(part));
+        buf_append_consuming(writer->out, buf_head(part), size);
+        buf_consume(part, size);
+    }
+}
+
+/* Bulk or verbatim strings. */
+static void merge_texts(const struct part_replies *parts, struct reply_writer *writer)
+{
+    struct buf text = {0};
+    for (size_t i = 0; i < parts->count; i++) {
+        struct buf *part = &parts->items[i];
+        const size_t skipped = begins_with(part, "=") ? strlen("txt:") : 0;
+        const int64_t size = take_number(part);
+        if (size > (int64_t)skipped && (uint64_t)size <= buf_size(part)) {
+            buf_append(&text, buf_head(part) + skipped, (size_t)size - skipped);
+        }
+    }
+    if (text.failed) {
+        reply_error(writer, "ERR out of memory");
+    } else {
+        reply_verbatim(writer, "txt", buf_bytes(&text));
+    }
+    buf_deinit(&text);
+}
+
+static void merge_any(const struct part_replies *parts, struct reply_writer *writer)
+{
+    for (size_t i = 0; i < parts->count; i++) {
+        if (begins_with(&parts->items[i], "+")) {
+            reply_ok(writer);
+            return;
+        }
+    }
+    reply_integer(writer, take_sum(parts));
+}
+
+static int64_t take_largest(const struct part_replies *parts)
+{
+    int64_t largest = 0;
+    for (size_t i = 0; i < parts->count; i++) {
+        const int64_t number = take_number(&parts->items[i]);
+        largest = number > largest ? number : largest;
+    }
+    return largest;
+}
+
+/* Arrays of integers: the largest at each place. */
+static void merge_largest(const struct part_replies *parts, struct reply_writer *writer)
+{
+    const size_t count = (size_t)take_largest(parts);
+    reply_array(writer, count);
+    for (size_t i = 0; i < count; i++) {
+        reply_integer(writer, take_largest(parts));
+    }
+}
+
+/* Consumes a bulk string, which stays valid. False: there is none, and the reply is at its end. */
+static bool take_string(struct buf *reply, struct bytes *string)
+{
+    const size_t size = element_size(buf_bytes(reply));
+    const bool found = reply_read_bulk((struct bytes){buf_head(reply), size}, string);
+    buf_consume(reply, found ? size : buf_size(reply));
+    return found;
+}
+
+static int compare(const void *a, const void *b)
+{
+    return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
+}
+
+/* Arrays of strings: each string once, in order. */
+static void merge_union(const struct part_replies *parts, struct reply_writer *writer)
+{
+    const int64_t sum = take_sum(parts);
+    const size_t announced = sum > 0 ? (size_t)sum : 0;
+    struct bytes *names = calloc(announced + 1, sizeof(*names));
+    size_t count = 0;
+    size_t kept = 0;
+    if (names == NULL) {
+        reply_error(writer, "ERR out of memory");
+        return;
+    }
+    for (size_t i = 0; i < parts->count; i++) {
+        while (count < announced && take_string(&parts->items[i], &names[count])) {
+            count++;
+        }
+    }
+    qsort(names, count, sizeof(*names), compare);
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || !bytes_equal(names[kept - 1], names[i])) {
+            names[kept++] = names[i];
+        }
+    }
+    reply_array(writer, kept);
+    for (size_t i = 0; i < kept; i++) {
+        reply_bulk(writer, names[i]);
+    }
+    free(names);
+}
+
+/* Arrays of the same names, each with an integer behind it: adds up the integers. */
+static void merge_counts(const struct part_replies *parts, struct reply_writer *writer)
+{
+    const size_t count = (size_t)take_largest(parts) / 2;
+    reply_array(writer, 2 * count);
+    for (size_t i = 0; i < count; i++) {
+        struct bytes name = {"", 0};
+        for (size_t part = 0; part < parts->count; part++) {
+            (void)take_string(&parts->items[part], &name);
+        }
+        reply_bulk(writer, name);
+        reply_integer(writer, take_sum(parts));
+    }
+}
+
+/* One of the replies that are strings: the first, or one at random. Nodes with more keys are picked
+ * more often. */
+static void pick_string(const struct part_replies *parts, struct reply_writer *writer)
+{
+    const struct buf *picked = NULL;
+    uint64_t sum = 0;
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct buf *part = &parts->items[i];
+        if (begins_with(part, "$") && !begins_with(part, "$-")) {
+            const uint64_t weight = parts->weights == NULL ? 1 : parts->weights[i] + 1;
+            sum += weight;
+            if (picked == NULL ||
+                (parts->route == ROUTE_ALL_PICK && prng_below(parts->prng, sum) < weight)) {
+                picked = part;
+            }
+        }
+    }
+    picked == NULL ? reply_null(writer) : append(writer, picked);
+}
+
+/* The error that is the reply to the whole command; NULL: there is none. */
+static const struct buf *find_error(const struct part_replies *parts)
+{
+    const enum command_route route = parts->route;
+    const bool one_is_enough = route == ROUTE_ALL_TEXT || route == ROUTE_ALL_ANY ||
+                               route == ROUTE_ALL_MAX || route == ROUTE_ALL_FIRST ||
+                               route == ROUTE_ALL_UNION || route == ROUTE_ALL_COUNTS;
+    const struct buf *error = NULL;
+    for (size_t i = 0; i < parts->count; i++) {
+        const struct buf *part = &parts->items[(parts->own + i) % parts->count];
+        if (!part_is_error(part)) {
+            if (one_is_enough) {
+                return NULL;
+            }
+        } else if (error == NULL || (route == ROUTE_ALL_ANY && begins_with(error, "-NOTBUSY"))) {
+            error = part; /* any other error says more than that no script runs at a node */
+        }
+    }
+    return error;
+}
+
+void reply_merge(const struct part_replies *parts, struct reply_writer *writer)
+{
+    const struct buf *error = find_error(parts);
+    if (error != NULL) {
+        buf_size(error) == 0 ? reply_error(writer, "ERR out of memory") : append(writer, error);
+        return;
+    }
+    switch (parts->route) {
+    case ROUTE_SPLIT_SUM:
+    case ROUTE_ALL_SUM: reply_integer(writer, take_sum(parts)); break;
+    case ROUTE_SPLIT_OK:
+    case ROUTE_ALL_OK: reply_ok(writer); break;
+    case ROUTE_SPLIT_ARRAY: merge_by_key(parts, writer); break;
+    case ROUTE_ALL_CONCAT: merge_arrays(parts, writer); break;
+    case ROUTE_ALL_PICK:
+    case ROUTE_ALL_FIRST: pick_string(parts, writer); break;
+    case ROUTE_ALL_TEXT: merge_texts(parts, writer); break;
+    case ROUTE_ALL_ANY: merge_any(parts, writer); break;
+    case ROUTE_ALL_MAX: merge_largest(parts, writer); break;
+    case ROUTE_ALL_UNION: merge_union(parts, writer); break;
+    case ROUTE_ALL_COUNTS: merge_counts(parts, writer); break;
+    case ROUTE_ALL_SCAN: scan_merge(parts->groups, parts->items, parts->count, writer); break;
+    case ROUTE_LOCAL:
+    case ROUTE_SLOT: assert(false); /* such a command has no parts */
+    }
+}

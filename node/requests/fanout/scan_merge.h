@@ -1,0 +1,37 @@
+/*
+ * SCAN over the whole cluster: builds the request that every node gets, and merges their answers.
+ * Both formats are described in requests/commands/scan_commands.c.
+ */
+#ifndef TORC_NODE_REQUESTS_FANOUT_SCAN_MERGE_H
+#define TORC_NODE_REQUESTS_FANOUT_SCAN_MERGE_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "node/requests/execute/execute.h"
+#include "node/resp/number.h"
+#include "node/resp/reply.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define SCAN_REQUEST_ARGUMENTS_MAX 8
+
+struct scan_request {
+    char slot[NUMBER_INT64_SIZE];
+    char place[NUMBER_INT64_SIZE];
+    char count[NUMBER_INT64_SIZE];
+    struct bytes argv[SCAN_REQUEST_ARGUMENTS_MAX];
+};
+
+/* Builds the request between nodes from a client's SCAN. *out is `scan` with another command and
+ * other arguments, which borrow from *request and from the client's arguments. False after it has
+ * replied with an error. */
+bool scan_request_build(struct scan_request *request, const struct command_table *commands,
+                        const struct key_groups *groups, const struct execution *scan,
+                        struct execution *out, struct reply_writer *writer) TORC_MUST_USE;
+
+/* Merges the nodes' answers. The new cursor is the lowest position that any node reached. */
+void scan_merge(const struct key_groups *groups, const struct buf *parts, size_t part_count,
+                struct reply_writer *writer);
+
+#endif

@@ -1,0 +1,1053 @@
+/*
+ * A step returns true if the request has entered another state and goes on. After false it waits,
+ * or somebody else has it and may have freed it.
+ */
+#include "node/requests/machine/advance.h"
+#include "node/requests/execute/key_check.h"
+#include "node/requests/machine/coverage.h"
+#include "node/requests/machine/moving_keys.h"
+
+#include "base/error.h"
+#include "node/bus/links.h"
+#include "node/core/long_hold.h"
+#include "node/core/peers.h"
+#include "node/os/clock.h"
+#include "node/requests/execute/execute.h"
+#include "node/requests/execute/fingerprint.h"
+#include "node/requests/execute/key_uses.h"
+#include "node/requests/execute/outcome.h"
+#include "node/requests/machine/admit.h"
+#include "node/requests/machine/asker.h"
+#include "node/requests/machine/blocking.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/forward.h"
+#include "node/requests/machine/long_command.h"
+#include "node/requests/machine/overtaking.h"
+#include "node/requests/machine/pause.h"
+#include "node/requests/machine/redirect.h"
+#include "ring/slot.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#define NO_MEMORY "ERR out of memory"
+#define UNANSWERED                                                                                 \
+    "UNCERTAIN the owner of the slot went away or did not answer in time; the write may or may "   \
+    "not have been made"
+#define OVERTAKEN                                                                                  \
+    "TRYAGAIN the reply to this read was lost, and a later one in the pipeline has passed it"
+#define STEP_WAIT_MS 50 /* see call_attempt; less than the shortest --proxy-timeout-ms */
+#define TRY_AGAIN_SECONDS 0.01
+
+static const char unacknowledged[] = "UNCERTAIN the replicas did not acknowledge in time, or this "
+                                     "node lost its lease; a write may or may not be kept";
+
+static void advance(struct request *request);
+static void on_response(struct link_request *request, int result, const struct frame *frame);
+static void on_helper_done(struct request *request, enum long_result result);
+static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events);
+
+/* The request in the client's queue: this one, or the one that it is a part of. */
+static const struct request *whole_of(const struct request *request)
+{
+    return request->parent == NULL ? request : request->parent;
+}
+
+/* True if its client waits for nothing before it. */
+static bool is_first(const struct request *request)
+{
+    const struct request *whole = whole_of(request);
+    return whole->connection != NULL && whole->connection->first == whole;
+}
+
+/* Notes that the pause holds the request, or no longer. */
+static inline void set_paused(struct request *request, bool paused)
+{
+    if (TORC_LIKELY(paused == request->paused)) {
+        return;
+    }
+    struct connection *client = whole_of(request)->connection;
+    request->paused = paused;
+    if (client != NULL) {
+        (paused ? pause_holds : pause_lets_go)(request->worker->node, &client->session);
+    }
+}
+
+/* ---- the ends of steps ---- */
+
+static bool wait_for(struct request *request, enum wait_reason reason)
+{
+    request_wait(request, reason);
+    return false;
+}
+
+/* True if a slot has refused the request for its key groups, and it is to be tried again. */
+static bool is_rerouted(struct request *request)
+{
+    const bool at_once = request->reroute == REROUTE_AT_ONCE;
+    request->reroute = at_once ? REROUTE_NEVER : request->reroute;
+    if (!bytes_equal(buf_bytes(&request->answer.bytes),
+                     BYTES_LITERAL("-" KEYS_MOVED_ERROR "\r\n"))) {
+        return false;
+    }
+    if (at_once && !moving_keys_route_anew(request)) {
+        request->uncertain = true; /* an attempt may have been made as a transaction */
+        return false;
+    }
+    if (!at_once) {
+        if (request->uncertain || request->slot == FRAME_NO_SLOT ||
+            (request->command->flags & (COMMAND_BATCH | COMMAND_TOGETHER)) == 0) {
+            return false;
+        }
+        request_forget_name(request); /* the slot may remember the refusal under it */
+        request->reroute = REROUTE_DUE;
+    }
+    answer_reset(&request->answer, 0);
+    request->answer.count = 1;
+    return true;
+}
+
+/* It has its reply: `state` is STATE_EXECUTED or STATE_COMMITTED. */
+static inline bool replied(struct request *request, enum request_state state)
+{
+    struct buf *reply = &request->answer.bytes;
+    if (TORC_UNLIKELY(request->reroute != REROUTE_NEVER) && request->state < STATE_EXECUTED &&
+        is_rerouted(request)) {
+        return wait_for(request, request->reroute == REROUTE_DUE ? WAIT_GROUPS : WAIT_LEADER);
+    }
+    /* Whoever gave such an error has perhaps not looked for the outcome of an earlier attempt. */
+    if (TORC_UNLIKELY(request->uncertain) && reply_says_unexecuted(buf_bytes(reply))) {
+        buf_reset(reply, 0);
+        buf_append_text(reply, "-" UNANSWERED "\r\n");
+    }
+    if (TORC_UNLIKELY(request->blocked != NULL) && request->state < STATE_EXECUTED) {
+        request_renew_deadline(request); /* for the replicas, as for any other request */
+        if (request->connection != NULL) {
+            connection_unblock(request->connection);
+        }
+    }
+    set_paused(request, false);
+    request_enter(request, state);
+    return true;
+}
+
+static bool fail(struct request *request, const char *error)
+{
+    struct answer *answer = &request->answer;
+    buf_reset(&answer->bytes, 0);
+    buf_deinit(&answer->messages); /* what has sent them may not have taken effect */
+    for (unsigned i = 0; i < answer->count; i++) {
+        buf_append_format(&answer->bytes, "-%s\r\n", error);
+    }
+    worker_count_errors(request->worker, bytes_of(error), answer->count);
+    return replied(request, STATE_COMMITTED);
+}
+
+/* A write may have been made. The error has a code of its own, because clients repeat commands that
+ * fail with TRYAGAIN or CLUSTERDOWN. */
+static bool fail_uncertain(struct request *request, const char *error)
+{
+    request->uncertain = true;
+    return fail(request, error);
+}
+
+static bool fail_busy(struct request *request, const struct script_run *run)
+{
+    return fail(request, atomic_load(&run->is_function) ? SCRIPT_BUSY("FUNCTION KILL")
+                                                        : SCRIPT_BUSY("SCRIPT KILL"));
+}
+
+/* True if a transaction has the slot, which this node leads. */
+static bool is_locked(struct slot *slot)
+{
+    bool locked = slot_try_lock(slot);
+    if (locked) {
+        locked = slot_leads(slot) && !slot_serves(slot);
+        slot_unlock(slot);
+    }
+    return locked;
+}
+
+/* Nobody has answered in time. */
+static bool give_up(struct request *request)
+{
+    char error[160];
+    if (request->uncertain) {
+        return fail(request, UNANSWERED);
+    }
+    if (request->slot == FRAME_NO_SLOT) {
+        return fail(request, "CLUSTERDOWN a node that must answer this is not reachable");
+    }
+    if (is_locked(&request->worker->node->slots[request->slot])) {
+        snprintf(error, sizeof(error),
+                 "BUSY a script or a transaction still has slot %u; SCRIPT KILL ends a script",
+                 request->slot);
+    } else {
+        snprintf(error, sizeof(error), "CLUSTERDOWN the owner of slot %u is not reachable",
+                 request->slot);
+    }
+    return fail(request, error);
+}
+
+static bool is_out_of_time(const struct blocking_state *blocked)
+{
+    return blocked->until_ms != 0 && blocked->until_ms <= clock_monotonic_ms();
+}
+
+/* Ends the wait of a blocking command without a value. */
+static bool end_empty(struct request *request)
+{
+    struct command_stats *stats = &request->worker->command_stats;
+    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
+    if (request->asker->nothing_came != NULL) {
+        request->asker->nothing_came(request);
+        return false;
+    }
+    command_stats_called(stats, request->command);
+    if (request->blocked->reason == UNBLOCK_ERROR) {
+        reply_error(&writer, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+        worker_count_errors(request->worker, BYTES_LITERAL("UNBLOCKED "), 1);
+        command_stats_failed(stats, request->command);
+    } else {
+        reply_null_array(&writer);
+    }
+    return replied(request, STATE_EXECUTED);
+}
+
+/* ---- STATE_READY: who executes it ---- */
+
+static bool send_to_peer(struct request *request, struct peer *peer)
+{
+    if (TORC_UNLIKELY(command_level(request->command) >
+                      node_feature_level(request->worker->node))) {
+        return fail(request,
+                    "ERR this command can be used once all nodes of the cluster run this release");
+    }
+    if (TORC_UNLIKELY((request->command->flags & COMMAND_AT_PRIMARY) != 0)) {
+        key_uses_send(request->worker); /* OBJECT IDLETIME must know of the client's reads */
+    }
+    request->link_request.done = on_response;
+    if (!forward_send(request, peer)) {
+        return wait_for(request, WAIT_LEADER);
+    }
+    request_wait(request, WAIT_PEER);
+    return false;
+}
+
+/* Hands it to the coordinator of transactions, which also makes it wait in several slots. */
+static bool coordinate(struct request *request)
+{
+    /* On the direct port, commands on all keys mean the node that the client has asked. */
+    if (TORC_UNLIKELY(request->is_direct) && asker_is_peer(request->asker)) {
+        return fail(request, "TRYAGAIN the slot is changing its primary; nothing was executed");
+    }
+    request_wait(request, WAIT_TRANSACTION);
+    if (request->worker->node->coordinate(request)) {
+        return false;
+    }
+    request_wake_any(request);
+    return fail(request, NO_MEMORY);
+}
+
+/* A script that has held the slot for so long that others are no longer to wait; NULL = none.
+ * Without a slot: any slot. */
+static const struct script_run *find_endless_script(const struct node *node, uint16_t slot,
+                                                    uint64_t now_ms)
+{
+    const bool one = slot != FRAME_NO_SLOT;
+    const uint64_t limit_ms =
+        atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
+    const bool busy = one ? slot_is_busy(&node->slots[slot]) : node_has_busy_slots(node);
+    return busy ? script_runs_long(node->script_runs, HELPERS, one ? slot : SLOT_COUNT, now_ms,
+                                   limit_ms)
+                : NULL;
+}
+
+/* This node is to execute it, but not its worker. */
+static bool hand_on(struct request *request)
+{
+    if (request->crosses || (request->command->flags & COMMAND_TOGETHER) != 0) {
+        return coordinate(request);
+    }
+    const struct script_run *run =
+        command_is_node_wide(request->command)
+            ? find_endless_script(request->worker->node, FRAME_NO_SLOT, clock_monotonic_ms())
+            : NULL;
+    if (run != NULL) {
+        return fail_busy(request, run);
+    }
+    if (request->blocked != NULL) {
+        request->blocked->again = true;
+    }
+    return !long_command_begin(request, on_helper_done) && fail(request, NO_MEMORY);
+}
+
+static enum executed execute(struct request *request)
+{
+    struct worker *worker = request->worker;
+    struct execution execution = request_execution(request, request_session(request));
+    execution.tracked = request->tracked;
+    execution.reads = request_reads(request);
+    if (request->slot == FRAME_NO_SLOT) {
+        if ((request->command->flags & (COMMAND_LONG | COMMAND_ECHOES)) != 0) {
+            return EXECUTE_BY_HELPER;
+        }
+        execution.argv = request_arguments(request, worker, &execution.argc);
+        execution.attempt =
+            clock_coarse_ms() < request->began_ms + STEP_WAIT_MS ? ATTEMPT_AGAIN : ATTEMPT_LAST;
+        return execute_local(worker, &execution);
+    }
+    if (request_is_large(buf_size(&request->text)) && request->blocked == NULL) {
+        return execute_place_large(worker, &execution); /* even parsing it may take long */
+    }
+    execution.argv = request_arguments(request, worker, &execution.argc);
+    execution.hash = key_hash(execution.argv[request->command->first_key]);
+    return request->blocked != NULL
+               ? execute_blocking(worker, &execution, &request->blocked->execution)
+               : execute_in_slot(worker, &execution);
+}
+
+static void start_timer(struct blocking_state *blocked, double seconds)
+{
+    struct ev_loop *loop = blocked->request->worker->loop;
+    ev_timer_stop(loop, &blocked->timer);
+    ev_now_update(loop); /* the batch may have taken a while */
+    ev_timer_init(&blocked->timer, on_timer, seconds, 0);
+    blocked->timer.data = blocked;
+    ev_timer_start(loop, &blocked->timer);
+}
+
+/* It was executed here, found nothing, and stands in the queues of its slot. */
+static bool wait_for_value(struct request *request)
+{
+    const uint64_t until_ms = request->blocked->until_ms;
+    request->blocked->has_looked = true;
+    if (until_ms != 0) {
+        const uint64_t now_ms = clock_monotonic_ms();
+        start_timer(request->blocked, until_ms > now_ms ? (double)(until_ms - now_ms) / 1000 : 0);
+    }
+    return wait_for(request, WAIT_VALUE);
+}
+
+/* This node does not serve the slot now. */
+static bool find_leader(struct request *request)
+{
+    struct worker *worker = request->worker;
+    const struct view *view = worker_view(worker);
+    uint16_t owners[COPIES_MAX];
+    const size_t count = view == NULL ? 0 : view_owners(view, request->slot, owners);
+    if (count == 0) {
+        /* The next leader will know whether a write was made; and a wait continues there. */
+        const bool waits =
+            request->uncertain || (request->blocked != NULL && request->blocked->again);
+        return waits ? wait_for(request, WAIT_LEADER) : give_up(request);
+    }
+    const struct node_id *owner = &view->nodes[owners[0]].id;
+    if (node_id_equal(owner, &worker->node->id)) {
+        const enum wait_reason reason = is_behind(request) ? WAIT_EARLIER
+                                        : is_locked(&worker->node->slots[request->slot])
+                                            ? WAIT_SLOT
+                                            : WAIT_LEADER;
+        return wait_for(request, reason);
+    }
+    if (asker_is_peer(request->asker)) {
+        request->asker->refuse(request);
+        return false;
+    }
+    struct peer *leader = peers_get(worker->node->peers, owner);
+    struct slot_route *route = &worker->routes[request->slot];
+    route->leader = leader == NULL ? 0 : (uint16_t)(leader->index + 1);
+    route->has_copy = false;
+    for (size_t i = 1; i < count; i++) {
+        route->has_copy =
+            route->has_copy || node_id_equal(&view->nodes[owners[i]].id, &worker->node->id);
+    }
+    worker->knows_leaders = true;
+    return send_to_peer(request, leader);
+}
+
+static bool try_here(struct request *request)
+{
+    struct activity *activity = &request->worker->activity;
+    const struct request_origin outer = activity_serve(activity, request->origin);
+    const enum executed executed = execute(request);
+    activity_serve(activity, outer);
+    if (request->slot != FRAME_NO_SLOT && executed != EXECUTE_LATER &&
+        executed != EXECUTE_ELSEWHERE && (request->command->flags & COMMAND_TOGETHER) == 0) {
+        slot_end_turn(request->worker->node, &request->worker->node->slots[request->slot]);
+    }
+    switch (executed) {
+    case EXECUTED: return replied(request, STATE_EXECUTED);
+    case EXECUTE_BLOCKS: return wait_for_value(request);
+    case EXECUTE_OVER_SLOTS: request->crosses = true; return hand_on(request);
+    case EXECUTE_BY_HELPER: return hand_on(request);
+    case EXECUTE_LATER: return wait_for(request, WAIT_SLOT);
+    case EXECUTE_ELSEWHERE: break;
+    }
+    return find_leader(request);
+}
+
+/* True for this node's part of a client's command on all keys, while some slot is not served, or
+ * the worker's view is outdated: gather.c would begin round after round. In a transaction the
+ * parent is a child itself, and does not wait: the transaction begins again. */
+static bool needs_another_view(const struct request *request)
+{
+    const struct request *parent = request->parent;
+    const struct view *view = request->worker->view;
+    return request->slot == FRAME_NO_SLOT && parent != NULL && parent->join == NULL &&
+           view != NULL && coverage_is_needed(parent->command) &&
+           (worker_epoch_is_outdated(request->worker, view->epoch) || !coverage_is_whole(view));
+}
+
+/* True for a part of a client's command on all keys whose node has left the cluster. Any reply will
+ * do for it: under the new view, all nodes are asked again (gather.c). */
+static bool has_lost_target(const struct request *request)
+{
+    const struct request *parent = request->parent;
+    const struct worker *worker = request->worker;
+    if (request->target == PEER_NONE || parent == NULL || parent->join != NULL ||
+        parent->command->number != request->command->number ||
+        !coverage_is_needed(parent->command) || request->uncertain ||
+        request_is_large(buf_size(&request->text))) {
+        return false;
+    }
+    const struct peer *peer = peers_at(worker->node->peers, request->target);
+    return peer != NULL && worker->view != NULL && view_find(worker->view, &peer->id) < 0;
+}
+
+/* True if this node's part of a command on all keys has to wait. */
+static bool part_must_wait(struct request *request)
+{
+    size_t argc = 0;
+    const struct bytes *argv = command_is_node_wide(request->command)
+                                   ? request_arguments(request, request->worker, &argc)
+                                   : NULL;
+    return lacks_slots(request->worker, request->command, argv, argc) ||
+           needs_another_view(request);
+}
+
+/* It was admitted. */
+static bool route(struct request *request)
+{
+    struct worker *worker = request->worker;
+    request->answer.guarded = false; /* an earlier attempt has left no reply that needs a lease */
+    if (TORC_UNLIKELY(request->crosses) && request->blocked != NULL) {
+        return coordinate(request);
+    }
+    if (!asker_is_peer(request->asker)) {
+        if (!worker_is_current(worker)) {
+            return wait_for(request, WAIT_LEADER); /* the node leads no slot then, either */
+        }
+        if (request->missed_user_changes != atomic_load(&worker->node->missed_user_changes)) {
+            return give_up(request); /* outdated users have permitted it */
+        }
+        if (TORC_UNLIKELY(request->slot == FRAME_NO_SLOT) && has_lost_target(request)) {
+            request->target = PEER_NONE;
+        }
+        const uint16_t peer = request->slot == FRAME_NO_SLOT
+                                  ? request->target
+                                  : worker_known_leader(worker, request->slot);
+        if (peer != PEER_NONE) {
+            return send_to_peer(request, peers_at(worker->node->peers, peer));
+        }
+    }
+    if (request->slot == FRAME_NO_SLOT && part_must_wait(request)) {
+        return wait_for(request, WAIT_LEADER);
+    }
+    /* Execute nothing here while earlier requests for the slot are in flight to its old leader. */
+    return is_behind(request) ? find_leader(request) : try_here(request);
+}
+
+/* True if it has replied with MOVED to a blocking command on the direct port. */
+static bool redirect_blocked(struct request *request)
+{
+    const struct connection *client = request->connection;
+    if (client == NULL || !request->is_direct || request->uncertain) {
+        return false;
+    }
+    struct slot *slot = &request->worker->node->slots[request->slot];
+    if (!slot_try_lock(slot)) {
+        return false;
+    }
+    const bool served = slot_serves(slot);
+    slot_unlock(slot);
+    struct reply_writer writer = {.out = &request->answer.bytes, .protocol = request->protocol};
+    return !served && redirect_moved(request->worker, request->slot, client->session.tls, &writer);
+}
+
+static bool hold(struct request *request, enum wait_reason reason)
+{
+    /* The pause does not count, nor for a read that has to wait behind a write. */
+    struct worker *worker = request->worker;
+    const uint64_t paused_ms = request->blocked != NULL ? 0 : pause_left_ms(worker->node, true);
+    if (paused_ms > 0) {
+        request->deadline_ms = clock_monotonic_ms() + paused_ms + request_timeout_ms(worker);
+    }
+    set_paused(request, paused_ms > 0 && reason == WAIT_PAUSE);
+    return wait_for(request, reason);
+}
+
+/* For a client's blocking command, whose keys may have changed their slots, or be about to. True if
+ * it has to wait for that. One that may have been executed asks its old slot first. */
+static bool follow_groups(struct request *request)
+{
+    request->blocked->recalled = false;
+    if (request->uncertain) {
+        return false;
+    }
+    if (moving_keys_hold_request(request)) {
+        request_renew_deadline(request);
+        return true;
+    }
+    if (request->groups != request->worker->groups.now) {
+        request->crosses = !moving_keys_route_anew(request) || request->crosses;
+    }
+    return false;
+}
+
+static inline bool step_ready(struct request *request)
+{
+    struct worker *worker = request->worker;
+    struct blocking_state *blocked = request->blocked;
+    if (TORC_UNLIKELY(request->gaps > 0 || request->deferred)) {
+        return wait_for(request, request->gaps > 0 ? WAIT_ARGUMENTS : WAIT_ORDER);
+    }
+    if (TORC_UNLIKELY(request->text.failed)) {
+        return fail(request, NO_MEMORY);
+    }
+    if (TORC_UNLIKELY(blocked != NULL)) {
+        if (!blocked->gone && blocked->reason != UNBLOCK_NONE) {
+            return end_empty(request);
+        }
+        if (request->connection != NULL && !blocked->gone && follow_groups(request)) {
+            return blocked->has_looked && is_out_of_time(blocked) ? end_empty(request)
+                                                                  : wait_for(request, WAIT_GROUPS);
+        }
+        blocked->outdated = blocked->slots != NULL && blocking_has_moved_slot(request);
+        if (blocked->gone || blocked->outdated || redirect_blocked(request)) {
+            return replied(request, STATE_EXECUTED);
+        }
+    }
+    enum wait_reason reason = admit(worker, request->command, request->slot, is_first(request));
+    if (reason == WAIT_EARLIER && (request->command->flags & COMMAND_WRITE) == 0 &&
+        may_pass_others(request)) {
+        reason = WAIT_NOTHING;
+    }
+    if (reason == WAIT_NOTHING && request->slot != FRAME_NO_SLOT &&
+        worker->routes[request->slot].recalled) {
+        reason = WAIT_EARLIER;
+    }
+    if (TORC_UNLIKELY(reason != WAIT_NOTHING)) {
+        return hold(request, reason);
+    }
+    if (TORC_UNLIKELY(request->was_recalled) &&
+        read_is_overtaken(whole_of(request), request->slot)) {
+        return fail(request, OVERTAKEN);
+    }
+    set_paused(request, false);
+    return route(request);
+}
+
+/* ---- STATE_EXECUTED: may the reply leave? ---- */
+
+static inline bool commit(struct request *request, enum ack_state acks)
+{
+    assert(acks != ACKS_PENDING);
+    if (TORC_UNLIKELY(acks == ACKS_FAILED)) {
+        return fail_uncertain(request, unacknowledged);
+    }
+    request_enter(request, STATE_COMMITTED);
+    return true;
+}
+
+static inline bool step_executed(struct request *request)
+{
+    if (TORC_UNLIKELY(answer_is_incomplete(&request->answer))) {
+        return fail_uncertain(request, REQUEST_REPLY_LOST);
+    }
+    const enum ack_state acks = answer_state(&request->answer, request->worker, true);
+    if (acks != ACKS_PENDING) {
+        return commit(request, acks);
+    }
+    request->heard = ack_set_heard(&request->answer.acks);
+    request_wait(request, WAIT_REPLICAS);
+    return false;
+}
+
+/* ---- the machine ---- */
+
+static void advance(struct request *request)
+{
+    assert(request->wait == WAIT_NOTHING);
+    if (request->state == STATE_READY && !step_ready(request)) {
+        return;
+    }
+    if (request->state == STATE_EXECUTED && !step_executed(request)) {
+        return;
+    }
+    assert(request->state == STATE_COMMITTED);
+    request->asker->deliver(request);
+}
+
+/* An event has led to a step, which returned `goes_on`. */
+static inline void advance_if(struct request *request, bool goes_on)
+{
+    if (goes_on) {
+        advance(request);
+    }
+}
+
+void request_start(struct request *request)
+{
+    request_wake_any(request);
+    request_enter(request, STATE_READY);
+    advance(request);
+}
+
+void request_finish(struct request *request)
+{
+    request_wake_any(request);
+    advance_if(request, replied(request, STATE_EXECUTED));
+}
+
+void request_finish_untracked(struct request *request)
+{
+    if (asker_is_peer(request->asker)) {
+        request->tracked = false; /* so the response says, and the peer tells its client */
+    } else if (TORC_UNLIKELY(request->tracked) && request->slot != FRAME_NO_SLOT) {
+        forward_settle_read(request, false);
+    }
+    request_finish(request);
+}
+
+void request_fail(struct request *request, const char *error)
+{
+    request_wake_any(request);
+    advance_if(request, fail(request, error));
+}
+
+/* ---- STATE_UNDER_WAY: it comes back ---- */
+
+/* It was not executed, and is tried again in the order in which requests began. */
+static bool recall(struct request *request)
+{
+    if (request->blocked == NULL && request->slot != FRAME_NO_SLOT) {
+        struct slot_route *route = &request->worker->routes[request->slot];
+        route->recalled = route->sent > 0;
+        request->was_recalled = true;
+    }
+    return wait_for(request, WAIT_LEADER);
+}
+
+/* The slot's leader says that a blocking command has found nothing, and no longer waits there. */
+static bool nothing_came(struct request *request)
+{
+    const struct blocking_state *blocked = request->blocked;
+    request->uncertain = false;
+    request_forget_name(request);
+    if (is_out_of_time(blocked) && !blocked->gone && !blocked->recalled) {
+        return end_empty(request);
+    }
+    request_enter(request, STATE_READY);
+    return true;
+}
+
+/* No reply has come. `unknown`: the peer may have executed it all the same. */
+static bool send_again(struct request *request, bool unknown)
+{
+    const bool readonly =
+        (request->command->flags & COMMAND_WRITE) == 0 && !request->asker->at_most_once;
+    const uint64_t now_ms = clock_monotonic_ms();
+    request->uncertain = request->uncertain || (unknown && !readonly);
+    const bool may_repeat =
+        request->write_name.id != 0 && now_ms < request->named_ms + REQUEST_REPEAT_LIMIT_MS;
+    return now_ms >= request->deadline_ms || (request->uncertain && !may_repeat) ? give_up(request)
+                                                                                 : recall(request);
+}
+
+static inline bool take_response(struct request *request, int result, const struct frame *frame)
+{
+    const int status = result == TORC_OK ? frame->flags & ~RESPONSE_WITH_READS : -1;
+    if (TORC_LIKELY(status == RESPONSE_DONE) || status == RESPONSE_NOTED ||
+        status == RESPONSE_CROSSED) {
+        overtaking_note_answer(whole_of(request), request->slot);
+        return forward_take_reply(request, frame, status == RESPONSE_NOTED)
+                   ? replied(request, STATE_EXECUTED)
+                   : fail(request, "UNCERTAIN the response of another node is malformed");
+    }
+    if (status == RESPONSE_NOTHING && request->blocked != NULL) {
+        request->blocked->has_looked = request->blocked->has_looked || frame->payload.size > 0;
+        return nothing_came(request);
+    }
+    struct link *link = request->worker->links->by_peer[request->target_sent];
+    if (request->blocked != NULL && request->blocked->slots != NULL && link->state == LINK_OPEN) {
+        link_cancel(link, &request->link_request); /* or values would be kept for it there */
+    }
+    if (link_crashed_peer(link, &request->link_request)) {
+        request->uncertain = false; /* the asker must see this error, and not try again */
+        return fail(request, CRASHED_ERROR);
+    }
+    return send_again(request, result == TORC_ETIMEOUT || result == TORC_ECLOSED ||
+                                   status == RESPONSE_UNCERTAIN);
+}
+
+static void on_response(struct link_request *sent, int result, const struct frame *frame)
+{
+    struct request *request = request_of_link_request(sent);
+    if (request->blocked == NULL) {
+        request->deadline_ms = sent->deadline_ms; /* later if the request was large */
+    }
+    request_wake(request, WAIT_PEER);
+    advance_if(request, take_response(request, result, frame));
+}
+
+void request_take_response(struct request *request, int result, const struct frame *frame)
+{
+    request->link_request.done = on_response;
+    request_wait(request, WAIT_PEER);
+    on_response(&request->link_request, result, frame);
+}
+
+static bool is_null(struct bytes reply)
+{
+    return reply.size > 1 && (*reply.data == '_' || (*reply.data == '*' && reply.data[1] == '-'));
+}
+
+void request_returned(struct request *request, bool executed)
+{
+    assert(request->state == STATE_UNDER_WAY);
+    request_wake_any(request);
+    if (request->blocked != NULL && executed && is_null(buf_bytes(&request->answer.bytes))) {
+        /* What it had found was gone when the helper came to it. */
+        answer_reset(&request->answer, 0);
+        request->answer.count = 1;
+        advance_if(request, nothing_came(request));
+        return;
+    }
+    if (request->blocked == NULL) {
+        request_renew_deadline(request);
+    }
+    executed ? request_finish_untracked(request) : advance_if(request, recall(request));
+}
+
+static void on_helper_done(struct request *request, enum long_result result)
+{
+    if (result != LONG_REFUSED) {
+        request_returned(request, result == LONG_EXECUTED);
+        return;
+    }
+    const struct script_run *runs = request->worker->node->script_runs;
+    const struct script_run *run =
+        script_runs_long(runs, HELPERS, SCRIPT_ANYWHERE, clock_monotonic_ms(), 1);
+    advance_if(request, fail_busy(request, run == NULL ? runs : run));
+}
+
+/* True if the request was sent to a node that no longer leads its slot. */
+static bool is_misplaced(void *context, const struct link_request *sent)
+{
+    struct worker *worker = context;
+    const struct request *request = request_of_link_request(sent);
+    if (sent->done != on_response) {
+        return false; /* a bundle; or a PING: see remote_reads.c */
+    }
+    if (request->blocked != NULL && request->blocked->slots != NULL) {
+        return blocking_has_moved_slot(request);
+    }
+    return request->slot != FRAME_NO_SLOT &&
+           forward_is_misplaced(worker, request->slot, request->target_sent);
+}
+
+void requests_follow_view(struct worker *worker)
+{
+    if (worker->view != NULL) {
+        links_give_up(worker->links, is_misplaced, worker);
+    }
+}
+
+/* ---- the wait of a blocking command ends ---- */
+
+static void end_wait_for_value(struct request *request)
+{
+    request->blocked->waiting = false;
+    ev_timer_stop(request->worker->loop, &request->blocked->timer);
+    request_wake(request, WAIT_VALUE);
+}
+
+/* Takes it out of its queues, and ends it. If it is in none, another worker has served it or taken
+ * it out, and will post it. */
+static void take_back(struct request *request)
+{
+    struct blocking_state *blocked = request->blocked;
+    const enum taken_back taken = blocking_take_back(blocked);
+    if (taken == TAKE_BACK_LATER) {
+        start_timer(blocked, TRY_AGAIN_SECONDS);
+    } else if (taken == TAKEN_BACK) {
+        end_wait_for_value(request);
+        blocked_forget_call(blocked);
+        blocked->gone       ? request_destroy(request)
+        : blocked->recalled ? request_start(request)
+                            : advance_if(request, end_empty(request));
+    }
+}
+
+static void on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
+{
+    (void)loop;
+    (void)events;
+    take_back(((struct blocking_state *)watcher->data)->request);
+}
+
+/* Fetches it from where it waits. From anywhere else it comes soon, and then ends in step_ready. */
+static void interrupt(struct request *request)
+{
+    if (request->wait == WAIT_VALUE) {
+        take_back(request);
+    } else if (request->wait == WAIT_PEER) {
+        link_cancel(links_get(request->worker->links, request->target_sent),
+                    &request->link_request);
+    } else if (request->wait == WAIT_CHILDREN) {
+        request->blocked->recall(request);
+    }
+}
+
+void blocking_abandon(struct request *request)
+{
+    request->blocked->gone = true;
+    interrupt(request);
+}
+
+void blocking_end_early(struct request *request, enum unblock_reason reason)
+{
+    if (request->state < STATE_EXECUTED && request->blocked->reason == UNBLOCK_NONE) {
+        request->blocked->reason = reason;
+        interrupt(request);
+    }
+}
+
+void blocking_recall(struct request *request)
+{
+    if (request->state < STATE_EXECUTED && !request->blocked->recalled) {
+        request->blocked->recalled = true;
+        interrupt(request);
+    }
+}
+
+void blocking_executed_in_slots(struct request *request)
+{
+    if (!request->blocked->waiting) {
+        request_finish(request);
+        return;
+    }
+    (void)wait_for_value(request);
+    if (buf_size(&request->answer.bytes) > 0 || request->answer.bytes.failed) {
+        request->asker->deliver(request);
+    }
+}
+
+void blocking_collect(struct worker *worker)
+{
+    struct mail *mail = mailbox_take(&worker->posted);
+    while (mail != NULL) {
+        struct blocking_state *blocked =
+            (void *)((char *)mail - offsetof(struct blocking_state, mail));
+        struct request *request = blocked->request;
+        mail = mail->next;
+        assert(request->worker == worker);
+        if (blocked->slots != NULL) {
+            /* A long command in one of its other slots must not delay the news. */
+            blocked->collected = true;
+            blocked->outdated = blocked->served == NULL;
+            request->asker->deliver(request);
+            continue;
+        }
+        end_wait_for_value(request);
+        if (blocked->superseded) {
+            request->asker->drop(request); /* its request id is no longer in use */
+        } else if (blocked->served == NULL) {
+            blocked_forget_call(blocked);
+            request_start(request);
+        } else {
+            answer_deinit(&request->answer);
+            answer_move(&request->answer, &blocked->answer);
+            request->answer.count = 1;
+            request_finish_untracked(request);
+        }
+    }
+}
+
+/* ---- acknowledgements come, or not ---- */
+
+void requests_check_acks(struct worker *worker)
+{
+    struct request *next;
+    for (struct request *at = worker->waits.unacknowledged; at != NULL; at = next) {
+        next = at->wait_next; /* delivering one never removes another from this list */
+        const enum ack_state acks = answer_state(&at->answer, worker, true);
+        if (acks != ACKS_PENDING) {
+            request_wake(at, WAIT_REPLICAS);
+            advance_if(at, commit(at, acks));
+        }
+    }
+}
+
+/* True if its time is over. The time counts from when the replicas were last heard of: what they
+ * have to acknowledge may be large. */
+static bool is_overdue(struct request *waiting, uint64_t now_ms)
+{
+    if (waiting->deadline_ms > now_ms) {
+        return false;
+    }
+    const uint64_t heard = ack_set_heard(&waiting->answer.acks);
+    if (waiting->times_out_as_zero || heard == waiting->heard ||
+        ack_set_state(&waiting->answer.acks, 0) != ACKS_PENDING) {
+        return true;
+    }
+    waiting->heard = heard;
+    waiting->deadline_ms = now_ms + request_timeout_ms(waiting->worker);
+    return false;
+}
+
+static void expire_unacknowledged(struct worker *worker, uint64_t now_ms)
+{
+    struct request *next;
+    for (struct request *at = worker->waits.unacknowledged; at != NULL; at = next) {
+        next = at->wait_next;
+        if (!is_overdue(at, now_ms)) {
+            continue;
+        }
+        request_wake(at, WAIT_REPLICAS);
+        if (at->times_out_as_zero) {
+            buf_reset(&at->answer.bytes, 0);
+            buf_append_text(&at->answer.bytes, ":0\r\n");
+        }
+        advance_if(at, commit(at, at->times_out_as_zero ? ACKS_DONE : ACKS_FAILED));
+    }
+}
+
+/* ---- held requests are tried again ---- */
+
+/* Sorts a list that is linked by wait_next alone, by the order in which its requests began. */
+static struct request *sort_by_sequence(struct request *list)
+{
+    if (list == NULL || list->wait_next == NULL) {
+        return list;
+    }
+    struct request *halves[2] = {NULL, NULL};
+    for (size_t i = 0; list != NULL; i++) {
+        struct request *next = list->wait_next;
+        list->wait_next = halves[i % 2];
+        halves[i % 2] = list;
+        list = next;
+    }
+    halves[0] = sort_by_sequence(halves[0]);
+    halves[1] = sort_by_sequence(halves[1]);
+    struct request *sorted = NULL;
+    struct request **end = &sorted;
+    while (halves[0] != NULL || halves[1] != NULL) {
+        bool second =
+            halves[0] == NULL || (halves[1] != NULL && halves[1]->sequence < halves[0]->sequence);
+        *end = halves[second];
+        halves[second] = halves[second]->wait_next;
+        end = &(*end)->wait_next;
+    }
+    return sorted;
+}
+
+/* Wakes all held requests. Returns them in the order in which they began, linked by wait_next. */
+static struct request *wake_held(struct wait_lists *waits)
+{
+    struct request *all = NULL;
+    for (struct request **end = &all; waits->held != NULL; end = &(*end)->wait_next) {
+        *end = waits->held;
+        request_wake_any(*end);
+    }
+    all = waits->held_unsorted ? sort_by_sequence(all) : all;
+    waits->held_unsorted = false;
+    return all;
+}
+
+/* True if a transaction has had the slot for as long as clients wait for scripts. It may be that of
+ * a script at another node. */
+static bool waits_too_long(const struct request *request, uint64_t now_ms)
+{
+    struct node *node = request->worker->node;
+    const uint64_t limit_ms =
+        atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
+    return limit_ms > 0 && request->slot != FRAME_NO_SLOT && request->blocked == NULL &&
+           !request->uncertain &&
+           now_ms + request_timeout_ms(request->worker) >= request->deadline_ms + limit_ms &&
+           is_locked(&node->slots[request->slot]);
+}
+
+/* For a request that has met a frozen key. After the switch, only one on all keys is refused. */
+static bool reroute_after_move(struct request *request)
+{
+    const bool needs_all = key_groups_step(request->groups) == GROUPS_CLEAN;
+    if (moving_keys_hold_lasts(request->worker, needs_all ? HOLD_ALL_KEYS : HOLD_MOVING_KEYS)) {
+        request_renew_deadline(request);
+        return wait_for(request, WAIT_GROUPS);
+    }
+    if (clock_monotonic_ms() >= request->deadline_ms || !moving_keys_route_anew(request)) {
+        request->reroute = REROUTE_NEVER;
+        return fail(request, KEYS_MOVED_ERROR);
+    }
+    request->reroute = REROUTE_AFTER_MOVE;
+    request->crosses = false; /* the script says so again if it does */
+    return true;
+}
+
+/* Fails a held request if it has waited long enough. */
+static bool check_deadline(struct request *request, uint64_t now_ms)
+{
+    const struct node *node = request->worker->node;
+    if (request->slot != FRAME_NO_SLOT) {
+        const struct slot *slot = &node->slots[request->slot];
+        if (request->blocked == NULL && (slot_is_busy(slot) || slot_makes_progress(slot))) {
+            /* Its time counts from when the long command ends, or the transactions stall. */
+            request->deadline_ms = now_ms + request_timeout_ms(request->worker);
+        }
+        const struct script_run *run = find_endless_script(node, request->slot, now_ms);
+        if (TORC_UNLIKELY(run != NULL)) {
+            return fail_busy(request, run);
+        }
+    }
+    return request->deadline_ms <= now_ms || waits_too_long(request, now_ms) ? give_up(request)
+                                                                             : true;
+}
+
+/* Gives up long commands that wait for a helper while scripts do not end. */
+static void refuse_waiting_tasks(struct worker *worker, uint64_t now_ms)
+{
+    const struct node *node = worker->node;
+    const uint64_t limit_ms =
+        atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
+    if (script_runs_long(node->script_runs, HELPERS, SCRIPT_ANYWHERE, now_ms, limit_ms) != NULL) {
+        helpers_refuse(worker, now_ms - limit_ms);
+    }
+}
+
+void requests_tick(struct worker *worker, uint64_t now_ms)
+{
+    refuse_waiting_tasks(worker, now_ms);
+    worker->looks++;
+    struct request *next;
+    for (struct request *at = wake_held(&worker->waits); at != NULL; at = next) {
+        next = at->wait_next;
+        /* If it is held again, later ones for the same slot are held behind it. */
+        advance_if(at, at->reroute == REROUTE_DUE ? reroute_after_move(at)
+                                                  : check_deadline(at, now_ms));
+    }
+    expire_unacknowledged(worker, now_ms);
+}
+
+void requests_abandon(struct worker *worker)
+{
+    /* When a part fails, the whole may begin to wait for replicas. */
+    while (worker->waits.held != NULL) {
+        request_fail(worker->waits.held, REQUEST_STOPPING);
+    }
+    while (worker->waits.unacknowledged != NULL) {
+        request_fail(worker->waits.unacknowledged, unacknowledged);
+    }
+}

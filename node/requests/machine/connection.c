@@ -1,0 +1,39 @@
+#include "node/requests/machine/connection.h"
+
+#include <assert.h>
+
+void connection_unblock(struct connection *connection)
+{
+    struct worker *worker = connection->worker;
+    connection->blocked = NULL;
+    connection->session.halted = connection->session.close_after_reply;
+    noted_keys_clear(&connection->session.awaited_keys);
+    if (atomic_exchange(&connection->session.blocking, SESSION_FREE) != SESSION_FREE) {
+        atomic_fetch_sub_explicit(&worker->node->blocked_clients, 1, memory_order_relaxed);
+    }
+    if (connection->stalled) {
+        connection_want_flush(connection);
+    }
+}
+
+void connection_count_sent(struct connection *connection, size_t size)
+{
+    stat_add(&connection->worker->stats.bytes_out, (uint64_t)size);
+    stat_add(&connection->session.bytes_out, (uint64_t)size);
+}
+
+static_assert(REQUEST_LARGE > TRANSPORT_SHARE_MAX, "a large request never lies in shared memory");
+
+void connection_take_request(struct connection *connection, struct buf *out)
+{
+    struct buf in = connection->in;
+    struct bytes request = connection->large_request;
+    size_t offset = (size_t)(request.data - buf_head(&in));
+    connection->in = (struct buf){0};
+    buf_append(&connection->in, request.data + request.size, buf_size(&in) - offset - request.size);
+    buf_consume(&in, offset);
+    in.end = in.start + request.size;
+    buf_deinit(out);
+    *out = in;
+    connection->large_request = (struct bytes){NULL, 0};
+}

@@ -1,0 +1,21 @@
+/*
+ * A command on all keys, such as KEYS or FLUSHALL, goes to the nodes that are up. It must wait
+ * until these cover all slots, in a transaction too: a partial answer would look like a whole one.
+ * Pure.
+ */
+#ifndef TORC_NODE_REQUESTS_MACHINE_COVERAGE_H
+#define TORC_NODE_REQUESTS_MACHINE_COVERAGE_H
+
+#include <stdbool.h>
+
+struct command;
+struct view;
+
+/* True for a client's command on all keys: each node answers for the slots that it serves. */
+bool coverage_is_needed(const struct command *command);
+/* True if every slot has a primary that is up. */
+bool coverage_is_whole(const struct view *view);
+/* True for such a command while some slot has no primary that is up. */
+bool coverage_is_lacking(const struct command *command, const struct view *view);
+
+#endif

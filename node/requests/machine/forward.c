@@ -1,0 +1,254 @@
+#include "node/requests/machine/forward.h"
+
+#include "base/error.h"
+#include "base/list.h"
+#include "node/bus/links.h"
+#include "node/commands/messages.h"
+#include "node/core/listener.h"
+#include "node/core/peers.h"
+#include "node/os/clock.h"
+#include "node/requests/execute/fingerprint.h"
+#include "node/requests/machine/asker.h"
+#include "node/requests/machine/blocking.h"
+#include "ring/slot.h"
+
+#include <string.h>
+#include <xxhash.h>
+
+#define LEVEL_EPOCH_OF_PARTS 2 /* feature level of FRAME_FLAG_EPOCH */
+#define LEVEL_DIRECT_FLAG 2    /* and of FRAME_FLAG_DIRECT */
+
+/* ---- names of writes ---- */
+
+static uint64_t make_origin(const struct request *request)
+{
+    const struct worker *worker = request->worker;
+    struct {
+        struct node_id id;
+        uint32_t worker;
+        uint64_t incarnation;
+    } origin;
+    memset(&origin, 0, sizeof(origin));
+    origin.id = worker->node->id;
+    origin.worker = worker->index + (request->blocked != NULL ? 1u << 31 : 0);
+    origin.incarnation = worker->node->incarnation;
+    return XXH3_64bits(&origin, sizeof(origin)) & ~WRITE_NAME_OF_CLIENT;
+}
+
+static bool needs_name(const struct request *request)
+{
+    return request->write_name.id == 0 && !asker_is_peer(request->asker) &&
+           (request->slot != FRAME_NO_SLOT || route_is_split(request->command->route)) &&
+           (request->command->flags & COMMAND_WRITE) != 0;
+}
+
+/* Gives a write its name if it has none, and notes in the name which others are settled. */
+static void name_write(struct request *request)
+{
+    struct worker *worker = request->worker;
+    struct names *names = request->blocked != NULL ? &worker->wait_names : &worker->names;
+    if (needs_name(request)) {
+        if (names->origin == 0) {
+            names->origin = make_origin(request);
+        }
+        request->write_name = (struct write_name){.origin = names->origin, .id = ++names->last_id};
+        request->named_ms = clock_monotonic_ms();
+        request->named_epoch = worker->view_epoch;
+        request->listed = true;
+        LIST_APPEND(names->first, request, named_next, named_previous);
+    }
+    if (request->listed) {
+        request->write_name.settled = names->first->write_name.id;
+    }
+}
+
+void request_set_name(struct request *request, const struct write_name *write_name, uint64_t age_ms)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+    request->write_name = *write_name;
+    request->origin = (struct request_origin){.id = fingerprint_of_name(write_name)};
+    request->named_ms = now_ms > age_ms ? now_ms - age_ms : 0;
+    request->is_repeated = age_ms > 0;
+    /* A client knows no epochs. It only matters whether the last outage came later. */
+    const struct node *node = request->worker->node;
+    const uint64_t outage = atomic_load(&node->outage_epoch);
+    const bool is_older = outage != 0 && request->named_ms <= atomic_load(&node->outage_ms);
+    request->named_epoch = is_older ? outage : outage + 1;
+}
+
+/* ---- there ---- */
+
+/* Returns the flag that announces them, if there are any. */
+static uint8_t write_key_terms(const struct request *request, struct buf *before)
+{
+    struct key_terms terms = {.database = request->database};
+    if (node_feature_level(request->worker->node) >= LEVEL_KEY_TERMS) {
+        terms.no_touch = request->no_touch;
+        terms.groups_version = request->is_routed ? request->groups->version : 0;
+        terms.repeat_epoch = request_repeat_epoch(request);
+    }
+    if (key_terms_are_usual(&terms)) {
+        return 0;
+    }
+    key_terms_encode(before, &terms);
+    return FRAME_FLAG_KEYS;
+}
+
+/* Writes what precedes the command in the frame. Returns the frame's flags. */
+static uint8_t write_head(struct request *request, struct buf *before)
+{
+    struct worker *worker = request->worker;
+    uint8_t flags = request->protocol == 3 ? FRAME_FLAG_RESP3 : 0;
+    name_write(request);
+    if (request->write_name.id != 0) {
+        write_name_encode(before, &request->write_name);
+        flags |= FRAME_FLAG_NAMED;
+    }
+    if (request->blocked != NULL) {
+        struct wait_terms terms =
+            blocking_terms(request, clock_monotonic_ms(), &request->link_request.deadline_ms);
+        wait_terms_encode(before, &terms);
+        flags |= FRAME_FLAG_WAIT;
+    } else if (request->slot != FRAME_NO_SLOT && worker->routes[request->slot].sent == 0) {
+        flags |= FRAME_FLAG_FIRST;
+    }
+    if (TORC_UNLIKELY(request->writer != 0) && node_feature_level(worker->node) >= 1) {
+        frame_number_encode(before, request->writer);
+        flags |= FRAME_FLAG_WRITER;
+    }
+    if (TORC_UNLIKELY(request->database != 0 || request->no_touch || request->is_routed ||
+                      request->uncertain || request->is_repeated)) {
+        flags |= write_key_terms(request, before);
+    }
+    if (request->slot == FRAME_NO_SLOT && command_is_node_wide(request->command) &&
+        node_feature_level(worker->node) >= LEVEL_EPOCH_OF_PARTS) {
+        frame_number_encode(before, worker->view_epoch);
+        flags |= FRAME_FLAG_EPOCH;
+    }
+    if (TORC_UNLIKELY(request->is_direct) && request->slot != FRAME_NO_SLOT &&
+        (request->command->flags & COMMAND_BATCH) != 0 &&
+        node_feature_level(worker->node) >= LEVEL_DIRECT_FLAG) {
+        flags |= FRAME_FLAG_DIRECT;
+    }
+    if (TORC_UNLIKELY(request->tracked) && ((request->command->flags & COMMAND_TOGETHER) == 0 ||
+                                            node_feature_level(worker->node) >= LEVEL_READ_KEYS)) {
+        flags |= FRAME_FLAG_TRACKED;
+        listeners_read_sent(request, worker->node);
+    }
+    return flags;
+}
+
+/* `table`: NULL unless it is a bundle. */
+static inline bool send_to(struct request *request, const struct bundle_table *table,
+                           struct peer *peer)
+{
+    struct worker *worker = request->worker;
+    struct link *link = peer == NULL ? NULL : links_get(worker->links, peer->index);
+    struct buf *before = &worker->frame_head;
+    /* The peer is told how long a blocking command has waited already. That must be right when it
+     * arrives: others may wait there for the same value. */
+    if (link == NULL || (request->blocked != NULL && !link_is_open(link))) {
+        return false;
+    }
+    request->link_request.deadline_ms = request->deadline_ms;
+    request->link_request.client = (uint16_t)(request->client % CLIENT_NUMBERS);
+    request->target_sent = peer->index;
+    const uint8_t flags = write_head(request, before);
+    if (table != NULL) {
+        request->link_request.bundled = (uint8_t)table->count;
+        bundle_table_encode(before, table);
+    }
+    const bool sent =
+        !before->failed && link_send(link, &request->link_request, request->slot, flags,
+                                     buf_bytes(before), buf_bytes(&request->text)) == TORC_OK;
+    buf_reset(before, SIZE_MAX);
+    if (sent) {
+        stat_add(&worker->stats.commands_proxied, table != NULL ? table->count : 1);
+    }
+    if (sent && request->blocked != NULL) {
+        request->blocked->again = true;
+    }
+    return sent;
+}
+
+bool forward_send(struct request *request, struct peer *peer)
+{
+    return send_to(request, NULL, peer);
+}
+
+bool forward_send_bundle(struct request *request, struct request *parent,
+                         const struct bundle_table *table, struct peer *peer)
+{
+    name_write(parent);
+    request->write_name = parent->write_name;
+    request->named_ms = parent->named_ms;
+    return send_to(request, table, peer);
+}
+
+bool forward_is_misplaced(const struct worker *worker, uint16_t slot, uint16_t peer)
+{
+    const struct view *view = worker->view;
+    uint16_t owners[COPIES_MAX];
+    return view_owners(view, slot, owners) > 0 &&
+           !node_id_equal(&view->nodes[owners[0]].id, &peers_at(worker->node->peers, peer)->id);
+}
+
+/* ---- and back ---- */
+
+static void take_keys_for_reads(struct request *request)
+{
+    size_t argc = 0;
+    const struct bytes *argv = request_arguments(request, request->worker, &argc);
+    const struct command *command = request->command;
+    if ((command->flags & COMMAND_TOGETHER) != 0) {
+        argv += 2; /* the command follows the name and the key of the home slot */
+        argc -= 2;
+        command = command_resolve(command_find(request->worker->node->commands, *argv), argv, argc);
+    }
+    read_keys_reset(&request->reads, true);
+    read_keys_add_command(&request->reads, command, argv, argc);
+}
+
+void forward_settle_read(struct request *request, bool noted)
+{
+    const struct node *node = request->worker->node;
+    const struct buf *reply = &request->answer.bytes;
+    if (!read_keys_are_known(&request->reads)) {
+        if (!command_hides_reads(request->command) || node_feature_level(node) < LEVEL_READ_KEYS) {
+            take_keys_for_reads(request);
+        } else if (buf_size(reply) > 0 && *buf_head(reply) == '-') {
+            return; /* it was refused */
+        }
+    }
+    listeners_read_answered(node, request, request_session(request), noted);
+}
+
+/* Responses mostly come in the order of their requests. */
+static void prefetch_next_answered(const struct request *request)
+{
+    const struct link_request *next = request->worker->links->by_peer[request->target_sent]->first;
+    if (next != NULL && next->done == request->link_request.done) {
+        __builtin_prefetch(request_of_link_request(next)->answer.bytes.data, 1);
+        __builtin_prefetch(
+            &request->worker->routes[request_of_link_request(next)->slot % SLOT_COUNT].sent, 1);
+        request_prefetch(next->next == NULL ? NULL : request_of_link_request(next->next));
+    }
+}
+
+bool forward_take_reply(struct request *request, const struct frame *frame, bool noted)
+{
+    prefetch_next_answered(request);
+    frame_take_payload(frame, &request->answer.bytes);
+    request->reads.complete = false; /* an earlier attempt here does not count */
+    if (TORC_UNLIKELY((frame->flags & RESPONSE_WITH_READS) != 0) &&
+        read_keys_decode(&request->answer.bytes, &request->reads) != TORC_OK) {
+        return false;
+    }
+    if (TORC_UNLIKELY(messages_are_attached(&request->answer.bytes))) {
+        messages_detach(&request->answer.bytes, &request->answer.messages);
+    }
+    if (TORC_UNLIKELY(request->tracked)) {
+        forward_settle_read(request, noted);
+    }
+    return true;
+}

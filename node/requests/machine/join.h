@@ -1,0 +1,46 @@
+/*
+ * Children, and the parent that waits for them: the parts of a command on many keys or on all
+ * nodes, the RPCs of a transaction, the waits of a blocking command in its slots. Each child is an
+ * request. One thread: the worker.
+ *
+ *      join_add, request_start ... ──► join_wait ──► take_reply ... ──► done
+ *
+ * A child may reply before request_start returns, but `done` never comes before join_wait. After
+ * `done` the join is empty, and may be used again.
+ */
+#ifndef TORC_NODE_REQUESTS_MACHINE_JOIN_H
+#define TORC_NODE_REQUESTS_MACHINE_JOIN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct request;
+struct worker;
+
+struct join {
+    /* set by the parent */
+    struct worker *worker;
+    void *owner; /* for the callbacks */
+    /* A child has its reply, whose buffer may be taken. Must not free the join. NULL: ignore it. */
+    void (*take_reply)(void *owner, struct request *child);
+    /* All children have replied, or `has_result` is set. May free the join. */
+    void (*done)(void *owner);
+    bool at_most_once; /* see struct asker */
+    bool has_result;   /* the parent needs no more replies: the other children are cancelled */
+
+    struct request *children; /* without a reply yet; the parent may read it */
+    bool waiting;             /* between join_wait and `done` */
+};
+
+/* Creates a child, with `index` as its `part`. The caller gives it a request and starts it, or
+ * fails it. NULL without memory. After join_wait, only while another child has not replied. */
+struct request *join_add(struct join *join, size_t index);
+/* All children are started. Calls `done`, now or later. A parent that polls `children` needs
+ * neither. */
+void join_wait(struct join *join);
+/* Drops the replies of all children, and recalls those that block. No callback follows. */
+void join_cancel(struct join *join);
+/* Gives all children to another join. */
+void join_move(struct join *from, struct join *to);
+
+#endif

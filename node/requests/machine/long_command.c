@@ -1,0 +1,128 @@
+#include "node/requests/machine/long_command.h"
+
+#include "node/core/helpers.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/execute/execute.h"
+#include "node/requests/machine/offload.h"
+#include "node/requests/machine/request.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+struct long_command {
+    struct offload work;
+    void (*done)(struct request *request, enum long_result result);
+    struct session session; /* what the handler may ask of it: the client may go meanwhile */
+    enum executed executed;
+    int64_t reply_size; /* in the ledger, until the asker has the reply */
+};
+
+/* Before a command that locks one slot after the other: waits for the scripts that hold some now.
+ * False: one does not end. */
+static bool outlast_scripts(struct worker *helper)
+{
+    struct node *node = helper->node;
+    for (unsigned i = 0; i < HELPERS; i++) {
+        const struct script_run *run = &node->script_runs[i];
+        const uint64_t started_ms = atomic_load(&run->started_ms);
+        while (atomic_load(&run->running) && atomic_load(&run->slot) != SLOT_COUNT &&
+               atomic_load(&run->started_ms) == started_ms) {
+            const uint64_t limit_ms =
+                atomic_load_explicit(&node->config.busy_reply_threshold_ms, memory_order_relaxed);
+            if (limit_ms > 0 && clock_monotonic_ms() >= started_ms + limit_ms) {
+                return false;
+            }
+            helpers_sleep(helper, 1000000);
+        }
+    }
+    return true;
+}
+
+static void execute(struct long_command *command, struct worker *helper)
+{
+    struct task *task = &command->work.task;
+    struct request *request = command->work.request;
+    size_t argc = 0;
+    const struct bytes *argv = request_arguments(request, helper, &argc);
+    if (argv == NULL) {
+        buf_append_text(&request->answer.bytes, "-" REQUEST_UNREADABLE "\r\n");
+        command->executed = EXECUTED;
+        return;
+    }
+    struct execution execution = request_execution(request, &command->session);
+    execution.argv = argv;
+    execution.argc = argc;
+    execution.intake = &request->intake;
+    execution.reads = request_reads(request);
+    if (task->waits && !outlast_scripts(helper)) {
+        task->refused = true;
+        return;
+    }
+    if (request->slot == FRAME_NO_SLOT) {
+        command->executed = execute_local(helper, &execution);
+        return;
+    }
+    execution.hash = key_hash(argv[request->command->first_key]);
+    command->executed = execute_long(helper, &execution);
+    if (command->executed == EXECUTE_OVER_SLOTS) { /* it begins again, at the coordinator */
+        request->crosses = true;
+        answer_reset(&request->answer, 0);
+        request->answer.count = 1;
+    }
+}
+
+static void run(struct offload *work, struct worker *helper, bool stopping)
+{
+    if (!stopping) {
+        struct long_command *command = (struct long_command *)work;
+        execute(command, helper);
+        command->reply_size = (int64_t)buf_size(&work->request->answer.bytes);
+        ledger_enter(helper->node, ACCOUNT_OUTGOING, command->reply_size);
+        ledger_grow(helper->node, (uint64_t)command->reply_size);
+    }
+}
+
+static void end(struct offload *work)
+{
+    struct long_command *command = (struct long_command *)work;
+    struct node *node = work->request->worker->node;
+    command->done(work->request, work->task.refused              ? LONG_REFUSED
+                                 : command->executed == EXECUTED ? LONG_EXECUTED
+                                                                 : LONG_UNEXECUTED);
+    ledger_enter(node, ACCOUNT_OUTGOING, -command->reply_size);
+    free(command);
+}
+
+bool long_command_begin(struct request *request,
+                        void (*done)(struct request *request, enum long_result result))
+{
+    const unsigned flags = request->command->flags;
+    const bool has_slot = request->slot != FRAME_NO_SLOT;
+    struct long_command *command = calloc(1, sizeof(*command));
+    if (command == NULL) {
+        return false;
+    }
+    const struct session *asker = request_session(request);
+    if (asker != &request->worker->peer_session) {
+        command->session.access = asker->access;
+        command->session.readonly = asker->readonly;
+        command->session.no_touch = asker->no_touch;
+        command->session.protocol = asker->protocol;
+        memcpy(command->session.address, asker->address, sizeof(asker->address));
+        memcpy(command->session.name, asker->name, sizeof(asker->name));
+    }
+    command->done = done;
+    command->executed = EXECUTE_ELSEWHERE;
+    command->work = (struct offload){
+        .task = {.waits = !has_slot && (flags & (COMMAND_LONG | COMMAND_ECHOES)) == 0,
+                 .in_transaction = request->command->group == GROUP_TRANSACTIONS,
+                 .endless = !has_slot || (flags & COMMAND_BATCH) != 0,
+                 .refusable = true},
+        .request = request,
+        .run = run,
+        .done = end};
+    offload(&command->work, WAIT_HELPER);
+    return true;
+}

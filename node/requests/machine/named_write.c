@@ -1,0 +1,112 @@
+#include "node/requests/machine/named_write.h"
+
+#include "node/commands/call.h"
+#include "node/commands/command.h"
+#include "node/commands/command_errors.h"
+#include "node/commands/handlers.h"
+#include "node/core/node.h"
+#include "node/requests/machine/forward.h"
+#include "node/resp/number.h"
+
+#include <assert.h>
+#include <xxhash.h>
+
+#define ORIGIN_DIGITS 32
+
+static bool is_hexadecimal(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        const char c = text.data[i];
+        const char lower = (char)(c | ('a' - 'A'));
+        if ((c < '0' || c > '9') && (lower < 'a' || lower > 'f')) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Reads the name; `argv` begins with TORC.ONCE. The origin is hashed to 63 bits, so that it does
+ * not matter how well the client has drawn its random digits. */
+static bool read_name(const struct bytes *argv, struct write_name *out, uint64_t *age_ms)
+{
+    if (argv[1].size != ORIGIN_DIGITS || !is_hexadecimal(argv[1]) ||
+        !parse_uint64(argv[2], &out->id) || !parse_uint64(argv[3], &out->settled) ||
+        !parse_uint64(argv[4], age_ms)) {
+        return false;
+    }
+    out->origin = XXH3_64bits(argv[1].data, argv[1].size) | WRITE_NAME_OF_CLIENT;
+    return out->id > 0 && out->settled <= out->id;
+}
+
+static bool may_be_named(const struct command *command)
+{
+    return (command->flags & COMMAND_WRITE) != 0 && (command->flags & COMMAND_BLOCKING) == 0 &&
+           command->first_key > 0;
+}
+
+void named_write_unwrap(const struct command_table *commands, struct prepared *prepared)
+{
+    struct write_name write_name;
+    uint64_t age_ms;
+    if (prepared->request.count <= NAMED_WRITE_ARGUMENTS ||
+        !read_name(prepared->argv, &write_name, &age_ms) || age_ms > REQUEST_REPEAT_LIMIT_MS) {
+        return;
+    }
+    const struct command *command = command_find(commands, prepared->argv[NAMED_WRITE_ARGUMENTS]);
+    const size_t argc = prepared->request.count - NAMED_WRITE_ARGUMENTS;
+    if (command != NULL && command->handler == NULL) { /* XGROUP CREATE */
+        command = command_resolve(command, prepared->argv + NAMED_WRITE_ARGUMENTS, argc);
+    }
+    if (command != NULL && may_be_named(command)) {
+        prepared->named = true;
+        prepared->command = command;
+        prepared->argv += NAMED_WRITE_ARGUMENTS;
+        prepared->request.first += NAMED_WRITE_ARGUMENTS;
+        prepared->request.count -= NAMED_WRITE_ARGUMENTS;
+    }
+}
+
+void named_write_read(const struct prepared *prepared, struct write_name *out, uint64_t *age_ms)
+{
+    const bool lawful = read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, out, age_ms);
+    assert(lawful); /* named_write_unwrap has checked it */
+}
+
+bool named_write_is_repeated(const struct prepared *prepared)
+{
+    struct write_name write_name;
+    uint64_t age_ms = 0;
+    return prepared->named &&
+           read_name(prepared->argv - NAMED_WRITE_ARGUMENTS, &write_name, &age_ms) && age_ms > 0;
+}
+
+/* Called only for what named_write_unwrap has refused: replies what is wrong. The number of
+ * arguments was checked before. */
+void torc_once_command(struct call *call)
+{
+    const struct bytes *argv = call->argv;
+    struct write_name write_name;
+    uint64_t age_ms;
+    if (!read_name(argv, &write_name, &age_ms)) {
+        reply_error(call->reply,
+                    "ERR TORC.ONCE: a request ID is an origin of 32 hexadecimal digits, an id "
+                    "above 0, settled up to the id, and an age in milliseconds");
+        return;
+    }
+    if (age_ms > REQUEST_REPEAT_LIMIT_MS) {
+        reply_error(call->reply,
+                    "UNCERTAIN the write was first sent more than %d s ago, what "
+                    "became of it may be forgotten",
+                    REQUEST_REPEAT_LIMIT_MS / 1000);
+        return;
+    }
+    const struct bytes name = argv[NAMED_WRITE_ARGUMENTS];
+    const struct command *command = command_find(worker_node(call->worker)->commands, name);
+    if (command == NULL) {
+        reply_unknown_command(call->reply, argv + NAMED_WRITE_ARGUMENTS,
+                              call->argc - NAMED_WRITE_ARGUMENTS);
+    } else {
+        reply_error(call->reply, "ERR TORC.ONCE: '%s' is not a write with keys, or it may block",
+                    command->name);
+    }
+}

@@ -1,0 +1,33 @@
+/*
+ * TORC.ONCE: a write to which its client has given a name. If the client does not know what became
+ * of the write, it can send it again, and the write is still made only once. The name stands before
+ * the command, which is then prepared as if it had come alone:
+ *
+ *      TORC.ONCE  origin  id  settled  age  command ...
+ *      '------ NAMED_WRITE_ARGUMENTS -----'  '-- argv of the prepared request
+ *
+ *      origin    32 hexadecimal digits, drawn at random by the client, once
+ *      id        1, 2, ...: a new one for each write, the same each time the write is sent again
+ *      settled   all ids below it have been answered and will not be sent again
+ *      age       milliseconds since the write was first sent: 0 the first time
+ *
+ * One thread: the worker.
+ */
+#ifndef TORC_NODE_REQUESTS_MACHINE_NAMED_WRITE_H
+#define TORC_NODE_REQUESTS_MACHINE_NAMED_WRITE_H
+
+#include "node/requests/machine/prepared.h"
+#include "replication/outcomes.h"
+
+#define NAMED_WRITE_ARGUMENTS 5
+
+/* If the request is a valid TORC.ONCE, sets command, arguments and `named` to the write inside it.
+ * Otherwise leaves TORC.ONCE as it is: its own handler then replies what is wrong. */
+void named_write_unwrap(const struct command_table *commands, struct prepared *prepared);
+/* Reads the name and the age. The request must be `named`. */
+void named_write_read(const struct prepared *prepared, struct write_name *out, uint64_t *age_ms);
+
+/* True if it is a named write that its client has sent before. */
+bool named_write_is_repeated(const struct prepared *prepared);
+
+#endif

@@ -1,0 +1,45 @@
+/*
+ * A peer executes a client's reads of a slot in order, but their replies may come in another one: a
+ * large reply travels in parts, and one for which there was no memory does not come at all. A read
+ * whose reply is lost is executed again. That must not happen once a later read of the slot has its
+ * reply, or the client would see values go back. The earlier read fails then.
+ *
+ * `whole` is a request in a client's queue; `slot` is its own, or that of one of its parts. One
+ * thread: the connection's worker.
+ */
+#ifndef TORC_NODE_REQUESTS_MACHINE_OVERTAKING_H
+#define TORC_NODE_REQUESTS_MACHINE_OVERTAKING_H
+
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/request.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+/* Call overtaking_note_answer. */
+void overtakers_add(const struct request *whole, uint16_t slot);
+
+/* A peer has answered the request or the part, which no longer counts as sent. It can have passed
+ * another one only if some request for the slot is under way or held. */
+static inline void overtaking_note_answer(const struct request *whole, uint16_t slot)
+{
+    const struct worker *worker = whole->worker;
+    if (worker_is_behind(worker, slot) || worker_has_held(worker, slot)) {
+        overtakers_add(whole, slot);
+    }
+}
+
+/* True if the request only reads, and a later read of the slot has been answered. */
+bool read_is_overtaken(const struct request *whole, uint16_t slot);
+
+/* Call it when the connection's queue is empty. */
+static inline void overtakers_forget(struct overtakers *overtakers)
+{
+    if (TORC_UNLIKELY(overtakers->by_slot != NULL)) {
+        free(overtakers->by_slot);
+        overtakers->by_slot = NULL;
+    }
+}
+
+#endif

@@ -1,0 +1,147 @@
+#include "node/requests/machine/pause.h"
+
+#include "node/commands/handlers.h"
+#include "node/core/filter.h"
+#include "node/core/worker.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/moving_keys.h"
+#include "node/requests/machine/prepared.h"
+#include "node/requests/machine/request.h"
+
+#include <string.h>
+
+static void extend(_Atomic uint64_t *end_ms, uint64_t until_ms)
+{
+    uint64_t seen = atomic_load(end_ms);
+    while (seen < until_ms && !atomic_compare_exchange_weak(end_ms, &seen, until_ms)) {
+    }
+}
+
+void pause_begin(struct node *node, uint64_t until_ms, bool writes_only)
+{
+    extend(&node->pause_until_ms, until_ms);
+    if (!writes_only) {
+        extend(&node->pause_all_until_ms, until_ms);
+    }
+}
+
+static void clear(_Atomic uint64_t *end_ms, uint64_t until_ms)
+{
+    uint64_t seen = atomic_load(end_ms);
+    while (seen != 0 && seen <= until_ms && !atomic_compare_exchange_weak(end_ms, &seen, 0)) {
+    }
+}
+
+void pause_end(struct node *node, uint64_t until_ms)
+{
+    clear(&node->pause_all_until_ms, until_ms);
+    clear(&node->pause_until_ms, until_ms);
+}
+
+/* A node that has no view after the time that a request may take is not about to get one. */
+static bool is_starting(const struct worker *worker)
+{
+    return atomic_load(&worker->node->epoch) == 0 &&
+           clock_wall_ms() - worker->node->started_ms < request_timeout_ms(worker);
+}
+
+bool hold_lasts(const struct worker *worker, enum client_hold hold)
+{
+    if (hold >= HOLD_MOVING_KEYS) {
+        return moving_keys_hold_lasts(worker, hold);
+    }
+    return hold == HOLD_START
+               ? is_starting(worker)
+               : hold != HOLD_NONE && pause_left_ms(worker->node, hold == HOLD_WRITES) > 0;
+}
+
+/* Logins, probes and the commands of operators are answered at once. */
+static bool waits_for_start(const struct command *command)
+{
+    if (command->group == GROUP_CONNECTION) {
+        return command->handler == select_command || strcmp(command->name, "client|tracking") == 0;
+    }
+    return command->group == GROUP_SERVER
+               ? (command->flags & (COMMAND_WRITE | COMMAND_READONLY)) != 0
+               : command->group != GROUP_CLUSTER;
+}
+
+const struct command *pause_script_form(struct worker *worker, const struct command *command,
+                                        struct bytes script)
+{
+    return pause_left_ms(worker->node, true) > 0
+               ? worker->node->script_read_only_form(worker, command, script)
+               : command;
+}
+
+/* True for what may write or publish, and need not pass a slot for it. */
+static bool waits_for_writes(const struct connection *connection, const struct prepared *prepared)
+{
+    const struct session *session = &connection->session;
+    const struct command *command = prepared->command;
+    if ((atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0) {
+        struct place exec = {0};
+        return filters_place(connection->worker, session, command, &exec) &&
+               (!exec.only_reads || exec.spreads);
+    }
+    if ((command->flags & COMMAND_SCRIPT) != 0 && prepared_is_lawful(prepared)) {
+        command = pause_script_form(connection->worker, command, prepared->argv[1]);
+    }
+    const unsigned flags = command->flags;
+    return (flags & COMMAND_SPREADS) != 0 ||
+           (flags & (COMMAND_SCRIPT | COMMAND_READONLY)) == COMMAND_SCRIPT ||
+           ((flags & COMMAND_WRITE) != 0 && command->first_key == 0);
+}
+
+enum client_hold hold_of_command(const struct connection *connection,
+                                 const struct prepared *prepared)
+{
+    const struct worker *worker = connection->worker;
+    const struct command *command = prepared->command;
+    if (hold_lasts(worker, HOLD_ALL)) {
+        return HOLD_ALL;
+    }
+    if (command == NULL || connection->session.anonymous) {
+        return HOLD_NONE;
+    }
+    /* A client of the direct port does better to ask another node. */
+    if (is_starting(worker) && connection->session.access == ACCESS_ANY &&
+        waits_for_start(command)) {
+        return HOLD_START;
+    }
+    return hold_lasts(worker, HOLD_WRITES) && waits_for_writes(connection, prepared)
+               ? HOLD_WRITES
+               : moving_keys_hold(connection, prepared);
+}
+
+static void set_paused(struct node *node, struct session *session, bool paused)
+{
+    atomic_store_explicit(&session->paused, paused, memory_order_relaxed);
+    if (paused) {
+        atomic_fetch_add_explicit(&node->blocked_clients, 1, memory_order_relaxed);
+    } else {
+        atomic_fetch_sub_explicit(&node->blocked_clients, 1, memory_order_relaxed);
+    }
+}
+
+void pause_holds(struct node *node, struct session *session)
+{
+    if (session->held_requests++ == 0) {
+        set_paused(node, session, true);
+    }
+}
+
+void pause_lets_go(struct node *node, struct session *session)
+{
+    if (--session->held_requests == 0) {
+        set_paused(node, session, false);
+    }
+}
+
+void pause_forgets(struct node *node, struct session *session)
+{
+    if (session->held_requests > 0) {
+        session->held_requests = 0;
+        set_paused(node, session, false);
+    }
+}

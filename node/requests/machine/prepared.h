@@ -1,0 +1,28 @@
+/* A client's request of the present batch, and what is known about it before it is executed. */
+#ifndef TORC_NODE_REQUESTS_MACHINE_PREPARED_H
+#define TORC_NODE_REQUESTS_MACHINE_PREPARED_H
+
+#include "node/commands/command.h"
+#include "node/resp/request.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct prepared {
+    struct parsed_request request;
+    const struct command *command; /* NULL = unknown command */
+    const struct bytes *argv;
+    uint64_t hash; /* of the first key */
+    uint16_t slot; /* of the first key; FRAME_NO_SLOT without keys */
+    bool named;    /* it came inside a TORC.ONCE, whose arguments precede argv: see named_write.h */
+};
+
+/* True if the command exists and may have so many arguments. */
+static inline bool prepared_is_lawful(const struct prepared *prepared)
+{
+    const struct command *command = prepared->command;
+    return command != NULL && command->handler != NULL &&
+           command_arity_ok(command, prepared->request.count);
+}
+
+#endif

@@ -1,0 +1,38 @@
+#include "node/requests/machine/redirect.h"
+
+#include "node/core/peers.h"
+#include "node/core/worker.h"
+
+/* True if this node lost the slot to that node in a view which that node may not have yet. It would
+ * send the client back here, again and again until the client gives up. */
+static bool is_unaware(struct worker *worker, uint16_t slot, const struct node_id *owner)
+{
+    struct node *node = worker->node;
+    if (!slot_try_lock(&node->slots[slot])) {
+        return true; /* a long command goes on here */
+    }
+    uint64_t left_epoch = node->slots[slot].left_epoch;
+    slot_unlock(&node->slots[slot]);
+    const struct peer *peer = left_epoch == 0 ? NULL : peers_find(node->peers, owner);
+    return peer != NULL && atomic_load(&peer->asked_epoch) < left_epoch;
+}
+
+bool redirect_moved(struct worker *worker, uint16_t slot, bool tls, struct reply_writer *writer)
+{
+    const struct view *view = worker_view(worker);
+    if (view->epoch != atomic_load_explicit(&worker->node->epoch, memory_order_relaxed)) {
+        return false;
+    }
+    uint16_t owners[COPIES_MAX];
+    if (view_owners(view, slot, owners) == 0) {
+        reply_error(writer, "CLUSTERDOWN slot %u has no owner that is up", slot);
+        return true;
+    }
+    const struct view_node *owner = &view->nodes[owners[0]];
+    if (node_id_equal(&owner->id, &worker->node->id) || is_unaware(worker, slot, &owner->id)) {
+        return false;
+    }
+    reply_error(writer, "MOVED %u %s:%u", slot, owner->host, view_node_direct_port(owner, tls));
+    stat_add(&worker->stats.moved_replies, 1);
+    return true;
+}

@@ -1,0 +1,256 @@
+#include "node/requests/machine/request.h"
+
+#include "base/consume.h"
+#include "node/memory/deferred_free.h"
+#include "node/os/clock.h"
+#include "node/requests/machine/asker.h"
+#include "node/requests/machine/blocking_state.h"
+#include "node/requests/machine/connection.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define SPARE_BYTES_MAX (1024u * 1024)
+
+/* ---- memory ---- */
+
+static size_t memory_of(const struct request *request)
+{
+    return sizeof(*request) + request->text.capacity + request->answer.bytes.capacity +
+           request->following.capacity + request->reads.list.capacity +
+           request->sent_words.capacity;
+}
+
+static struct request *pop_spare(struct worker *worker)
+{
+    struct request *request = worker->spare_requests;
+    worker->spare_requests = request->next;
+    worker->spare_bytes -= memory_of(request);
+    return request;
+}
+
+static void free_request(struct request *request)
+{
+    answer_deinit(&request->answer);
+    buf_deinit(&request->text);
+    buf_deinit(&request->following);
+    buf_deinit(&request->sent_words);
+    buf_deinit(&request->reads.list);
+    free(request);
+}
+
+/* A zeroed request, whose empty buffers may have memory. NULL if there is no memory. */
+static struct request *take_spare(struct worker *worker)
+{
+    if (worker->spare_requests == NULL) {
+        ledger_grow(worker->node, 2 * sizeof(struct request)); /* with its buffers */
+        return calloc(1, sizeof(struct request));
+    }
+    struct request *request = pop_spare(worker);
+    const struct request *next = worker->spare_requests;
+    if (next != NULL) {
+        __builtin_prefetch(next->text.data, 1);
+        request_prefetch(next->next);
+    }
+    /* keep_spare has emptied what follows. */
+    memset(request, 0, offsetof(struct request, text));
+    request->answer.messages.failed = false;
+    request->reads.complete = false;
+    return request;
+}
+
+static void keep_spare(struct worker *worker, struct request *request)
+{
+    if (TORC_UNLIKELY(memory_of(request) >= BLOCK_HUGE)) {
+        deferred_free_buffer(worker, &request->text);
+        deferred_free_buffer(worker, &request->answer.bytes);
+    }
+    answer_reset(&request->answer, REQUEST_BUFFER_KEPT);
+    buf_reset(&request->text, REQUEST_BUFFER_KEPT);
+    buf_reset(&request->following, REQUEST_BUFFER_KEPT);
+    if (TORC_UNLIKELY(request->sent_words.end > 0 || request->sent_words.failed)) {
+        buf_reset(&request->sent_words, REQUEST_BUFFER_KEPT);
+    }
+    if (TORC_UNLIKELY(request->reads.list.data != NULL || request->reads.list.failed)) {
+        buf_reset(&request->reads.list, REQUEST_BUFFER_KEPT);
+    }
+    const size_t spare_bytes = worker->spare_bytes + memory_of(request);
+    if (spare_bytes > SPARE_BYTES_MAX) {
+        free_request(request);
+        return;
+    }
+#ifdef __SANITIZE_ADDRESS__
+    /* The sanitizer's realloc always moves the block, so that a use after the end is reported. */
+    struct request *moved = realloc(request, sizeof(*request));
+    request = moved != NULL ? moved : request;
+#endif
+    request->next = worker->spare_requests;
+    worker->spare_requests = request;
+    worker->spare_bytes = spare_bytes;
+}
+
+void requests_free_spare(struct worker *worker)
+{
+    while (worker->spare_requests != NULL) {
+        free_request(pop_spare(worker));
+    }
+}
+
+/* ---- life ---- */
+
+struct request *request_create(struct worker *worker, const struct asker *asker)
+{
+    assert(!worker->is_helper);
+    struct request *request = take_spare(worker);
+    if (request != NULL) {
+        request->worker = worker;
+        request->asker = asker;
+        request->groups = worker->groups.now;
+        request->origin = worker->activity.origin;
+        request->sequence = ++worker->last_sequence;
+        request->missed_user_changes = worker->missed_user_changes;
+        request->slot = FRAME_NO_SLOT;
+        request->target = PEER_NONE;
+        request->answer.count = 1;
+        request->began_ms = clock_coarse_ms();
+        request->deadline_ms = request->began_ms + request_timeout_ms(worker);
+    }
+    return request;
+}
+
+void request_destroy(struct request *request)
+{
+    request_wake_any(request);
+    request_forget_name(request);
+    if (TORC_UNLIKELY(request->blocked != NULL)) {
+        assert(!request->blocked->waiting);
+        blocked_destroy(request->blocked);
+    }
+    if (TORC_UNLIKELY(request->intake.bytes > 0)) {
+        ledger_release(request->worker->node, &request->intake);
+    }
+    keep_spare(request->worker, request);
+}
+
+void request_forget_name(struct request *request)
+{
+    if (!request->listed) {
+        return; /* it has no name, or one from another node or from a client */
+    }
+    struct worker *worker = request->worker;
+    struct names *names = request->blocked != NULL ? &worker->wait_names : &worker->names;
+    LIST_REMOVE(names->first, request, named_next, named_previous);
+    request->write_name = (struct write_name){0};
+    request->named_ms = 0;
+    request->listed = false;
+}
+
+void request_renew_deadline(struct request *request)
+{
+    request->deadline_ms = clock_monotonic_ms() + request_timeout_ms(request->worker);
+}
+
+void request_wake_waiting(struct request *request)
+{
+    request_wake(request, request->wait);
+}
+
+const char *request_state_name(enum request_state state)
+{
+    static const char *const names[] = {"new", "ready", "under-way", "executed", "committed"};
+    static_assert(sizeof(names) / sizeof(*names) == STATE_COMMITTED + 1, "a name for each");
+    return names[state];
+}
+
+const char *wait_reason_name(enum wait_reason reason)
+{
+    static const char *const names[] = {
+        "nothing",  "arguments", "order", "groups",   "pause",       "earlier",
+        "slot",     "leader",    "peer",  "helper",   "transaction", "value",
+        "children", "merge",     "node",  "replicas", "publish",     "subscribers"};
+    static_assert(sizeof(names) / sizeof(*names) == WAIT_REASONS, "a name for each");
+    return names[reason];
+}
+
+/* ---- what is asked ---- */
+
+const struct bytes *request_arguments(struct request *request, struct worker *worker, size_t *argc)
+{
+    const struct buf *text = &request->text;
+    if (!request_parse_whole(buf_head(text), buf_size(text), &worker->replayed)) {
+        if (!worker->is_helper) { /* its requests are small, and were parsed before */
+            log_error(&worker->node->log, "out of memory for a text's arguments: stopping");
+            abort();
+        }
+        return NULL;
+    }
+    *argc = worker->replayed.count;
+    return worker->replayed.items;
+}
+
+struct session *request_session(const struct request *request)
+{
+    /* If the asker is gone, it is one that nobody listens to. */
+    const struct asker *asker = request->asker;
+    struct session *session = asker->session != NULL        ? asker->session(request)
+                              : request->connection != NULL ? &request->connection->session
+                                                            : NULL;
+    return session != NULL ? session : &request->worker->peer_session;
+}
+
+struct read_keys *request_reads(struct request *request)
+{
+    return request->tracked && command_hides_reads(request->command) ? &request->reads : NULL;
+}
+
+struct execution request_execution(struct request *request, struct session *session)
+{
+    return (struct execution){.command = request->command,
+                              .slot = request->slot,
+                              .database = request->database,
+                              .session = session,
+                              .protocol = request->protocol,
+                              .write_name =
+                                  request->write_name.id != 0 ? &request->write_name : NULL,
+                              .answer = &request->answer,
+                              .writer = request->writer,
+                              .no_touch = request->no_touch};
+}
+
+/* ---- the waits of a client ---- */
+
+/* The list may also have requests of other clients. */
+static struct request **waits_of_client(const struct request *request)
+{
+    const uint32_t spread = request->client / CLIENT_NUMBERS * 1021; /* all peers count from 1 */
+    return &request->worker->client_waits[(request->client + spread) % CLIENT_NUMBERS];
+}
+
+void request_list_by_client(struct request *request, int change)
+{
+    struct request **list = waits_of_client(request);
+    if (change > 0) {
+        LIST_PREPEND(*list, request, client_next, client_previous);
+    } else {
+        LIST_REMOVE(*list, request, client_next, client_previous);
+    }
+}
+
+bool request_client_waits(const struct request *request)
+{
+    const struct request *at = *waits_of_client(request);
+    while (at != NULL && at->client != request->client) {
+        at = at->client_next;
+    }
+    return at != NULL;
+}
+
+/* Chunks of replies are numbered out of turn. */
+uint64_t requests_oldest_sequence(const struct connection *connection)
+{
+    const struct request *at = connection->unfinished;
+    while (at != NULL && at->command == NULL) {
+        at = at->next;
+    }
+    return at != NULL ? at->sequence : UINT64_MAX;
+}

@@ -1,0 +1,37 @@
+/*
+ * A socket on its way to a worker, from a handshaker's thread or from another worker. There
+ * accepted_socket.h takes it. The worker that has the socket calls these.
+ */
+#ifndef TORC_NODE_REQUESTS_PEER_ARRIVAL_H
+#define TORC_NODE_REQUESTS_PEER_ARRIVAL_H
+
+#include "node/bus/bus_frame.h"
+#include "node/core/worker.h"
+#include "node/security/handshaker.h"
+
+struct connection;
+struct peer;
+
+struct arrival {
+    struct mail mail; /* first, so that one is the other */
+    enum listener_kind kind;
+    int fd;
+    struct tunnel *tunnel; /* NULL = none */
+    struct peer *peer;     /* that has greeted with `hello`, for a trunk; otherwise NULL */
+    struct hello hello;
+};
+
+/* How many more clients --clients-max allows. */
+size_t room_for_clients(struct node *node);
+/* Hands a socket to a handshaker, with what was received on it. */
+void arrival_request_handshake(struct listener *listener, int fd, enum port_kind port,
+                               struct bytes received);
+/* Hands the socket of a peer that wants a trunk to a worker, with its codec; that may be NULL. */
+void arrival_pass_trunk(struct worker *to, struct peer *peer, const struct hello *hello, int fd,
+                        struct transport_codec *codec);
+/* Call it with a client's first bytes. A node with --join uses the cluster secret on plain ports
+ * too, and the Sentinel port speaks TLS beside plain text. True if a handshake begins: a handshaker
+ * then has the socket, so close the connection. */
+bool arrival_divert(struct connection *connection, struct bytes first) TORC_MUST_USE;
+
+#endif

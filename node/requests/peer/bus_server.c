@@ -1,0 +1,773 @@
+#include "node/requests/peer/bus_server.h"
+#include "node/requests/peer/request_head.h"
+
+#include "base/error.h"
+#include "base/list.h"
+#include "node/bus/parts.h"
+#include "node/commands/messages.h"
+#include "node/core/filter.h"
+#include "node/core/listener.h"
+#include "node/core/peers.h"
+#include "node/core/rest.h"
+#include "node/core/worker.h"
+#include "node/memory/intake.h"
+#include "node/os/clock.h"
+#include "node/os/net.h"
+#include "node/replicas/stream_receiver.h"
+#include "node/requests/execute/execute.h"
+#include "node/requests/execute/key_check.h"
+#include "node/requests/execute/replica_read.h"
+#include "node/requests/machine/admit.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/asker.h"
+#include "node/requests/machine/blocking.h"
+#include "node/requests/machine/long_command.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/peer/bus_greeting.h"
+#include "node/requests/peer/bus_prefetch.h"
+#include "node/requests/peer/bus_working.h"
+#include "node/requests/peer/client_numbers.h"
+#include "node/requests/peer/peer_intake.h"
+#include "node/requests/replies/replies.h"
+#include "node/resp/request_text.h"
+#include "ring/slot.h"
+
+#include <stdlib.h>
+
+#define KEEP_BYTES (64u * 1024)
+#define HEAD_ARGUMENTS 5 /* the key of a script is the last of them */
+#define READ_SIZE (64u * 1024)
+#define GREETING_LIMIT_MS 5000 /* peers send their hello at once, port scanners do not */
+
+static const struct transport_owner bus_owner;
+
+void bus_connection_open(struct worker *worker, int fd, struct transport_codec *codec)
+{
+    struct bus_connection *bus = calloc(1, sizeof(*bus));
+    if (bus == NULL) {
+        transport_discard(fd, codec);
+        return;
+    }
+    bus->worker = worker;
+    bus->state = BUS_GREETING;
+    bus->opened_ms = clock_monotonic_ms();
+    bus->number = ((uint64_t)(worker->index + 1) << 48) | ++worker->last_bus_number;
+    bus->session.access = ACCESS_BUS;
+    bus->session.protocol = 2;
+    bus->session.worker_index = worker->index;
+    bus->session.id = bus->number; /* larger than any client's id */
+    LIST_PREPEND(worker->bus_connections, bus, next, previous);
+    if (fd < 0) {
+        transport_open_channel(&bus->transport, &worker->transports, codec, &bus_owner, bus);
+        return;
+    }
+    net_tune_bus(fd);
+    transport_open(&bus->transport, &worker->transports, fd, &bus_owner, bus);
+    transport_set_codec(&bus->transport, codec);
+}
+
+static void note_unsent(struct bus_connection *bus, size_t unsent)
+{
+    if (TORC_UNLIKELY(unsent != bus->unsent)) {
+        struct node *node = bus->worker->node;
+        ledger_enter(node, ACCOUNT_OUTGOING, (int64_t)unsent - (int64_t)bus->unsent);
+        ledger_grow(node, unsent > bus->unsent ? unsent - bus->unsent : 0);
+        bus->unsent = unsent;
+    }
+}
+
+void bus_connection_close(struct bus_connection *bus)
+{
+    struct worker *worker = bus->worker;
+    transport_close(&bus->transport);
+    peer_intake_end(bus);
+    note_unsent(bus, 0);
+    filters_ended(worker->node, &bus->session);
+    worker->bus_held -= bus->held;
+    for (struct request *at = bus->first; at != NULL;) {
+        struct request *next = at->next;
+        at->bus = NULL; /* it is freed when it finishes */
+        if (at->blocked != NULL) {
+            blocking_abandon(at);
+        }
+        at = next;
+    }
+    LIST_REMOVE(worker->bus_connections, bus, next, previous);
+    buf_deinit(&bus->in);
+    buf_deinit(&bus->out);
+    buf_deinit(&bus->taken);
+    free(bus->refused);
+    parts_deinit(&bus->parts);
+    outgoing_clear(&bus->outgoing);
+    free(bus);
+}
+
+/* The answer may leave. Its messages go with it, to the client's node. Nodes of level 1 expect that
+ * they are published here. */
+static inline void pass_messages_on(struct worker *worker, struct answer *answer)
+{
+    if (TORC_LIKELY(buf_size(&answer->messages) == 0)) {
+        return;
+    }
+    if (node_feature_level(worker->node) >= LEVEL_MESSAGES_IN_REPLIES) {
+        messages_attach(&answer->bytes, buf_bytes(&answer->messages));
+    } else {
+        replies_publish_unasked(worker, &answer->messages);
+    }
+}
+
+/* Takes a large reply over instead of copying it. */
+static void respond(struct bus_connection *bus, uint64_t id, enum response_status status,
+                    struct answer *answer)
+{
+    struct buf *reply = &answer->bytes;
+    /* What the peer is told of a noted key must not arrive before the reply. */
+    if (TORC_LIKELY(buf_size(reply) < REQUEST_LARGE) || buf_size(reply) > BUS_FRAME_SIZE_MAX ||
+        ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
+        node_feature_level(bus->worker->node) < 1) {
+        bus_respond(bus, id, status, buf_bytes(reply));
+        if (TORC_UNLIKELY(buf_size(reply) >= INTAKE_SMALL)) {
+            note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
+        }
+        return;
+    }
+    struct frame frame = {
+        .kind = FRAME_RESPONSE, .flags = (uint8_t)status, .slot = FRAME_NO_SLOT, .id = id};
+    if (outgoing_add_owned(&bus->outgoing, &frame, reply) != TORC_OK) {
+        bus->out.failed = true;
+    }
+    note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
+    transport_want_send(&bus->transport);
+}
+
+bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer)
+{
+    struct bus_connection *bus = worker->bus_connections;
+    while (bus != NULL && bus->number != number) {
+        bus = bus->next;
+    }
+    if (bus == NULL) {
+        return false;
+    }
+    struct frame frame = {.kind = FRAME_INVALIDATE, .slot = FRAME_NO_SLOT, .payload = {NULL, 0}};
+    if (key != NULL) {
+        frame.slot = key_groups_slot(worker->groups.now, *key);
+        frame.payload = *key;
+        frame.id = writer;
+    }
+    frame_encode(&bus->out, &frame);
+    transport_want_send(&bus->transport);
+    if (buf_size(&bus->out) > CONNECTION_INVALIDATIONS_MAX + BUS_OUTPUT_PAUSE) {
+        transport_abort(
+            &bus->transport); /* it does not read; now it knows that it has missed some */
+    }
+    return true;
+}
+
+/* ---- peers as askers ---- */
+
+/* Replies that this node does not lead the slot. The peer's other requests for the slot that are in
+ * flight are refused too, even if a new view comes meanwhile, so that none of them overtakes this
+ * one. That ends with a request that has FRAME_FLAG_FIRST. */
+static void refuse_slot(struct bus_connection *bus, uint16_t slot, uint64_t id)
+{
+    if (bus->refused == NULL) {
+        bus->refused = calloc(SLOT_COUNT / 8, 1);
+    }
+    if (bus->refused == NULL) {
+        transport_abort(&bus->transport); /* then all of its requests fail */
+        return;
+    }
+    bus->refused[slot / 8] |= (uint8_t)(1u << slot % 8);
+    bus_respond(bus, id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
+}
+
+/* The peer may be gone. */
+static void destroy(struct request *request)
+{
+    if (request->bus != NULL) {
+        LIST_REMOVE(request->bus->first, request, next, previous);
+    }
+    request_destroy(request);
+}
+
+static void deliver(struct request *request)
+{
+    pass_messages_on(request->worker, &request->answer);
+    if (request->bus != NULL) {
+        const bool with_reads = TORC_UNLIKELY(request->reads.complete) && !request->uncertain &&
+                                node_feature_level(request->worker->node) >= LEVEL_READ_KEYS &&
+                                read_keys_encode(&request->reads, &request->answer.bytes);
+        const unsigned status = request->uncertain ? RESPONSE_UNCERTAIN
+                                : request->tracked ? RESPONSE_NOTED
+                                : request->crosses ? RESPONSE_CROSSED
+                                                   : RESPONSE_DONE;
+        respond(request->bus, request->peer_request_id,
+                status | (with_reads ? RESPONSE_WITH_READS : 0), &request->answer);
+    }
+    destroy(request);
+}
+
+static struct session *session_of(const struct request *request)
+{
+    return request->tracked && request->bus != NULL ? &request->bus->session : NULL;
+}
+
+static void refuse_request(struct request *request)
+{
+    if (request->bus != NULL) {
+        refuse_slot(request->bus, request->slot, request->peer_request_id);
+    }
+    destroy(request);
+}
+
+static void nothing_came(struct request *request)
+{
+    if (request->bus != NULL) {
+        const bool tells =
+            request->blocked->has_looked && node_groups(request->worker->node) != NULL;
+        bus_respond(request->bus, request->peer_request_id, RESPONSE_NOTHING,
+                    bytes_of(tells ? "1" : ""));
+    }
+    destroy(request);
+}
+
+static const struct asker peer_asker = {.deliver = deliver,
+                                        .session = session_of,
+                                        .refuse = refuse_request,
+                                        .nothing_came = nothing_came,
+                                        .drop = destroy};
+
+/* True if so many replies are unsent that no more may be made, were the small ones `times` as many.
+ */
+static bool has_too_much_output(const struct bus_connection *bus, size_t times)
+{
+    const size_t unsent = times * buf_size(&bus->out);
+    return bus->outgoing.size > BUS_FRAME_SIZE_MAX ||
+           (TORC_UNLIKELY(unsent > KEEP_BYTES) &&
+            (unsent > BUS_OUTPUT_PAUSE || ledger_is_under_pressure(&bus->worker->node->ledger)));
+}
+
+static bool has_output(const struct bus_connection *bus)
+{
+    return buf_size(&bus->out) > 0 || bus->outgoing.first != NULL;
+}
+
+/* `out`, which gets a part of a large reply if nothing else is there. */
+static struct bytes next_output(void *context)
+{
+    struct bus_connection *bus = context;
+    uint64_t left;
+    if (!has_output(bus)) {
+        return (struct bytes){NULL, 0};
+    }
+    if (buf_size(&bus->out) == 0) {
+        (void)outgoing_next(&bus->outgoing, &bus->out, &left);
+    }
+    return bus->out.failed ? (struct bytes){NULL, 0} : buf_bytes(&bus->out);
+}
+
+static bool on_sent(void *context, ssize_t size)
+{
+    struct bus_connection *bus = context;
+    if (size < 0 || bus->out.failed) {
+        bus_connection_close(bus);
+        return false;
+    }
+    buf_consume(&bus->out, (size_t)size);
+    note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
+    if (buf_size(&bus->out) == 0 && bus->outgoing.first == NULL) {
+        buf_reset(&bus->out, KEEP_BYTES);
+    }
+    if (bus->paused && !has_too_much_output(bus, 2)) {
+        bus->paused = false;
+        bus->held = true; /* continues at the next tick, also with requests that are already here */
+        bus->worker->bus_held++;
+    }
+    return has_output(bus);
+}
+
+/* ---- requests ---- */
+
+/* For an older peer, all of its clients are one. */
+static uint32_t client_of(struct bus_connection *bus, const struct frame *frame)
+{
+    /* While the level rises, a client's requests would have two numbers. */
+    bus->names_clients =
+        bus->names_clients ||
+        (bus->first == NULL && node_feature_level(bus->worker->node) >= LEVEL_CLIENT_IN_ID);
+    const uint16_t number = (frame->id >> FRAME_CLIENT_SHIFT) % CLIENT_NUMBERS;
+    return client_of_peer(bus->number, bus->names_clients ? number : 0);
+}
+
+/* NULL after replying that there is no memory. */
+static struct request *add_request(struct bus_connection *bus, const struct frame *frame,
+                                   const struct execution *execution)
+{
+    struct request *request = request_create(bus->worker, &peer_asker);
+    if (request == NULL) {
+        bus_respond(bus, frame->id, RESPONSE_DONE, BYTES_LITERAL("-ERR out of memory\r\n"));
+        return NULL;
+    }
+    request->bus = bus;
+    request->peer_request_id = frame->id;
+    request->client = client_of(bus, frame);
+    request->command = execution->command;
+    request->slot = frame->slot;
+    request->database = execution->database;
+    request->protocol = execution->protocol;
+    request->tracked = execution->tracked;
+    request->writer = execution->writer;
+    request->no_touch = execution->no_touch;
+    request->is_direct = frame->slot != FRAME_NO_SLOT && (frame->flags & FRAME_FLAG_DIRECT) != 0;
+    if (execution->write_name != NULL) {
+        request->write_name = *execution->write_name;
+        request->named_epoch = execution->repeat_epoch;
+        request->is_repeated = execution->repeat_epoch != 0;
+    }
+    LIST_PREPEND(bus->first, request, next, previous);
+    return request;
+}
+
+/* `answer`: the result, if the request was executed; NULL if it was not. */
+static void hold_request(struct bus_connection *bus, const struct frame *frame,
+                         const struct execution *execution, struct answer *answer)
+{
+    struct request *request = add_request(bus, frame, execution);
+    if (request == NULL) {
+        return;
+    }
+    if (answer != NULL) {
+        answer_move(&request->answer, answer);
+        request->answer.count = 1;
+        request_finish(request);
+    } else {
+        if (frame->whole != NULL) {
+            frame_take_payload(frame, &request->text);
+        } else if (frame->kind == FRAME_BUNDLE) {
+            request_append(&request->text, execution->argc, execution->argv);
+        } else {
+            buf_append_consuming(&request->text, frame->payload.data, frame->payload.size);
+        }
+        if (frame->payload.size >= PEER_INTAKE_MIN) { /* the request has the payload now */
+            request->intake = ledger_split(&bus->intake, frame->payload.size);
+        }
+        request_start(request);
+    }
+}
+
+/* Starts a blocking command, which may be answered at once or wait. */
+static void begin_blocking(struct bus_connection *bus, const struct frame *frame,
+                           const struct execution *execution, const struct wait_terms *terms)
+{
+    struct request *request = add_request(bus, frame, execution);
+    if (request == NULL) {
+        return;
+    }
+    buf_append(&request->text, frame->payload.data, frame->payload.size);
+    if (request->text.failed || blocking_of_peer(request, terms) != TORC_OK) {
+        request_fail(request, "ERR out of memory");
+        return;
+    }
+    request->crosses = request->slot == FRAME_NO_SLOT; /* a node request: see blocking.h */
+    request_start(request);
+}
+
+/* True if an earlier request for the slot was refused, and this one must be too. */
+static bool follows_a_refused(struct bus_connection *bus, const struct frame *frame)
+{
+    if (bus->refused == NULL) {
+        return false;
+    }
+    uint8_t bit = (uint8_t)(1u << frame->slot % 8);
+    if ((frame->flags & FRAME_FLAG_FIRST) != 0) {
+        bus->refused[frame->slot / 8] &= (uint8_t)~bit;
+    }
+    return (bus->refused[frame->slot / 8] & bit) != 0;
+}
+
+/* Ends the wait of a blocking command, if it still waits. */
+static void cancel_request(struct bus_connection *bus, uint64_t id)
+{
+    struct request *at = bus->first;
+    while (at != NULL && at->peer_request_id != id) {
+        at = at->next;
+    }
+    if (at != NULL && at->blocked != NULL) {
+        blocking_end_early(at, UNBLOCK_TIMEOUT);
+    }
+}
+
+/* The command of a request, whose arguments are put into the list. NULL if the request is
+ * invalid. */
+static const struct command *parse_command(struct bus_connection *bus, const struct frame *frame,
+                                           struct argument_list *list, const struct bytes **argv,
+                                           size_t *argc)
+{
+    struct worker *worker = bus->worker;
+    /* The payload is in a buffer of this connection, so the parser may write to it. */
+    const struct buf *in = frame->whole != NULL ? frame->whole : &bus->in;
+    char *text = buf_head(in) + (frame->payload.data - buf_head(in));
+    if (!request_parse_whole(text, frame->payload.size, list)) {
+        return NULL;
+    }
+    *argv = list->items;
+    *argc = list->count;
+    const struct command *command = command_find(worker->node->commands, **argv);
+    command = command == NULL ? NULL : command_resolve(command, *argv, *argc);
+    return command != NULL && command->handler != NULL && command_arity_ok(command, *argc) ? command
+                                                                                           : NULL;
+}
+
+/* The same for a large request that only a helper has to parse: `head` gets its arguments up to
+ * the first key. NULL if it is not such a request. */
+static const struct command *peek_command(const struct node *node, const struct frame *frame,
+                                          struct bytes head[HEAD_ARGUMENTS])
+{
+    const unsigned parsed_by_worker = COMMAND_BLOCKING | COMMAND_HAS_FORMS;
+    const size_t argc = request_peek(frame->payload, head, HEAD_ARGUMENTS);
+    const struct command *command = argc < 2 ? NULL : command_find(node->commands, head[0]);
+    if (command == NULL || command->handler == NULL || (command->flags & parsed_by_worker) != 0 ||
+        !command_arity_ok(command, argc) || (frame->flags & FRAME_FLAG_TRACKED) != 0) {
+        return NULL;
+    }
+    const size_t key = (size_t)command->first_key;
+    return (key > 0 ? key < HEAD_ARGUMENTS && key < argc : (command->flags & COMMAND_LONG) != 0)
+               ? command
+               : NULL;
+}
+
+/* True if the peer wants the keys that the command reads to be noted, and that is possible. */
+static bool is_tracked(struct bus_connection *bus, const struct frame *frame,
+                       const struct command *command)
+{
+    return (frame->flags & FRAME_FLAG_TRACKED) != 0 && command->first_key > 0 &&
+           ((command->flags & COMMAND_READONLY) != 0 ||
+            (command_hides_reads(command) &&
+             node_feature_level(bus->worker->node) >= LEVEL_READ_KEYS)) &&
+           listeners_note_for_peer(bus->worker->node, &bus->session);
+}
+
+/* Replies if the request was executed and acknowledged. Otherwise it waits. */
+static void answer_request(struct bus_connection *bus, const struct frame *frame,
+                           const struct execution *execution, bool executed)
+{
+    struct answer *answer = execution->answer;
+    if (executed && !answer_is_incomplete(answer) &&
+        answer_state(answer, bus->worker, false) == ACKS_DONE) {
+        pass_messages_on(bus->worker, answer);
+        respond(bus, frame->id, execution->tracked ? RESPONSE_NOTED : RESPONSE_DONE, answer);
+    } else {
+        hold_request(bus, frame, execution, executed ? answer : NULL);
+    }
+    answer_reset(answer, WORKER_BUFFER_KEPT);
+}
+
+/* False: it has to wait, or another thread is to execute it. */
+static bool try_at_once(struct worker *worker, const struct frame *frame,
+                        struct execution *execution)
+{
+    const struct command *command = execution->command;
+    if (TORC_UNLIKELY(execution->tracked) && command_hides_reads(command)) {
+        return false; /* a `struct request` collects the keys that it reads */
+    }
+    if (command->first_key > 0) {
+        if (request_is_large(frame->payload.size)) {
+            return false;
+        }
+        execution->hash = key_hash(execution->argv[command->first_key]);
+    }
+    return execute_at_once(worker, execution, false) == EXECUTED;
+}
+
+static void count_request(struct worker *worker, const struct command *command)
+{
+    stat_add(&worker->stats.commands_from_peers, 1);
+    if ((command->flags & COMMAND_LOADING) ==
+        0) { /* nodes that rest still compare clocks and gossip */
+        rest_interrupt(worker->node);
+    }
+}
+
+/* The worker's key groups, if they are steady and of that version; else NULL. */
+static const struct key_groups *steady_groups(const struct worker *worker, uint64_t version)
+{
+    return key_groups_version(worker->groups.steady) == version ? worker->groups.steady : NULL;
+}
+
+/* `frame` is without the fields before its command. False: the peer has sent something invalid. */
+static inline __attribute__((always_inline)) bool
+serve_command(struct bus_connection *bus, const struct frame *frame,
+              const struct request_head *fields, const struct command *command,
+              const struct bytes *argv, size_t argc)
+{
+    struct worker *worker = bus->worker;
+    const bool waits = (frame->flags & FRAME_FLAG_WAIT) != 0;
+    bool keyed = command->first_key > 0;
+    const bool has_slots = keyed || (command->flags & COMMAND_INTERNAL) != 0;
+    if (waits != (has_slots && (command->flags & COMMAND_BLOCKING) != 0) ||
+        keyed != (frame->slot != FRAME_NO_SLOT) ||
+        (keyed &&
+         !key_check_routing(node_groups(worker->node), argv[command->first_key], frame->slot))) {
+        return false;
+    }
+    bus->session.protocol = (frame->flags & FRAME_FLAG_RESP3) != 0 ? 3 : 2;
+    struct execution execution = {
+        .command = command,
+        .argv = argv,
+        .argc = argc,
+        .slot = frame->slot,
+        .database = fields->keys.database,
+        .no_touch = fields->keys.no_touch,
+        .routed_by = TORC_UNLIKELY(fields->keys.groups_version != 0)
+                         ? steady_groups(worker, fields->keys.groups_version)
+                         : NULL,
+        .repeat_epoch = fields->keys.repeat_epoch,
+        .session = &bus->session,
+        .protocol = bus->session.protocol,
+        .write_name = (frame->flags & FRAME_FLAG_NAMED) != 0 ? &fields->write_name : NULL,
+        .answer = &worker->chunk,
+        .writer = fields->writer,
+        .tracked = is_tracked(bus, frame, command)};
+    count_request(worker, command);
+    if (TORC_UNLIKELY(waits)) {
+        begin_blocking(bus, frame, &execution, &fields->terms);
+        return true;
+    }
+    if (keyed && follows_a_refused(bus, frame)) {
+        refuse_slot(bus, frame->slot, frame->id);
+        return true;
+    }
+    /* This node's part would lack the slots that it is taking over, or that it will take over by
+     * the peer's view. Under a newer view it would not fit the other parts. The peer asks again. */
+    if (!keyed && ((fields->epoch != 0 && atomic_load(&worker->node->epoch) != fields->epoch) ||
+                   lacks_slots(worker, command, argv, argc))) {
+        bus_respond(bus, frame->id, RESPONSE_NOT_OWNER, (struct bytes){NULL, 0});
+        return true;
+    }
+    const bool executed = try_at_once(worker, frame, &execution);
+    if (executed && command_suits_replica(command) && keyed) {
+        replica_allow_reads(worker, frame->slot, bus->peer->index);
+    }
+    answer_request(bus, frame, &execution, executed);
+    return true;
+}
+
+static bool serve_request(struct bus_connection *bus, struct frame frame)
+{
+    struct bytes head[HEAD_ARGUMENTS];
+    const struct bytes *argv = head;
+    size_t argc = 2;
+    struct request_head fields = {0};
+    if (!request_head_take(&frame, &fields)) {
+        return false;
+    }
+    const struct command *command =
+        request_is_large(frame.payload.size) ? peek_command(bus->worker->node, &frame, head) : NULL;
+    if (command == NULL) {
+        command = parse_command(bus, &frame, &bus->worker->replayed, &argv, &argc);
+    }
+    return command != NULL && serve_command(bus, &frame, &fields, command, argv, argc);
+}
+
+/* Serves each part as if it had come in a frame of its own. */
+static bool serve_bundle(struct bus_connection *bus, struct frame frame)
+{
+    struct request_head fields = {0};
+    struct bundle_table table;
+    struct argument_list words = {0}; /* a part that has to wait uses the worker's list */
+    const struct bytes *argv;
+    size_t argc;
+    const struct command *command =
+        request_head_take(&frame, &fields) && bundle_table_decode(&frame.payload, &table) == TORC_OK
+            ? parse_command(bus, &frame, &words, &argv, &argc)
+            : NULL;
+    bool lawful = command != NULL && route_is_split(command->route) && frame.whole == NULL &&
+                  !request_is_large(frame.payload.size) &&
+                  bus_prefetch_bundle(bus->worker->node, &table, command, &words);
+    struct bytes *next = words.items;
+    for (size_t i = 0; lawful && i < table.count; next += table.parts[i++].argc) {
+        const struct frame part = {.kind = FRAME_BUNDLE,
+                                   .flags =
+                                       (uint8_t)((frame.flags & ~FRAME_FLAG_FIRST) |
+                                                 (table.parts[i].is_first ? FRAME_FLAG_FIRST : 0)),
+                                   .slot = table.parts[i].slot,
+                                   .id = bundle_part_id(frame.id, i)};
+        bus->worker->activity.origin.id = part.id;
+        *next = *argv; /* the name takes the place of the last argument that was served */
+        lawful = serve_command(bus, &part, &fields, command, next, 1u + table.parts[i].argc);
+    }
+    argument_list_deinit(&words);
+    return lawful;
+}
+
+/* A crash meanwhile is blamed on this request. False: it is invalid. */
+static bool take_request(struct bus_connection *bus, const struct frame *frame)
+{
+    struct activity *activity = &bus->worker->activity;
+    const struct request_origin outer =
+        activity_serve(activity, (struct request_origin){bus->peer, frame->id});
+    const bool lawful = frame->kind == FRAME_REQUEST
+                            ? serve_request(bus, *frame)
+                            : frame->kind == FRAME_BUNDLE && serve_bundle(bus, *frame);
+    activity_serve(activity, outer);
+    return lawful;
+}
+
+/* False: the peer has sent something invalid. */
+static bool take_frame(struct bus_connection *bus, const struct frame *frame)
+{
+    if (frame->kind == FRAME_CANCEL) {
+        cancel_request(bus, frame->id);
+        return true;
+    }
+    if (frame->kind == FRAME_TAKEN) {
+        outgoing_taken(&bus->outgoing);
+        transport_want_send(&bus->transport);
+        return true;
+    }
+    if (frame->kind != FRAME_PART) {
+        return take_request(bus, frame);
+    }
+    struct frame whole;
+    peer_intake_note_part(bus, frame->id);
+    int result = frame_join(&bus->parts, frame, &whole);
+    if (result != TORC_OK) {
+        return result == TORC_EAGAIN;
+    }
+    bool lawful = take_request(bus, &whole);
+    parts_drop(&bus->parts, frame->id);
+    return lawful;
+}
+
+/* ---- reading ---- */
+
+static size_t serve_frames(struct bus_connection *bus, bool *broken)
+{
+    size_t used = 0;
+    size_t prefetched = 0;
+    struct bytes all = buf_bytes(&bus->in);
+    while (bus->state != BUS_RECEIVING_STREAM && !bus->paused) {
+        if (has_too_much_output(bus, 1)) {
+            bus->paused = true; /* the peer sends requests faster than it reads replies */
+            transport_set_reading(&bus->transport, false);
+            break;
+        }
+        struct frame frame;
+        size_t consumed = 0;
+        int result =
+            frame_decode((struct bytes){all.data + used, all.size - used}, &frame, &consumed);
+        if (result == TORC_EAGAIN) {
+            break;
+        }
+        if (used >= prefetched && used + consumed < all.size) {
+            prefetched = bus_prefetch_frames(bus->worker, all, used);
+        }
+        if (result != TORC_OK && bus->state == BUS_GREETING) {
+            bus_greeting_refuse(bus, BUS_NOT_TORC);
+        }
+        if (result != TORC_OK || !(bus->state == BUS_GREETING ? bus_greeting_take(bus, &frame)
+                                                              : take_frame(bus, &frame))) {
+            *broken = true;
+            break;
+        }
+        used += consumed;
+    }
+    return used;
+}
+
+/* Handles the input as far as possible. May close the connection. */
+static void consume_input(struct bus_connection *bus)
+{
+    bool broken = false;
+    worker_begin(bus->worker);
+    buf_consume(&bus->in, serve_frames(bus, &broken));
+    if (!broken && bus->state == BUS_RECEIVING_STREAM && buf_size(&bus->in) > 0) {
+        stream_receive(bus, &broken);
+    }
+    if (broken) {
+        if (bus->state != BUS_GREETING && !bus->superseded) {
+            log_warning(&bus->worker->node->log,
+                        "bus: a peer sent an invalid message: closing the connection");
+        }
+        bus_connection_close(bus);
+        return;
+    }
+    if (buf_size(&bus->in) == 0) {
+        buf_reset(&bus->in, KEEP_BYTES + READ_SIZE);
+    }
+    peer_intake_go_on(bus);
+    /* A wait for room has a limit, so it must not begin again at each tick. */
+    if (TORC_UNLIKELY(bus->intake.bytes > 0) && buf_size(&bus->in) < PEER_INTAKE_MIN &&
+        bus->parts == NULL && bus->read_waiter.since_ms == 0) {
+        peer_intake_end(bus);
+    }
+    transport_want_send(&bus->transport);
+}
+
+static size_t room_wanted(const struct bus_connection *bus)
+{
+    return bus->state == BUS_GREETING ? READ_SIZE
+                                      : frame_room_wanted(buf_bytes(&bus->in), READ_SIZE);
+}
+
+static bool find_room(void *context, struct io_call *call)
+{
+    struct bus_connection *bus = context;
+    if (TORC_UNLIKELY(!peer_intake_may_read(bus))) {
+        bus->held = true;
+        bus->worker->bus_held++;
+        transport_set_reading(&bus->transport, false);
+        return false;
+    }
+    if (!transport_room_in(&bus->in, room_wanted(bus), call)) {
+        bus_connection_close(bus);
+        return false;
+    }
+    return true;
+}
+
+static void on_received(void *context, ssize_t got)
+{
+    struct bus_connection *bus = context;
+    if (got <= 0) {
+        bus_connection_close(bus);
+        return;
+    }
+    buf_commit(&bus->in, (size_t)got);
+    bus->is_burst = got >= INTAKE_SMALL;
+    if (bus->is_burst || bus->intake.bytes > 0) {
+        ledger_fill(bus->worker->node, &bus->intake, (size_t)got);
+    }
+    consume_input(bus);
+}
+
+static const struct transport_owner bus_owner = {.room = find_room,
+                                                 .received = on_received,
+                                                 .output = next_output,
+                                                 .sent = on_sent,
+                                                 .urgent = true};
+
+void bus_connections_tick(struct worker *worker, uint64_t now_ms)
+{
+    struct bus_connection *bus = worker->bus_connections;
+    while (bus != NULL) {
+        struct bus_connection *next = bus->next;
+        if (TORC_UNLIKELY(bus->first != NULL || buf_size(&bus->taken) > 0)) {
+            bus_report_long_requests(bus, now_ms);
+            peer_intake_go_on(bus);
+        }
+        if (bus->state == BUS_RECEIVING_STREAM) {
+            stream_receiver_tick(bus);
+        }
+        if (bus->state == BUS_GREETING && now_ms > bus->opened_ms + GREETING_LIMIT_MS) {
+            bus_connection_close(bus);
+        } else if (bus->held) {
+            bus->held = false;
+            worker->bus_held--;
+            transport_set_reading(&bus->transport, true);
+            consume_input(bus);
+        }
+        bus = next;
+    }
+}

@@ -1,0 +1,29 @@
+/*
+ * The receiving side of the bus: connections of peers, which carry requests or a replication
+ * stream. One thread: the worker that accepted the connection.
+ */
+#ifndef TORC_NODE_REQUESTS_PEER_BUS_SERVER_H
+#define TORC_NODE_REQUESTS_PEER_BUS_SERVER_H
+
+#include "base/bytes.h"
+#include "node/bus/bus_connection.h"
+#include "node/bus/bus_frame.h"
+#include "node/security/tunnel.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct request;
+struct worker;
+
+/* Takes over a socket and its codec, which may be NULL; or with -1 the codec of a channel. */
+void bus_connection_open(struct worker *worker, int fd, struct transport_codec *codec);
+void bus_connection_close(struct bus_connection *bus);
+/* Tells a peer that a key which it has read for its clients has changed. NULL: any key may have.
+ * `number` is that of the connection. False: the connection is gone. */
+bool bus_tell(struct worker *worker, uint64_t number, const struct bytes *key, uint64_t writer);
+/* Continues the worker's streams that waited for a view, and closes connections of peers that never
+ * sent a hello. */
+void bus_connections_tick(struct worker *worker, uint64_t now_ms);
+
+#endif

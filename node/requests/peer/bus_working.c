@@ -1,0 +1,47 @@
+#include "node/requests/peer/bus_working.h"
+
+#include "node/bus/bus_connection.h"
+#include "node/core/long_hold.h"
+#include "node/requests/machine/blocking_state.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/peer/peer_intake.h"
+
+#define WORKING_PERIOD_MS 25 /* less than a quarter of the shortest --proxy-timeout-ms */
+
+/* True if the request waits for a long command, or for replicas that may be receiving something
+ * large. This node itself notices if they are silent. */
+static bool takes_long(const struct request *request, uint64_t now_ms)
+{
+    const struct node *node = request->worker->node;
+    if (request->slot == FRAME_NO_SLOT && request->blocked != NULL) {
+        return request->blocked->until_ms < now_ms; /* its children have their own deadlines */
+    }
+    if (request->slot == FRAME_NO_SLOT || slot_is_busy(&node->slots[request->slot])) {
+        return true; /* a helper may be writing its answer, so that must not be read */
+    }
+    /* This node says when a wait for a transaction has been too long. */
+    return request->answer.acks.count > 0 || request->wait == WAIT_SLOT ||
+           request->wait == WAIT_EARLIER || request->wait == WAIT_TRANSACTION ||
+           slot_makes_progress(&node->slots[request->slot]);
+}
+
+void bus_report_long_requests(struct bus_connection *bus, uint64_t now_ms)
+{
+    if (now_ms < bus->reported_ms + WORKING_PERIOD_MS ||
+        node_feature_level(bus->worker->node) < 1) {
+        return;
+    }
+    const uint64_t old =
+        bus->reported_sequence; /* most others are answered before they are told of */
+    bus->reported_ms = now_ms;
+    bus->reported_sequence = bus->worker->last_sequence;
+    for (const struct request *at = bus->first; at != NULL; at = at->next) {
+        if (at->sequence <= old && takes_long(at, now_ms)) {
+            struct frame frame = {
+                .kind = FRAME_WORKING, .slot = FRAME_NO_SLOT, .id = at->peer_request_id};
+            frame_encode(&bus->out, &frame);
+            transport_want_send(&bus->transport);
+        }
+    }
+    peer_intake_tell(bus);
+}

@@ -1,0 +1,33 @@
+/* Reads the fields of a peer's request that forward.c writes before the command. Pure. */
+#ifndef TORC_NODE_REQUESTS_PEER_REQUEST_HEAD_H
+#define TORC_NODE_REQUESTS_PEER_REQUEST_HEAD_H
+
+#include "base/error.h"
+#include "node/bus/bus_frame.h"
+#include "replication/outcomes.h"
+
+/* What stands before the command, as far as the frame's flags say. */
+struct request_head {
+    struct write_name write_name;
+    struct wait_terms terms;
+    uint64_t writer;
+    uint64_t epoch;
+    struct key_terms keys;
+};
+
+/* Takes it out of the payload. False: it is cut short or invalid. */
+static inline bool request_head_take(struct frame *frame, struct request_head *out)
+{
+    struct bytes *payload = &frame->payload;
+    const unsigned flags = frame->flags;
+    return ((flags & FRAME_FLAG_NAMED) == 0 ||
+            write_name_decode(payload, &out->write_name) == TORC_OK) &&
+           ((flags & FRAME_FLAG_WAIT) == 0 || wait_terms_decode(payload, &out->terms) == TORC_OK) &&
+           ((flags & FRAME_FLAG_WRITER) == 0 ||
+            frame_number_decode(payload, &out->writer) == TORC_OK) &&
+           ((flags & FRAME_FLAG_KEYS) == 0 || key_terms_decode(payload, &out->keys) == TORC_OK) &&
+           ((flags & FRAME_FLAG_EPOCH) == 0 || frame->slot != FRAME_NO_SLOT ||
+            frame_number_decode(payload, &out->epoch) == TORC_OK);
+}
+
+#endif

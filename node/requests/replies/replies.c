@@ -1,0 +1,262 @@
+#include "node/requests/replies/replies.h"
+
+#include "base/list.h"
+#include "node/commands/messages.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/machine/advance.h"
+#include "node/requests/machine/connection.h"
+#include "node/requests/machine/request.h"
+#include "node/requests/replies/large_logs.h"
+#include "node/requests/replies/order.h"
+#include "node/requests/replies/unread.h"
+
+#include <stdlib.h>
+
+#define PUSHES_IN_TURN 32        /* clients that get messages in one round of the loop */
+#define CHUNK_KEPT (256u * 1024) /* of the worker's buffer for chunks */
+
+/* ---- clients as askers ---- */
+
+/* The reply is complete, and so are all before it. True: it waits for its messages. */
+static bool await_messages(struct request *request)
+{
+    if (TORC_UNLIKELY(buf_size(&request->answer.messages) > 0) && request->wait == WAIT_NOTHING) {
+        request->asker = &client_asker;
+        request_renew_deadline(request);
+        request_wait(request, WAIT_PUBLISH);
+    }
+    return request->wait != WAIT_NOTHING;
+}
+
+static void deliver(struct request *request)
+{
+    if (TORC_UNLIKELY(request->script != NULL)) {
+        if (buf_size(&request->answer.bytes) > 0 && *buf_head(&request->answer.bytes) == '-') {
+            command_stats_failed(&request->worker->command_stats, request->script);
+        }
+        request->script = NULL; /* it comes here again after its messages */
+    }
+    if (TORC_UNLIKELY(request->silent)) {
+        buf_reset(&request->answer.bytes, 0);
+    }
+    if (request->connection != NULL) {
+        replies_advance(request->connection);
+    } else if (!await_messages(request)) {
+        request_destroy(request);
+    }
+}
+
+const struct asker client_asker = {.deliver = deliver};
+
+void replies_publish_unasked(struct worker *worker, struct buf *messages)
+{
+    struct request *request = request_create(worker, &client_asker);
+    if (request == NULL) {
+        log_error(&worker->node->log, "out of memory for messages: stopping");
+        abort();
+    }
+    messages_move(messages, 0, &request->answer.messages);
+    request_finish(request);
+}
+
+/* ---- the queue ---- */
+
+static void append_request(struct connection *connection, struct request *request)
+{
+    request->connection = connection;
+    request->client = connection->number;
+    if (connection->last != NULL) {
+        connection->last->next = request;
+    } else {
+        connection->first = request;
+    }
+    connection->last = request;
+    if (connection->unfinished == NULL) {
+        connection->unfinished = request;
+    }
+    connection->pending_count++;
+}
+
+/* A lack of memory is passed on: it closes the connection, since the client would miss bytes. */
+static void append_output(struct buf *to, const struct buf *from)
+{
+    buf_append(to, buf_head(from), buf_size(from));
+    to->failed = to->failed || from->failed;
+}
+
+/* Moves the replies of the chunk to the output. If nothing is in front of them, a large chunk is
+ * sent directly, without copying. If sending fails, writing the rest will show it. */
+static void take_chunk(struct connection *connection)
+{
+    struct answer *chunk = &connection->worker->chunk;
+    struct buf *bytes = &chunk->bytes;
+    if (buf_size(bytes) >= REPLIES_SENT_MIN && buf_size(&connection->out) == 0 && !bytes->failed) {
+        size_t sent = transport_send_now(&connection->transport, buf_bytes(bytes));
+        connection_count_sent(connection, sent);
+        buf_consume(bytes, sent);
+    }
+    append_output(&connection->out, bytes);
+    if (TORC_UNLIKELY(buf_size(bytes) >= REPLIES_SENT_MIN)) {
+        unread_count(connection);
+    }
+    answer_reset(chunk, CHUNK_KEPT);
+}
+
+static void seal_chunk(struct connection *connection)
+{
+    struct worker *worker = connection->worker;
+    struct answer *chunk = &worker->chunk;
+    const bool is_plain = buf_size(&chunk->messages) == 0 && !answer_is_incomplete(chunk);
+    if (buf_size(&chunk->bytes) == 0 && is_plain && chunk->acks.count == 0) {
+        answer_reset(chunk, SIZE_MAX); /* for instance if the client wants no replies */
+        return;
+    }
+    struct request *last = connection->last;
+    if (last == NULL && is_plain && answer_state(chunk, worker, false) == ACKS_DONE) {
+        take_chunk(connection);
+        return;
+    }
+    /* Short replies between forwarded ones need no request. Longer ones must count as pending. */
+    if (last != NULL && is_plain && !connection_completes_exec(connection) &&
+        buf_size(&last->following) + buf_size(&chunk->bytes) <= REQUEST_BUFFER_KEPT &&
+        answer_state(chunk, worker, false) == ACKS_DONE) {
+        append_output(&last->following, &chunk->bytes);
+        answer_reset(chunk, CHUNK_KEPT);
+        return;
+    }
+    struct request *request = request_create(worker, &client_asker);
+    if (request == NULL) {
+        connection->out.failed = true; /* replies would be missing: close the connection */
+        answer_reset(chunk, 0);
+        return;
+    }
+    answer_move(&request->answer, chunk);
+    request->data_slots = connection->order.chunk_data;
+    append_request(connection, request);
+    request_finish(request);
+}
+
+void replies_seal(struct connection *connection)
+{
+    seal_chunk(connection);
+    if (connection->order.unfinished != SLOTS_NONE) {
+        connection->order.chunk_data = SLOTS_NONE;
+        if (connection->first == NULL) {
+            order_note_progress(connection);
+        }
+    }
+}
+
+void replies_push(struct connection *connection, struct request *request)
+{
+    /* The request was counted as part of the chunk, but its reply is not in there. */
+    connection->worker->chunk.count--;
+    replies_seal(connection);
+    append_request(connection, request);
+    order_note_queued(connection, request);
+}
+
+bool replies_may_publish(const struct connection *connection)
+{
+    const struct worker *worker = connection->worker;
+    return connection->unfinished == NULL && buf_size(&worker->chunk.messages) == 0 &&
+           worker->chunk.acks.count == 0 && worker->waits.publishers == NULL;
+}
+
+/* The last awaited reply, not counting that of a blocked command. NULL if there is none. */
+static struct request *last_before_blocked(const struct connection *connection)
+{
+    struct request *last = connection->first;
+    if (connection->blocked == NULL || last == NULL) {
+        return connection->last;
+    }
+    if (last == connection->blocked) {
+        return NULL;
+    }
+    while (last->next != connection->blocked) {
+        last = last->next;
+    }
+    return last;
+}
+
+void replies_tell(struct connection *connection, struct buf *message)
+{
+    struct request *last = last_before_blocked(connection);
+    append_output(last == NULL ? &connection->out : &last->following, message);
+    buf_deinit(message);
+    connection_want_flush(connection);
+}
+
+void replies_tell_bytes(struct connection *connection, struct bytes message)
+{
+    if (TORC_LIKELY(connection->first == NULL)) {
+        buf_append(&connection->out, message.data, message.size);
+        if (!connection->has_pushes) {
+            connection->has_pushes = true;
+            LIST_APPEND(connection->worker->pushing, connection, push_next, push_previous);
+        }
+        return;
+    }
+    struct buf copy = {0};
+    buf_append(&copy, message.data, message.size);
+    replies_tell(connection, &copy);
+}
+
+void replies_forget_pushes(struct connection *connection)
+{
+    if (connection->has_pushes) {
+        connection->has_pushes = false;
+        LIST_REMOVE(connection->worker->pushing, connection, push_next, push_previous);
+    }
+}
+
+void replies_flush_pushes(struct worker *worker)
+{
+    for (unsigned i = 0; i < PUSHES_IN_TURN && worker->pushing != NULL; i++) {
+        struct connection *connection = worker->pushing;
+        replies_forget_pushes(connection);
+        connection_want_flush(connection);
+    }
+}
+
+void replies_advance(struct connection *connection)
+{
+    struct buf *out = &connection->out;
+    while (connection->unfinished != NULL && connection->unfinished->state == STATE_COMMITTED) {
+        (void)await_messages(connection->unfinished);
+        connection->unfinished = connection->unfinished->next;
+    }
+    while (connection->first != connection->unfinished && connection->first->wait == WAIT_NOTHING &&
+           !connection->first->is_incomplete) {
+        struct request *request = connection->first;
+        struct buf *reply = &request->answer.bytes;
+        connection->first = request->next;
+        request_prefetch(request->next);
+        if (connection->first == NULL) {
+            connection->last = NULL;
+        }
+        connection->pending_count--;
+        const size_t size = buf_size(reply);
+        if (large_logs_want(connection->worker, COMMAND_LOG_LARGE_REPLY, size)) {
+            large_logs_add_late_reply(connection, request);
+        }
+        connection->reply_size = (3 * connection->reply_size + size) / 4;
+        if (buf_size(out) == 0 && out->capacity < buf_size(reply) && !out->failed) {
+            struct buf swapped = *out;
+            *out = *reply;
+            *reply = swapped;
+        } else {
+            append_output(out, reply);
+        }
+        append_output(out, &request->following);
+        if (TORC_UNLIKELY(size >= REPLIES_SENT_MIN)) {
+            unread_count(connection);
+        }
+        request_destroy(request);
+    }
+    if (connection->first == NULL || TORC_UNLIKELY(connection->order.deferred_count > 0)) {
+        order_note_progress(connection);
+    }
+    connection_want_flush(connection);
+}

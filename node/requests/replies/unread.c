@@ -1,0 +1,205 @@
+#include "node/requests/replies/unread.h"
+
+#include "base/limits.h"
+#include "base/list.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/machine/connection.h"
+
+#define LOOK_MS 100
+#define STALLED_LOOKS 10 /* so long without reading: the client has stopped */
+#define PEAK_MS 4000     /* the recent maximum is that of the last one or two such periods */
+
+/* Of --memory: from there on a client has to read everything before its next request, */
+#define TOTAL_SHARE 4
+/* and from there on clients are disconnected. */
+#define TOTAL_SHARE_MAX 2
+
+bool unread_allows(const struct node *node, size_t unread)
+{
+    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
+    uint64_t total = ledger_balance(&node->ledger, ACCOUNT_REPLIES);
+    uint64_t total_max = limit == 0 ? CONNECTION_OUTPUT_TOTAL : limit / TOTAL_SHARE;
+    return unread == 0 || (unread < CONNECTION_OUTPUT_PAUSE && total < total_max &&
+                           !ledger_is_under_pressure(&node->ledger));
+}
+
+static const struct output_limit *limit_of(const struct connection *connection)
+{
+    const struct config *config = &connection->worker->node->config;
+    const struct session *session = &connection->session;
+    const bool listens = session_is_subscribed(session) || session->monitor != NULL;
+    return &config->output_limits[listens ? OUTPUT_PUBSUB : OUTPUT_NORMAL];
+}
+
+static void log_closing(const struct connection *connection, const char *why)
+{
+    log_warning(&connection->worker->node->log, "%s leaves %llu bytes unread, %s: closing it",
+                connection->session.address,
+                (unsigned long long)stat_read(&connection->session.output_bytes), why);
+}
+
+/* True if the client has left more unread than its class allows. Logs that. */
+static bool is_over(struct connection *connection)
+{
+    const struct output_limit *limit = limit_of(connection);
+    uint64_t unread = stat_read(&connection->session.output_bytes);
+    uint64_t hard = atomic_load_explicit(&limit->hard_bytes, memory_order_relaxed);
+    uint64_t soft = atomic_load_explicit(&limit->soft_bytes, memory_order_relaxed);
+    uint32_t seconds = atomic_load_explicit(&limit->soft_seconds, memory_order_relaxed);
+    if (hard != 0 && unread >= hard) {
+        log_closing(connection, "the hard limit of client-output-buffer-limit");
+        return true;
+    }
+    if (soft == 0 || unread < soft) {
+        connection->over_soft_since_ms = 0;
+        return false;
+    }
+    uint64_t now_ms = clock_monotonic_ms();
+    if (connection->over_soft_since_ms == 0) {
+        connection->over_soft_since_ms = now_ms;
+    }
+    if (now_ms - connection->over_soft_since_ms <= (uint64_t)seconds * 1000) {
+        return false;
+    }
+    log_closing(connection, "too long above the soft limit of client-output-buffer-limit");
+    return true;
+}
+
+static void raise_peak(struct node *node, uint64_t unread)
+{
+    uint64_t peak = atomic_load_explicit(&node->unread_peaks[0], memory_order_relaxed);
+    while (unread > peak && !atomic_compare_exchange_weak(&node->unread_peaks[0], &peak, unread)) {
+    }
+}
+
+/* Keeps the worker's list of clients with unread output, and the ledger. */
+static void set_unread(struct connection *connection, uint64_t unread)
+{
+    struct worker *worker = connection->worker;
+    uint64_t before = stat_read(&connection->session.output_bytes);
+    if (before == 0 && unread > 0) {
+        LIST_APPEND(worker->unread, connection, unread_next, unread_previous);
+    } else if (before > 0 && unread == 0) {
+        LIST_REMOVE(worker->unread, connection, unread_next, unread_previous);
+    }
+    ledger_enter(worker->node, ACCOUNT_REPLIES, (int64_t)unread - (int64_t)before);
+    if (unread > before) {
+        ledger_grow(worker->node, unread - before);
+    } else if (unread < before) {
+        connection->unread_looks = 0;
+    }
+    if (unread == 0 || unread > connection->unread_most) {
+        /* Unsigned numbers wrap, so this also subtracts. */
+        atomic_fetch_add(&worker->node->ledger.replies_whole, unread - connection->unread_most);
+        connection->unread_most = unread;
+    }
+    atomic_store_explicit(&connection->session.output_bytes, unread, memory_order_relaxed);
+}
+
+void unread_count(struct connection *connection)
+{
+    set_unread(connection, buf_size(&connection->out));
+}
+
+bool unread_note(struct connection *connection)
+{
+    unread_count(connection);
+    raise_peak(connection->worker->node, buf_size(&connection->out));
+    return !is_over(connection);
+}
+
+/* Messages cannot wait for memory, as replies do. */
+static bool overfills_node(const struct node *node, size_t unread)
+{
+    return unread >= CONNECTION_TURN_BYTES && headroom_lacks_for_replies(node) &&
+           !node_may_evict(node);
+}
+
+bool unread_has_room(struct connection *connection, size_t size)
+{
+    const uint64_t hard =
+        atomic_load_explicit(&limit_of(connection)->hard_bytes, memory_order_relaxed);
+    const size_t unread = buf_size(&connection->out);
+    const bool is_allowed = hard == 0 || unread + size < hard;
+    if (TORC_LIKELY(is_allowed && !overfills_node(connection->worker->node, unread))) {
+        return true;
+    }
+    if (!atomic_exchange(&connection->session.kill_wanted, true)) {
+        unread_count(connection);
+        log_closing(connection, is_allowed
+                                    ? "and the node has no memory for the next message"
+                                    : "and the next message exceeds client-output-buffer-limit");
+        node_wake_worker(connection->worker->node, connection->worker->index);
+    }
+    return false;
+}
+
+void unread_forget(struct connection *connection)
+{
+    set_unread(connection, 0);
+}
+
+/* Disconnects the worker's client with the most unread output, if all clients together hold too
+ * much of --memory. */
+static void keep_total(struct worker *worker, void (*disconnect)(struct connection *))
+{
+    struct node *node = worker->node;
+    struct connection *most = NULL;
+    uint64_t limit = atomic_load_explicit(&node->config.memory_bytes_max, memory_order_relaxed);
+    if (limit == 0 || ledger_balance(&node->ledger, ACCOUNT_REPLIES) < limit / TOTAL_SHARE_MAX) {
+        return;
+    }
+    for (struct connection *at = worker->unread; at != NULL; at = at->unread_next) {
+        if (most == NULL ||
+            stat_read(&at->session.output_bytes) > stat_read(&most->session.output_bytes)) {
+            most = at;
+        }
+    }
+    if (most != NULL && stat_read(&most->session.output_bytes) >= CONNECTION_OUTPUT_PAUSE) {
+        log_closing(most, "and all clients together half of --memory");
+        disconnect(most);
+    }
+}
+
+/* True if the client has stopped reading, and others starve for that memory. Logs that. */
+static bool starves_others(struct connection *connection)
+{
+    connection->unread_looks += connection->unread_looks < STALLED_LOOKS;
+    if (connection->unread_looks < STALLED_LOOKS ||
+        atomic_load(&connection->worker->node->ledger.starving) == 0 ||
+        connection->unread_most < CONNECTION_READ_SIZE) {
+        return false;
+    }
+    log_closing(connection, "and other replies wait for that memory");
+    return true;
+}
+
+static void turn_peaks(struct node *node, uint64_t now_ms)
+{
+    if (now_ms >= node->unread_peaks_turn_ms) {
+        node->unread_peaks_turn_ms = now_ms + PEAK_MS;
+        atomic_store(&node->unread_peaks[1], atomic_exchange(&node->unread_peaks[0], 0));
+    }
+}
+
+void unread_tick(struct worker *worker, uint64_t now_ms, void (*disconnect)(struct connection *))
+{
+    if (now_ms < worker->unread_look_at_ms) {
+        return;
+    }
+    worker->unread_look_at_ms = now_ms + LOOK_MS;
+    if (worker->index == 0) {
+        turn_peaks(worker->node, now_ms);
+    }
+    struct connection *connection = worker->unread;
+    while (connection != NULL) {
+        struct connection *next = connection->unread_next;
+        raise_peak(worker->node, stat_read(&connection->session.output_bytes));
+        if (is_over(connection) || starves_others(connection)) {
+            disconnect(connection);
+        }
+        connection = next;
+    }
+    keep_total(worker, disconnect);
+}
