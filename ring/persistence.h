@@ -67,7 +67,7 @@ static inline bool persistence_is_first_count(uint64_t count)
     return count != 0 && count % persistence_first_count(1) == 0;
 }
 
-/* No round has a cut of this number: see "returns" in replication/recovery.h. */
+/* No round has a cut of this number: see "returns" in replication/disk/recovery.h. */
 static inline uint64_t persistence_last_count(uint64_t epoch)
 {
     return persistence_first_count(epoch + 1) - 1;

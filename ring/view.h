@@ -51,7 +51,7 @@ struct view_node {
     bool removing;         /* is taken out of the view once it owns nothing; with `lost` it owns
                               nothing from now on */
     bool lost;             /* not up: what it held when it was last up is gone. With persistence a
-                              restart does not make it so: see replication/recovery.h */
+                              restart does not make it so: see replication/disk/recovery.h */
     bool left_out;         /* missing, see below: others stand in for it in both rings, and it does
                               not come up until it has no share in either. So a ring change goes on
                               without it */

@@ -31,6 +31,7 @@ ORDER = [
 # The rooms of a folder, from the ground up and in the same notation. A dot is the folder itself. A room may use
 # all that its folder may use, and whoever may use the folder may use all of its rooms.
 ROOMS = {
+    "replication": ". disk",
     "node/requests": "execute machine replies fanout peer client commands",
 }
 

@@ -1,4 +1,4 @@
-/* This node's part in the rounds of replication/cut_rounds.h. */
+/* This node's part in the rounds of replication/disk/cut_rounds.h. */
 #include "base/error.h"
 #include "node/control/persistence_state.h"
 #include "node/core/worker.h"

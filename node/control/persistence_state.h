@@ -7,7 +7,7 @@
 #include "node/core/streams.h"
 #include "node/disk/loader.h"
 #include "node/disk/writer.h"
-#include "replication/cut_rounds.h"
+#include "replication/disk/cut_rounds.h"
 
 /* This node's claim of a cut. */
 struct own_claim {
@@ -138,7 +138,8 @@ bool cuts_driver_tick(struct persistence_driver *driver, uint64_t now_ms);
 bool cuts_driver_has_polled(struct persistence_driver *driver, uint64_t *poll, uint64_t now_ms);
 /* Asks for a cut above that count, and with `rewrites` for a new generation. */
 void cuts_driver_want(struct persistence_driver *driver, uint64_t count, bool rewrites);
-/* The node is about to be up: claims the slots that return with it (replication/recovery.h). */
+/* The node is about to be up: claims the slots that return with it (replication/disk/recovery.h).
+ */
 void cuts_driver_claim_return(struct persistence_driver *driver);
 
 /* recovery_driver.c */

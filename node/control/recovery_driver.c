@@ -1,7 +1,7 @@
 /*
- * This node's part in replication/recovery.h. Under each view in which it is syncing and some slots
- * have no owner up, it makes a plan and follows it. Until then it takes no slot over, and answers
- * nobody who does.
+ * This node's part in replication/disk/recovery.h. Under each view in which it is syncing and some
+ * slots have no owner up, it makes a plan and follows it. Until then it takes no slot over, and
+ * answers nobody who does.
  *
  *      READING ─► ASKING ─► LOADING ─► NONE
  *                   ▲  └──► WAITING or STUCK: it asks again every second

@@ -1,6 +1,6 @@
 /*
- * What the node's threads share of persistence: the queue of the log (replication/disk_log.h), and
- * what replies and acknowledgements wait for. The rest is in node/disk/. Zeroed = it is off.
+ * What the node's threads share of persistence: the queue of the log (replication/disk/disk_log.h),
+ * and what replies and acknowledgements wait for. The rest is in node/disk/. Zeroed = it is off.
  *
  *      slots ─► disk_add ─► queue ─► the writer ─► files
  *                                        └─ a sync acknowledges `stream`
@@ -12,7 +12,7 @@
 
 #include "node/core/streams.h"
 #include "node/os/spinlock.h"
-#include "replication/disk_log.h"
+#include "replication/disk/disk_log.h"
 
 #include <pthread.h>
 

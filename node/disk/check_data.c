@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "node/disk/folder.h"
 #include "node/disk/slot_text.h"
-#include "replication/disk_index.h"
+#include "replication/disk/disk_index.h"
 
 #include <errno.h>
 #include <inttypes.h>

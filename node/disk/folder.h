@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "node/config/config.h"
-#include "replication/disk_reader.h"
+#include "replication/disk/disk_reader.h"
 #include "ring/persistence.h"
 
 #include <stdatomic.h>

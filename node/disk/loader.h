@@ -1,14 +1,14 @@
 /*
  * Reads the files that earlier runs of the node have left: first to learn what they hold, then to
- * load slots by a plan (replication/recovery.h). A helper does that. The control thread owns the
- * loader, and leaves it alone while loader_is_busy.
+ * load slots by a plan (replication/disk/recovery.h). A helper does that. The control thread owns
+ * the loader, and leaves it alone while loader_is_busy.
  */
 #ifndef TORC_NODE_DISK_LOADER_H
 #define TORC_NODE_DISK_LOADER_H
 
 #include "node/core/helpers.h"
 #include "node/disk/folder.h"
-#include "replication/recovery.h"
+#include "replication/disk/recovery.h"
 
 struct loader {
     struct task task;

@@ -4,8 +4,8 @@
  * index then says it can give is visited, and must be a whole copy and effects below the limit.
  * The input is also read as a file, and as the messages about files.
  */
-#include "replication/cut_rounds.h"
-#include "replication/recovery.h"
+#include "replication/disk/cut_rounds.h"
+#include "replication/disk/recovery.h"
 #include "tests/unit/replication/support/memory_files.h"
 
 #define SLOTS 2

@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "node/core/node.h"
 #include "node/os/data_file.h"
-#include "replication/disk_log.h"
+#include "replication/disk/disk_log.h"
 
 #include <assert.h>
 #include <errno.h>

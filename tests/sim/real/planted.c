@@ -17,7 +17,7 @@
 #include "node/scripts/engine.h"
 #include "node/transactions/slot_query.h"
 #include "replication/copy_transaction.h"
-#include "replication/recovery.h"
+#include "replication/disk/recovery.h"
 #include "tests/sim/real/host.h"
 
 #include <string.h>

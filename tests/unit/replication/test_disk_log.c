@@ -1,4 +1,4 @@
-#include "replication/disk_log.h"
+#include "replication/disk/disk_log.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #define TORC_TESTS_MEMORY_FILES_H
 
 #include "base/error.h"
-#include "replication/disk_index.h"
+#include "replication/disk/disk_index.h"
 
 #include <assert.h>
 #include <string.h>

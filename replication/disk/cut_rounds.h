@@ -13,8 +13,8 @@
  *
  * A message may be lost or repeated. docs/internals/protocol.md, "Cuts", is normative.
  */
-#ifndef TORC_REPLICATION_CUT_ROUNDS_H
-#define TORC_REPLICATION_CUT_ROUNDS_H
+#ifndef TORC_REPLICATION_DISK_CUT_ROUNDS_H
+#define TORC_REPLICATION_DISK_CUT_ROUNDS_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

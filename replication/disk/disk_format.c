@@ -1,4 +1,4 @@
-#include "replication/disk_format.h"
+#include "replication/disk/disk_format.h"
 
 #include "base/codec.h"
 #include "base/error.h"

@@ -7,8 +7,8 @@
  * The marks say how far the file was synced. A bad batch before that is damage; after it, it is
  * the end. docs/internals/protocol.md, "Data files", is normative.
  */
-#ifndef TORC_REPLICATION_DISK_FORMAT_H
-#define TORC_REPLICATION_DISK_FORMAT_H
+#ifndef TORC_REPLICATION_DISK_DISK_FORMAT_H
+#define TORC_REPLICATION_DISK_DISK_FORMAT_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

@@ -8,10 +8,10 @@
  *      BEGIN keys END  effect effect | effect effect   RESUME  effect ...
  *                                    └─── the cut ◄──────┘
  */
-#ifndef TORC_REPLICATION_DISK_INDEX_H
-#define TORC_REPLICATION_DISK_INDEX_H
+#ifndef TORC_REPLICATION_DISK_DISK_INDEX_H
+#define TORC_REPLICATION_DISK_DISK_INDEX_H
 
-#include "replication/disk_reader.h"
+#include "replication/disk/disk_reader.h"
 #include "replication/op.h"
 
 #define DISK_CLAIMS_KEPT 16 /* the latest ones, and that of the durable cut */

@@ -1,4 +1,4 @@
-#include "replication/disk_reader.h"
+#include "replication/disk/disk_reader.h"
 
 #include "base/error.h"
 

@@ -1,8 +1,8 @@
 /* Reads the batches of one segment, and tells its end from damage. Pure; one owner. */
-#ifndef TORC_REPLICATION_DISK_READER_H
-#define TORC_REPLICATION_DISK_READER_H
+#ifndef TORC_REPLICATION_DISK_DISK_READER_H
+#define TORC_REPLICATION_DISK_DISK_READER_H
 
-#include "replication/disk_format.h"
+#include "replication/disk/disk_format.h"
 
 /* The files of one node. One segment is open at a time. */
 struct disk_source {

@@ -1,4 +1,4 @@
-#include "replication/disk_index.h"
+#include "replication/disk/disk_index.h"
 
 #include "base/error.h"
 

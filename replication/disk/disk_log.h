@@ -5,10 +5,10 @@
  * A *position* counts the bytes that were offered, also those that were not taken. An *era* is a
  * time in which the log was open; every chain ends with it.
  */
-#ifndef TORC_REPLICATION_DISK_LOG_H
-#define TORC_REPLICATION_DISK_LOG_H
+#ifndef TORC_REPLICATION_DISK_DISK_LOG_H
+#define TORC_REPLICATION_DISK_DISK_LOG_H
 
-#include "replication/disk_format.h"
+#include "replication/disk/disk_format.h"
 #include "replication/op.h"
 
 #ifndef DISK_BATCH_SIZE

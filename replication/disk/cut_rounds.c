@@ -1,9 +1,9 @@
-#include "replication/cut_rounds.h"
+#include "replication/disk/cut_rounds.h"
 
 #include "base/codec.h"
 #include "base/error.h"
 #include "replication/cut.h"
-#include "replication/recovery.h"
+#include "replication/disk/recovery.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "replication/recovery.h"
+#include "replication/disk/recovery.h"
 
 #include "base/codec.h"
 #include "base/error.h"

@@ -17,10 +17,10 @@
  * them before it is up, under the last count of its view. So a recovery to that cut finds what the
  * slots had when they were next served.
  */
-#ifndef TORC_REPLICATION_RECOVERY_H
-#define TORC_REPLICATION_RECOVERY_H
+#ifndef TORC_REPLICATION_DISK_RECOVERY_H
+#define TORC_REPLICATION_DISK_RECOVERY_H
 
-#include "replication/disk_index.h"
+#include "replication/disk/disk_index.h"
 #include "ring/view.h"
 
 struct held_cut {
