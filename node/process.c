@@ -5,14 +5,14 @@
 #include "node/admin/http.h"
 #include "node/config/config_machine.h"
 #include "node/config/version.h"
-#include "node/control/cluster_text.h"
+#include "node/control/commands/cluster_text.h"
 #include "node/control/control.h"
-#include "node/control/find_members.h"
-#include "node/control/gossip_driver.h"
-#include "node/control/persistence.h"
-#include "node/control/quorum_driver.h"
-#include "node/control/settings_driver.h"
-#include "node/control/view_install.h"
+#include "node/control/membership/find_members.h"
+#include "node/control/membership/gossip_driver.h"
+#include "node/control/persistence/persistence.h"
+#include "node/control/views/quorum_driver.h"
+#include "node/control/views/settings_driver.h"
+#include "node/control/views/view_install.h"
 #include "node/core/held_events.h"
 #include "node/core/helpers.h"
 #include "node/core/node.h"
@@ -163,7 +163,7 @@ static void raise_file_limit(struct node *node)
 }
 
 /* Two processes that start from copies of one state directory must not come to the same number: the
- * higher one is the node, see control/twins.h. */
+ * higher one is the node, see control/membership/twins.h. */
 static int next_incarnation(struct node *node, uint64_t *incarnation)
 {
     uint16_t step = 0;
@@ -464,7 +464,7 @@ static int run_once(struct node *node, int argc, char **argv, bool *again)
 int process_run(struct node *node, int argc, char **argv)
 {
     for (;;) {
-        bool again = false; /* as a new node: see control/lone_node.h */
+        bool again = false; /* as a new node: see control/membership/lone_node.h */
         const int code = run_once(node, argc, argv, &again);
         if (!again) {
             return code;

@@ -7,7 +7,7 @@
 #include "node/config/config_options.h"
 #include "node/config/config_shared.h"
 #include "node/config/persist_names.h"
-#include "node/control/persistence.h"
+#include "node/control/persistence/persistence.h"
 #include "node/core/node.h"
 #include "node/memory/memory.h"
 #include "node/os/file_limit.h"

@@ -2,7 +2,7 @@
 
 #include "node/admin/figures.h"
 #include "node/admin/view_json.h"
-#include "node/control/peer_figures.h"
+#include "node/control/health/peer_figures.h"
 #include "node/core/node.h"
 #include "node/os/clock.h"
 #include "node/resp/number.h"

@@ -3,7 +3,7 @@
 #include "base/histogram.h"
 #include "node/admin/info_commands.h"
 #include "node/commands/handlers.h"
-#include "node/control/cluster_commands.h"
+#include "node/control/commands/cluster_commands.h"
 #include "node/core/node.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"

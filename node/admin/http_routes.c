@@ -2,8 +2,8 @@
 
 #include "node/admin/metrics.h"
 #include "node/admin/view_json.h"
-#include "node/control/readiness.h"
-#include "node/control/watchdog.h"
+#include "node/control/health/readiness.h"
+#include "node/control/health/watchdog.h"
 #include "node/core/node.h"
 
 #include <microhttpd.h>

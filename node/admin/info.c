@@ -10,7 +10,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/config/version.h"
-#include "node/control/cluster_commands.h"
+#include "node/control/commands/cluster_commands.h"
 #include "node/control/control.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"

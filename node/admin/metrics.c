@@ -4,7 +4,7 @@
 #include "node/admin/figures.h"
 #include "node/admin/info_commands.h"
 #include "node/admin/metric_table.h"
-#include "node/control/readiness.h"
+#include "node/control/health/readiness.h"
 #include "node/core/node.h"
 #include "node/resp/info_text.h"
 #include "node/resp/number.h"

@@ -140,7 +140,8 @@ struct config {
     _Atomic int latency_tracking;   /* keep the times of commands for INFO latencystats; 0 = no */
     _Atomic uint32_t event_classes; /* notify-keyspace-events: see event_classes.h; default 0 */
     _Atomic uint64_t helper_stuck_after_ms; /* default 60000; CONFIG_OFF = never */
-    _Atomic uint64_t stuck_after_ms; /* see control/watchdog.h; default 2000; CONFIG_OFF = never */
+    _Atomic uint64_t
+        stuck_after_ms; /* see control/health/watchdog.h; default 2000; CONFIG_OFF = never */
     struct command_log_limits command_logs[COMMAND_LOG_TYPES];
     _Atomic uint64_t spike_threshold_ms; /* latency-monitor-threshold; default 0 = off */
     struct percentiles latency_percentiles;

@@ -64,7 +64,7 @@ struct memory_watch {
 };
 
 /* When a node passes its clients' requests on to others: only while it has the settings of the
- * cluster that count. See control/settings_driver.h. */
+ * cluster that count. See control/views/settings_driver.h. */
 enum forwarding {
     FORWARD_ALWAYS = 0, /* the cluster has no settings in common, or this node cannot miss any */
     FORWARD_WITH_LEASE = 1, /* without a lease it may be down, and miss changes */
@@ -141,7 +141,7 @@ struct node {
     struct script_run script_runs[HELPERS]; /* by helper */
     struct script_watches script_watches;
     _Atomic(struct watched_keys *) watched; /* NULL until a client watches a key */
-    struct cluster_text *cluster_text;      /* see control/cluster_text.h */
+    struct cluster_text *cluster_text;      /* see control/commands/cluster_text.h */
     struct totals_base totals_base;
     struct disk disk;
 

@@ -1,6 +1,6 @@
 /*
  * Changes of the cluster-wide settings (ring/settings.h) that clients ask for. The control thread
- * has the nodes agree on them (control/settings_driver.h), and then gives the reply.
+ * has the nodes agree on them (control/views/settings_driver.h), and then gives the reply.
  */
 #ifndef TORC_NODE_REQUESTS_COMMANDS_SHARED_CHANGE_H
 #define TORC_NODE_REQUESTS_COMMANDS_SHARED_CHANGE_H

@@ -1,7 +1,8 @@
 /*
  * A client that talks to the primary directly sends its request again after a crash, and cannot be
  * told not to: its connection belongs to the crashed thread. So the other nodes get a fingerprint
- * of the request (control/crash_notice.h), and refuse the first one that matches. Any thread.
+ * of the request (control/health/crash_notice.h), and refuse the first one that matches. Any
+ * thread.
  */
 #ifndef TORC_NODE_REQUESTS_EXECUTE_FINGERPRINT_H
 #define TORC_NODE_REQUESTS_EXECUTE_FINGERPRINT_H

@@ -1,5 +1,5 @@
 /* Whose clock is wrong, by those of a few nodes. */
-#include "node/control/clock_watch.h"
+#include "node/control/health/clock_watch.h"
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "node/control/cluster_text.h"
+#include "node/control/commands/cluster_text.h"
 
 #include "base/error.h"
 

@@ -1,4 +1,4 @@
-#include "node/control/settings_file.h"
+#include "node/control/views/settings_file.h"
 
 #include "base/error.h"
 

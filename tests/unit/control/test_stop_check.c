@@ -1,5 +1,5 @@
 /* When a node of the cluster may be stopped, and what speaks against it. */
-#include "node/control/stop_check.h"
+#include "node/control/health/stop_check.h"
 #include "ring/voters.h"
 
 #include <check.h>

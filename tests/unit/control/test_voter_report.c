@@ -1,11 +1,11 @@
 /* What a node that is put together in memory reports to the voters, of whom it is none: which slots
  * may move and for how long they take no writes, which replicas hold up writes, and how far it is
  * with its view. */
-#include "node/control/voter_report.h"
+#include "node/control/views/voter_report.h"
 
 #include "base/error.h"
-#include "node/control/persistence.h"
-#include "node/control/takeover_driver.h"
+#include "node/control/persistence/persistence.h"
+#include "node/control/views/takeover_driver.h"
 #include "replication/copy_sink.h"
 #include "ring/quorum.h"
 #include "ring/quorum_message.h"

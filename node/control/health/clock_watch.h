@@ -1,0 +1,36 @@
+/*
+ * Compares this node's wall clock with those of others, because keys expire by it. Now and then the
+ * node asks some members for the time, and logs once if its own clock is off. One owner: the
+ * control thread.
+ */
+#ifndef TORC_NODE_CONTROL_HEALTH_CLOCK_WATCH_H
+#define TORC_NODE_CONTROL_HEALTH_CLOCK_WATCH_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define CLOCK_WATCH_PEERS 4 /* asked in a round, or fewer if there are not as many */
+#define CLOCK_WATCH_OFF_MS 1000
+
+struct control;
+
+struct clock_watch {
+    uint64_t ask_at_ms; /* when the next round begins; monotonic clock */
+    uint64_t asked_ms;  /* when this one began, by the wall clock */
+    size_t waiting;     /* answers that are still to come */
+    int64_t
+        ahead_ms[CLOCK_WATCH_PEERS]; /* by how much the others' clocks are ahead of this node's */
+    size_t count;
+    bool off; /* and it was logged */
+};
+
+/* Call it about once a second. */
+void clock_watch_tick(struct control *control, uint64_t now_ms);
+
+/* Returns by how much this node's clock is ahead of the middle one of all, itself included. If the
+ * number of clocks is even, it is the earlier one of the two in the middle: so of two nodes only
+ * one complains. */
+int64_t clock_watch_ahead_ms(const struct clock_watch *watch);
+
+#endif

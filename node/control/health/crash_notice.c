@@ -1,0 +1,197 @@
+#include "node/control/health/crash_notice.h"
+
+#include "base/error.h"
+#include "node/commands/call.h"
+#include "node/commands/handlers.h"
+#include "node/control/control.h"
+#include "node/control/control_request.h"
+#include "node/core/peers.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/requests/execute/fingerprint.h"
+#include "node/resp/number.h"
+
+#include <poll.h>
+
+#define LEVEL_CRASH_NOTICE 2
+#define TELL_LIMIT_MS 1000 /* the control thread may need a lock that the crashed thread holds */
+
+/* ---- in the signal handler ---- */
+
+/* NULL if the calling thread is neither a worker nor a helper. */
+static const struct worker *own_worker(const struct node *node)
+{
+    for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
+        if (pthread_equal(node->workers[i]->thread, pthread_self())) {
+            return node->workers[i];
+        }
+    }
+    return NULL;
+}
+
+static struct thread_report describe(void *context)
+{
+    const struct node *node = context;
+    const struct worker *worker = own_worker(node);
+    if (worker == NULL) {
+        const bool is_control = pthread_equal(node->control->thread, pthread_self());
+        return (struct thread_report){.thread = is_control ? "the control thread" : "a thread"};
+    }
+    const struct command *command = atomic_load(&worker->activity.command);
+    return (struct thread_report){.thread = worker->is_helper ? "a helper" : "a worker",
+                                  .command = command == NULL ? NULL : command->name};
+}
+
+static struct request_origin origin_of(const struct activity *activity)
+{
+    struct request_origin origin = activity->origin;
+    if (origin.peer == NULL && origin.id == 0 && atomic_load(&activity->command) != NULL &&
+        activity->execution != NULL && fingerprint_is_wanted(activity->execution)) {
+        origin.id = fingerprint_of(activity->execution);
+    }
+    return origin;
+}
+
+static bool is_worth_naming(const struct node *node, struct request_origin origin)
+{
+    return (origin.peer != NULL || origin.id != 0) &&
+           node_feature_level(node) >= LEVEL_CRASH_NOTICE;
+}
+
+static void on_traced(void *context)
+{
+    const struct node *node = context;
+    struct crash_notice *notice = &node->control->crash_notice;
+    const struct worker *worker = own_worker(node);
+    if (worker != NULL && !atomic_load(&notice->has_stuck_origin)) {
+        notice->stuck_origin = origin_of(&worker->activity);
+        atomic_store(&notice->has_stuck_origin, true);
+    }
+}
+
+static void on_crash(void *context, bool own_fault)
+{
+    struct node *node = context;
+    struct crash_notice *notice = &node->control->crash_notice;
+    const struct worker *worker = own_worker(node);
+    atomic_store(&node->lease_until_ms, 0); /* the other threads must not answer any more */
+    if (!own_fault || worker == NULL) {
+        return;
+    }
+    notice->origin = origin_of(&worker->activity);
+    if (!is_worth_naming(node, notice->origin)) {
+        return;
+    }
+    atomic_store(&notice->stage, CRASH_POSTED);
+    node_wake_control(node); /* ev_async_send is async-signal-safe */
+    const uint64_t until_ms = clock_monotonic_ms() + TELL_LIMIT_MS;
+    while (atomic_load(&notice->stage) != CRASH_TOLD && clock_monotonic_ms() < until_ms) {
+        (void)poll(NULL, 0, 1);
+    }
+}
+
+struct signal_hooks crash_notice_hooks(struct node *node)
+{
+    return (struct signal_hooks){.log = &node->log,
+                                 .context = node,
+                                 .describe = describe,
+                                 .traced = on_traced,
+                                 .crashed = on_crash};
+}
+
+/* ---- on the control thread ---- */
+
+static void on_reply(struct control *control, struct bytes bulk)
+{
+    (void)bulk;
+    struct crash_notice *notice = &control->crash_notice;
+    if (--notice->awaited == 0 && atomic_load(&notice->stage) == CRASH_SENDING) {
+        atomic_store(&notice->stage, CRASH_TOLD);
+    }
+}
+
+static void tell(struct control *control, struct peer *peer, const struct request_origin *origin)
+{
+    char number[NUMBER_INT64_SIZE];
+    char self[NODE_ID_TEXT_SIZE];
+    node_id_format(&control->node->id, self);
+    const struct bytes argv[] = {BYTES_LITERAL("torc.crashed"),
+                                 bytes_of(self),
+                                 bytes_of(origin->peer != NULL ? "request" : "fingerprint"),
+                                 {number, format_uint64(number, origin->id)}};
+    control->crash_notice.awaited++;
+    control_request_send(control, peer, sizeof(argv) / sizeof(argv[0]), argv, on_reply);
+}
+
+static void name_request(struct control *control, const struct request_origin *origin)
+{
+    if (origin->peer != NULL) {
+        tell(control, origin->peer, origin);
+        return;
+    }
+    struct node *node = control->node;
+    const struct view *view = node_view(node);
+    for (size_t i = 0; i < view->node_count; i++) {
+        const struct view_node *member = &view->nodes[i];
+        struct peer *peer = peers_find(node->peers, &member->id);
+        if (peer != NULL && member->status != NODE_DOWN && !node_id_equal(&member->id, &node->id)) {
+            tell(control, peer, origin);
+        }
+    }
+    view_release(view);
+}
+
+bool crash_notice_send(struct control *control)
+{
+    struct crash_notice *notice = &control->crash_notice;
+    const int stage = atomic_load(&notice->stage);
+    if (stage != CRASH_POSTED) {
+        return stage != CRASH_NONE;
+    }
+    atomic_store(&notice->stage, CRASH_SENDING);
+    ev_timer_stop(control->loop, &control->tick);
+    ev_io_stop(control->loop, &control->udp_reader);
+    atomic_store(&control->node->lease_until_ms, 0); /* it may have been renewed since the crash */
+    notice->awaited++;                               /* until all are sent */
+    name_request(control, &notice->origin);
+    on_reply(control, (struct bytes){NULL, 0});
+    return true;
+}
+
+void crash_notice_send_stuck(struct control *control)
+{
+    struct crash_notice *notice = &control->crash_notice;
+    if (atomic_load(&notice->has_stuck_origin)) {
+        if (is_worth_naming(control->node, notice->stuck_origin)) {
+            name_request(control, &notice->stuck_origin);
+        }
+        atomic_store(&notice->has_stuck_origin, false);
+    }
+}
+
+/* ---- at the other nodes ---- */
+
+/* torc.crashed NODE-ID request|fingerprint NUMBER */
+void torc_crashed_command(struct call *call)
+{
+    struct node *node = worker_node(call->worker);
+    struct node_id id;
+    uint64_t number = 0;
+    const bool is_request = call_argument_is(call, 2, "request");
+    struct peer *peer =
+        node_id_parse(&id, call->argv[1]) == TORC_OK ? peers_find(node->peers, &id) : NULL;
+    if (peer == NULL || !parse_uint64(call->argv[3], &number) ||
+        (!is_request && !call_argument_is(call, 2, "fingerprint"))) {
+        call_reply_syntax_error(call);
+        return;
+    }
+    if (is_request) {
+        atomic_store(&peer->crashed_request, number);
+    } else {
+        fingerprint_ban(node, number);
+    }
+    log_warning(
+        &node->log, "node %02x%02x%02x%02x crashed or is stuck in a request, which is not %s again",
+        id.bytes[0], id.bytes[1], id.bytes[2], id.bytes[3], is_request ? "sent" : "executed");
+    reply_ok(call->reply);
+}

@@ -1,0 +1,138 @@
+#include "node/control/health/peer_figures.h"
+
+#include "base/error.h"
+#include "node/bus/broadcast.h"
+#include "node/control/control.h"
+#include "node/control/control_request.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/os/clock.h"
+#include "node/resp/info_text.h"
+
+#include <stdlib.h>
+
+#define PERIOD_MS 1000
+#define NODES_PER_PERIOD 16
+#define FRESH_PERIODS 10 /* a page on a slow link polls less often than it should */
+#define SILENT_AFTER_MS 1500
+#define FIGURES_SIZE_MAX (256u * 1024) /* several times the size with every command in use */
+
+/* Times are monotonic. */
+struct peer_answer {
+    struct buf text;
+    uint64_t received_ms;
+    uint64_t unanswered_since_ms; /* 0 = no request is open */
+};
+
+static void ask_all(struct ev_loop *loop, ev_async *watcher, int events);
+
+void peer_figures_init(struct control *control)
+{
+    struct peer_figures *figures = &control->figures;
+    pthread_mutex_init(&figures->lock, NULL);
+    ev_async_init(&figures->wanted, ask_all);
+    figures->wanted.data = control;
+    ev_async_start(control->loop, &figures->wanted);
+}
+
+void peer_figures_deinit(struct control *control)
+{
+    struct peer_figures *figures = &control->figures;
+    ev_async_stop(control->loop, &figures->wanted);
+    for (size_t i = 0; i < NODES_MAX; i++) {
+        if (figures->by_peer[i] != NULL) {
+            buf_deinit(&figures->by_peer[i]->text);
+            free(figures->by_peer[i]);
+        }
+    }
+    pthread_mutex_destroy(&figures->lock);
+}
+
+uint64_t peer_figures_period_ms(const struct view *view)
+{
+    return PERIOD_MS * (1 + view->node_count / NODES_PER_PERIOD);
+}
+
+void peer_figures_refresh(struct control *control)
+{
+    ev_async_send(control->loop, &control->figures.wanted);
+}
+
+static enum figures_state state_of(const struct peer_answer *answer, const struct view *view)
+{
+    const uint64_t now_ms = clock_monotonic_ms();
+    if (answer->unanswered_since_ms != 0 &&
+        now_ms > answer->unanswered_since_ms + SILENT_AFTER_MS) {
+        return FIGURES_SILENT;
+    }
+    const bool recent =
+        now_ms <= answer->received_ms + FRESH_PERIODS * peer_figures_period_ms(view);
+    return recent && buf_size(&answer->text) > 0 ? FIGURES_FRESH : FIGURES_AWAITED;
+}
+
+enum figures_state peer_figures_read(struct control *control, const struct view *view,
+                                     const struct node_id *id, struct buf *out)
+{
+    struct peer_figures *figures = &control->figures;
+    const struct peer *peer = peers_find(control->node->peers, id);
+    pthread_mutex_lock(&figures->lock);
+    const struct peer_answer *answer = peer == NULL ? NULL : figures->by_peer[peer->index];
+    const enum figures_state state = answer == NULL ? FIGURES_AWAITED : state_of(answer, view);
+    if (state == FIGURES_FRESH) {
+        buf_append(out, buf_head(&answer->text), buf_size(&answer->text));
+    }
+    pthread_mutex_unlock(&figures->lock);
+    return state;
+}
+
+static void on_answer(struct control *control, struct bytes text)
+{
+    struct peer_figures *figures = &control->figures;
+    struct node_id id;
+    if (text.size > FIGURES_SIZE_MAX ||
+        node_id_parse(&id, info_text_find(text, "node_id")) != TORC_OK) {
+        return;
+    }
+    const struct peer *peer = peers_find(control->node->peers, &id);
+    pthread_mutex_lock(&figures->lock);
+    struct peer_answer *answer = peer == NULL ? NULL : figures->by_peer[peer->index];
+    if (answer != NULL) {
+        buf_reset(&answer->text, FIGURES_SIZE_MAX);
+        buf_append(&answer->text, text.data, text.size);
+        answer->received_ms = clock_monotonic_ms();
+        answer->unanswered_since_ms = 0;
+    }
+    pthread_mutex_unlock(&figures->lock);
+}
+
+static void ask(struct control *control, struct peer *peer)
+{
+    struct peer_figures *figures = &control->figures;
+    pthread_mutex_lock(&figures->lock);
+    struct peer_answer **answer = &figures->by_peer[peer->index];
+    if (*answer == NULL) {
+        *answer = calloc(1, sizeof(**answer));
+    }
+    if (*answer != NULL && (*answer)->unanswered_since_ms == 0) {
+        (*answer)->unanswered_since_ms = clock_monotonic_ms();
+    }
+    pthread_mutex_unlock(&figures->lock);
+    /* A node of level 0 closes the link at an unknown command. Its INFO has the basic figures. */
+    const struct bytes command =
+        bytes_of(node_feature_level(control->node) >= 1 ? "torc.figures" : "info");
+    control_request_send(control, peer, 1, &command, on_answer);
+}
+
+static void ask_all(struct ev_loop *loop, ev_async *watcher, int events)
+{
+    (void)loop;
+    (void)events;
+    struct control *control = watcher->data;
+    struct node *node = control->node;
+    const struct view *view = node_view(node);
+    struct recipients others = {.node = node, .view = view, .scope = TO_OTHERS_ALIVE};
+    while (recipients_next(&others)) {
+        ask(control, others.peer);
+    }
+    view_release(view);
+}

@@ -1,0 +1,42 @@
+/*
+ * The last figures that each other node has sent, for the dashboard. The control thread asks for
+ * them over its links, and only while a page is open. Readers never wait for a node, so one that
+ * hangs cannot delay the probes of the HTTP port.
+ */
+#ifndef TORC_NODE_CONTROL_HEALTH_PEER_FIGURES_H
+#define TORC_NODE_CONTROL_HEALTH_PEER_FIGURES_H
+
+#include "base/buf.h"
+#include "base/limits.h"
+#include "ring/view.h"
+
+#include <ev.h>
+#include <pthread.h>
+
+struct control;
+struct peer_answer;
+
+struct peer_figures {
+    ev_async wanted; /* not node_wake_control, which would end an idle node's rest */
+    pthread_mutex_t lock;
+    struct peer_answer *by_peer[NODES_MAX]; /* lock; NULL until the peer is asked */
+};
+
+enum figures_state {
+    FIGURES_FRESH,
+    FIGURES_AWAITED, /* the node was asked only a moment ago */
+    FIGURES_SILENT,
+};
+
+void peer_figures_init(struct control *control);
+void peer_figures_deinit(struct control *control);
+
+/* How often a page should ask. It grows with the cluster, which keeps the cost per second flat. */
+uint64_t peer_figures_period_ms(const struct view *view);
+/* Any thread. Makes the control thread ask every node that is not down. */
+void peer_figures_refresh(struct control *control);
+/* Any thread. If the node's figures are fresh, appends them, in the format of INFO. */
+enum figures_state peer_figures_read(struct control *control, const struct view *view,
+                                     const struct node_id *id, struct buf *out);
+
+#endif

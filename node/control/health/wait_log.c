@@ -1,0 +1,115 @@
+#include "node/control/health/wait_log.h"
+
+#include "node/control/control.h"
+#include "node/control/persistence/persistence.h"
+#include "node/control/views/takeover_driver.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/memory/memory.h"
+#include "ring/quorum.h"
+#include "ring/waits.h"
+
+#include <stdlib.h>
+
+#define FIRST_MS 5000 /* a restart or a failover takes less */
+#define REPEAT_MS 60000
+
+struct waited {
+    int index;       /* of the node in the view; -1: none */
+    uint32_t slots;  /* that wait for it */
+    const char *why; /* what lacks */
+};
+
+static bool all_are_up(const struct view *view)
+{
+    bool all = true;
+    for (size_t i = 0; i < view->node_count; i++) {
+        all = all && view->nodes[i].status == NODE_UP;
+    }
+    return all;
+}
+
+/* Nodes that are up are waited for only while this node takes slots over. */
+static struct waited find_silent(const struct control *control, const struct view *view)
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        uint16_t peer = control->peers_of_view[i];
+        if (peer != PEER_NONE && takeover_driver_waits_for(control->takeover, peer)) {
+            return (struct waited){(int)i, (uint32_t)atomic_load(&control->node->unserved_slots),
+                                   "which has not confirmed that it no longer serves them"};
+        }
+    }
+    return (struct waited){-1, 0, ""};
+}
+
+static struct waited find_waited(const struct control *control, const struct view *view)
+{
+    struct waits *waits = all_are_up(view) ? NULL : calloc(view->node_count, sizeof(*waits));
+    struct waited found = {-1, 0, ""};
+    if (waits != NULL) {
+        waits_count(view, waits);
+        found.index = waits_find_gravest(view, waits);
+    }
+    if (found.index >= 0) {
+        const struct waits *of = &waits[found.index];
+        bool down = view->nodes[found.index].status == NODE_DOWN;
+        found.slots = of->slots[WAIT_TO_BE_SERVED];
+        found.why = down ? "which is down and has their newest copy" : "which is being refilled";
+        if (found.slots == 0) {
+            found.slots = of->slots[WAIT_TO_MOVE];
+            found.why = down ? "which is down and is to get them"
+                             : "which is being refilled and is to get them";
+        }
+    }
+    free(waits);
+    return found.index < 0 ? find_silent(control, view) : found;
+}
+
+static void note_shortage(struct control *control, uint64_t now_ms)
+{
+    struct wait_log *log = &control->wait_log;
+    /* Refills also wait for a moment while keys are evicted for them. Then slots keep coming. */
+    const uint64_t own = memory_shortage(control->node);
+    const struct shortage shortage =
+        own > 0 && log->shortage > 0 && own >= log->shortage - log->shortage / 16
+            ? (struct shortage){.node = control->node->id, .bytes = own}
+            : quorum_shortage(control->quorum);
+    log->shortage = own;
+    const uint8_t *id = shortage.node.bytes;
+    const uint32_t name =
+        (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
+    atomic_store(&log->lacking_node, name);
+    atomic_store(&log->lacking_bytes, shortage.bytes);
+    if (shortage.bytes == 0) {
+        log->shortage_say_at_ms = 0;
+    } else if (now_ms >= log->shortage_say_at_ms) {
+        log->shortage_say_at_ms = now_ms + REPEAT_MS;
+        log_warning(&control->node->log,
+                    "slots cannot move or get new copies: node %08x lacks %llu bytes of memory, "
+                    "and may not evict them; add a node, raise --memory or delete keys",
+                    name, (unsigned long long)shortage.bytes);
+    }
+}
+
+void wait_log_tick(struct control *control, uint64_t now_ms)
+{
+    struct wait_log *log = &control->wait_log;
+    if (control->quorum == NULL) {
+        return;
+    }
+    note_shortage(control, now_ms);
+    const struct view *view = quorum_view(control->quorum);
+    struct waited found = find_waited(control, view);
+    const struct node_id none = {{0}};
+    const struct node_id *id = found.index < 0 ? &none : &view->nodes[found.index].id;
+    if (!node_id_equal(id, &log->node) || persistence_is_recovering(control)) {
+        log->node = *id;
+        log->say_at_ms = now_ms + FIRST_MS;
+    } else if (found.index >= 0 && now_ms >= log->say_at_ms) {
+        const struct view_node *node = &view->nodes[found.index];
+        log->say_at_ms = now_ms + REPEAT_MS;
+        log_warning(&control->node->log, "%u slots wait for node %02x%02x%02x%02x (%s:%u), %s",
+                    found.slots, id->bytes[0], id->bytes[1], id->bytes[2], id->bytes[3], node->host,
+                    node->client_port, found.why);
+    }
+}

@@ -1,0 +1,28 @@
+/*
+ * Logs which node the cluster waits for, if that lasts: why slots are not served, or why a ring
+ * change does not begin or proceed. One owner: the control thread.
+ */
+#ifndef TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
+#define TORC_NODE_CONTROL_HEALTH_WAIT_LOG_H
+
+#include "ring/node_id.h"
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+struct control;
+
+struct wait_log {
+    struct node_id node; /* that is waited for; zero: none */
+    uint64_t say_at_ms;  /* when to log it next */
+    uint64_t shortage_say_at_ms;
+    uint64_t shortage; /* of this node, at the last look */
+    /* any thread; see quorum_shortage and memory_shortage */
+    _Atomic uint64_t lacking_bytes;
+    _Atomic uint32_t lacking_node; /* the first four bytes of its id */
+};
+
+/* Call it about once a second. */
+void wait_log_tick(struct control *control, uint64_t now_ms);
+
+#endif

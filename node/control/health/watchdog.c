@@ -1,0 +1,124 @@
+#include "node/control/health/watchdog.h"
+
+#include "node/control/control.h"
+#include "node/core/worker.h"
+#include "node/os/clock.h"
+#include "node/os/signals.h"
+
+#include <time.h>
+
+#define WORKER_PERIOD_MS 300 /* a control thread that rests ticks every 260 ms */
+#define STUCK_PERIOD_MS 20   /* between two looks while a worker is stuck */
+#define NOTICE_LIMIT_MS 200
+
+static uint64_t limit_ms(const struct node *node)
+{
+    return atomic_load_explicit(&node->config.stuck_after_ms, memory_order_relaxed);
+}
+
+static void advance(struct watchdog *watchdog)
+{
+    atomic_fetch_add_explicit(&watchdog->progress, 1, memory_order_relaxed);
+}
+
+static uint64_t helper_limit_ms(const struct node *node)
+{
+    const uint64_t own_ms =
+        atomic_load_explicit(&node->config.helper_stuck_after_ms, memory_order_relaxed);
+    return own_ms > limit_ms(node) ? own_ms : limit_ms(node);
+}
+
+static void look_at_thread(const struct worker *thread, struct stall *stall, uint64_t now_ms)
+{
+    struct node *node = thread->node;
+    struct watchdog *watchdog = &node->control->watchdog;
+    const char *kind = thread->is_helper ? "helper" : "worker";
+    const unsigned number = thread->index - (thread->is_helper ? node->worker_count : 0);
+    const struct stall_look look = {.progress = atomic_load(&thread->activity.progress),
+                                    .now_ms = now_ms,
+                                    .period_ms = WORKER_PERIOD_MS,
+                                    .limit_ms =
+                                        thread->is_helper ? helper_limit_ms(node) : limit_ms(node)};
+    const enum stall_change change = stall_judge(stall, &look);
+    if (change == STALL_BEGAN) {
+        /* First, because the log may block. */
+        atomic_store(thread->is_helper ? &watchdog->helper_stuck : &watchdog->worker_stuck, true);
+        atomic_fetch_add(&watchdog->times_stuck, 1);
+        const struct command *command = atomic_load(&thread->activity.command);
+        log_error(&node->log,
+                  "%s %u is stuck%s%s: no progress for %llu ms. The node gives up its lease, "
+                  "so that others take over",
+                  kind, number, command == NULL ? "" : " in ", command == NULL ? "" : command->name,
+                  (unsigned long long)stall->still_ms);
+        signals_log_backtrace(thread->thread);
+        crash_notice_send_stuck(node->control);
+        watchdog->stand_still_ms = clock_monotonic_ms() + NOTICE_LIMIT_MS;
+    } else if (change == STALL_ENDED) {
+        log_warning(&node->log, "%s %u makes progress again", kind, number);
+    }
+}
+
+/* True if a worker or helper is stuck. */
+static bool look_at_threads(struct control *control)
+{
+    const struct node *node = control->node;
+    const uint64_t now_ms = clock_monotonic_ms();
+    bool stuck = false;
+    advance(&control->watchdog);
+    for (unsigned i = 0; i < node->worker_count + node->helper_count; i++) {
+        struct stall *stall = &control->watchdog.threads[i];
+        look_at_thread(node->workers[i], stall, now_ms);
+        stuck = stuck || stall->stuck;
+    }
+    return stuck;
+}
+
+void watchdog_watch_workers(struct control *control)
+{
+    struct watchdog *watchdog = &control->watchdog;
+    bool stuck = look_at_threads(control);
+    if (stuck && control->crash_notice.awaited > 0 &&
+        clock_monotonic_ms() < watchdog->stand_still_ms) {
+        node_wake_control(control->node); /* ends its rest, so that the next tick comes soon */
+        return;
+    }
+    while (stuck) {
+        atomic_store(&control->node->lease_until_ms, 0);
+        nanosleep(&(struct timespec){.tv_nsec = STUCK_PERIOD_MS * 1000000L}, NULL);
+        ev_now_update(control->loop);
+        stuck = look_at_threads(control);
+    }
+    atomic_store(&watchdog->worker_stuck, false);
+    atomic_store(&watchdog->helper_stuck, false);
+}
+
+void watchdog_watch_control(struct control *control)
+{
+    const struct node *node = control->node;
+    struct watchdog *watchdog = &control->watchdog;
+    const struct stall_look look = {.progress = atomic_load(&watchdog->progress),
+                                    .now_ms = clock_monotonic_ms(),
+                                    .period_ms = WATCHDOG_CONTROL_PERIOD_MS,
+                                    .limit_ms = limit_ms(node)};
+    const enum stall_change change = stall_judge(&watchdog->control, &look);
+    atomic_store(&watchdog->control_stuck, watchdog->control.stuck);
+    if (change == STALL_BEGAN) {
+        atomic_fetch_add(&watchdog->times_stuck, 1);
+        log_error(&node->log,
+                  "the control thread is stuck: no progress for %llu ms. The node does not renew "
+                  "its lease, so that others take over",
+                  (unsigned long long)watchdog->control.still_ms);
+        signals_log_backtrace(control->thread);
+    } else if (change == STALL_ENDED) {
+        log_warning(&node->log, "the control thread makes progress again");
+    }
+}
+
+const char *watchdog_complaint(const struct node *node)
+{
+    const struct watchdog *watchdog = &node->control->watchdog;
+    return atomic_load(&watchdog->worker_stuck)    ? "a worker is stuck\n"
+           : atomic_load(&watchdog->helper_stuck)  ? "a helper is stuck\n"
+           : atomic_load(&watchdog->control_stuck) ? "the control thread is stuck\n"
+                                                   : NULL;
+}

@@ -1,0 +1,41 @@
+#include "node/control/membership/bootstrap.h"
+
+#include "node/commands/call.h"
+#include "node/control/control.h"
+#include "node/core/node.h"
+
+#include <string.h>
+
+static bool is_founder(const struct seed_calls *calls)
+{
+    const struct node *node = calls->control->node;
+    const struct seed *first = &calls->seeds[0];
+    return node->config.bootstrap && strcmp(first->host, node->announce) == 0 &&
+           (first->port == node->config.announce_port ||
+            first->port == node->config.announce_tls_port);
+}
+
+void bootstrap_explain(const struct seed_calls *calls)
+{
+    const struct node *node = calls->control->node;
+    if (node->config.bootstrap) {
+        log_info(&node->log,
+                 "--bootstrap: if all nodes of --join are new, the one that announces %s:%u founds "
+                 "the cluster; that is %s node",
+                 calls->seeds[0].host, calls->seeds[0].port,
+                 is_founder(calls) ? "this" : "another");
+    }
+}
+
+bool bootstrap_note_answer(struct seed *seed, const redisReply *reply)
+{
+    const struct seed_calls *calls = seed->calls;
+    seed->is_new = reply != NULL && reply->type == REDIS_REPLY_ERROR &&
+                   strcmp(reply->str, CALL_NOT_JOINED) == 0;
+    for (size_t i = 0; i < calls->count; i++) {
+        if (!calls->seeds[i].is_new) {
+            return false;
+        }
+    }
+    return is_founder(calls);
+}

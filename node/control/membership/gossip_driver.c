@@ -1,0 +1,283 @@
+#include "node/control/membership/gossip_driver.h"
+
+#include "base/error.h"
+#include "node/config/version.h"
+#include "node/control/control.h"
+#include "node/control/control_request.h"
+#include "node/control/membership/member_meta.h"
+#include "node/control/views/quorum_driver.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/os/clock.h"
+#include "node/os/net.h"
+#include "node/os/resolver.h"
+#include "node/security/datagrams.h"
+#include "ring/feature_level.h"
+#include "ring/quorum.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <xxhash.h>
+
+#define DATAGRAMS_PER_EVENT 256
+#define NAME_SAY_MS 60000 /* between log lines about this node's own name */
+
+static uint64_t cluster_tag(const struct view *view)
+{
+    return XXH3_64bits(view->cluster_id.bytes, NODE_ID_SIZE);
+}
+
+static_assert(sizeof(TORC_VERSION "+level.N.sPORT.tlsPORTPORT") - 1 <= MEMBER_SOFTWARE_SIZE_MAX,
+              "the software text has room for the ports");
+
+static int encode_meta(struct control *control, struct buf *out)
+{
+    const struct config *config = &control->node->config;
+    struct member_meta meta = {.client_port = config->announce_port,
+                               .direct_port = config->announce_direct_port,
+                               .http_port = config->http_port,
+                               .bus_port = config->announce_bus_port,
+                               .tls_port = config->announce_tls_port,
+                               .tls_direct_port = config->announce_tls_direct_port,
+                               .sentinel_port = config->announce_sentinel_port,
+                               .weight = config->weight,
+                               .waits = !config->auto_rebalance};
+    snprintf(meta.host, sizeof(meta.host), "%s", control->node->announce);
+    snprintf(meta.zone, sizeof(meta.zone), "%s", config->zone);
+    feature_level_write(meta.software, sizeof(meta.software), TORC_VERSION, FEATURE_LEVEL);
+    return member_meta_encode(&meta, out);
+}
+
+/* Where other nodes reach this one: what its announced name means. Until that is known, it is an
+ * address of this machine, and the result an error. Also if the name means loopback here: many
+ * systems have that in /etc/hosts for their own name, and it is of no use to others. */
+static int find_own_address(struct control *control, struct gossip_address *out)
+{
+    const struct node *node = control->node;
+    struct gossip_address own;
+    uint16_t port = node->config.announce_bus_port;
+    if (net_parse_address(node->announce, port, out) == TORC_OK) {
+        return TORC_OK; /* whoever gives an address means it */
+    }
+    int result = resolver_find(control->resolver, node->announce, port, clock_monotonic_ms(), out);
+    int literal = net_parse_address(node->own_host, port, &own);
+    assert(literal == TORC_OK);
+    if (result != TORC_OK || (net_is_loopback(out) && !net_is_loopback(&own))) {
+        *out = own;
+    }
+    return result;
+}
+
+void gossip_driver_follow_name(struct control *control, uint64_t now_ms)
+{
+    struct node *node = control->node;
+    struct gossip_address address;
+    if (control->name_known) {
+        return;
+    }
+    int result = find_own_address(control, &address);
+    control->name_known = result == TORC_OK;
+    if (control->name_known) {
+        pthread_mutex_lock(&node->gossip_lock);
+        gossip_set_address(node->gossip, &address);
+        pthread_mutex_unlock(&node->gossip_lock);
+    } else if (result == TORC_ERESOLVE && now_ms >= control->name_say_ms) {
+        control->name_say_ms = now_ms + NAME_SAY_MS;
+        log_warning(&node->log, "cannot resolve %s (--announce): other nodes are sent to %s so far",
+                    node->announce, node->own_host);
+    }
+}
+
+int gossip_driver_start(struct control *control, const struct view *view)
+{
+    struct node *node = control->node;
+    struct gossip_options options = {.self = node->id,
+                                     .incarnation = node->incarnation,
+                                     .cluster_tag = cluster_tag(view),
+                                     .seed = prng_next(&control->prng)};
+    struct buf meta = {0};
+    control->name_known = find_own_address(control, &options.address) == TORC_OK;
+    int result = encode_meta(control, &meta);
+    options.meta = buf_bytes(&meta);
+    struct gossip *gossip =
+        result == TORC_OK ? gossip_create(&options, clock_monotonic_ms()) : NULL;
+    buf_deinit(&meta);
+    if (gossip == NULL) {
+        log_error(&node->log, "cannot start gossip: %s",
+                  torc_strerror(result == TORC_OK ? TORC_ENOMEM : result));
+        return result == TORC_OK ? TORC_ENOMEM : result;
+    }
+    pthread_mutex_lock(&node->gossip_lock);
+    node->gossip = gossip;
+    pthread_mutex_unlock(&node->gossip_lock);
+    return TORC_OK;
+}
+
+static void send_datagrams(struct control *control)
+{
+    struct node *node = control->node;
+    struct gossip_datagram datagram;
+    for (;;) {
+        pthread_mutex_lock(&node->gossip_lock);
+        bool any = node->gossip != NULL && gossip_take_datagram(node->gossip, &datagram);
+        pthread_mutex_unlock(&node->gossip_lock);
+        if (!any) {
+            return;
+        }
+        datagrams_send(node->credentials, &datagram.to, NULL,
+                       (struct bytes){(const char *)datagram.data, datagram.size});
+    }
+}
+
+static const char *event_text(enum gossip_event_kind kind)
+{
+    switch (kind) {
+    case GOSSIP_EVENT_JOINED: return "is alive";
+    case GOSSIP_EVENT_SUSPECT: return "is suspected";
+    case GOSSIP_EVENT_DEAD: return "is dead";
+    case GOSSIP_EVENT_LEFT: return "has left";
+    case GOSSIP_EVENT_UPDATED: return "has changed its details";
+    case GOSSIP_EVENT_EPOCH: return "knows a newer view";
+    }
+    return "?";
+}
+
+static void act_on_events(struct control *control)
+{
+    struct node *node = control->node;
+    struct gossip_event event;
+    for (;;) {
+        struct gossip_address address = {.port = 0};
+        pthread_mutex_lock(&node->gossip_lock);
+        bool any = node->gossip != NULL && gossip_take_event(node->gossip, &event);
+        const struct gossip_member *member = any ? gossip_find(node->gossip, &event.id) : NULL;
+        if (member != NULL) {
+            address = member->address;
+        }
+        pthread_mutex_unlock(&node->gossip_lock);
+        if (!any) {
+            return;
+        }
+        bool minor = event.kind == GOSSIP_EVENT_UPDATED || event.kind == GOSSIP_EVENT_EPOCH;
+        log_write(&node->log, minor ? LOG_DEBUG : LOG_INFO, "node %02x%02x%02x%02x %s",
+                  event.id.bytes[0], event.id.bytes[1], event.id.bytes[2], event.id.bytes[3],
+                  event_text(event.kind));
+        struct peer *peer = peers_find(node->peers, &event.id);
+        if (peer != NULL && address.port != 0) {
+            peer_set_address(peer, &address);
+        }
+        if (event.kind == GOSSIP_EVENT_EPOCH) {
+            control_fetch_view(control, &event.id);
+        } else if (!minor) {
+            control->consider_at_ms = 0; /* consider a change of the view at once */
+        }
+    }
+}
+
+void gossip_driver_receive(struct control *control)
+{
+    struct node *node = control->node;
+    uint64_t now_ms = clock_monotonic_ms();
+    for (int i = 0; i < DATAGRAMS_PER_EVENT; i++) {
+        char data[65536];
+        struct sockaddr_storage storage = {0};
+        socklen_t size = sizeof(storage);
+        ssize_t got = recvfrom(control->udp_fd, data, sizeof(data), MSG_DONTWAIT,
+                               (struct sockaddr *)&storage, &size);
+        if (got < 0) {
+            break;
+        }
+        struct gossip_address from;
+        struct bytes message = {data, (size_t)got};
+        char opened[SEAL_PLAIN_SIZE_MAX];
+        if (!net_from_sockaddr(&storage, &from) ||
+            !datagrams_open(node->credentials, &from, &message, opened)) {
+            continue;
+        }
+        if (message.size >= 4 && memcmp(message.data, QUORUM_MAGIC, 4) == 0) {
+            quorum_driver_receive(control, message);
+        } else {
+            pthread_mutex_lock(&node->gossip_lock);
+            if (node->gossip != NULL) {
+                gossip_receive(node->gossip, &from, message, now_ms);
+            }
+            pthread_mutex_unlock(&node->gossip_lock);
+        }
+    }
+    act_on_events(control);
+    send_datagrams(control);
+}
+
+void gossip_driver_tick(struct control *control, uint64_t now_ms)
+{
+    struct node *node = control->node;
+    pthread_mutex_lock(&node->gossip_lock);
+    if (node->gossip != NULL && gossip_next_ms(node->gossip) <= now_ms) {
+        gossip_tick(node->gossip, now_ms);
+    }
+    pthread_mutex_unlock(&node->gossip_lock);
+    act_on_events(control);
+    send_datagrams(control);
+}
+
+static void on_state_exchanged(struct control *control, struct bytes state)
+{
+    struct node *node = control->node;
+    if (state.data == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&node->gossip_lock);
+    int result = gossip_merge_state(node->gossip, state, clock_monotonic_ms());
+    pthread_mutex_unlock(&node->gossip_lock);
+    if (result != TORC_OK) {
+        log_warning(&node->log, "gossip: a member's state is refused: %s", torc_strerror(result));
+    }
+}
+
+void gossip_driver_exchange(struct control *control)
+{
+    struct node *node = control->node;
+    size_t count = atomic_load(&node->peers->count);
+    if (count == 0) {
+        return;
+    }
+    struct peer *peer = peers_at(node->peers, (uint16_t)prng_below(&control->prng, count));
+    if (node_id_equal(&peer->id, &node->id)) {
+        return;
+    }
+    struct buf state = {0};
+    pthread_mutex_lock(&node->gossip_lock);
+    gossip_encode_state(node->gossip, &state);
+    pthread_mutex_unlock(&node->gossip_lock);
+    struct bytes argv[] = {BYTES_LITERAL("torc.gossip"), buf_bytes(&state)};
+    if (!state.failed) {
+        control_request_send(control, peer, 2, argv, on_state_exchanged);
+    }
+    buf_deinit(&state);
+}
+
+void gossip_driver_publish(struct control *control)
+{
+    struct node *node = control->node;
+    struct buf meta = {0};
+    if (encode_meta(control, &meta) == TORC_OK) {
+        pthread_mutex_lock(&node->gossip_lock);
+        if (node->gossip != NULL && gossip_set_meta(node->gossip, buf_bytes(&meta)) != TORC_OK) {
+            log_warning(&node->log, "gossip: out of memory");
+        }
+        pthread_mutex_unlock(&node->gossip_lock);
+    }
+    buf_deinit(&meta);
+}
+
+void gossip_driver_leave(struct control *control)
+{
+    struct node *node = control->node;
+    pthread_mutex_lock(&node->gossip_lock);
+    if (node->gossip != NULL) {
+        gossip_leave(node->gossip, clock_monotonic_ms());
+    }
+    pthread_mutex_unlock(&node->gossip_lock);
+    send_datagrams(control);
+}

@@ -1,0 +1,352 @@
+/* How a node gets its first view: from its state file, from a seed, or by founding a cluster. */
+#include "node/control/control.h"
+
+#include "base/error.h"
+#include "node/control/membership/bootstrap.h"
+#include "node/control/membership/seed_calls.h"
+#include "node/core/node.h"
+#include "node/os/clock.h"
+#include "node/os/service_manager.h"
+#include "ring/feature_level.h"
+
+#include <stdio.h>
+
+#define RETRY_MS 500
+#define TICK_SECONDS 0.02
+
+enum seed_outcome {
+    SEED_VIEW,
+    SEED_LATER,   /* cannot be reached, or has no view yet */
+    SEED_FOREIGN, /* has answered, but is not a Torc node */
+    SEED_NEWER,   /* its cluster uses features that this release does not have */
+};
+
+static struct view *found_cluster(struct control *control)
+{
+    struct node *node = control->node;
+    const struct config *config = &node->config;
+    log_info(&node->log, "founding the cluster '%s'", node->config.cluster_name);
+    lone_node_record(control);
+    struct view *view = view_create();
+    if (view == NULL) {
+        return NULL;
+    }
+    struct view_node self = {.id = node->id,
+                             .incarnation = node->incarnation,
+                             .client_port = config->announce_port,
+                             .direct_port = config->announce_direct_port,
+                             .http_port = config->http_port,
+                             .bus_port = config->announce_bus_port,
+                             .tls_port = config->announce_tls_port,
+                             .tls_direct_port = config->announce_tls_direct_port,
+                             .status = NODE_UP,
+                             .weight_asked = config->weight,
+                             .weight_current = config->weight,
+                             .weight_target = config->weight};
+    snprintf(self.host, sizeof(self.host), "%s", node->announce);
+    snprintf(self.zone, sizeof(self.zone), "%s", config->zone);
+    snprintf(view->cluster_name, sizeof(view->cluster_name), "%s", config->cluster_name);
+    node_id_generate(&view->cluster_id, &control->prng);
+    view->epoch = 1;
+    view->level = FEATURE_LEVEL;
+    view->copies = (uint8_t)config->copies;
+    view->lease_ms = config->lease_ms;
+    view->databases = (uint16_t)atomic_load(&config->databases);
+    view->keeps_older = config->keeps_older;
+    (void)persistence_grant(&view->persistence,
+                            &(struct persistence_wish){WISH_MODE, config->persist_asked}, 1);
+    view->voters[0] = node->id;
+    view->voter_count = 1;
+    if (view_put_node(view, &self) != TORC_OK || view_seal(view) != TORC_OK) {
+        view_release(view);
+        return NULL;
+    }
+    return view;
+}
+
+static enum seed_outcome read_view(const redisReply *reply, struct view **out, char *why,
+                                   size_t why_size)
+{
+    struct view *view = NULL;
+    int result = view_decode(&view, (struct bytes){reply->str, reply->len}, NULL);
+    enum seed_outcome outcome = SEED_VIEW;
+    if (result == TORC_EVERSION || (result == TORC_OK && view->level > FEATURE_LEVEL)) {
+        snprintf(why, why_size, "its cluster runs a newer release: install that one here");
+        outcome = SEED_NEWER;
+    } else if (result != TORC_OK) {
+        snprintf(why, why_size, "its view cannot be read: %s", torc_strerror(result));
+        outcome = result == TORC_ENOMEM ? SEED_LATER : SEED_FOREIGN;
+    } else if (view->outline) {
+        snprintf(why, why_size, "its release is too old for its cluster: name another node");
+        outcome = SEED_LATER;
+    }
+    if (outcome == SEED_VIEW) {
+        *out = view;
+    } else {
+        view_release(view);
+    }
+    return outcome;
+}
+
+/* What a seed has replied to the request for its view. If that is none, `why` gets the reason, for
+ * the operator. */
+static enum seed_outcome judge_reply(const redisReply *reply, struct view **view, char *why,
+                                     size_t why_size)
+{
+    if (reply->type == REDIS_REPLY_STRING) {
+        return read_view(reply, view, why, why_size);
+    }
+    if (reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "CLUSTERDOWN", 11) == 0) {
+        snprintf(why, why_size, "it has not joined a cluster itself yet");
+        return SEED_LATER;
+    }
+    snprintf(why, why_size, "this is not the client port of a Torc node (it says: %.60s)",
+             reply->type == REDIS_REPLY_ERROR ? reply->str : "something else");
+    return SEED_FOREIGN;
+}
+
+static bool fits(const struct control *control, const struct view *view,
+                 const struct view *remembered)
+{
+    const struct node *node = control->node;
+    if (strcmp(view->cluster_name, node->config.cluster_name) != 0) {
+        log_error(&node->log,
+                  "the cluster to join is named '%s', this node wants '%s' "
+                  "(--cluster-name)",
+                  view->cluster_name, node->config.cluster_name);
+        return false;
+    }
+    if (remembered != NULL && !node_id_equal(&view->cluster_id, &remembered->cluster_id)) {
+        log_error(&node->log,
+                  "the state directory %s belongs to another cluster than the one to "
+                  "join; use another --state-dir",
+                  node->config.state_dir);
+        return false;
+    }
+    if (view->copies != node->config.copies) {
+        log_info(&node->log,
+                 "the cluster keeps %u copies, as its founder has set; --copies %u has no effect",
+                 view->copies, node->config.copies);
+    }
+    if (view->lease_ms != node->config.lease_ms) {
+        log_info(
+            &node->log,
+            "the cluster's lease is %u ms, as its founder has set; --lease-ms %u has no effect",
+            view->lease_ms, node->config.lease_ms);
+    }
+    const unsigned databases = atomic_load(&node->config.databases);
+    if (view->databases != databases) {
+        log_info(&node->log,
+                 "the cluster has %u databases, as its founder has set; --databases %u has no "
+                 "effect",
+                 view->databases, databases);
+    }
+    if (view->keeps_older != node->config.keeps_older) {
+        log_info(&node->log,
+                 "the cluster goes by --last-copy-lost %s, as its founder has set; this node's own "
+                 "value has no effect",
+                 view->keeps_older ? "older" : "empty");
+    }
+    if (view_was_removed(view, &node->id)) {
+        log_error(&node->log,
+                  "this node was removed from the cluster; to have the machine join again, empty "
+                  "its state directory %s",
+                  node->config.state_dir);
+        return false;
+    }
+    return true;
+}
+
+/* The view has the members. Gossip and find_members.h find out what has changed since. */
+static struct view *resume(struct control *control, const struct view *remembered)
+{
+    if (!fits(control, remembered, NULL)) {
+        return NULL;
+    }
+    if (remembered->node_count == 1) {
+        lone_node_record(control);
+    }
+    return view_retain(remembered);
+}
+
+/* Joining, until there is a view or no hope for one. */
+struct joining {
+    struct control *control;
+    const struct view *remembered;
+    struct seed_calls calls;
+    struct view *view;
+    bool ended;
+};
+
+static bool all_are_foreign(const struct seed_calls *calls)
+{
+    for (size_t i = 0; i < calls->count; i++) {
+        if (!calls->seeds[i].foreign) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void keep_own_cluster(struct joining *joining)
+{
+    log_info(&joining->control->node->log,
+             "no node of --join offers another cluster: this node keeps its own");
+    joining->ended = true;
+    joining->view = resume(joining->control, joining->remembered);
+}
+
+/* A seed has given its view to a node that is alone. */
+static void judge_as_lone_node(struct joining *joining, struct seed *seed, const struct view *view)
+{
+    struct control *control = joining->control;
+    if (node_id_equal(&view->cluster_id, &joining->remembered->cluster_id) &&
+        view->node_count == 1) {
+        seed_ask(seed, "INFO torc"); /* it waits to be admitted here, or is a clone */
+    } else if (strcmp(view->cluster_name, control->node->config.cluster_name) == 0) {
+        joining->ended = true;
+        lone_node_give_up(control);
+    } else if (control->lone.state == LONE_ASKS_ONCE) {
+        keep_own_cluster(joining);
+    } else {
+        joining->ended = !fits(control, view, NULL); /* which names both clusters */
+    }
+}
+
+/* True if the reply is that to INFO, see above. */
+static bool take_info(struct joining *joining, struct seed *seed, const redisReply *reply)
+{
+    struct control *control = joining->control;
+    char own[32 + NODE_ID_TEXT_SIZE] = "\nnode_id:";
+    if (control->lone.state == LONE_NO || reply->type != REDIS_REPLY_STRING ||
+        strstr(reply->str, own) == NULL) {
+        return false;
+    }
+    node_id_format(&control->node->id, own + strlen(own));
+    if (strstr(reply->str, own) != NULL && control->lone.state == LONE_WAITS) {
+        joining->ended = true;
+        lone_node_give_up(control);
+    } else if (lone_node_note_answer(seed, reply)) {
+        keep_own_cluster(joining);
+    }
+    return true;
+}
+
+static void on_seed_answered(void *context, struct seed *seed, const redisReply *reply,
+                             const char *why)
+{
+    struct joining *joining = context;
+    const struct log *log = &joining->control->node->log;
+    char reason[256];
+    struct view *view = NULL;
+    enum seed_outcome outcome = seed->foreign ? SEED_FOREIGN : SEED_LATER;
+    if (joining->ended) {
+        return; /* another seed was faster */
+    }
+    snprintf(reason, sizeof(reason), "%s", why);
+    if (reply != NULL) {
+        if (reply->type == REDIS_REPLY_ERROR && strcmp(reply->str, "ERR syntax error") == 0) {
+            seed_ask(seed, "TORC.VIEW"); /* it has level 0, and knows only the plain form */
+            return;
+        }
+        if (take_info(joining, seed, reply)) {
+            return;
+        }
+        outcome = judge_reply(reply, &view, reason, sizeof(reason));
+    }
+    seed->foreign = outcome == SEED_FOREIGN;
+    const bool lone = joining->control->lone.state != LONE_NO;
+    if (outcome == SEED_VIEW && lone) {
+        judge_as_lone_node(joining, seed, view);
+        view_release(view);
+        return;
+    }
+    if (outcome == SEED_VIEW) {
+        joining->ended = true;
+        if (fits(joining->control, view, joining->remembered)) {
+            joining->view = view;
+        } else {
+            view_release(view);
+        }
+        return;
+    }
+    if (lone && lone_node_note_answer(
+                    seed, reply != NULL && reply->type == REDIS_REPLY_ERROR ? reply : NULL)) {
+        keep_own_cluster(joining);
+        return;
+    }
+    if (!lone && bootstrap_note_answer(seed, reply)) {
+        joining->ended = true;
+        joining->view = found_cluster(joining->control);
+        return;
+    }
+    seed_complain(seed, reason);
+    if (joining->control->lone.state == LONE_ASKS_ONCE) {
+        return; /* whatever the seeds are, it can go on alone */
+    }
+    if (outcome == SEED_NEWER) {
+        log_error(log, "this release is too old for the cluster to join");
+        joining->ended = true;
+    } else if (all_are_foreign(&joining->calls)) {
+        log_error(log, "none of the addresses in --join belongs to a Torc node");
+        joining->ended = true;
+    }
+}
+
+static void on_time(struct ev_loop *loop, ev_timer *watcher, int events)
+{
+    (void)loop;
+    (void)watcher;
+    (void)events; /* it only ends ev_run */
+}
+
+static struct view *ask_seeds(struct control *control, const struct view *remembered)
+{
+    char question[32];
+    struct joining joining = {.control = control, .remembered = remembered};
+    snprintf(question, sizeof(question), "TORC.VIEW LEVEL %d", FEATURE_LEVEL);
+    joining.calls = (struct seed_calls){.control = control,
+                                        .question = question,
+                                        .answered = on_seed_answered,
+                                        .context = &joining};
+    if (seed_calls_init(&joining.calls) != TORC_OK) {
+        log_error(&control->node->log, "out of memory for --join");
+        return NULL;
+    }
+    bootstrap_explain(&joining.calls);
+    ev_timer timer;
+    ev_timer_init(&timer, on_time, 0, TICK_SECONDS);
+    ev_timer_start(control->loop, &timer);
+    while (!joining.ended && !atomic_load(&control->node->stopping)) {
+        seed_calls_tick(&joining.calls, RETRY_MS, clock_monotonic_ms());
+        ev_run(control->loop, EVRUN_ONCE);
+    }
+    ev_timer_stop(control->loop, &timer);
+    seed_calls_deinit(&joining.calls);
+    return joining.view;
+}
+
+struct view *join_cluster(struct control *control, const struct view *remembered)
+{
+    struct node *node = control->node;
+    service_manager_starting(&node->log);
+    if (remembered != NULL && remembered->outline && node->config.join[0] == '\0') {
+        log_error(&node->log, "this node ran a release that was too old for its cluster, and has "
+                              "to join it again: name a node of it with --join");
+        return NULL;
+    }
+    if (remembered != NULL && lone_node_is_outdated(control, remembered)) {
+        lone_node_give_up(control);
+        return NULL;
+    }
+    if (control->lone.state == LONE_WAITS) {
+        log_info(&node->log, "this node has been alone so far, and waits for the nodes of --join; "
+                             "without that option it goes on alone");
+    } else if (control->lone.state == LONE_NO && remembered != NULL && !remembered->outline) {
+        return resume(control, remembered);
+    }
+    if (node->config.join[0] == '\0') {
+        return found_cluster(control);
+    }
+    return ask_seeds(control, remembered);
+}

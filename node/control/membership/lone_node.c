@@ -1,0 +1,151 @@
+/*
+ * The node asks its seeds before it installs its view. If one has another cluster of the same name,
+ * or this one with more members, it restarts as a new node. Otherwise it keeps its cluster:
+ *
+ * - if it answers "is starting": once each seed has answered or failed;
+ * - if it answers "is alone": once it was asked for its view, and each seed is new, waits with that
+ *   view, or has no lower rank, compared as text.
+ */
+#include "node/control/membership/lone_node.h"
+
+#include "base/error.h"
+#include "base/whole_file.h"
+#include "node/commands/call.h"
+#include "node/control/control.h"
+#include "node/control/persistence/persistence.h"
+#include "node/control/views/settings_driver.h"
+#include "node/core/node.h"
+#include "ring/quorum.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ALONE "CLUSTERDOWN the node is alone, with the rank "
+#define PATH_SIZE 1300
+
+/* ---- the value of --join with which the node has last served alone ---- */
+
+static void record_path(const struct config *config, char path[PATH_SIZE])
+{
+    snprintf(path, PATH_SIZE, "%s/last-join", config->state_dir);
+}
+
+static bool is_recorded(const struct config *config, const char *join)
+{
+    char path[PATH_SIZE];
+    struct buf text = {0};
+    record_path(config, path);
+    const bool same = whole_file_read(path, CONFIG_JOIN_SIZE_MAX, &text) == TORC_OK &&
+                      bytes_equal(buf_bytes(&text), bytes_of(join));
+    buf_deinit(&text);
+    return same;
+}
+
+void lone_node_record(struct control *control)
+{
+    const struct config *config = &control->node->config;
+    char path[PATH_SIZE];
+    record_path(config, path);
+    if (!is_recorded(config, config->join) &&
+        whole_file_replace(path, bytes_of(config->join)) != TORC_OK) {
+        log_warning(&control->node->log, "cannot write %s: %s", path, strerror(errno));
+    }
+}
+
+/* ---- deciding ---- */
+
+static bool is_first_seed(const struct node *node)
+{
+    const struct config *config = &node->config;
+    const struct bytes first = {config->join, strcspn(config->join, ",")};
+    const bool brackets = strchr(node->announce, ':') != NULL;
+    const unsigned ports[] = {config->announce_port, config->announce_tls_port};
+    bool found = false;
+    for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]) && !found; i++) {
+        char own[HOST_SIZE_MAX + 16];
+        snprintf(own, sizeof(own), "%s%s%s:%u", brackets ? "[" : "", node->announce,
+                 brackets ? "]" : "", ports[i]);
+        found = bytes_equal(first, bytes_of(own));
+    }
+    return found;
+}
+
+void lone_node_examine(struct control *control, const struct node_state *remembered)
+{
+    const struct node *node = control->node;
+    const struct view *view = remembered->view;
+    if (node->config.join[0] == '\0' || view == NULL || view->outline || view->node_count != 1 ||
+        view->removed_count != 0 || view_find(view, &node->id) < 0 ||
+        quorum_has_voted_for_others(buf_bytes(&remembered->quorum))) {
+        return;
+    }
+    if (persistence_has_keys(control)) {
+        log_warning(&node->log,
+                    "--join has no effect: this node is a cluster of its own, with keys in %s. To "
+                    "join, empty "
+                    "--state-dir and --data-dir; torc-ring export and import take the keys along",
+                    node->config.data_dir);
+        return;
+    }
+    control->lone.state = is_recorded(&node->config, "") ? LONE_WAITS : LONE_ASKS_ONCE;
+    /* Not by its id: machines that were cloned after the installation share that. */
+    snprintf(control->lone.reply, sizeof(control->lone.reply), ALONE "%d %s:%u",
+             is_first_seed(node) ? 0 : 1, node->announce, node->config.announce_bus_port);
+}
+
+bool lone_node_is_outdated(const struct control *control, const struct view *remembered)
+{
+    const struct config *config = &control->node->config;
+    return control->lone.state == LONE_WAITS && config->bootstrap &&
+           (strcmp(remembered->cluster_name, config->cluster_name) != 0 ||
+            remembered->copies != config->copies || remembered->lease_ms != config->lease_ms ||
+            remembered->databases != atomic_load(&config->databases) ||
+            remembered->keeps_older != config->keeps_older);
+}
+
+bool lone_node_note_answer(struct seed *seed, const redisReply *reply)
+{
+    const struct seed_calls *calls = seed->calls;
+    struct lone_node *lone = &calls->control->lone;
+    const char *error = reply != NULL && reply->type == REDIS_REPLY_ERROR ? reply->str : "";
+    const bool has_own_view = reply != NULL && reply->type == REDIS_REPLY_STRING;
+    if (has_own_view) {
+        atomic_store(&lone->was_asked, true); /* in an earlier run */
+    }
+    /* Of nodes that are alone, the lowest rank keeps its cluster. An equal one is this node. */
+    seed->yields = lone->state == LONE_ASKS_ONCE || has_own_view ||
+                   strcmp(error, CALL_NOT_JOINED) == 0 ||
+                   (strncmp(error, ALONE, strlen(ALONE)) == 0 && strcmp(error, lone->reply) >= 0);
+    for (size_t i = 0; i < calls->count; i++) {
+        if (!calls->seeds[i].yields) {
+            return false;
+        }
+    }
+    /* New seeds that do not ask this node wait for another one. */
+    return lone->state == LONE_ASKS_ONCE || atomic_load(&lone->was_asked);
+}
+
+static bool put_aside(const struct node *node, const char *path)
+{
+    char former[PATH_SIZE];
+    snprintf(former, sizeof(former), "%s.former", path);
+    if (rename(path, former) != 0 && errno != ENOENT) {
+        log_error(&node->log, "cannot rename %s: %s", path, strerror(errno));
+        return false;
+    }
+    return true;
+}
+
+/* The first rename decides: after a crash the node is either the old one or a new one. */
+void lone_node_give_up(struct control *control)
+{
+    const struct node *node = control->node;
+    log_warning(&node->log,
+                "this node was alone and has no keys: it gives up its cluster, and starts as a new "
+                "node. Its users, functions and settings no longer count; they are in %s.former",
+                settings_driver_path(control));
+    persistence_discard(control);
+    control->lone.gave_up =
+        put_aside(node, control->state_file.path) && put_aside(node, settings_driver_path(control));
+}

@@ -1,0 +1,317 @@
+#include "node/control/membership/seed_calls.h"
+
+#include "base/error.h"
+#include "node/control/control.h"
+#include "node/control/membership/seed_proof.h"
+#include "node/core/node.h"
+#include "node/os/clock.h"
+#include "node/os/net.h"
+#include "node/os/resolver.h"
+#include "node/security/credentials.h"
+#include "node/security/port_policy.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CALLS_PER_PERIOD 8 /* on average, after the first call to each seed */
+#define CALL_LIMIT_MS 2000
+#define COMPLAIN_MS 10000 /* between log lines about the same seed */
+#define READ_SIZE 16384
+#define REPLY_SIZE_MAX ((size_t)4 * 1024 * 1024) /* twice the largest view */
+
+/* In the order in which they are tried; the lower numbers are indexes of secrets. */
+enum { WAY_CERTIFICATE = SECRETS_MAX, WAY_PLAIN, WAY_COUNT };
+
+static const struct transport_owner seed_owner;
+
+/* Reads HOST:PORT, where an IPv6 address is in brackets. The option's check has passed. */
+static void read_seed(struct seed *seed, const char *text, size_t size)
+{
+    const char *colon = memrchr(text, ':', size);
+    size_t host_size = (size_t)(colon - text);
+    if (text[0] == '[') {
+        text++;
+        host_size -= 2;
+    }
+    snprintf(seed->host, sizeof(seed->host), "%.*s", (int)host_size, text);
+    seed->port = (uint16_t)strtoul(colon + 1, NULL, 10);
+}
+
+int seed_calls_init(struct seed_calls *calls)
+{
+    const char *at = calls->control->node->config.join;
+    calls->count = *at == '\0' ? 0 : 1;
+    for (const char *c = at; *c != '\0'; c++) {
+        calls->count += *c == ',';
+    }
+    calls->seeds = calloc(calls->count + 1, sizeof(*calls->seeds));
+    if (calls->seeds == NULL) {
+        calls->count = 0;
+        return TORC_ENOMEM;
+    }
+    for (size_t i = 0; i < calls->count; i++) {
+        size_t size = strcspn(at, ",");
+        calls->seeds[i].calls = calls;
+        read_seed(&calls->seeds[i], at, size);
+        at += size + 1;
+    }
+    return TORC_OK;
+}
+
+static void hang_up(struct seed *seed)
+{
+    transport_close(&seed->transport);
+    if (seed->reader != NULL) {
+        redisReaderFree(seed->reader);
+    }
+    seed->reader = NULL;
+    buf_reset(&seed->in, 0);
+    buf_reset(&seed->out, 0);
+    seed->received = 0;
+    seed->proof = PROOF_NONE;
+    seed->asked = false;
+}
+
+void seed_calls_deinit(struct seed_calls *calls)
+{
+    for (size_t i = 0; i < calls->count; i++) {
+        hang_up(&calls->seeds[i]);
+    }
+    free(calls->seeds);
+    calls->seeds = NULL;
+    calls->count = 0;
+}
+
+/* ---- one call ---- */
+
+void seed_ask(struct seed *seed, const char *question)
+{
+    char *command = NULL;
+    const int size = redisFormatCommand(&command, question);
+    if (size > 0) { /* without memory the question times out */
+        buf_append(&seed->out, command, (size_t)size);
+        redisFreeCommand(command);
+    }
+    seed->deadline_ms = clock_monotonic_ms() + CALL_LIMIT_MS;
+    seed->asked = true;
+    transport_want_send(&seed->transport);
+}
+
+static void give_up(struct seed *seed, const char *why)
+{
+    hang_up(seed);
+    seed->calls->answered(seed->calls->context, seed, NULL, why);
+}
+
+static void cannot_connect(struct seed *seed, int error)
+{
+    char why[200];
+    snprintf(why, sizeof(why), "cannot connect: %s", strerror(error));
+    seed->foreign = false;
+    give_up(seed, why);
+}
+
+/* A node that requires the secret trusts no other seed: it would pass a forged view on. */
+static bool is_allowed(const struct node *node, const struct secrets *secrets, unsigned way)
+{
+    if (way < SECRETS_MAX) {
+        return way < secrets->count;
+    }
+    return credentials_allow_plain(node->credentials) &&
+           (way == WAY_PLAIN ? node->config.port : node->config.tls_port) != 0;
+}
+
+/* Connects in the first allowed way from `way` on. */
+static void connect_from(struct seed *seed, unsigned way)
+{
+    struct control *control = seed->calls->control;
+    const struct secrets secrets = credentials_secrets(control->node->credentials);
+    while (way < WAY_COUNT && !is_allowed(control->node, &secrets, way)) {
+        way++;
+    }
+    if (way == WAY_COUNT) {
+        give_up(seed, seed->tls_failure);
+        return;
+    }
+    struct tunnel *tunnel = way == WAY_PLAIN ? NULL : tunnel_create(control->node->credentials);
+    int fd = -1;
+    seed->way = way;
+    seed->reader = redisReaderCreate();
+    if (seed->reader == NULL || (tunnel == NULL && way != WAY_PLAIN) ||
+        net_connect(&seed->address, &fd) != TORC_OK) {
+        cannot_connect(seed, errno);
+        tunnel_destroy(tunnel);
+        return;
+    }
+    if (way < SECRETS_MAX) {
+        tunnel_connect_secret(tunnel, &secrets.items[way]);
+    } else if (way == WAY_CERTIFICATE) {
+        tunnel_connect_certificate(tunnel, seed->host);
+    }
+    transport_open(&seed->transport, &control->transports, fd, &seed_owner, seed);
+    transport_set_codec(&seed->transport, tunnel_codec(tunnel));
+    seed_ask(seed, seed->calls->question);
+}
+
+/* The seed has accepted the connection, but has not answered. */
+static void try_next_way(struct seed *seed, const char *error)
+{
+    const struct tunnel *tunnel = (const struct tunnel *)seed->transport.codec;
+    seed->foreign = seed->reader->err == REDIS_ERR_PROTOCOL;
+    if (tunnel == NULL || seed->received > 0) {
+        char why[200];
+        snprintf(why, sizeof(why), "no answer that a Torc node would give (%s)", error);
+        give_up(seed, why);
+        return;
+    }
+    snprintf(seed->tls_failure, sizeof(seed->tls_failure), "%s (%s)",
+             seed->way == WAY_CERTIFICATE || tunnel->failure == NULL
+                 ? "the TLS handshake failed"
+                 : "it does not accept this node's cluster secret",
+             tunnel->failure != NULL ? tunnel->failure : error);
+    hang_up(seed);
+    connect_from(seed, seed->way + 1);
+}
+
+/* `error` is an errno; 0 = the seed has closed the connection. */
+static void on_failure(struct seed *seed, int error)
+{
+    if (error == 0 || error == EPROTO || error == ECONNRESET || error == EPIPE) {
+        try_next_way(seed, "it closed the connection");
+    } else {
+        cannot_connect(seed, error);
+    }
+}
+
+static void on_reply(struct seed *seed, const redisReply *reply)
+{
+    if (seed->tls_failure[0] != '\0' && reply->type == REDIS_REPLY_ERROR &&
+        strcmp(reply->str, PORT_REQUIRES_TLS) == 0) {
+        give_up(seed, seed->tls_failure);
+        return;
+    }
+    seed->asked = false;
+    seed_proof_take_reply(seed, reply);
+    if (!seed->asked) {
+        hang_up(seed);
+    }
+}
+
+static bool find_room(void *context, struct io_call *call)
+{
+    struct seed *seed = context;
+    if (!transport_room_in(&seed->in, READ_SIZE, call)) {
+        cannot_connect(seed, ENOMEM);
+        return false;
+    }
+    return true;
+}
+
+static void on_received(void *context, ssize_t size)
+{
+    struct seed *seed = context;
+    void *reply = NULL;
+    if (size <= 0) {
+        on_failure(seed, (int)-size);
+        return;
+    }
+    seed->received += (size_t)size;
+    if (redisReaderFeed(seed->reader, buf_tail(&seed->in), (size_t)size) != REDIS_OK ||
+        redisReaderGetReply(seed->reader, &reply) != REDIS_OK) {
+        try_next_way(seed, seed->reader->errstr);
+    } else if (reply != NULL) {
+        on_reply(seed, reply);
+        freeReplyObject(reply);
+    } else if (seed->received > REPLY_SIZE_MAX) {
+        try_next_way(seed, "too long");
+    }
+}
+
+static struct bytes next_output(void *context)
+{
+    const struct seed *seed = context;
+    return buf_bytes(&seed->out);
+}
+
+static bool on_sent(void *context, ssize_t size)
+{
+    struct seed *seed = context;
+    if (size < 0) {
+        on_failure(seed, (int)-size);
+        return false;
+    }
+    buf_consume(&seed->out, (size_t)size);
+    return buf_size(&seed->out) > 0;
+}
+
+static const struct transport_owner seed_owner = {
+    .room = find_room, .received = on_received, .output = next_output, .sent = on_sent};
+
+/* ---- all calls ---- */
+
+static void call(struct seed *seed, uint32_t period_ms, uint64_t now_ms)
+{
+    struct seed_calls *calls = seed->calls;
+    int result =
+        resolver_find(calls->control->resolver, seed->host, seed->port, now_ms, &seed->address);
+    if (result == TORC_EAGAIN && now_ms < seed->due_ms + CALL_LIMIT_MS) {
+        return; /* the next tick looks again */
+    }
+    seed->due_ms = now_ms + period_ms;
+    if (calls->count > CALLS_PER_PERIOD) {
+        /* Each node may name all others, and calls most while the cluster is in trouble. */
+        const uint64_t spread_ms =
+            2 * (calls->count - CALLS_PER_PERIOD) * period_ms / CALLS_PER_PERIOD;
+        seed->due_ms += prng_below(&calls->control->prng, spread_ms + 1);
+    }
+    if (result == TORC_OK) {
+        seed->tls_failure[0] = '\0';
+        connect_from(seed, 0);
+    } else {
+        calls->answered(calls->context, seed, NULL,
+                        result == TORC_EAGAIN ? "the name server does not answer"
+                                              : torc_strerror(result));
+    }
+}
+
+void seed_calls_expire(struct seed_calls *calls, uint64_t now_ms)
+{
+    for (size_t i = 0; i < calls->count; i++) {
+        struct seed *seed = &calls->seeds[i];
+        if (!seed->asked || now_ms < seed->deadline_ms) {
+            continue;
+        }
+        if (seed->transport.blocked) {
+            cannot_connect(seed, ETIMEDOUT);
+        } else {
+            try_next_way(seed, "timed out");
+        }
+    }
+}
+
+void seed_calls_tick(struct seed_calls *calls, uint32_t period_ms, uint64_t now_ms)
+{
+    seed_calls_expire(calls, now_ms);
+    for (size_t i = 0; i < calls->count; i++) {
+        struct seed *seed = &calls->seeds[i];
+        if (seed->due_ms == 0) {
+            seed->due_ms = now_ms;
+        }
+        if (!seed->asked && seed->due_ms <= now_ms) {
+            call(seed, period_ms, now_ms);
+        }
+    }
+}
+
+void seed_complain(struct seed *seed, const char *why)
+{
+    uint64_t now_ms = clock_monotonic_ms();
+    if (now_ms >= seed->complain_ms) {
+        seed->complain_ms = now_ms + COMPLAIN_MS;
+        log_warning(&seed->calls->control->node->log,
+                    strchr(seed->host, ':') == NULL ? "--join %s:%u: %s" : "--join [%s]:%u: %s",
+                    seed->host, seed->port, why);
+    }
+}

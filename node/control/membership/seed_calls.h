@@ -1,0 +1,74 @@
+/*
+ * Questions to the nodes that --join names. All of them are asked at the same time, again and
+ * again, and nothing waits for a name server or for a node that is silent. A call tries each
+ * cluster secret, then TLS with certificates, then plain text, as far as the options allow. Control
+ * thread.
+ */
+#ifndef TORC_NODE_CONTROL_MEMBERSHIP_SEED_CALLS_H
+#define TORC_NODE_CONTROL_MEMBERSHIP_SEED_CALLS_H
+
+#include "base/attributes.h"
+#include "base/limits.h"
+#include "node/os/transport.h"
+#include "ring/gossip.h"
+
+#include <hiredis/hiredis.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct control;
+struct seed;
+
+/* `reply` is the answer, borrowed for the call; or it is NULL, and `why` says why there is none. To
+ * ask more on the same connection, call seed_ask. */
+typedef void seed_answered(void *context, struct seed *seed, const redisReply *reply,
+                           const char *why);
+
+enum seed_proof { PROOF_NONE, PROOF_SENT, PROOF_ACCEPTED }; /* see seed_proof.h */
+
+struct seed {
+    struct seed_calls *calls;
+    char host[HOST_SIZE_MAX + 1];
+    uint16_t port;
+    enum seed_proof proof;
+    bool foreign; /* for the user of the calls: its last answer was not that of a Torc node */
+    bool is_new;  /* for bootstrap.h: its last answer was that it has no cluster */
+    bool yields;  /* for lone_node.h: its last answer lets this node keep its cluster */
+    struct gossip_address address;
+    struct transport transport; /* open while a question is under way, or is being answered */
+    redisReader *reader;
+    struct buf in, out;
+    size_t received;       /* bytes, over this connection */
+    unsigned way;          /* how the connection is protected: see seed_calls.c */
+    char tls_failure[160]; /* why an earlier way of this call has failed; "" = none has */
+    bool asked;            /* a question is under way */
+    uint64_t deadline_ms;  /* for its answer */
+    uint64_t due_ms;       /* when to ask next */
+    uint64_t complain_ms;  /* no warning is logged before */
+};
+
+struct seed_calls {
+    struct control *control;
+    const char *question; /* a command */
+    seed_answered *answered;
+    void *context;
+    struct seed *seeds; /* owned */
+    size_t count;
+};
+
+/* The caller has set the first four fields; `answered` may be called until seed_calls_deinit.
+ * TORC_ENOMEM. */
+int seed_calls_init(struct seed_calls *calls) TORC_MUST_USE;
+void seed_calls_deinit(struct seed_calls *calls);
+/* Asks each seed that was not asked for `period_ms`, or for longer if there are many. Gives up
+ * questions that take too long. */
+void seed_calls_tick(struct seed_calls *calls, uint32_t period_ms, uint64_t now_ms);
+/* Only ends questions that take too long. */
+void seed_calls_expire(struct seed_calls *calls, uint64_t now_ms);
+/* Asks this seed something else; only within `answered`, after a reply. */
+void seed_ask(struct seed *seed, const char *question);
+/* Logs what is wrong with a seed, now and then. */
+void seed_complain(struct seed *seed, const char *why);
+
+#endif

@@ -1,0 +1,422 @@
+/* The commands that ask something of the disk. The control thread replies when it is done. */
+#include "node/commands/call.h"
+#include "node/commands/handlers.h"
+#include "node/control/persistence/persistence_state.h"
+#include "node/core/node.h"
+#include "node/os/clock.h"
+#include "node/requests/client/late_commands.h"
+#include "node/requests/replies/async_reply.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define CONTACT_LIMIT_MS 10000 /* without a lease, or without a view that has the mode */
+#define LAST_CUT_LIMIT_MS 2000
+#define IS_OFF_ERROR                                                                               \
+    "ERR persistence is off: switch it on with CONFIG SET persist, or with --persist"
+#define LEFT_OUT_ERROR "CLUSTERDOWN some slots have no node that is up; the others are "
+#define NO_CONTACT_ERROR "UNCERTAIN the keys may not be on disk: this node is not serving"
+
+enum request_kind {
+    REQUEST_SAVE,
+    REQUEST_BGSAVE,
+    REQUEST_REWRITE,
+    REQUEST_WAIT,
+    REQUEST_MODE,
+    REQUEST_ACCEPT_LOSS
+};
+
+struct persist_request {
+    struct mail mail;
+    struct persist_request *next;
+    struct async_reply *reply; /* NULL = the handler has replied */
+    enum request_kind kind;
+    uint64_t poll;         /* see cuts_driver_has_polled */
+    uint64_t count;        /* what came before it is not above this; 0 = not known yet */
+    uint64_t until_ms;     /* REQUEST_WAIT: its timeout; else see CONTACT_LIMIT_MS */
+    uint64_t cut_until_ms; /* see awaits_last_cut */
+    bool has_begun;
+    enum persist_mode mode;
+    int64_t local, replicas;
+};
+
+/* ---- the handlers' worker ---- */
+
+/* False: it has not replied, and nothing else will. */
+static bool post(struct call *call, struct persist_request wanted)
+{
+    struct node *node = worker_node(call->worker);
+    struct persistence_driver *driver = node->control->persistence;
+    struct persist_request *request = malloc(sizeof(*request));
+    if (request == NULL) {
+        call_reply_no_memory(call);
+        return true;
+    }
+    *request = wanted;
+    request->reply = async_reply_begin(call);
+    const bool replies = request->reply != NULL;
+    if (!replies && wanted.kind != REQUEST_BGSAVE && wanted.kind != REQUEST_REWRITE) {
+        free(request);
+        return false;
+    }
+    mailbox_post(&driver->posted, &request->mail);
+    ev_async_send(node->control->loop, &driver->wake);
+    return replies;
+}
+
+static void post_or_refuse(struct call *call, struct persist_request wanted)
+{
+    if (!post(call, wanted)) {
+        reply_error(
+            call->reply,
+            "ERR this command waits for the disk, which it cannot in a transaction or a script");
+    }
+}
+
+static enum persist_mode mode_at(struct call *call)
+{
+    return (enum persist_mode)atomic_load(&worker_node(call->worker)->config.persist);
+}
+
+void save_command(struct call *call)
+{
+    post_or_refuse(call, (struct persist_request){.kind = REQUEST_SAVE});
+}
+
+static void post_in_background(struct call *call, enum request_kind kind, const char *scheduled)
+{
+    if (mode_at(call) == PERSIST_OFF) {
+        reply_error(call->reply, IS_OFF_ERROR);
+    } else if (!post(call, (struct persist_request){.kind = kind})) {
+        reply_simple(call->reply, scheduled);
+    }
+}
+
+void bgsave_command(struct call *call)
+{
+    if (call->argc > 2 || (call->argc == 2 && !call_argument_is(call, 1, "schedule"))) {
+        call_reply_syntax_error(call);
+    } else {
+        post_in_background(call, REQUEST_BGSAVE, "Background saving scheduled");
+    }
+}
+
+void bgrewriteaof_command(struct call *call)
+{
+    post_in_background(call, REQUEST_REWRITE, "Background append only file rewriting scheduled");
+}
+
+void lastsave_command(struct call *call)
+{
+    struct node *node = worker_node(call->worker);
+    struct persistence_status status;
+    persistence_status(node, &status);
+    reply_integer(call->reply,
+                  (int64_t)((status.saved_ms != 0 ? status.saved_ms : node->started_ms) / 1000));
+}
+
+static void reply_counts(struct reply_writer *writer, int64_t local, int64_t replicas)
+{
+    reply_array(writer, 2);
+    reply_integer(writer, local);
+    reply_integer(writer, replicas);
+}
+
+void waitaof_command(struct call *call)
+{
+    struct persist_request request = {.kind = REQUEST_WAIT};
+    int64_t timeout_ms = 0;
+    if (!call_argument_int64(call, 1, &request.local) ||
+        !call_argument_int64(call, 2, &request.replicas) ||
+        !call_argument_int64(call, 3, &timeout_ms)) {
+        return;
+    }
+    const bool has_log = mode_at(call) > PERSIST_SNAPSHOT;
+    request.until_ms = timeout_ms <= 0 ? UINT64_MAX : clock_monotonic_ms() + (uint64_t)timeout_ms;
+    if (timeout_ms < 0) {
+        reply_error(call->reply, "ERR timeout is negative");
+    } else if (request.local < 0 || request.replicas < 0) {
+        reply_error(call->reply, "ERR value is out of range, must be positive");
+    } else if (!has_log && (request.local > 0 || request.replicas > 0) &&
+               !node_has_lease(worker_node(call->worker))) {
+        reply_error(call->reply, NO_CONTACT_ERROR); /* the mode may have changed */
+    } else if (!has_log && (request.local > 0 || (request.replicas > 0 && !call_is_nested(call)))) {
+        reply_error(call->reply,
+                    "ERR WAITAOF cannot be used when %s is set but appendonly is disabled.",
+                    request.local > 0 ? "numlocal" : "numreplicas");
+    } else if (!has_log || !post(call, request)) {
+        reply_counts(call->reply, 0, 0);
+    }
+}
+
+/* TORC.RECOVER ACCEPT-LOSS */
+void torc_recover_command(struct call *call)
+{
+    if (call_argument_is(call, 1, "accept-loss")) {
+        post_or_refuse(call, (struct persist_request){.kind = REQUEST_ACCEPT_LOSS});
+    } else {
+        call_reply_syntax_error(call);
+    }
+}
+
+void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply)
+{
+    struct persist_request *request = malloc(sizeof(*request));
+    if (request == NULL) {
+        reply->bytes.failed = true;
+        async_reply_give(reply);
+        return;
+    }
+    *request = (struct persist_request){.reply = reply, .kind = REQUEST_MODE, .mode = mode};
+    mailbox_post(&node->control->persistence->posted, &request->mail);
+    ev_async_send(node->control->loop, &node->control->persistence->wake);
+}
+
+/* ---- the control thread; each step returns true once it has replied ---- */
+
+static bool refuse(struct reply_writer *writer, const char *error)
+{
+    reply_error(writer, "%s", error);
+    return true;
+}
+
+static bool say(struct reply_writer *writer, const char *status)
+{
+    reply_simple(writer, status);
+    return true;
+}
+
+static bool is_out_of_contact(const struct persistence_driver *driver,
+                              struct persist_request *request, uint64_t now_ms)
+{
+    if (request->until_ms == 0 || (driver->leader >= 0 && node_has_lease(driver->node))) {
+        request->until_ms = now_ms + CONTACT_LIMIT_MS;
+    }
+    return now_ms > request->until_ms;
+}
+
+static bool knows_count(struct persistence_driver *driver, struct persist_request *request,
+                        uint64_t now_ms)
+{
+    if (request->count == 0 && cuts_driver_has_polled(driver, &request->poll, now_ms)) {
+        request->count = cuts_now(&driver->node->cuts);
+    }
+    return request->count != 0;
+}
+
+static bool await_cut(struct persistence_driver *driver, struct persist_request *request,
+                      uint64_t reached, struct reply_writer *writer, uint64_t now_ms)
+{
+    if (reached > request->count) {
+        return say(writer, "OK");
+    }
+    if (!request->has_begun || driver->news.wanted < driver->news.saved) {
+        request->has_begun = true;
+        cuts_driver_want(driver, cuts_now(&driver->node->cuts), false);
+    }
+    if (driver->news.failed > request->count) {
+        return refuse(writer, "MISCONF some slots are only on nodes that cannot write to their "
+                              "disks: see torc-ring status");
+    }
+    return is_out_of_contact(driver, request, now_ms) && refuse(writer, NO_CONTACT_ERROR);
+}
+
+static bool step_save(struct persistence_driver *driver, struct persist_request *request,
+                      struct reply_writer *writer, uint64_t now_ms)
+{
+    if (driver->left_out_epoch == driver->view->epoch && driver->news.saved > request->count) {
+        return refuse(writer, LEFT_OUT_ERROR "saved");
+    }
+    return await_cut(driver, request, of_all_slots(driver, driver->news.saved), writer, now_ms);
+}
+
+static bool step_background(struct persistence_driver *driver,
+                            const struct persist_request *request, struct reply_writer *writer)
+{
+    const bool rewrites = request->kind == REQUEST_REWRITE;
+    const uint64_t count = cuts_now(&driver->node->cuts);
+    if (rewrites && driver->news.rewrite > driver->news.rewritten) {
+        return refuse(writer, "ERR Background append only file rewriting already in progress");
+    }
+    driver->bgsave_count = rewrites ? driver->bgsave_count : count;
+    cuts_driver_want(driver, count, rewrites);
+    if (!rewrites && driver->left_out_epoch == driver->view->epoch) {
+        return refuse(writer, LEFT_OUT_ERROR "being saved");
+    }
+    return say(writer, rewrites ? "Background append only file rewriting started"
+                                : "Background saving started");
+}
+
+static int64_t count_replicas(const struct view *view)
+{
+    size_t least = COPIES_MAX;
+    for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owners[COPIES_MAX];
+        const size_t count = view_owners(view, (uint16_t)slot, owners);
+        least = count < least ? count : least;
+    }
+    return least == 0 ? 0 : (int64_t)least - 1;
+}
+
+/* "Local" is any owner of the slot. It waits for all earlier writes, not only for the client's. */
+static bool step_wait(struct persistence_driver *driver, struct persist_request *request,
+                      struct reply_writer *writer, uint64_t now_ms)
+{
+    const struct cut_news *news = &driver->news;
+    const bool was_synced =
+        mode_of(driver) == PERSIST_ALWAYS && driver->node->config.acks != ACKS_PRIMARY &&
+        news->everywhere >= persistence_first_count(driver->view->persistence.mode_epoch);
+    const bool has_log = mode_of(driver) > PERSIST_SNAPSHOT;
+    const bool is_known = !was_synced && has_log && knows_count(driver, request, now_ms);
+    const bool everywhere =
+        was_synced || (is_known && of_all_slots(driver, news->everywhere) > request->count);
+    const bool local =
+        everywhere || (is_known && of_all_slots(driver, news->covered) > request->count);
+    if (everywhere || now_ms >= request->until_ms || !has_log ||
+        (request->replicas == 0 && (local || request->local == 0))) {
+        reply_counts(writer, local, everywhere ? count_replicas(driver->view) : 0);
+        return true;
+    }
+    if (is_known && !request->has_begun) {
+        request->has_begun = true;
+        cuts_driver_want(driver, request->count, false);
+    }
+    return false;
+}
+
+/* Without `always`, files count only up to a cut. So one must first cover what was acknowledged.
+ * The wait is short, because a disk that hangs may be the reason for the change. */
+static bool awaits_last_cut(struct persistence_driver *driver, struct persist_request *request,
+                            uint64_t now_ms)
+{
+    if (mode_of(driver) != PERSIST_ALWAYS || request->mode == PERSIST_ALWAYS ||
+        request->mode == PERSIST_OFF) {
+        return false;
+    }
+    if (request->cut_until_ms == 0) {
+        request->cut_until_ms = now_ms + LAST_CUT_LIMIT_MS;
+    }
+    if (request->count == 0 && knows_count(driver, request, now_ms)) {
+        cuts_driver_want(driver, request->count, false);
+    }
+    return (request->count == 0 || driver->news.covered <= request->count) &&
+           now_ms < request->cut_until_ms;
+}
+
+static bool step_mode(struct persistence_driver *driver, struct persist_request *request,
+                      struct reply_writer *writer, uint64_t now_ms)
+{
+    const struct persistence *now = &driver->view->persistence;
+    if (now->mode != request->mode || !now->pinned) {
+        if (request->has_begun) {
+            return refuse(writer, "ERR another client has changed the mode meanwhile");
+        }
+        if (!persistence_may_become(driver, request->mode)) {
+            return refuse(writer, "TRYAGAIN persist stays always while slots wait for their files");
+        }
+        if (awaits_last_cut(driver, request, now_ms)) {
+            return false;
+        }
+        request->until_ms = request->until_ms != 0 ? request->until_ms : now_ms + CONTACT_LIMIT_MS;
+        persistence_wish(driver, (struct persistence_wish){WISH_PINNED_MODE, request->mode},
+                         now_ms);
+        return now_ms > request->until_ms &&
+               refuse(writer,
+                      "UNCERTAIN the mode has not changed in time: most voters cannot be reached");
+    }
+    /* The view that has this mode may be an old one. */
+    if (request->mode == PERSIST_OFF ? !node_has_lease(driver->node)
+                                     : !cuts_driver_has_polled(driver, &request->poll, now_ms)) {
+        return is_out_of_contact(driver, request, now_ms) &&
+               refuse(writer, "UNCERTAIN the mode may be another: this node is not serving");
+    }
+    if (request->mode == PERSIST_OFF) {
+        return say(writer, "OK");
+    }
+    request->count = persistence_first_count(now->mode_epoch);
+    const uint64_t reached =
+        request->mode == PERSIST_ALWAYS ? driver->news.everywhere : driver->news.saved;
+    return await_cut(driver, request, now->has_cut ? reached : 0, writer, now_ms);
+}
+
+static bool step(struct persistence_driver *driver, struct persist_request *request,
+                 struct reply_writer *writer, uint64_t now_ms)
+{
+    if (driver->view == NULL || driver->control->quorum == NULL) {
+        return refuse(writer, CALL_NOT_JOINED);
+    }
+    if (request->kind == REQUEST_MODE) {
+        return step_mode(driver, request, writer, now_ms);
+    }
+    if (request->kind == REQUEST_WAIT) {
+        return step_wait(driver, request, writer, now_ms);
+    }
+    if (mode_of(driver) == PERSIST_OFF) {
+        return refuse(writer, IS_OFF_ERROR);
+    }
+    if (request->kind != REQUEST_ACCEPT_LOSS) {
+        if (!knows_count(driver, request, now_ms)) {
+            return is_out_of_contact(driver, request, now_ms) && refuse(writer, NO_CONTACT_ERROR);
+        }
+        return request->kind == REQUEST_SAVE ? step_save(driver, request, writer, now_ms)
+                                             : step_background(driver, request, writer);
+    }
+    if (driver->stage != RECOVERY_STUCK) {
+        return refuse(
+            writer, "ERR this node has no slots that wait for the operator: see torc-ring status");
+    }
+    recovery_driver_accept_loss(driver);
+    return say(writer, "OK");
+}
+
+static void take_posted(struct persistence_driver *driver)
+{
+    struct persist_request **end = &driver->requests;
+    while (*end != NULL) {
+        end = &(*end)->next;
+    }
+    for (struct mail *mail = mailbox_take(&driver->posted); mail != NULL; mail = mail->next) {
+        *end = (struct persist_request *)mail;
+        end = &(*end)->next;
+    }
+}
+
+static void finish(struct persist_request **link, struct buf *bytes)
+{
+    struct persist_request *request = *link;
+    *link = request->next;
+    if (request->reply != NULL) {
+        buf_append(&request->reply->bytes, buf_head(bytes), buf_size(bytes));
+        request->reply->bytes.failed = request->reply->bytes.failed || bytes->failed;
+        async_reply_give(request->reply);
+    }
+    buf_deinit(bytes);
+    free(request);
+}
+
+bool persist_requests_tick(struct persistence_driver *driver, uint64_t now_ms)
+{
+    bool is_urgent = false;
+    take_posted(driver);
+    for (struct persist_request **link = &driver->requests; *link != NULL;) {
+        struct buf bytes = {0};
+        if (step(driver, *link, &(struct reply_writer){.out = &bytes, .protocol = 2}, now_ms)) {
+            persistence_publish(driver); /* the client's next command may be INFO or LASTSAVE */
+            finish(link, &bytes);
+        } else {
+            is_urgent = is_urgent || (*link)->kind == REQUEST_WAIT;
+            link = &(*link)->next;
+        }
+    }
+    return is_urgent;
+}
+
+void persist_requests_stop(struct persistence_driver *driver)
+{
+    for (take_posted(driver); driver->requests != NULL;) {
+        struct buf bytes = {0};
+        reply_error(&(struct reply_writer){.out = &bytes, .protocol = 2},
+                    "UNCERTAIN the node is stopping");
+        finish(&driver->requests, &bytes);
+    }
+}

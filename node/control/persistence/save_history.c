@@ -1,0 +1,31 @@
+#include "node/control/persistence/save_history.h"
+
+#include <string.h>
+
+void stopwatch_follow(struct stopwatch *watch, bool runs, uint64_t now_ms)
+{
+    if (runs && watch->began_ms == 0) {
+        watch->began_ms = now_ms;
+    } else if (!runs && watch->began_ms != 0) {
+        watch->last_ms = now_ms > watch->began_ms ? now_ms - watch->began_ms : 0;
+        watch->began_ms = 0;
+        watch->runs++;
+    }
+}
+
+void save_history_count(struct save_history *history, uint64_t changes, uint64_t counter,
+                        uint64_t saved)
+{
+    if (history->samples[0].counter != counter) {
+        memmove(&history->samples[1], &history->samples[0],
+                sizeof(history->samples) - sizeof(history->samples[0]));
+    }
+    history->samples[0].counter = counter;
+    history->samples[0].changes = changes;
+    for (size_t i = 0; i < SAVE_SAMPLES; i++) {
+        if (history->samples[i].counter < saved &&
+            history->samples[i].changes > history->saved_changes) {
+            history->saved_changes = history->samples[i].changes;
+        }
+    }
+}

@@ -1,0 +1,35 @@
+/*
+ * Asks the voters for the next version of the key groups (ring/key_groups.h): to begin what an
+ * operator or the config file wants, and to end a step that a worker has done. Control thread,
+ * unless a function says otherwise.
+ */
+#ifndef TORC_NODE_CONTROL_VIEWS_GROUPS_DRIVER_H
+#define TORC_NODE_CONTROL_VIEWS_GROUPS_DRIVER_H
+
+#include "node/os/mailbox.h"
+#include "ring/key_groups.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct call;
+struct control;
+struct group_request;
+
+struct groups_driver {
+    struct mailbox posted;
+    struct group_request *first; /* they are carried out one after the other */
+    uint64_t seen_version, seen_ms;
+    uint64_t kept_version; /* the oldest that is not freed */
+    uint64_t wish_at_ms;
+    uint64_t ended_count; /* see persistence_has_saved */
+    size_t lines_read;    /* bytes of config.group_lines */
+};
+
+/* On a worker. The client gets its reply when the change has ended. */
+void groups_driver_post(struct control *control, struct call *call, const struct group_wish *wish);
+void groups_driver_tick(struct control *control);
+/* Answers the clients that still wait. */
+void groups_driver_stop(struct control *control);
+
+#endif

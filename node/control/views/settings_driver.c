@@ -1,0 +1,452 @@
+#include "node/control/views/settings_driver.h"
+
+#include "base/error.h"
+#include "base/limits.h"
+#include "node/access/access.h"
+#include "node/config/config_shared.h"
+#include "node/control/control.h"
+#include "node/control/control_request.h"
+#include "node/control/views/settings_file.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/core/worker.h"
+#include "node/memory/memory.h"
+#include "node/os/clock.h"
+#include "node/requests/commands/shared_change.h"
+#include "node/requests/replies/async_reply.h"
+#include "ring/settings_agreement.h"
+
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define WRITE_AGAIN_MS 500
+#define INBOX_BYTES_MAX (4 * SETTINGS_BYTES_MAX) /* more are treated as lost messages */
+
+struct settings_driver {
+    struct node *node;
+
+    /* any thread */
+    struct mailbox messages; /* struct letter */
+    _Atomic size_t message_bytes;
+
+    /* control thread */
+    struct settings_file file;
+    struct node_id cluster_id;   /* whose settings are in the file, */
+    struct settings *remembered; /* and they; owned; NULL = none */
+    struct config_shared options;
+    struct settings_agreement *agreement; /* NULL until the cluster is known */
+    struct shared_change *pending;        /* posted, and not answered yet */
+    uint64_t write_at_ms;                 /* the file failed: not before */
+    uint16_t level;                       /* of the installed view, */
+    bool syncing;                         /* and this node's status in it */
+    bool has_view, was_member;            /* the second: before this run, or before level 1 */
+    int refused_last;                     /* what a message was last refused for */
+};
+
+struct letter {
+    struct mail mail;
+    struct buf bytes;
+};
+
+/* ---- what other threads post ---- */
+
+int settings_post_message(struct control *control, struct bytes message)
+{
+    struct settings_driver *driver = control->settings;
+    if (atomic_load(&driver->message_bytes) > INBOX_BYTES_MAX) {
+        return TORC_EOVERLOAD;
+    }
+    struct letter *letter = calloc(1, sizeof(*letter));
+    if (letter == NULL) {
+        return TORC_ENOMEM;
+    }
+    buf_append(&letter->bytes, message.data, message.size);
+    if (letter->bytes.failed) {
+        free(letter);
+        return TORC_ENOMEM;
+    }
+    atomic_fetch_add(&driver->message_bytes, message.size);
+    mailbox_post(&driver->messages, &letter->mail);
+    node_wake_control(control->node);
+    return TORC_OK;
+}
+
+/* ---- changes that clients wait for ---- */
+
+static void answer(struct node *node, struct shared_change *change, const char *error)
+{
+    if (change->reply == NULL) {
+        shared_change_destroy(change);
+        return;
+    }
+    if (error != NULL) {
+        buf_reset(&change->reply->bytes, 0);
+        buf_append_format(&change->reply->bytes, "-%s\r\n", error);
+    } else if (change->made != NULL) {
+        change->made(node, buf_bytes(&change->context));
+    }
+    if (error == NULL && change->goes_on != NULL) {
+        change->goes_on(node, change->reply, change->argument);
+    } else {
+        async_reply_give(change->reply);
+    }
+    shared_change_destroy(change);
+}
+
+static const char *error_of(enum settings_outcome outcome)
+{
+    switch (outcome) {
+    case SETTINGS_PENDING:
+    case SETTINGS_OUTDATED:
+    case SETTINGS_DONE: break;
+    case SETTINGS_REFUSED:
+        return "ERR the settings and functions of the cluster would exceed their limits";
+    case SETTINGS_UNTRIED:
+        return "TRYAGAIN no majority of the nodes is in reach; nothing was changed";
+    case SETTINGS_UNCERTAIN:
+        return "UNCERTAIN the nodes did not agree in time; the change may or may not be made";
+    }
+    return NULL;
+}
+
+static void begin_change(struct settings_driver *driver, struct shared_change *change)
+{
+    const struct view *view = node_view(driver->node);
+    uint64_t lease_ms = view == NULL ? 0 : view->lease_ms;
+    struct setting_edit *edits = NULL;
+    size_t count = 0;
+    view_release(view);
+    /* A silent node is waited for until its lease ends. */
+    uint64_t until_ms =
+        clock_monotonic_ms() + lease_ms +
+        atomic_load_explicit(&driver->node->config.proxy_timeout_ms, memory_order_relaxed);
+    int result = driver->agreement == NULL
+                     ? TORC_EAGAIN
+                     : setting_edits_decode(buf_bytes(&change->edits), &edits, &count);
+    if (result == TORC_OK) {
+        result = settings_agreement_request(driver->agreement, edits, count, change->after,
+                                            until_ms, &change->id);
+        free(edits);
+    }
+    if (result == TORC_OK) {
+        change->next = driver->pending;
+        driver->pending = change;
+    } else {
+        answer(driver->node, change,
+               result == TORC_ENOMEM   ? "ERR out of memory"
+               : result == TORC_EAGAIN ? error_of(SETTINGS_UNTRIED)
+                                       : error_of(SETTINGS_REFUSED));
+    }
+}
+
+static void end_changes(struct settings_driver *driver)
+{
+    uint64_t id = 0;
+    enum settings_outcome outcome = SETTINGS_PENDING;
+    while (settings_agreement_outcome(driver->agreement, &id, &outcome)) {
+        struct shared_change **at = &driver->pending;
+        while (*at != NULL && (*at)->id != id) {
+            at = &(*at)->next;
+        }
+        struct shared_change *change = *at;
+        if (change != NULL) {
+            *at = change->next;
+            outcome == SETTINGS_OUTDATED ? change->outdated(driver->node, change)
+                                         : answer(driver->node, change, error_of(outcome));
+        }
+    }
+}
+
+/* ---- a new set ---- */
+
+static void apply_options(struct settings_driver *driver, const struct settings *settings)
+{
+    struct node *node = driver->node;
+    for (size_t i = 0; i < driver->options.count; i++) {
+        struct config_shared_option *option = &driver->options.options[i];
+        char name[64];
+        struct bytes value = {NULL, 0};
+        snprintf(name, sizeof(name), SETTING_CONFIG "%s", option->name);
+        (void)settings_find(settings, bytes_of(name), &value);
+        if (config_shared_apply(option, &node->config, value)) {
+            log_info(&node->log, "the cluster's %s is %.*s; --%s %.*s of this node does not count",
+                     option->name, (int)value.size, value.data, option->name,
+                     (int)buf_size(&option->start), buf_head(&option->start));
+        }
+    }
+    node_follow_trim_step(node);
+    node_restart_timing(node);
+    memory_follow_policy(node);
+}
+
+static void apply(struct settings_driver *driver)
+{
+    const struct settings *settings = settings_agreement_settings(driver->agreement);
+    if (driver->level < SETTINGS_SHARED_LEVEL || settings == driver->node->settings) {
+        return;
+    }
+    node_set_settings(driver->node, settings_retain(settings));
+    apply_options(driver, settings);
+}
+
+static void write_down(struct control *control, struct settings_driver *driver)
+{
+    uint64_t now_ms = clock_monotonic_ms();
+    bool wanted = settings_agreement_must_write(driver->agreement) || driver->file.failing;
+    if (!wanted || control_serves_first(control, now_ms)) {
+        return;
+    }
+    const struct settings *settings = settings_agreement_settings(driver->agreement);
+    if (now_ms >= driver->write_at_ms &&
+        settings_file_write(&driver->file, &driver->node->log, &driver->cluster_id, settings) !=
+            TORC_OK) {
+        driver->write_at_ms = now_ms + WRITE_AGAIN_MS;
+    }
+    settings_agreement_written(driver->agreement, settings->number, now_ms);
+}
+
+static void send_messages(struct control *control, struct settings_driver *driver)
+{
+    struct settings_message message;
+    while (settings_agreement_take(driver->agreement, &message)) {
+        struct peer *peer = peers_get(driver->node->peers, &message.to);
+        if (peer != NULL) {
+            struct bytes argv[] = {BYTES_LITERAL("torc.settings"), buf_bytes(&message.bytes)};
+            control_request_send(control, peer, 2, argv, NULL);
+        }
+        buf_deinit(&message.bytes);
+    }
+}
+
+static enum forwarding choose_forwarding(const struct settings_driver *driver)
+{
+    const struct node *node = driver->node;
+    if (driver->level < SETTINGS_SHARED_LEVEL || atomic_load(&node->leaving)) {
+        return FORWARD_ALWAYS; /* one that leaves is gone in a moment */
+    }
+    if (!settings_agreement_is_current(driver->agreement)) {
+        return FORWARD_LATER;
+    }
+    /* One that is syncing gets no lease; changes wait for it all the same. */
+    return driver->syncing ? FORWARD_ALWAYS : FORWARD_WITH_LEASE;
+}
+
+static void tell_access(struct settings_driver *driver)
+{
+    if (driver->has_view) {
+        const struct access_news news = {.settings = settings_agreement_settings(driver->agreement),
+                                         .level = driver->level,
+                                         .shared = driver->level >= SETTINGS_SHARED_LEVEL,
+                                         .current =
+                                             settings_agreement_is_current(driver->agreement),
+                                         .was_member = driver->was_member};
+        access_follow(driver->node, &news);
+    }
+}
+
+static void tell_workers(struct settings_driver *driver)
+{
+    struct node *node = driver->node;
+    int forwarding = (int)choose_forwarding(driver);
+    if (atomic_exchange(&node->forwarding, forwarding) == FORWARD_LATER &&
+        forwarding != FORWARD_LATER) {
+        workers_look_again(node);
+    }
+}
+
+/* Everything that follows from what the agreement has just been told. */
+static void settle(struct control *control, struct settings_driver *driver)
+{
+    send_messages(control, driver); /* others can write while this node does */
+    apply(driver);
+    tell_access(driver); /* before this node confirms that it has the set */
+    write_down(control, driver);
+    send_messages(control, driver);
+    tell_workers(driver);
+    end_changes(driver);
+}
+
+/* ---- events ---- */
+
+static void take_messages(struct settings_driver *driver)
+{
+    struct mail *mail = mailbox_take(&driver->messages);
+    while (mail != NULL) {
+        struct letter *letter =
+            (struct letter *)(void *)((char *)mail - offsetof(struct letter, mail));
+        struct bytes message = buf_bytes(&letter->bytes);
+        mail = mail->next;
+        atomic_fetch_sub(&driver->message_bytes, message.size);
+        int result =
+            driver->agreement == NULL
+                ? TORC_OK
+                : settings_agreement_receive(driver->agreement, message, clock_monotonic_ms());
+        if (result != TORC_OK && result != driver->refused_last) {
+            log_warning(&driver->node->log, "a message about settings is refused: %s",
+                        torc_strerror(result));
+            driver->refused_last = result;
+        }
+        buf_deinit(&letter->bytes);
+        free(letter);
+    }
+}
+
+static void take_changes(struct settings_driver *driver)
+{
+    struct mail *mail = mailbox_take(&driver->node->shared_changes);
+    while (mail != NULL) {
+        struct shared_change *change =
+            (struct shared_change *)(void *)((char *)mail - offsetof(struct shared_change, mail));
+        mail = mail->next;
+        begin_change(driver, change);
+    }
+}
+
+/* A node that is syncing gets no lease, but it reaches the voters, or it would be down. */
+static bool is_connected(const struct settings_driver *driver)
+{
+    return driver->syncing || node_has_lease(driver->node);
+}
+
+void settings_driver_tick(struct control *control)
+{
+    struct settings_driver *driver = control->settings;
+    if (driver->agreement != NULL) {
+        /* First, as changes are made only while the node is connected: its lease may have ended
+         * while this process stood still. */
+        settings_agreement_tick(driver->agreement, is_connected(driver), clock_monotonic_ms());
+    }
+    take_messages(driver);
+    take_changes(driver);
+    if (driver->agreement != NULL) {
+        settle(control, driver);
+    }
+}
+
+/* What CONFIG SET has changed at this node alone, before the cluster had settings in common. If no
+ * node has any, and this one leads, they become the cluster's. */
+static void offer_own_options(struct settings_driver *driver, bool founds)
+{
+    struct setting_edit edits[CONFIG_SHARED_MAX + 1];
+    char names[CONFIG_SHARED_MAX][64];
+    size_t count = 0;
+    config_shared_keep(&driver->options, &driver->node->config);
+    for (size_t i = 0; i < driver->options.count; i++) {
+        struct config_shared_option *option = &driver->options.options[i];
+        if (!bytes_equal(buf_bytes(&option->start), buf_bytes(&option->own))) {
+            snprintf(names[count], sizeof(names[count]), SETTING_CONFIG "%s", option->name);
+            edits[count] = (struct setting_edit){.name = bytes_of(names[count]),
+                                                 .value = buf_bytes(&option->own)};
+            count++;
+        }
+    }
+    if (founds) {
+        edits[count++] = (struct setting_edit){.name = BYTES_LITERAL(SETTING_PROTECTED),
+                                               .value = BYTES_LITERAL("yes")};
+    }
+    if (count > 0 && settings_agreement_set_first(driver->agreement, edits, count) != TORC_OK) {
+        log_warning(&driver->node->log, "out of memory for settings");
+    }
+}
+
+void settings_driver_install(struct control *control, const struct view *view)
+{
+    struct settings_driver *driver = control->settings;
+    bool shared = view->level >= SETTINGS_SHARED_LEVEL;
+    if (driver->agreement == NULL) {
+        return;
+    }
+    if (shared && driver->level < SETTINGS_SHARED_LEVEL) {
+        offer_own_options(driver, view->epoch == 1);
+    }
+    int self = view_find(view, &driver->node->id);
+    driver->syncing = self >= 0 && view->nodes[self].status == NODE_SYNCING &&
+                      view->nodes[self].incarnation == driver->node->incarnation;
+    driver->level = view->level;
+    driver->has_view = true;
+    driver->was_member |= !shared;
+    settings_agreement_install(driver->agreement, view, shared, clock_monotonic_ms());
+    tell_access(driver);
+    tell_workers(driver); /* before they go by this view */
+}
+
+/* ---- life ---- */
+
+struct settings_driver *settings_driver_create(struct node *node)
+{
+    struct settings_driver *driver = calloc(1, sizeof(*driver));
+    if (driver != NULL) {
+        driver->node = node;
+        config_shared_init(&driver->options, &node->config);
+    }
+    return driver;
+}
+
+int settings_driver_open(struct control *control, bool joins)
+{
+    struct settings_driver *driver = control->settings;
+    struct node *node = driver->node;
+    atomic_store(&node->forwarding, joins ? FORWARD_LATER : FORWARD_ALWAYS);
+    const int result = settings_file_open(&driver->file, node->config.state_dir, &node->log,
+                                          &driver->cluster_id, &driver->remembered);
+    driver->was_member = control->remembers_cluster;
+    /* A node that waits to join another cluster logs in there as its options say. */
+    const bool own_users =
+        driver->was_member && !(control->lone.state == LONE_WAITS && node->access->options.given);
+    const struct access_news news = {.settings = own_users ? driver->remembered : NULL,
+                                     .shared = true,
+                                     .was_member = driver->was_member};
+    access_follow(node, &news);
+    return result;
+}
+
+const char *settings_driver_path(const struct control *control)
+{
+    return control->settings->file.path;
+}
+
+int settings_driver_start(struct control *control, const struct view *view)
+{
+    struct settings_driver *driver = control->settings;
+    struct node *node = driver->node;
+    if (driver->remembered != NULL && !node_id_equal(&driver->cluster_id, &view->cluster_id)) {
+        log_info(&node->log, "%s has the settings of another cluster: ignored", driver->file.path);
+        settings_release(driver->remembered);
+        driver->remembered = NULL;
+    }
+    driver->cluster_id = view->cluster_id;
+    struct settings_options options = {
+        .self = node->id, .incarnation = node->incarnation, .cluster_id = view->cluster_id};
+    driver->agreement = settings_agreement_create(&options, driver->remembered);
+    settings_release(driver->remembered);
+    driver->remembered = NULL;
+    if (driver->agreement == NULL) {
+        log_error(&node->log, "out of memory for the settings");
+        return TORC_ENOMEM;
+    }
+    return TORC_OK;
+}
+
+void settings_driver_stop(struct control *control)
+{
+    struct settings_driver *driver = control->settings;
+    settings_agreement_destroy(driver->agreement);
+    driver->agreement = NULL;
+    take_messages(driver);
+    take_changes(driver);
+    while (driver->pending != NULL) {
+        struct shared_change *change = driver->pending;
+        driver->pending = change->next;
+        answer(driver->node, change, error_of(SETTINGS_UNCERTAIN));
+    }
+}
+
+void settings_driver_destroy(struct settings_driver *driver)
+{
+    if (driver != NULL) {
+        settings_release(driver->remembered);
+        config_shared_deinit(&driver->options);
+        free(driver);
+    }
+}

@@ -1,0 +1,39 @@
+/*
+ * Moves the agreement on the cluster-wide settings (ring/settings_agreement.h): its messages in and
+ * out, the set on disk, and what follows from a new set at this node. Control thread, unless said.
+ */
+#ifndef TORC_NODE_CONTROL_VIEWS_SETTINGS_DRIVER_H
+#define TORC_NODE_CONTROL_VIEWS_SETTINGS_DRIVER_H
+
+#include "base/attributes.h"
+#include "base/bytes.h"
+#include "ring/view.h"
+
+#include <stdbool.h>
+
+struct control;
+struct node;
+struct settings_driver;
+
+/* Any thread. A message of the agreement came over the bus. TORC_ENOMEM, TORC_EOVERLOAD. */
+int settings_post_message(struct control *control, struct bytes message) TORC_MUST_USE;
+
+/* NULL without memory. */
+struct settings_driver *settings_driver_create(struct node *node);
+/* Once no thread runs any more, and no worker is left. */
+void settings_driver_destroy(struct settings_driver *driver);
+/* Before the threads start: reads the file. `joins`: the node will not found a cluster. TORC_E...,
+ * logged. */
+int settings_driver_open(struct control *control, bool joins) TORC_MUST_USE;
+/* Of that file. */
+const char *settings_driver_path(const struct control *control);
+/* Begins, once the cluster is known. TORC_ENOMEM, logged. */
+int settings_driver_start(struct control *control, const struct view *view) TORC_MUST_USE;
+/* The node is about to install that view. */
+void settings_driver_install(struct control *control, const struct view *view);
+/* Does what is due: call every tick, and when it was woken. */
+void settings_driver_tick(struct control *control);
+/* At the end, while the workers are there: gives an error to everybody who still waits. */
+void settings_driver_stop(struct control *control);
+
+#endif

@@ -1,0 +1,71 @@
+#include "node/control/views/settings_file.h"
+
+#include "base/codec.h"
+#include "base/error.h"
+#include "base/limits.h"
+#include "node/disk/checked_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+static const struct checked_format settings_format = {
+    .magic = 0x45534354u, /* "TCSE" */
+    .version = 1,
+    .size_max = SETTINGS_BYTES_MAX + 64, /* with what is around the set */
+};
+
+static int read_file(const struct settings_file *file, struct node_id *cluster_id,
+                     struct settings **settings)
+{
+    struct buf content = {0};
+    struct reader reader;
+    int result = checked_file_read(file->path, &settings_format, &content);
+    if (result == TORC_OK) {
+        reader_init(&reader, buf_bytes(&content));
+        read_raw(&reader, cluster_id->bytes, NODE_ID_SIZE);
+        struct bytes encoded = {(const char *)reader.at, reader_left(&reader)};
+        result = reader.failed ? TORC_ECORRUPT : settings_decode(settings, encoded);
+    }
+    buf_deinit(&content);
+    return result;
+}
+
+int settings_file_open(struct settings_file *file, const char *folder, const struct log *log,
+                       struct node_id *cluster_id, struct settings **settings)
+{
+    *settings = NULL;
+    *cluster_id = (struct node_id){0};
+    file->failing = false;
+    snprintf(file->path, sizeof(file->path), "%s/settings.state", folder);
+    int result = read_file(file, cluster_id, settings);
+    if (result == TORC_EIO || result == TORC_ENOMEM) {
+        log_error(log, "cannot read %s: %s", file->path,
+                  result == TORC_EIO ? strerror(errno) : torc_strerror(result));
+    } else if (result != TORC_OK && result != TORC_ENOTFOUND) {
+        log_error(log,
+                  "%s is damaged or of another version (%s); remove it to have the node take "
+                  "the settings from the other nodes",
+                  file->path, torc_strerror(result));
+    }
+    return result == TORC_ENOTFOUND ? TORC_OK : result;
+}
+
+int settings_file_write(struct settings_file *file, const struct log *log,
+                        const struct node_id *cluster_id, const struct settings *settings)
+{
+    struct buf content = {0};
+    buf_append(&content, cluster_id->bytes, NODE_ID_SIZE);
+    buf_append(&content, settings->encoded.data, settings->encoded.size);
+    int result = content.failed
+                     ? TORC_ENOMEM
+                     : checked_file_write(file->path, &settings_format, buf_bytes(&content));
+    if (result != TORC_OK && !file->failing) {
+        log_error(log, "cannot write %s: %s; if this node restarts now, it has older settings",
+                  file->path, result == TORC_ENOMEM ? torc_strerror(result) : strerror(errno));
+    } else if (result == TORC_OK && file->failing) {
+        log_info(log, "%s can be written again", file->path);
+    }
+    file->failing = result != TORC_OK;
+    buf_deinit(&content);
+    return result;
+}

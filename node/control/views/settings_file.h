@@ -1,0 +1,30 @@
+/*
+ * The cluster-wide settings in the state directory, so that a restart of the whole cluster keeps
+ * them. A damaged file is an error that names it. Control thread; before it runs, the main thread.
+ */
+#ifndef TORC_NODE_CONTROL_VIEWS_SETTINGS_FILE_H
+#define TORC_NODE_CONTROL_VIEWS_SETTINGS_FILE_H
+
+#include "base/attributes.h"
+#include "base/log.h"
+#include "ring/node_id.h"
+#include "ring/settings.h"
+
+#include <stdbool.h>
+
+struct settings_file {
+    char path[1200];
+    bool failing; /* the last write failed, and that was logged */
+};
+
+/* Reads the file, and whose settings they are. *settings has one reference; it is NULL when there
+ * is no file yet. TORC_EIO, TORC_ENOMEM, TORC_ECORRUPT, TORC_EVERSION: logged, with the path. */
+int settings_file_open(struct settings_file *file, const char *folder, const struct log *log,
+                       struct node_id *cluster_id, struct settings **settings) TORC_MUST_USE;
+/* Durable when it returns 0. TORC_EIO, TORC_ENOMEM: logged, the first time until it works again;
+ * the old file is as it was. */
+int settings_file_write(struct settings_file *file, const struct log *log,
+                        const struct node_id *cluster_id,
+                        const struct settings *settings) TORC_MUST_USE;
+
+#endif

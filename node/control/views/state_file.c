@@ -1,0 +1,157 @@
+#include "node/control/views/state_file.h"
+
+#include "base/codec.h"
+#include "base/error.h"
+#include "node/disk/checked_file.h"
+#include "ring/feature_level.h"
+#include "ring/quorum.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define STATE_SIZE_MAX (4u * 1024 * 1024)
+
+static const struct checked_format state_format = {
+    .magic = 0x54534354u, /* "TCST" */
+    .version = 2,
+    .size_max = STATE_SIZE_MAX,
+};
+
+static int make_folder(const char *folder)
+{
+    char path[1100];
+    snprintf(path, sizeof(path), "%s", folder);
+    for (char *at = path + 1; *at != '\0'; at++) {
+        if (*at == '/') {
+            *at = '\0';
+            if (mkdir(path, 0755) != 0 && errno != EEXIST) {
+                return TORC_EIO;
+            }
+            *at = '/';
+        }
+    }
+    return mkdir(path, 0755) == 0 || errno == EEXIST ? TORC_OK : TORC_EIO;
+}
+
+static int decode_state(struct bytes input, struct node_state *state)
+{
+    struct reader reader;
+    reader_init(&reader, input);
+    read_raw(&reader, state->id.bytes, NODE_ID_SIZE);
+    state->incarnation = read_u64(&reader);
+    struct bytes view = read_bytes32(&reader, STATE_SIZE_MAX);
+    struct bytes quorum = read_bytes32(&reader, STATE_SIZE_MAX);
+    int result = reader_finish(&reader);
+    if (result == TORC_OK) {
+        result = quorum_check_durable(quorum, FEATURE_LEVEL);
+    }
+    state->view = NULL;
+    if (result == TORC_OK && view.size > 0) {
+        struct view *decoded = NULL;
+        result = view_decode(&decoded, view, NULL);
+        if (result == TORC_OK && decoded->level > FEATURE_LEVEL) {
+            view_release(decoded); /* a later release has run here */
+            decoded = NULL;
+            result = TORC_EVERSION;
+        }
+        state->view = decoded;
+    }
+    if (result == TORC_OK) {
+        buf_init(&state->quorum);
+        buf_append(&state->quorum, quorum.data, quorum.size);
+        result = state->quorum.failed ? TORC_ENOMEM : TORC_OK;
+    }
+    return result;
+}
+
+static int read_state(const struct state_file *file, const struct log *log,
+                      struct node_state *state)
+{
+    struct buf content = {0};
+    int result = checked_file_read(file->path, &state_format, &content);
+    if (result == TORC_OK) {
+        result = decode_state(buf_bytes(&content), state);
+    }
+    buf_deinit(&content);
+    if (result == TORC_EIO || result == TORC_ENOMEM) {
+        log_error(log, "cannot read %s: %s", file->path,
+                  result == TORC_EIO ? strerror(errno) : torc_strerror(result));
+    } else if (result != TORC_OK && result != TORC_ENOTFOUND) {
+        log_error(log,
+                  "%s is damaged or of another version (%s); remove it to have the node start "
+                  "with a new identity. Do not restore a backup: it may lack votes",
+                  file->path, torc_strerror(result));
+    }
+    return result;
+}
+
+int state_file_open(struct state_file *file, const char *folder, const struct log *log,
+                    struct node_state *state)
+{
+    char lock_path[1200];
+    snprintf(file->path, sizeof(file->path), "%s/node.state", folder);
+    snprintf(lock_path, sizeof(lock_path), "%s/lock", folder);
+    file->lock_fd = -1;
+    if (make_folder(folder) != TORC_OK) {
+        log_error(log, "cannot make the state directory %s (--state-dir): %s", folder,
+                  strerror(errno));
+        return TORC_EIO;
+    }
+    file->lock_fd = open(lock_path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    if (file->lock_fd < 0) {
+        log_error(log, "cannot write to the state directory %s (--state-dir): %s", folder,
+                  strerror(errno));
+        return TORC_EIO;
+    }
+    if (flock(file->lock_fd, LOCK_EX | LOCK_NB) != 0) {
+        log_error(log, "another process uses the state directory %s (--state-dir)", folder);
+        return TORC_EEXIST;
+    }
+    return read_state(file, log, state);
+}
+
+int state_file_write(struct state_file *file, const struct log *log, const struct node_state *state)
+{
+    struct buf out = {0};
+    struct buf view = {0};
+    if (state->view != NULL) {
+        view_encode(state->view, &view);
+    }
+    buf_append(&out, state->id.bytes, NODE_ID_SIZE);
+    write_u64(&out, state->incarnation);
+    write_bytes32(&out, buf_bytes(&view));
+    write_bytes32(&out, buf_bytes(&state->quorum));
+    int result = out.failed || view.failed
+                     ? TORC_ENOMEM
+                     : checked_file_write(file->path, &state_format, buf_bytes(&out));
+    if (result != TORC_OK && !file->failing) {
+        log_error(log, "cannot write %s: %s; this node does not vote until it can", file->path,
+                  result == TORC_ENOMEM ? torc_strerror(result) : strerror(errno));
+    } else if (result == TORC_OK && file->failing) {
+        log_info(log, "%s can be written again", file->path);
+    }
+    file->failing = result != TORC_OK;
+    buf_deinit(&out);
+    buf_deinit(&view);
+    return result;
+}
+
+void node_state_deinit(struct node_state *state)
+{
+    view_release(state->view);
+    state->view = NULL;
+    buf_deinit(&state->quorum);
+}
+
+void state_file_close(struct state_file *file)
+{
+    if (file->lock_fd >= 0) {
+        close(file->lock_fd);
+    }
+    file->lock_fd = -1;
+}

@@ -1,0 +1,43 @@
+/*
+ * What a node must remember across restarts: its identity, how often it has started, the last view
+ * that it installed, and its promises to the other voters. The file is small and is always written
+ * whole: to a temporary name, synced, renamed, and the folder synced. A damaged file is reported
+ * with its name; it never leads to a new identity.
+ */
+#ifndef TORC_NODE_CONTROL_VIEWS_STATE_FILE_H
+#define TORC_NODE_CONTROL_VIEWS_STATE_FILE_H
+
+#include "base/attributes.h"
+#include "base/buf.h"
+#include "base/log.h"
+#include "ring/node_id.h"
+#include "ring/view.h"
+
+#include <stdint.h>
+
+struct state_file {
+    char path[1200];
+    int lock_fd;  /* locked, to keep a second process out of the folder */
+    bool failing; /* the last write failed, and that was logged */
+};
+
+struct node_state {
+    struct node_id id;
+    uint64_t incarnation;
+    const struct view *view; /* owned; NULL = none yet */
+    struct buf quorum;       /* owned; its promises and accepted views, see quorum_encode */
+};
+
+/* Creates the folder if need be, locks it, and reads the file. TORC_ENOTFOUND: there is no file
+ * yet. TORC_EIO, TORC_EEXIST (another process uses the folder), TORC_ECORRUPT: logged, with the
+ * path. */
+int state_file_open(struct state_file *file, const char *folder, const struct log *log,
+                    struct node_state *state) TORC_MUST_USE;
+/* When this returns 0, the state is on disk. TORC_EIO, TORC_ENOMEM: the old file is unchanged. Only
+ * the first failure in a row is logged. */
+int state_file_write(struct state_file *file, const struct log *log,
+                     const struct node_state *state) TORC_MUST_USE;
+void state_file_close(struct state_file *file);
+void node_state_deinit(struct node_state *state);
+
+#endif

@@ -1,0 +1,33 @@
+/*
+ * Carries the requests and answers of a take-over (replication/takeover.h) between nodes. The
+ * control thread asks; workers answer.
+ */
+#ifndef TORC_NODE_CONTROL_VIEWS_TAKEOVER_DRIVER_H
+#define TORC_NODE_CONTROL_VIEWS_TAKEOVER_DRIVER_H
+
+#include "replication/copy.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct control;
+struct takeover_driver;
+
+/* NULL without memory. */
+struct takeover_driver *takeover_driver_create(struct control *control);
+void takeover_driver_destroy(struct takeover_driver *driver);
+/* A view was installed: starts over with it. */
+void takeover_driver_restart(struct takeover_driver *driver, const struct copy_view *installed);
+/* Does what is due. Call it every few milliseconds. */
+void takeover_driver_tick(struct takeover_driver *driver, uint64_t now_ms);
+
+/* False once all slots are resolved. */
+bool takeover_driver_is_busy(const struct takeover_driver *driver);
+/* True while slots cannot be taken over because this peer has not answered. */
+bool takeover_driver_waits_for(const struct takeover_driver *driver, uint16_t peer);
+/* How often this peer has answered so far. */
+uint64_t takeover_driver_answers(const struct takeover_driver *driver, uint16_t peer);
+/* See takeover_ask_again. */
+void takeover_driver_ask_again(struct takeover_driver *driver);
+
+#endif

@@ -1,0 +1,294 @@
+#include "node/control/views/view_install.h"
+
+#include "base/error.h"
+#include "node/core/listener.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/core/worker.h"
+#include "node/memory/stock.h"
+#include "node/os/clock.h"
+#include "node/replicas/refills.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define LATE_LOOK_NS 1000000
+
+/* Finds the peer of each node of the view; PEER_NONE for this node. */
+static void map_peers(struct node *node, const struct view *view, uint16_t *peers)
+{
+    for (size_t i = 0; i < view->node_count; i++) {
+        peers[i] = PEER_NONE;
+        if (!node_id_equal(&view->nodes[i].id, &node->id)) {
+            struct peer *peer = peers_get(node->peers, &view->nodes[i].id);
+            peers[i] = peer == NULL ? PEER_NONE : peer->index;
+        }
+    }
+}
+
+static enum node_status status_of(const struct view *view, const struct node_id *id)
+{
+    int index = view == NULL ? -1 : view_find(view, id);
+    return index < 0 ? NODE_DOWN : view->nodes[index].status;
+}
+
+/* True if this node may have missed effects: see copy_view.demoted. */
+static bool is_demoted(const struct node *node, const struct view *before, const struct view *view,
+                       int self)
+{
+    if (self < 0 || before == NULL) {
+        return true;
+    }
+    if (view->nodes[self].status == NODE_UP) {
+        return false;
+    }
+    return view->nodes[self].status != NODE_SYNCING ||
+           status_of(before, &node->id) != NODE_SYNCING || view->epoch != before->epoch + 1;
+}
+
+struct assigned {
+    size_t led, copied;
+    size_t unserved; /* led, but not served yet */
+};
+
+static void note_movable(struct handover_stats *moves, const struct copy *copy)
+{
+    uint64_t bit = UINT64_C(1) << copy->index % 64;
+    uint64_t *word = &moves->movable[copy->index / 64];
+    *word = copy->movable ? *word | bit : *word & ~bit;
+}
+
+/* Slot lock held. */
+static void assign_slot(struct node *node, const struct copy_adapter *adapter,
+                        const struct copy_view *installed, struct slot *slot,
+                        struct assigned *assigned)
+{
+    bool served = slot_leads(slot);
+    int result = copy_install(&slot->copy, &adapter->copies, installed);
+    if (!slot_leads(slot) && (served || slot->listened != 0)) {
+        slot_stopped(node, slot);
+    }
+    if (installed->demoted) {
+        slot->left_epoch = 0;
+    }
+    bool led = slot->copy.role == COPY_PRIMARY;
+    assigned->led += led;
+    assigned->copied += slot->copy.role == COPY_FOLLOWER;
+    assigned->unserved += led && !slot_leads(slot);
+    if (led && !slot->copy.untouched) {
+        refills_mark(node, slot->copy.index);
+    }
+    note_movable(&node->handovers, &slot->copy);
+    if (result != TORC_OK) {
+        log_error(&node->log, "out of memory for a view: stopping");
+        abort(); /* half of the slots would follow another view */
+    }
+}
+
+static bool is_late(const struct late_slots *late, uint32_t slot)
+{
+    return (late->set[slot / 64] >> slot % 64 & 1) != 0;
+}
+
+static void set_late(struct late_slots *late, uint32_t slot, bool is)
+{
+    if (is_late(late, slot) != is) {
+        late->set[slot / 64] ^= UINT64_C(1) << slot % 64;
+        late->count = is ? late->count + 1 : late->count - 1;
+    }
+}
+
+/* Gives a slot the view, or claims the slot if a long command holds it. */
+static void assign_or_claim(struct node *node, const struct copy_adapter *adapter,
+                            const struct copy_view *installed, uint32_t index,
+                            struct assigned *assigned)
+{
+    struct slot *slot = &node->slots[index];
+    if (!is_late(&node->late_slots, index) && slot_try_lock(slot)) {
+        assign_slot(node, adapter, installed, slot, assigned);
+        slot_unlock(slot);
+    } else if (spin_claim(&slot->lock)) {
+        struct copy_view whole = *installed;
+        whole.demoted =
+            whole.demoted || (is_late(&node->late_slots, index) && node->late_slots.demoted);
+        assign_slot(node, adapter, &whole, slot, assigned);
+        set_late(&node->late_slots, index, false);
+        spin_unlock_claimed(&slot->lock);
+    } else {
+        set_late(&node->late_slots, index, true);
+        assigned->unserved++;
+    }
+}
+
+static void assign_slots(struct node *node, const struct copy_adapter *adapter,
+                         const struct copy_view *installed)
+{
+    struct assigned assigned = {0};
+    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
+        assign_or_claim(node, adapter, installed, i, &assigned);
+    }
+    node->late_slots.demoted =
+        node->late_slots.count > 0 && (node->late_slots.demoted || installed->demoted);
+    atomic_store(&node->unserved_slots, assigned.unserved);
+    memory_slots_assigned(node, assigned.led, assigned.copied, installed->view->copies);
+}
+
+/* True if replies must no longer wait for the peer: it is down or gone, it was restarted, or the
+ * view no longer counts it among the nodes that hold everything. */
+static bool must_end(const struct node *node, const struct peer *peer, const struct view *view)
+{
+    int index = view_find(view, &peer->id);
+    return index < 0 || view->nodes[index].status == NODE_DOWN ||
+           view->nodes[index].incarnation != peer->incarnation ||
+           (view->nodes[index].status != NODE_UP && status_of(node->view, &peer->id) == NODE_UP);
+}
+
+static void mark_streams(struct node *node, const struct view *view)
+{
+    size_t count = atomic_load(&node->peers->count);
+    for (size_t i = 0; i < count; i++) {
+        struct peer *peer = peers_at(node->peers, (uint16_t)i);
+        int index = view_find(view, &peer->id);
+        pthread_mutex_lock(&peer->lock);
+        bool gone = must_end(node, peer, view);
+        peer->incarnation = index < 0 ? 0 : view->nodes[index].incarnation;
+        pthread_mutex_unlock(&peer->lock);
+        for (unsigned shard = 0; gone && shard < node->worker_count; shard++) {
+            struct replica_stream *stream = atomic_load(&peer->streams[shard]);
+            if (stream != NULL) {
+                atomic_store(&stream->closing, true);
+            }
+        }
+    }
+}
+
+static void renew_streams(struct node *node, const struct view *view)
+{
+    size_t count = atomic_load(&node->peers->count);
+    for (size_t i = 0; i < count; i++) {
+        struct peer *peer = peers_at(node->peers, (uint16_t)i);
+        struct replica_stream *stream = atomic_load(&peer->streams[0]);
+        if (stream != NULL && atomic_load(&stream->closing)) {
+            peer_close_streams(node->peers, peer, node->worker_count);
+        }
+        int index = view_find(view, &peer->id);
+        bool wanted = index >= 0 && view->nodes[index].status != NODE_DOWN &&
+                      !node_id_equal(&peer->id, &node->id);
+        if (wanted && peer_open_streams(node->peers, peer, node->worker_count) != TORC_OK) {
+            log_error(&node->log, "out of memory for replication streams: stopping");
+            abort();
+        }
+    }
+}
+
+/* This node in the view; -1 = it is not there. */
+static int find_self(const struct node *node, const struct view *view)
+{
+    int self = view_find(view, &node->id);
+    /* The view may describe an earlier run, whose data is gone. */
+    return self >= 0 && view->nodes[self].incarnation != node->incarnation ? -1 : self;
+}
+
+bool view_install(struct node *node, const struct copy_adapter *adapter, const struct view *view,
+                  uint16_t *peers)
+{
+    if (view->epoch <= atomic_load(&node->epoch)) {
+        return false;
+    }
+    map_peers(node, view, peers);
+    int self = find_self(node, view);
+    struct copy_view installed = {
+        .view = view,
+        .self = self,
+        .peers = peers,
+        .demoted = is_demoted(node, node->view, view, self),
+        .like = node->view != NULL && view_is_like(node->view, view) ? node->view : NULL,
+    };
+    if (installed.demoted) {
+        atomic_store(&node->term_epoch, view->epoch);
+        atomic_fetch_add(&node->term, 1); /* what was executed before must not be answered */
+    }
+    if (view->outage_epoch != atomic_load(&node->outage_epoch)) {
+        atomic_store(&node->outage_ms, clock_monotonic_ms());
+        atomic_store(&node->outage_epoch, view->outage_epoch);
+    }
+    mark_streams(node, view);
+    atomic_store(&node->handovers.stopped_us, clock_monotonic_us());
+    assign_slots(node, adapter, &installed);
+    peers_note_owned(node->peers, view, self);
+    renew_streams(node, view);
+    /* After the slots have the epoch, so that a moved lock's next token is higher. */
+    if (!node_set_groups(node, view->groups)) {
+        log_error(&node->log, "out of memory for the key groups: stopping");
+        abort();
+    }
+    pthread_mutex_lock(&node->view_lock);
+    const struct view *before = node->view;
+    node->view = view_retain(view);
+    atomic_store_explicit(&node->config.databases, view->databases, memory_order_relaxed);
+    atomic_store_explicit(&node->feature_level, view->level, memory_order_relaxed);
+    atomic_store_explicit(&node->epoch, view->epoch, memory_order_release);
+    pthread_mutex_unlock(&node->view_lock);
+    view_release(before);
+    workers_look_again(node);
+    return true;
+}
+
+void view_install_late(struct node *node, const struct copy_adapter *adapter, const uint16_t *peers)
+{
+    struct late_slots *late = &node->late_slots;
+    const size_t before = late->count;
+    if (before == 0) {
+        return;
+    }
+    struct copy_view installed = {
+        .view = node->view, .self = find_self(node, node->view), .peers = peers};
+    struct assigned assigned = {0};
+    for (uint32_t i = 0; i < SLOT_COUNT; i++) {
+        if (is_late(late, i)) {
+            assign_or_claim(node, adapter, &installed, i, &assigned);
+        }
+    }
+    late->demoted = late->demoted && late->count > 0;
+    if (late->count < before) {
+        workers_look_again(node);
+    }
+}
+
+void view_install_finish(struct node *node, const struct copy_adapter *adapter,
+                         const uint16_t *peers)
+{
+    while (node->late_slots.count > 0) {
+        nanosleep(&(struct timespec){.tv_nsec = LATE_LOOK_NS}, NULL);
+        view_install_late(node, adapter, peers);
+    }
+}
+
+struct view_progress view_progress_look_at(struct node *node, uint64_t slots[SLOT_COUNT / 64])
+{
+    struct view_progress state = {0};
+    for (unsigned i = 0; i < SLOT_COUNT / 64; i++) {
+        for (uint64_t left = slots[i]; left != 0; left &= left - 1) {
+            const unsigned bit = (unsigned)__builtin_ctzll(left);
+            struct slot *slot = &node->slots[i * 64 + bit];
+            if (!slot_try_lock(slot)) {
+                state.busy++;
+                continue;
+            }
+            state.unready += !copy_is_ready(&slot->copy);
+            state.unserved += slot->copy.role == COPY_PRIMARY && !slot_leads(slot);
+            slots[i] &= ~((uint64_t)(slot->copy.role == COPY_NONE) << bit);
+            slot_unlock(slot);
+        }
+    }
+    return state;
+}
+
+struct view_progress view_progress_look(struct node *node)
+{
+    uint64_t all[SLOT_COUNT / 64];
+    memset(all, 0xff, sizeof(all));
+    return view_progress_look_at(node, all);
+}

@@ -1,0 +1,298 @@
+#include "node/control/views/voter_report.h"
+
+#include "base/error.h"
+#include "node/control/control.h"
+#include "node/control/health/readiness.h"
+#include "node/control/membership/gossip_driver.h"
+#include "node/control/persistence/persistence.h"
+#include "node/control/views/takeover_driver.h"
+#include "node/control/views/view_install.h"
+#include "node/core/node.h"
+#include "node/core/peers.h"
+#include "node/core/rest.h"
+#include "node/core/worker.h"
+#include "node/memory/memory.h"
+#include "node/os/clock.h"
+#include "node/replicas/refills.h"
+#include "ring/quorum.h"
+
+#include <string.h>
+
+#define WELL_PERIOD_MS 1000 /* once the view is carried out */
+#define LOOK_PERIOD_MS 10   /* before that; longer if a check takes long, */
+#define LOOK_PERIOD_MS_MAX 100
+#define LOOK_TIME_PART 50     /* so that checks take at most 1/LOOK_TIME_PART of the time */
+#define REFILLING_REST_MS 200 /* longer pause between checks while data is still being sent */
+#define BATCH_WAIT_MS 4000    /* how long slots that may move wait for others */
+#define SLOW_PERIOD_MS 100
+#define SLOW_LEASES 2 /* unacknowledged; TCP may need more than one under heavy loss */
+
+/* How long to wait after a check of all slots. */
+static uint64_t rest_after(uint64_t began_us)
+{
+    uint64_t rest_ms = (clock_monotonic_us() - began_us) * LOOK_TIME_PART / 1000;
+    rest_ms = rest_ms < LOOK_PERIOD_MS ? LOOK_PERIOD_MS : rest_ms;
+    return rest_ms < LOOK_PERIOD_MS_MAX ? rest_ms : LOOK_PERIOD_MS_MAX;
+}
+
+/* ---- has the view been carried out? ---- */
+
+/* True once all workers route by the key groups of the view, and have drained what they must. */
+static bool follow_groups(const struct node *node)
+{
+    const struct key_groups *groups = node_groups(node);
+    bool all = true;
+    for (unsigned i = 0; i < node->worker_count && key_groups_step(groups) != GROUPS_STEADY; i++) {
+        all = all && atomic_load(&node->workers[i]->groups.carried_out) == groups->version;
+    }
+    return all;
+}
+
+static void look(struct control *control, uint64_t now_ms)
+{
+    struct node *node = control->node;
+    struct voter_report *report = &control->report;
+    uint64_t epoch = atomic_load(&node->epoch);
+    bool complete = report->complete_epoch == epoch;
+    if (now_ms < report->look_at_ms || (complete && node_rests(node))) {
+        return;
+    }
+    uint64_t began_us = clock_monotonic_us();
+    struct view_progress state = view_progress_look_at(node, report->watched);
+    report->look_at_ms = now_ms + rest_after(began_us);
+    atomic_store(&node->unserved_slots, state.unserved);
+    if (complete && state.unready > 0) {
+        report->complete_epoch = 0; /* a replica has lost its place in a stream */
+        for (unsigned i = 0; i < node->worker_count; i++) {
+            atomic_store(&node->workers[i]->refills->due, true);
+        }
+    } else if (!complete && state.unready + state.busy == 0 && follow_groups(node) &&
+               !trunks_replace_bare(node, atomic_load(&node->bare_links) > 0) &&
+               atomic_load(&node->forwarding) != FORWARD_LATER &&
+               persistence_may_complete(control)) {
+        report->complete_epoch = epoch;
+        log_info(&node->log, "view %llu is applied", (unsigned long long)epoch);
+    }
+    if (report->complete_epoch == epoch) {
+        report->look_at_ms = now_ms + WELL_PERIOD_MS;
+    }
+    readiness_update(control, report->complete_epoch == epoch);
+}
+
+/* ---- which slots may move? ---- */
+
+struct move_count {
+    uint32_t waiting; /* slots that still have to move */
+    uint32_t ready;   /* those whose new owners have caught up */
+};
+
+static struct move_count look_at_moves(struct control *control)
+{
+    struct move_count count = {0};
+    uint8_t *ready = control->report.ready;
+    memset(ready, 0, sizeof(control->report.ready));
+    for (unsigned i = 0; i < SLOT_COUNT / 64; i++) {
+        for (uint64_t left = control->node->handovers.movable[i]; left != 0; left &= left - 1) {
+            unsigned at = i * 64 + (unsigned)__builtin_ctzll(left);
+            struct slot *slot = &control->node->slots[at];
+            bool can_move = slot_try_lock(slot);
+            if (can_move) {
+                can_move = copy_can_move(&slot->copy, &control->adapter.copies);
+                slot_unlock(slot);
+            }
+            ready[at / 8] |= (uint8_t)(can_move << (at % 8));
+            count.ready += can_move;
+            count.waiting++;
+        }
+    }
+    return count;
+}
+
+/* True while workers have slots for which they must send something, or wait for something. */
+static bool is_refilling(const struct node *node)
+{
+    uint32_t left = 0;
+    for (unsigned i = 0; i < node->worker_count; i++) {
+        left |= atomic_load_explicit(&node->workers[i]->refills->left, memory_order_relaxed);
+    }
+    return left > 0;
+}
+
+/* True if further slots may have to wait until those that are ready have moved, and left room. */
+static bool lacks_credit(struct node *node, uint64_t now_ms)
+{
+    bool lacks = false;
+    for (size_t i = atomic_load(&node->peers->count); i > 0 && !lacks; i--) {
+        lacks = !replica_room_has_credit(&peers_at(node->peers, (uint16_t)(i - 1))->room, now_ms);
+    }
+    return lacks;
+}
+
+/* Keeps those of the ready slots that the disks of their new owners have. True if there are any. */
+static bool keep_those_on_disk(struct control *control)
+{
+    struct voter_report *report = &control->report;
+    uint8_t any = 0;
+    if (!report->is_syncing && memcmp(report->ready, report->on_disk, sizeof(report->ready)) != 0) {
+        memcpy(report->syncing, report->ready, sizeof(report->ready));
+        report->is_syncing = true;
+    }
+    if (report->is_syncing && persistence_lets_move(control, &report->sync_count)) {
+        memcpy(report->on_disk, report->syncing, sizeof(report->ready));
+        report->is_syncing = false;
+        report->sync_count = 0;
+    }
+    for (size_t i = 0; i < sizeof(report->ready); i++) {
+        report->ready[i] &= report->on_disk[i];
+        any |= report->ready[i];
+    }
+    return any != 0;
+}
+
+/* Decides whether to report the slots that may move. Each view costs every node some milliseconds,
+ * so slots that are ready wait a while, to move together with others. */
+static void update_moves(struct control *control, uint64_t now_ms)
+{
+    struct voter_report *report = &control->report;
+    if (!quorum_view(control->quorum)->changing) {
+        atomic_store(&control->node->handovers.slots_waiting, 0);
+        report->any_ready = false;
+        return;
+    }
+    uint64_t due_ms = report->moves_at_ms + (is_refilling(control->node) ? REFILLING_REST_MS : 0);
+    if (now_ms < due_ms) {
+        return;
+    }
+    uint64_t began_us = clock_monotonic_us();
+    struct move_count count = look_at_moves(control);
+    report->moves_at_ms = now_ms + rest_after(began_us);
+    atomic_store(&control->node->handovers.slots_waiting, count.waiting);
+    if (count.ready == 0 || report->ready_since_ms == 0) {
+        report->ready_since_ms = count.ready == 0 ? 0 : now_ms;
+    }
+    report->any_ready = count.ready > 0 &&
+                        (count.ready == count.waiting || lacks_credit(control->node, now_ms) ||
+                         now_ms >= report->ready_since_ms + BATCH_WAIT_MS) &&
+                        keep_those_on_disk(control);
+}
+
+/* ---- who holds up writes? ---- */
+
+/* True if writes wait for the peer, and nothing has been heard of it in that matter for the length
+ * of some leases. */
+static bool is_slow(struct control *control, struct peer *peer, uint64_t now_ms)
+{
+    struct node *node = control->node;
+    struct peer_progress *progress = &control->report.progress[peer->index];
+    uint64_t heard = takeover_driver_answers(control->takeover, peer->index);
+    uint64_t backlog = 0;
+    for (unsigned shard = 0; shard < node->worker_count; shard++) {
+        const struct replica_stream *stream = atomic_load(&peer->streams[shard]);
+        if (stream != NULL) {
+            heard += atomic_load_explicit(&stream->acked, memory_order_relaxed) +
+                     atomic_load_explicit(&stream->heard, memory_order_relaxed);
+            backlog += atomic_load_explicit(&stream->backlog_size, memory_order_relaxed);
+        }
+    }
+    bool waits = backlog > 0 || takeover_driver_waits_for(control->takeover, peer->index);
+    if (!waits || heard != progress->heard || progress->since_ms == 0) {
+        progress->since_ms = now_ms;
+    }
+    progress->heard = heard;
+    return now_ms >=
+           progress->since_ms + SLOW_LEASES * (uint64_t)quorum_view(control->quorum)->lease_ms;
+}
+
+/* True if a slot has not been served for a lease, because the peer has no memory for its refill.
+ * Once the peer is taken out, its old copy no longer counts, and it can use that memory. */
+static bool keeps_refusing(struct control *control, const struct peer *peer, uint64_t now_ms)
+{
+    struct peer_progress *progress = &control->report.progress[peer->index];
+    const uint64_t lease_ms = quorum_view(control->quorum)->lease_ms;
+    const uint64_t refused_ms = atomic_load(&peer->room.refused_ms);
+    if (refused_ms == 0 || now_ms > refused_ms + lease_ms / 2) {
+        progress->refuses_since_ms = 0;
+    } else if (progress->refuses_since_ms == 0) {
+        progress->refuses_since_ms = refused_ms;
+    }
+    return progress->refuses_since_ms != 0 && refused_ms >= progress->refuses_since_ms + lease_ms;
+}
+
+/* True if writes wait for the peer. For a peer that is up they may at any time; for one that is
+ * syncing, once it has caught up in some slot. */
+static bool is_waited_for(struct node *node, enum node_status status, uint16_t peer)
+{
+    bool waited_for = status == NODE_UP;
+    for (unsigned i = 0; i < SLOT_COUNT && !waited_for && status == NODE_SYNCING; i++) {
+        struct slot *slot = &node->slots[i];
+        if (!slot_try_lock(slot)) {
+            continue;
+        }
+        for (unsigned j = 0; j < slot->copy.member_count; j++) {
+            const struct copy_member *member = &slot->copy.members[j];
+            waited_for = waited_for || (member->peer == peer && member->stage == MEMBER_ATTACHED);
+        }
+        slot_unlock(slot);
+    }
+    return waited_for;
+}
+
+static void find_slow(struct control *control, uint64_t now_ms)
+{
+    struct node *node = control->node;
+    struct voter_report *report = &control->report;
+    if (now_ms < report->slow_at_ms) {
+        return;
+    }
+    report->slow_at_ms = now_ms + SLOW_PERIOD_MS;
+    report->slow_count = 0;
+    if (persistence_steps_down(control)) {
+        report->slow[report->slow_count++] = node->id;
+    }
+    const struct view *view = quorum_view(control->quorum);
+    const size_t peer_count = atomic_load(&node->peers->count);
+    for (size_t i = 0; i < peer_count; i++) {
+        struct peer *peer = peers_at(node->peers, (uint16_t)i);
+        const int index = view_find(view, &peer->id);
+        if (index >= 0 && !node_id_equal(&peer->id, &node->id) &&
+            ((is_slow(control, peer, now_ms) &&
+              is_waited_for(node, view->nodes[index].status, peer->index)) ||
+             keeps_refusing(control, peer, now_ms)) &&
+            report->slow_count < REPORT_SLOW_MAX) {
+            report->slow[report->slow_count++] = peer->id;
+        }
+    }
+}
+
+/* ---- all of it ---- */
+
+void voter_report_update(struct control *control, uint64_t now_ms)
+{
+    struct voter_report *report = &control->report;
+    look(control, now_ms);
+    update_moves(control, now_ms);
+    find_slow(control, now_ms);
+    struct quorum_report told = {.complete_epoch = report->complete_epoch,
+                                 .ready = report->any_ready ? report->ready : NULL,
+                                 .slow = report->slow,
+                                 .slow_count = report->slow_count,
+                                 .leaving = atomic_load(&control->node->leaving),
+                                 .capacity = memory_capacity(control->node)};
+    told.capacity.files_are_needed = persistence_files_are_needed(control);
+    if (quorum_set_report(control->quorum, &told) != TORC_OK) {
+        log_warning(&control->node->log, "out of memory for the report to the voters");
+    }
+}
+
+void voter_report_view_changed(struct control *control)
+{
+    struct voter_report *report = &control->report;
+    memset(report->watched, 0xff, sizeof(report->watched));
+    report->look_at_ms = 0;
+    report->any_ready = false;
+    report->moves_at_ms = 0;
+    report->ready_since_ms = 0;
+    report->is_syncing = false;
+    report->sync_count = 0;
+    memset(report->on_disk, 0, sizeof(report->on_disk));
+}
