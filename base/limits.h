@@ -87,7 +87,7 @@
 /* Bytes of a container's values with their sizes: its dump, which is a few bytes more, is one
  * argument of RESTORE and one operation of a refill. */
 #define CONTAINER_SIZE_MAX (REQUEST_BULK_SIZE_MAX - 1024u)
-#define ZSET_STEP_MARKS 0xffffffu /* see store/zset_large.c: they fill three bytes */
+#define ZSET_STEP_MARKS 0xffffffu /* see store/types/zset/zset_large.c: they fill three bytes */
 #endif
 
 /* A command that waits is asked for again by a node that forwarded it after so long. The name under

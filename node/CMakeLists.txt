@@ -53,7 +53,7 @@ add_room(admin torc_sentinel torc_pubsub torc_scripts PkgConfig::MICROHTTPD PkgC
 set(hot_sources
   commands/call.c commands/common.c commands/string_get.c commands/string_set.c core/headroom.c
   core/prefetch.c replicas/copy_adapter.c requests/machine/advance.c requests/client/dispatch.c requests/execute/execute.c
-  requests/machine/forward.c requests/machine/request.c store/keyspace.c store/object.c)
+  requests/machine/forward.c requests/machine/request.c store/keys/keyspace.c store/table/object.c)
 # A canary in each function that takes the address of a local variable would cost them 3 %. Here only
 # functions with an array of characters get one.
 if(TORC_HARDEN)

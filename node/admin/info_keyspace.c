@@ -10,7 +10,7 @@
 #include "node/core/worker.h"
 #include "node/resp/info_text.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #include <stdlib.h>
 

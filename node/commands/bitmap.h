@@ -3,7 +3,7 @@
 #define TORC_NODE_COMMANDS_BITMAP_H
 
 #include "node/commands/call.h"
-#include "node/store/bitmap.h"
+#include "node/store/algorithms/bitmap.h"
 
 #define BIT_OFFSET_ERROR "ERR bit offset is not an integer or out of range"
 

@@ -6,7 +6,7 @@
 #include "node/commands/command.h"
 #include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #include <assert.h>
 

@@ -9,7 +9,7 @@
 #include "node/rdb/rdb.h"
 #include "node/rdb/rdb_record.h"
 #include "node/resp/number.h"
-#include "node/store/dump_value.h"
+#include "node/store/keys/dump_value.h"
 #include "rdb/rdb_foreign.h"
 #include "replication/copy.h"
 

@@ -7,7 +7,7 @@
 #define TORC_NODE_COMMANDS_EXPIRED_FIELDS_H
 
 #include "node/commands/call.h"
-#include "node/store/hash.h"
+#include "node/store/types/hash/hash.h"
 
 #define EFFECT_FIELDS_EXPIRED "torc.hexpired"
 

@@ -3,7 +3,7 @@
 #define TORC_NODE_COMMANDS_GEO_H
 
 #include "node/commands/call.h"
-#include "node/store/geohash.h"
+#include "node/store/algorithms/geohash.h"
 
 #define GEO_POINT_STEPS 8 /* to print or insert a point: see call_defer */
 

@@ -3,7 +3,7 @@
 #define TORC_NODE_COMMANDS_GEO_QUERY_H
 
 #include "node/commands/call.h"
-#include "node/store/geo_area.h"
+#include "node/store/types/zset/geo_area.h"
 
 enum geo_syntax { GEO_RADIUS, GEO_RADIUS_BY_MEMBER, GEO_SEARCH, GEO_SEARCH_STORE };
 

@@ -5,7 +5,7 @@
 #include "node/commands/geo_query.h"
 #include "node/commands/handlers.h"
 #include "node/commands/zset.h"
-#include "node/store/partial_sort.h"
+#include "node/store/algorithms/partial_sort.h"
 
 /* Equal distances keep the order of the set, in both directions. */
 static int compare(const struct geo_match *a, const struct geo_match *b, int direction)

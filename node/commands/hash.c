@@ -3,7 +3,7 @@
  * as was done; of a sum of floating point numbers the result, since adding again elsewhere could
  * round otherwise.
  */
-#include "node/store/hash.h"
+#include "node/store/types/hash/hash.h"
 
 #include "base/error.h"
 #include "node/commands/command_errors.h"

@@ -1,5 +1,5 @@
 /* PFADD, PFCOUNT, PFMERGE, PFDEBUG and PFSELFTEST. */
-#include "node/store/hyperloglog.h"
+#include "node/store/algorithms/hyperloglog.h"
 
 #include "base/error.h"
 #include "node/commands/common.h"

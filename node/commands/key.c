@@ -8,7 +8,7 @@
 
 #include <assert.h>
 
-/* DEL and UNLINK. Either way, big values are freed later: see store/remains.h. */
+/* DEL and UNLINK. Either way, big values are freed later: see store/keys/remains.h. */
 void del_command(struct call *call)
 {
     int64_t deleted = 0;

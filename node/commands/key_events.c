@@ -4,7 +4,7 @@
 #include "node/commands/command.h"
 #include "node/commands/key_watch.h"
 #include "node/commands/messages.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #include <string.h>
 

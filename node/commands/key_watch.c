@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "node/commands/common.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #define TORC_NODE_COMMANDS_LIST_H
 
 #include "node/commands/call.h"
-#include "node/store/list.h"
+#include "node/store/types/list/list.h"
 
 /* Reads LEFT or RIGHT at argument `index`. Otherwise replies with a syntax error. */
 bool list_end_parse(struct call *call, size_t index, enum list_end *out) TORC_MUST_USE;

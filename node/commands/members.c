@@ -6,7 +6,7 @@
 #include "node/commands/scan_options.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
-#include "node/store/table.h"
+#include "node/store/table/table.h"
 
 #include <assert.h>
 

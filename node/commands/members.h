@@ -6,7 +6,7 @@
 #define TORC_NODE_COMMANDS_MEMBERS_H
 
 #include "node/commands/call.h"
-#include "node/store/draw.h"
+#include "node/store/types/draw.h"
 
 /* HSCAN, SSCAN, ZSCAN key cursor [MATCH pattern] [COUNT count]. `values`: the reply has the values
  * too, unless NOVALUES or NOSCORES is given. */

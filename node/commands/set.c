@@ -2,7 +2,7 @@
  * Commands that change sets member by member. The replicas are told the command as it was sent, or
  * as much of it as was done; of what was drawn at random they are told that it is removed.
  */
-#include "node/store/set.h"
+#include "node/store/types/set/set.h"
 
 #include "base/error.h"
 #include "base/limits.h"

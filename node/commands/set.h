@@ -4,7 +4,7 @@
 #ifndef TORC_NODE_COMMANDS_SET_H
 #define TORC_NODE_COMMANDS_SET_H
 
-#include "node/store/draw.h"
+#include "node/store/types/draw.h"
 
 extern const struct member_source set_source;
 

@@ -7,7 +7,7 @@
 #include "node/commands/handlers.h"
 #include "node/commands/members.h"
 #include "node/resp/number.h"
-#include "node/store/set.h"
+#include "node/store/types/set/set.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #include "node/commands/handlers.h"
 #include "node/commands/members.h"
 #include "node/commands/set.h"
-#include "node/store/set.h"
+#include "node/store/types/set/set.h"
 
 /* The set of the first key, to be read; *wrong after it has replied WRONGTYPE. */
 static struct object *find_set_read(struct call *call, bool *wrong)

@@ -5,10 +5,10 @@
 #include "node/commands/handlers.h"
 #include "node/commands/members.h"
 #include "node/commands/sorting.h"
-#include "node/store/hash.h"
-#include "node/store/list.h"
-#include "node/store/set.h"
-#include "node/store/zset.h"
+#include "node/store/types/hash/hash.h"
+#include "node/store/types/list/list.h"
+#include "node/store/types/set/set.h"
+#include "node/store/types/zset/zset.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 #include "node/commands/common.h"
 #include "node/commands/key_options.h"
 #include "node/resp/number.h"
-#include "node/store/partial_sort.h"
+#include "node/store/algorithms/partial_sort.h"
 
 #include <ctype.h>
 #include <stdlib.h>

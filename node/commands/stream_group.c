@@ -5,7 +5,7 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream_options.h"
-#include "node/store/stream_lag.h"
+#include "node/store/types/stream/stream_lag.h"
 
 #include <stdlib.h>
 

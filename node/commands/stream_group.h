@@ -6,8 +6,8 @@
 #define TORC_NODE_COMMANDS_STREAM_GROUP_H
 
 #include "node/commands/call.h"
-#include "node/store/stream.h"
-#include "node/store/stream_groups.h"
+#include "node/store/types/stream/stream.h"
+#include "node/store/types/stream/stream_groups.h"
 
 /* The group of the stream under a key. Borrowed until the key changes. */
 struct group_place {

@@ -5,7 +5,7 @@
 #define TORC_NODE_COMMANDS_STREAM_GROUP_INFO_H
 
 #include "node/resp/reply.h"
-#include "node/store/stream.h"
+#include "node/store/types/stream/stream.h"
 
 /* Replies with an array of all groups, with their consumers, and of each of these with at most
  * `limit` pending entries; 0 = all. */

@@ -3,7 +3,7 @@
 #include "node/commands/handlers.h"
 #include "node/commands/stream.h"
 #include "node/commands/stream_group_info.h"
-#include "node/store/stream_groups.h"
+#include "node/store/types/stream/stream_groups.h"
 
 static void reply_field(struct call *call, const char *name, uint64_t value)
 {

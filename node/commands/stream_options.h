@@ -6,7 +6,7 @@
 #define TORC_NODE_COMMANDS_STREAM_OPTIONS_H
 
 #include "node/commands/call.h"
-#include "node/store/stream.h"
+#include "node/store/types/stream/stream.h"
 
 #define STREAM_ID_TEXT_SIZE 48 /* enough for any id */
 

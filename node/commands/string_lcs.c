@@ -3,7 +3,7 @@
 #include "base/limits.h"
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
-#include "node/store/subsequence.h"
+#include "node/store/algorithms/subsequence.h"
 
 #include <stdlib.h>
 

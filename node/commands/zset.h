@@ -6,7 +6,7 @@
 #define TORC_NODE_COMMANDS_ZSET_H
 
 #include "node/commands/call.h"
-#include "node/store/zset.h"
+#include "node/store/types/zset/zset.h"
 
 /* Finds the sorted set of the first key, to change it. NULL if there is none. *wrong: it is another
  * type, and WRONGTYPE was replied. */

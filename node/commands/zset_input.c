@@ -1,7 +1,7 @@
 #include "node/commands/zset_input.h"
 
 #include "node/commands/common.h"
-#include "node/store/set.h"
+#include "node/store/types/set/set.h"
 
 #define SET_SCORE 1.0
 #define VISIT_STEP 1000 /* members visited before it is asked whether there are enough */

@@ -6,7 +6,7 @@
 #define TORC_NODE_COMMANDS_ZSET_INPUT_H
 
 #include "node/commands/call.h"
-#include "node/store/zset.h"
+#include "node/store/types/zset/zset.h"
 
 struct zset_input {
     const struct object *object; /* NULL if the key is absent */

@@ -17,7 +17,7 @@
 #include "node/os/net.h"
 #include "node/os/resolver.h"
 #include "node/security/datagrams.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "node/tracking/tracking.h"
 #include "ring/quorum.h"
 

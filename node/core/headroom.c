@@ -7,7 +7,7 @@
 #include "node/core/worker.h"
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #define SMALL_PERCENT 2 /* of --memory: smaller copies fit into the margin */
 #define ALONE_PERCENT 4 /* and so does one such reply at a time */

@@ -18,7 +18,7 @@
 #include "node/core/totals.h"
 #include "node/core/worker_stats.h"
 #include "node/os/mailbox.h"
-#include "node/store/evictor.h"
+#include "node/store/eviction/evictor.h"
 #include "node/store/store.h"
 #include "replication/cut.h"
 #include "ring/gossip.h"

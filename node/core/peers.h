@@ -9,7 +9,7 @@
 #include "base/attributes.h"
 #include "base/limits.h"
 #include "node/core/streams.h"
-#include "node/store/evictor.h"
+#include "node/store/eviction/evictor.h"
 #include "ring/gossip.h"
 #include "ring/node_id.h"
 #include "ring/view.h"

@@ -21,7 +21,7 @@
 #include "node/os/mailbox.h"
 #include "node/os/transport.h"
 #include "node/resp/request.h"
-#include "node/store/evictor.h"
+#include "node/store/eviction/evictor.h"
 
 #include <ev.h>
 #include <pthread.h>

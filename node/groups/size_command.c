@@ -7,7 +7,7 @@
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/requests/execute/slot_visit.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #define KEYS_BATCH 1000 /* visited while holding a slot's lock */
 

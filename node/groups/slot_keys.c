@@ -15,7 +15,7 @@
 #include "node/requests/execute/inner_command.h"
 #include "node/resp/number.h"
 #include "node/resp/request_text.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #define FIRST 3                  /* argument after the version */
 #define FIND_BYTES (128u * 1024) /* of the keys that are looked at; the last one may exceed it */

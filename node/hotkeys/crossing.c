@@ -1,7 +1,7 @@
 #include "node/hotkeys/crossing.h"
 
 #include "node/resp/glob.h"
-#include "node/store/keyspace.h"
+#include "node/store/keys/keyspace.h"
 
 #include <assert.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #define SAMPLE_WEIGHT_MIN 64
 #define FIRST_CALLS 2048 /* of a command; sampled densely, so that a short trial shows its keys */

@@ -4,7 +4,7 @@
 #include "node/core/worker.h"
 #include "node/memory/maintenance.h"
 #include "node/replicas/snapshot.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #define QUEUE_WARNING_PAUSE_MS 600000
 

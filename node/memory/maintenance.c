@@ -8,9 +8,9 @@
 #include "node/os/clock.h"
 #include "node/replicas/publish.h"
 #include "node/replicas/snapshot.h"
-#include "node/store/databases.h"
-#include "node/store/piece.h"
-#include "node/store/snapshot.h"
+#include "node/store/keys/databases.h"
+#include "node/store/keys/piece.h"
+#include "node/store/keys/snapshot.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 #include "node/os/allocator.h"
 #include "node/os/clock.h"
 #include "node/resp/request_text.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 /* Limits for each write, so that its client notices no delay: evictions, and steps of some hundred
  * nanoseconds each. */

@@ -9,7 +9,7 @@
 #include "node/memory/intake.h"
 #include "node/os/clock.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #define MEASURE_MS 50
 #define EVICT_US 500 /* of a tick */

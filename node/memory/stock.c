@@ -2,7 +2,7 @@
 
 #include "node/core/excess.h"
 #include "node/core/node.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "ring/capacity.h"
 
 struct stock {

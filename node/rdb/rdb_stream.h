@@ -12,7 +12,7 @@
 
 #include "base/attributes.h"
 #include "base/codec.h"
-#include "node/store/stream_id.h"
+#include "node/store/types/stream/stream_id.h"
 #include "rdb/rdb_type.h"
 
 #include <stdbool.h>

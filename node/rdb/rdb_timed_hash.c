@@ -1,7 +1,7 @@
 #include "node/rdb/rdb_timed_hash.h"
 
 #include "base/error.h"
-#include "node/store/dump_value.h"
+#include "node/store/keys/dump_value.h"
 
 #include <endian.h>
 

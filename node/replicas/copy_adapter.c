@@ -15,8 +15,8 @@
 #include "node/replicas/refills.h"
 #include "node/replicas/snapshot.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
-#include "node/store/piece.h"
+#include "node/store/keys/databases.h"
+#include "node/store/keys/piece.h"
 #include "ring/capacity.h"
 
 #include <stdlib.h>

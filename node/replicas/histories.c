@@ -3,7 +3,7 @@
 #include "node/core/excess.h"
 #include "node/core/node.h"
 #include "node/core/worker.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "replication/copy_catch_up.h"
 
 #define MIB (UINT64_C(1) << 20)

@@ -6,7 +6,7 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/replicas/copy_adapter.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "replication/op.h"
 
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "node/commands/bitmap.h"
 #include "node/commands/expired_fields.h"
 #include "node/resp/number.h"
-#include "node/store/list.h"
+#include "node/store/types/list/list.h"
 
 /* Commands that change each member or field independently of the others. Members that were sent are
  * changed at the receiver too; the others are sent later with their new value. */

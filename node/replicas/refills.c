@@ -6,7 +6,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/replicas/copy_adapter.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "replication/copy_catch_up.h"
 
 #include <string.h>

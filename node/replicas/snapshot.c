@@ -5,9 +5,9 @@
 #include "node/os/clock.h"
 #include "node/rdb/record_queue.h"
 #include "node/replicas/publish.h"
-#include "node/store/databases.h"
-#include "node/store/piece.h"
-#include "node/store/snapshot.h"
+#include "node/store/keys/databases.h"
+#include "node/store/keys/piece.h"
+#include "node/store/keys/snapshot.h"
 #include "replication/copy_lock.h"
 
 #include <assert.h>

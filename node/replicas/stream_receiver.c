@@ -12,7 +12,7 @@
 #include "node/replicas/copy_adapter.h"
 #include "node/replicas/copy_audit.h"
 #include "node/replicas/long_effect.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "replication/op.h"
 #include "ring/capacity.h"
 

@@ -7,7 +7,7 @@
 #include "node/requests/execute/min_replicas.h"
 #include "node/resp/number.h"
 #include "node/scripts/script_worker.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #define LIBRARY_TIME_US 5000000        /* that a helper gives a library: it has loaded elsewhere */
 #define CHURN_SHORT (8u * 1024 * 1024) /* bytes that take about SCRIPT_SLICE_US to fill */

@@ -11,7 +11,7 @@
 #include "node/requests/execute/outcome.h"
 #include "node/scripts/called_script.h"
 #include "node/scripts/script_worker.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "ring/slot.h"
 
 #include <stddef.h>

@@ -9,7 +9,7 @@
 #include "node/requests/commands/database.h"
 #include "node/requests/execute/inner_command.h"
 #include "node/resp/element.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "node/transactions/messages.h"
 #include "node/transactions/plan.h"
 

@@ -11,7 +11,7 @@
 #include "node/requests/machine/keys_by_slot.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "node/transactions/combine_msetex.h"
 #include "node/transactions/combine_sort.h"
 #include "node/transactions/combine_streams.h"

@@ -6,7 +6,7 @@
 #include "node/core/node.h"
 #include "node/resp/element.h"
 #include "node/resp/number.h"
-#include "node/store/list.h"
+#include "node/store/types/list/list.h"
 #include "node/transactions/write_back.h"
 #include "ring/slot.h"
 

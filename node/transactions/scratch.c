@@ -4,7 +4,7 @@
 #include "node/core/worker.h"
 #include "node/memory/memory.h"
 #include "node/requests/execute/inner_command.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 struct keyspace *scratch_keys(struct worker *worker, unsigned database)
 {

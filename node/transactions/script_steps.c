@@ -11,8 +11,8 @@
 #include "node/core/worker.h"
 #include "node/resp/element.h"
 #include "node/resp/reply.h"
-#include "node/store/databases.h"
-#include "node/store/list.h"
+#include "node/store/keys/databases.h"
+#include "node/store/types/list/list.h"
 #include "ring/slot.h"
 
 #include <assert.h>

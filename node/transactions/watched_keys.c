@@ -2,8 +2,8 @@
 
 #include "node/commands/call.h"
 #include "node/core/worker.h"
-#include "node/store/databases.h"
-#include "node/store/hash.h"
+#include "node/store/keys/databases.h"
+#include "node/store/types/hash/hash.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* The input is a string that a client calls a HyperLogLog. Adding to it is safe whatever it holds.
  * If it is valid it stays valid, and only the element's register changes. */
-#include "node/store/hyperloglog.h"
+#include "node/store/algorithms/hyperloglog.h"
 
 #include <assert.h>
 

@@ -5,11 +5,11 @@
 #include "base/buf.h"
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/store/hash.h"
-#include "node/store/list.h"
-#include "node/store/set.h"
-#include "node/store/stream.h"
-#include "node/store/zset.h"
+#include "node/store/types/hash/hash.h"
+#include "node/store/types/list/list.h"
+#include "node/store/types/set/set.h"
+#include "node/store/types/stream/stream.h"
+#include "node/store/types/zset/zset.h"
 
 #include <assert.h>
 #include <xxhash.h>

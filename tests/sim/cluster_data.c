@@ -1,7 +1,7 @@
 /* The data behind the copies, the operations of clients on it, and the replies that wait. */
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/store/piece.h"
+#include "node/store/keys/piece.h"
 #include "replication/copy_reads.h"
 #include "replication/copy_sink.h"
 #include "tests/sim/check_history.h"

@@ -1,7 +1,7 @@
 #include "tests/sim/cluster_streams.h"
 
 #include "base/error.h"
-#include "node/store/stream.h"
+#include "node/store/types/stream/stream.h"
 
 #include <stdlib.h>
 

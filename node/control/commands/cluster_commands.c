@@ -10,7 +10,7 @@
 #include "node/os/clock.h"
 #include "node/requests/execute/slot_visit.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "ring/slot.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "node/control/commands/cluster_commands.h"
 #include "node/core/node.h"
 #include "node/requests/execute/slot_visit.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 struct slot_stats {
     bool led;

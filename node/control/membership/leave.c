@@ -13,7 +13,7 @@
 #include "node/core/worker.h"
 #include "node/os/clock.h"
 #include "node/os/service_manager.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "ring/quorum.h"
 
 #define LOOK_PERIOD_MS 20

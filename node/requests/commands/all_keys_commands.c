@@ -12,7 +12,7 @@
 #include "node/requests/execute/slot_visit.h"
 #include "node/resp/glob.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "ring/slot.h"
 
 #include <sys/random.h>

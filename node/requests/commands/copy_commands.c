@@ -5,7 +5,7 @@
 #include "node/core/worker.h"
 #include "node/requests/commands/copy_options.h"
 #include "node/requests/commands/database.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 static const char same_place[] = "ERR source and destination objects are the same";
 

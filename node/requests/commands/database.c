@@ -2,7 +2,7 @@
 
 #include "node/core/node.h"
 #include "node/core/session.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #include <limits.h>
 

@@ -5,7 +5,7 @@
 #include "node/requests/execute/execute.h"
 #include "node/requests/execute/rewrite.h"
 #include "node/resp/number.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "ring/slot.h"
 
 #include <limits.h>

@@ -24,7 +24,7 @@
 #include "node/requests/execute/outcome.h"
 #include "node/requests/execute/read_keys.h"
 #include "node/requests/execute/replica_read.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "replication/copy_transaction.h"
 
 #include <assert.h>

@@ -6,7 +6,7 @@
 #include "node/os/clock.h"
 #include "node/replicas/snapshot.h"
 #include "node/requests/execute/locked_read.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #include <string.h>
 

@@ -7,7 +7,7 @@
 #include "node/core/prefetch.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #include <string.h>
 

@@ -16,7 +16,7 @@
 #include "base/attributes.h"
 #include "node/commands/call.h"
 #include "node/core/slot.h"
-#include "node/store/key_view.h"
+#include "node/store/keys/key_view.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -11,9 +11,9 @@
 #include "node/requests/execute/execute.h"
 #include "node/requests/machine/asker.h"
 #include "node/requests/machine/request.h"
-#include "node/store/databases.h"
-#include "node/store/list.h"
-#include "node/store/zset.h"
+#include "node/store/keys/databases.h"
+#include "node/store/types/list/list.h"
+#include "node/store/types/zset/zset.h"
 
 #include <assert.h>
 #include <stddef.h>

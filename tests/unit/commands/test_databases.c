@@ -1,7 +1,7 @@
 /* Keys that go from one database to another, and commands on a whole database. */
 #include "tests/unit/commands/support/harness.h"
 
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 
 #include <check.h>
 

@@ -6,8 +6,8 @@
 #include "tests/unit/commands/support/random_request.h"
 
 #include "base/prng.h"
-#include "node/store/databases.h"
-#include "node/store/snapshot.h"
+#include "node/store/keys/databases.h"
+#include "node/store/keys/snapshot.h"
 #include "tests/unit/seeds.h"
 
 #include <check.h>

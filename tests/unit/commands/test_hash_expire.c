@@ -5,8 +5,8 @@
 #include "tests/unit/commands/support/harness.h"
 
 #include "node/commands/expired_fields.h"
-#include "node/store/databases.h"
-#include "node/store/piece.h"
+#include "node/store/keys/databases.h"
+#include "node/store/keys/piece.h"
 #include "tests/unit/store/support.h"
 
 #include <inttypes.h>

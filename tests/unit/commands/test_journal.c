@@ -5,9 +5,9 @@
 #include "tests/unit/commands/support/harness.h"
 #include "tests/unit/commands/support/random_request.h"
 
-#include "node/store/databases.h"
-#include "node/store/key_view.h"
-#include "node/store/keyspace.h"
+#include "node/store/keys/databases.h"
+#include "node/store/keys/key_view.h"
+#include "node/store/keys/keyspace.h"
 #include "tests/unit/seeds.h"
 
 #include <check.h>

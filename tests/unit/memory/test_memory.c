@@ -5,7 +5,7 @@
 #include "node/core/slot.h"
 #include "node/memory/deferred_free.h"
 #include "node/memory/stock.h"
-#include "node/store/hash.h"
+#include "node/store/types/hash/hash.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

@@ -4,7 +4,7 @@
 #include "replication/copy_sink.h"
 
 #include "base/error.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

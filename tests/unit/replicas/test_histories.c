@@ -1,7 +1,7 @@
 /* Which slots keep a history, and how much memory it may take. */
 #include "node/replicas/histories.h"
 
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "replication/copy_catch_up.h"
 #include "replication/copy_sink.h"
 #include "tests/unit/node/support/refill_fixture.h"

@@ -3,7 +3,7 @@
 #define TORC_TESTS_UNIT_STORE_EVICT_STEP_H
 
 #include "base/limits.h"
-#include "node/store/evictor.h"
+#include "node/store/eviction/evictor.h"
 #include "node/store/store.h"
 
 /* One step: looks at some keys, or claims one. The object to delete, in *keys; NULL if there is

@@ -7,7 +7,7 @@
 #define TORC_TESTS_UNIT_STORE_FIELD_MODEL_H
 
 #include "base/error.h"
-#include "node/store/keyspace.h"
+#include "node/store/keys/keyspace.h"
 #include "node/store/store.h"
 #include "tests/unit/store/support.h"
 

@@ -4,7 +4,7 @@
 #ifndef TORC_TESTS_UNIT_STORE_HASH_TYPE_H
 #define TORC_TESTS_UNIT_STORE_HASH_TYPE_H
 
-#include "node/store/hash.h"
+#include "node/store/types/hash/hash.h"
 #include "tests/unit/store/field_model.h"
 
 static inline int hash_type_set(struct keyspace *keys, struct bytes key, uint64_t hash,

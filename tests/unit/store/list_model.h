@@ -7,9 +7,9 @@
 
 #include "base/error.h"
 #include "node/store/allocate.h"
-#include "node/store/chunks.h"
-#include "node/store/keyspace.h"
-#include "node/store/list.h"
+#include "node/store/keys/keyspace.h"
+#include "node/store/types/list/chunks.h"
+#include "node/store/types/list/list.h"
 #include "tests/unit/store/support.h"
 
 #include <inttypes.h>

@@ -7,7 +7,7 @@
 
 #include "base/error.h"
 #include "node/store/allocate.h"
-#include "node/store/members.h"
+#include "node/store/types/members.h"
 #include "tests/unit/store/support.h"
 
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #ifndef TORC_TESTS_UNIT_STORE_SET_TYPE_H
 #define TORC_TESTS_UNIT_STORE_SET_TYPE_H
 
-#include "node/store/set.h"
+#include "node/store/types/set/set.h"
 #include "tests/unit/store/field_model.h"
 
 static inline bool set_type_get(const struct object *object, struct bytes field,

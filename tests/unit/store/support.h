@@ -3,7 +3,7 @@
 #define TORC_TESTS_UNIT_STORE_SUPPORT_H
 
 #include "base/codec.h"
-#include "node/store/keyspace.h"
+#include "node/store/keys/keyspace.h"
 #include "node/store/store.h"
 
 #include <check.h>

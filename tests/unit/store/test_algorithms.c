@@ -2,11 +2,11 @@
  * Bitmaps, subsequences, HyperLogLogs, geo searches and partial sorting against naive models, on
  * every vector path of this processor. The loop index is the seed; TORC_ROUNDS=n runs more.
  */
-#include "node/store/bitmap.h"
-#include "node/store/geo_area.h"
-#include "node/store/hyperloglog.h"
-#include "node/store/partial_sort.h"
-#include "node/store/subsequence.h"
+#include "node/store/algorithms/bitmap.h"
+#include "node/store/algorithms/hyperloglog.h"
+#include "node/store/algorithms/partial_sort.h"
+#include "node/store/algorithms/subsequence.h"
+#include "node/store/types/zset/geo_area.h"
 
 #include <check.h>
 #include <stdlib.h>

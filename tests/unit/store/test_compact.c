@@ -3,7 +3,7 @@
  * jemalloc: here every block is sparse, and every move is to another place.
  */
 #include "node/store/allocate.h"
-#include "node/store/sparse.h"
+#include "node/store/table/sparse.h"
 #include "tests/unit/store/support.h"
 
 static bool moves_fail;

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "tests/unit/store/evict_step.h"
 #include "tests/unit/store/support.h"
 

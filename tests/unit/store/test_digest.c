@@ -1,10 +1,10 @@
-#include "node/store/hash.h"
-#include "node/store/keyspace.h"
-#include "node/store/list.h"
-#include "node/store/piece.h"
-#include "node/store/set.h"
-#include "node/store/stream.h"
-#include "node/store/zset.h"
+#include "node/store/keys/keyspace.h"
+#include "node/store/keys/piece.h"
+#include "node/store/types/hash/hash.h"
+#include "node/store/types/list/list.h"
+#include "node/store/types/set/set.h"
+#include "node/store/types/stream/stream.h"
+#include "node/store/types/zset/zset.h"
 #include "tests/unit/store/support.h"
 
 #define KEYS 6500u

@@ -1,4 +1,4 @@
-#include "node/store/directory.h"
+#include "node/store/table/directory.h"
 
 #include "node/store/allocate.h"
 #include "tests/unit/store/support.h"

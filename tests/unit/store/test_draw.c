@@ -1,5 +1,5 @@
-#include "node/store/draw.h"
-#include "node/store/hash.h"
+#include "node/store/types/draw.h"
+#include "node/store/types/hash/hash.h"
 #include "tests/unit/store/support.h"
 
 #define MEMBERS_MAX 3000

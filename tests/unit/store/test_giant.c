@@ -1,5 +1,5 @@
 /* A million keys under one slot, and slots used by several threads at once. */
-#include "node/store/keyspace.h"
+#include "node/store/keys/keyspace.h"
 #include "tests/unit/store/support.h"
 
 #include <pthread.h>

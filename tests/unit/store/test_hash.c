@@ -1,7 +1,7 @@
 #include "base/codec.h"
-#include "node/store/hash.h"
-#include "node/store/hash_form.h"
-#include "node/store/members.h"
+#include "node/store/types/hash/hash.h"
+#include "node/store/types/hash/hash_form.h"
+#include "node/store/types/members.h"
 #include "tests/unit/store/hash_type.h"
 
 #include <xxhash.h>

@@ -1,4 +1,4 @@
-#include "node/store/integer.h"
+#include "node/store/algorithms/integer.h"
 
 #include "tests/unit/store/support.h"
 

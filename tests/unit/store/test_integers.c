@@ -1,4 +1,4 @@
-#include "node/store/integers.h"
+#include "node/store/types/set/integers.h"
 
 #include "base/prng.h"
 #include "tests/unit/store/support.h"

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "node/store/keyspace.h"
+#include "node/store/keys/keyspace.h"
 #include "tests/unit/store/support.h"
 
 static struct store *store;

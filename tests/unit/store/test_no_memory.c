@@ -5,7 +5,7 @@
  */
 #include "base/error.h"
 #include "node/store/allocate.h"
-#include "node/store/stream_form.h"
+#include "node/store/types/stream/stream_form.h"
 #include "tests/unit/store/hash_type.h"
 #include "tests/unit/store/list_model.h"
 #include "tests/unit/store/members_model.h"

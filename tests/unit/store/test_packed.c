@@ -1,4 +1,4 @@
-#include "node/store/packed.h"
+#include "node/store/types/packed.h"
 
 #include "tests/unit/store/support.h"
 

@@ -1,8 +1,8 @@
 #include "base/error.h"
-#include "node/store/hash.h"
-#include "node/store/list.h"
-#include "node/store/piece.h"
-#include "node/store/zset.h"
+#include "node/store/keys/piece.h"
+#include "node/store/types/hash/hash.h"
+#include "node/store/types/list/list.h"
+#include "node/store/types/zset/zset.h"
 #include "tests/unit/store/support.h"
 
 #include <check.h>

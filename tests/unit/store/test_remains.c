@@ -4,13 +4,13 @@
  * steps' own word is not taken for it.
  */
 #include "base/consume.h"
-#include "node/store/hash.h"
-#include "node/store/list.h"
-#include "node/store/object.h"
-#include "node/store/remains.h"
-#include "node/store/set.h"
-#include "node/store/stream.h"
-#include "node/store/zset.h"
+#include "node/store/keys/remains.h"
+#include "node/store/table/object.h"
+#include "node/store/types/hash/hash.h"
+#include "node/store/types/list/list.h"
+#include "node/store/types/set/set.h"
+#include "node/store/types/stream/stream.h"
+#include "node/store/types/zset/zset.h"
 #include "tests/unit/store/support.h"
 
 #include <malloc.h>

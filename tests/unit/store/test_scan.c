@@ -1,4 +1,4 @@
-#include "node/store/keyspace.h"
+#include "node/store/keys/keyspace.h"
 #include "tests/unit/store/support.h"
 
 #define KEYS_MAX 60000u

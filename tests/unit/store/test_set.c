@@ -1,5 +1,5 @@
 #include "base/limits.h"
-#include "node/store/set_form.h"
+#include "node/store/types/set/set_form.h"
 #include "tests/unit/store/set_type.h"
 
 static struct store *store;

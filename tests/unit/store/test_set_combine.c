@@ -1,6 +1,6 @@
 /* Unions, intersections and differences against arrays of what is in and what is not. */
 #include "base/error.h"
-#include "node/store/set.h"
+#include "node/store/types/set/set.h"
 #include "tests/unit/store/support.h"
 
 #define UNIVERSE 1200

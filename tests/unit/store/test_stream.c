@@ -1,8 +1,8 @@
 #include "base/error.h"
-#include "node/store/object.h"
-#include "node/store/piece.h"
-#include "node/store/stream_blocks.h"
-#include "node/store/stream_form.h"
+#include "node/store/keys/piece.h"
+#include "node/store/table/object.h"
+#include "node/store/types/stream/stream_blocks.h"
+#include "node/store/types/stream/stream_form.h"
 #include "tests/unit/seeds.h"
 #include "tests/unit/store/support.h"
 

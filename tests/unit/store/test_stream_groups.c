@@ -1,7 +1,7 @@
 /* Consumer groups beside a plain array of what is pending, from a seed; and their dumps. */
 #include "base/error.h"
 #include "base/prng.h"
-#include "node/store/stream_groups.h"
+#include "node/store/types/stream/stream_groups.h"
 #include "tests/unit/store/support.h"
 
 #define IDS 3000      /* that are drawn from */

@@ -5,7 +5,7 @@
  */
 #include "base/error.h"
 #include "node/store/allocate.h"
-#include "node/store/stream_groups.h"
+#include "node/store/types/stream/stream_groups.h"
 #include "tests/unit/store/support.h"
 
 #include <malloc.h>

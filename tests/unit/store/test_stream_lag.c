@@ -1,6 +1,6 @@
 /* What a group has read and has yet to read, beside entries that were added, deleted and trimmed.
  */
-#include "node/store/stream_lag.h"
+#include "node/store/types/stream/stream_lag.h"
 #include "tests/unit/store/support.h"
 
 static struct store *store;

@@ -1,9 +1,9 @@
 /* A stream with consumer groups is copied in pieces while both are changed: at the end the copy's
  * groups are the same. */
 #include "base/error.h"
-#include "node/store/piece.h"
-#include "node/store/stream.h"
-#include "node/store/stream_groups.h"
+#include "node/store/keys/piece.h"
+#include "node/store/types/stream/stream.h"
+#include "node/store/types/stream/stream_groups.h"
 #include "tests/unit/store/support.h"
 
 #define ENTRIES 3000

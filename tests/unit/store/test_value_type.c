@@ -1,4 +1,4 @@
-#include "node/store/dump_value.h"
+#include "node/store/keys/dump_value.h"
 #include "node/store/value_type.h"
 #include "tests/unit/store/support.h"
 

@@ -2,7 +2,7 @@
 
 #include "base/codec.h"
 #include "base/limits.h"
-#include "node/store/zset_run.h"
+#include "node/store/types/zset/zset_run.h"
 
 #include <math.h>
 #include <xxhash.h>

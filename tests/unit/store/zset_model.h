@@ -8,8 +8,8 @@
 
 #include "base/error.h"
 #include "node/store/allocate.h"
-#include "node/store/keyspace.h"
-#include "node/store/zset_large.h"
+#include "node/store/keys/keyspace.h"
+#include "node/store/types/zset/zset_large.h"
 #include "tests/unit/store/support.h"
 
 #include <inttypes.h>

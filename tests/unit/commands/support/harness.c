@@ -7,7 +7,7 @@
 #include "node/core/worker.h"
 #include "node/replicas/publish.h"
 #include "node/resp/request.h"
-#include "node/store/databases.h"
+#include "node/store/keys/databases.h"
 #include "node/table/command_table.h"
 #include "ring/slot.h"
 

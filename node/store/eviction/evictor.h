@@ -1,0 +1,85 @@
+/*
+ * Chooses what to evict. It walks round all keys in the order of their hashes, a few at each step,
+ * and remembers the best candidates. Pure; one thread. The caller takes the slots' locks and knows
+ * what may be deleted. A step looks at EVICTOR_LOOK keys, however many there are.
+ *
+ *      while (there must be room)
+ *          if (evictor_must_look(e))
+ *              lock the slot that evictor_slot says;  evictor_look(e, its keys) or evictor_skip(e)
+ *          else
+ *              lock the slot that evictor_choose says;  evictor_claim(e, its keys): delete what it
+ *              returns, or go on
+ *
+ * The keys of a slot are its keyspace of database 0, which stands for all (see databases.h).
+ */
+#ifndef TORC_NODE_STORE_EVICTION_EVICTOR_H
+#define TORC_NODE_STORE_EVICTION_EVICTOR_H
+
+#include "node/store/store.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define EVICTOR_LOOK 8u  /* keys that a step looks at; their memory is prefetched together */
+#define EVICTOR_BEST 16u /* candidates kept for each queue, as in Redis's pool */
+
+struct evictor_candidate {
+    uint64_t hash;
+    uint64_t expire_at_ms;
+    uint32_t mark; /* as seen; a different mark now: accessed since, no candidate */
+    uint16_t slot;
+    uint16_t database;
+};
+
+struct evictor {
+    enum eviction_policy policy;
+    struct prng prng;
+    unsigned slot;         /* where the walk is */
+    uint64_t cursor;       /* where the walk is in that slot: see databases.h */
+    unsigned fruitless;    /* slots passed since the last key that may be evicted */
+    unsigned passed;       /* slots with keys, since the last choice */
+    unsigned looked, seen; /* keys since the last choice: all; of the queue that must give */
+    int64_t small_seen;    /* recent share of the small queue among the keys seen, in 2^-32 */
+    uint32_t evicted;      /* keys evicted since the last evictor_due */
+    unsigned best_count[2];
+    struct evictor_candidate best[2][EVICTOR_BEST]; /* small queue, or all; main queue */
+    struct evictor_candidate chosen;
+    /* True for a key that is no candidate; NULL = none is. Set by the caller. */
+    bool (*spares)(const void *context, struct bytes key);
+    const void *context;
+    size_t spared; /* in the present slot */
+    bool is_dry;   /* a whole round has met only keys that must stay, and none since that may go */
+};
+
+/* True for policies that evict only keys with an expiry. */
+static inline bool eviction_only_volatile(enum eviction_policy policy)
+{
+    return policy == EVICTION_TTL || policy == EVICTION_VOLATILE_LRU ||
+           policy == EVICTION_VOLATILE_LFU || policy == EVICTION_VOLATILE_RANDOM;
+}
+
+void evictor_init(struct evictor *evictor, uint64_t seed);
+/* Call before the steps. Forgets candidates that were found for another policy. */
+void evictor_begin(struct evictor *evictor, enum eviction_policy policy);
+/* True if the next step is to look at keys; false: to choose one. */
+bool evictor_must_look(const struct evictor *evictor);
+/* The slot to look at. The caller may jump over slots without keys (store_next_filled). */
+static inline unsigned evictor_slot(const struct evictor *evictor)
+{
+    return evictor->slot;
+}
+/* Goes on at the beginning of a slot. All slots that it jumps over have no keys. */
+void evictor_jump(struct evictor *evictor, unsigned slot);
+/* Goes on at the beginning of the next slot. */
+void evictor_skip(struct evictor *evictor);
+/* Looks at some keys, and moves on. */
+void evictor_look(struct evictor *evictor, struct keyspace *all, uint64_t now_ms);
+/* Chooses the best candidate for evictor_claim, and returns its slot. */
+unsigned evictor_choose(struct evictor *evictor, const struct store *store, uint64_t now_ms);
+/* The chosen object, which the caller now deletes, and in *keys the keyspace that has it. NULL if
+ * it is gone, was accessed meanwhile, or gets another chance. */
+struct object *evictor_claim(struct evictor *evictor, struct keyspace **keys, uint64_t now_ms);
+/* True once so many keys were evicted that the caller should call store_fit_eviction. */
+bool evictor_due(struct evictor *evictor, const struct store *store);
+
+#endif

@@ -1,0 +1,160 @@
+/*
+ * The inside of a keyspace and of a store: a table of objects for each slot and database, and the
+ * sum of their memory. Internal to the store; the public interface is store.h.
+ */
+#ifndef TORC_NODE_STORE_KEYS_KEYSPACE_H
+#define TORC_NODE_STORE_KEYS_KEYSPACE_H
+
+#include "base/limits.h"
+#include "node/store/eviction/eviction.h"
+#include "node/store/store.h"
+#include "node/store/table/table.h"
+
+#include <stdalign.h>
+
+#define FILLED_WORDS ((SLOT_COUNT + 63) / 64)
+#define TIMED_HASHES_MAX 0x3fffffff /* of a keyspace: 30 bits */
+
+/* One cache line, so that no two slots share one, and a lookup reads only one. */
+struct keyspace {
+    alignas(CACHE_LINE) struct table table;
+    /* slot lock */
+    int16_t pending; /* bytes of the table's memory that are not yet in the store's total */
+    uint16_t slot;
+    bool journaled : 1;         /* see journal.h */
+    bool has_snapshot : 1;      /* see snapshot.h */
+    unsigned timed_hashes : 30; /* hashes with a field that expires */
+};
+static_assert(sizeof(struct keyspace) == CACHE_LINE, "one line a keyspace");
+
+struct keyspace_journal;
+struct keyspace_snapshot;
+
+/* A numbered database: a keyspace for each slot. */
+struct database {
+    struct store *store;       /* constant */
+    struct eviction *eviction; /* constant; the store's */
+    unsigned number;           /* constant */
+    _Atomic(struct keyspace_journal **)
+        journals; /* by slot, whose lock guards it; NULL until needed */
+    _Atomic(struct keyspace_snapshot **) snapshots; /* the same */
+    _Atomic uint64_t filled[FILLED_WORDS]; /* any thread; a bit for each keyspace with keys */
+    struct keyspace keyspaces[SLOT_COUNT];
+};
+
+struct store {
+    alignas(CACHE_LINE) _Atomic size_t memory; /* any thread; see keyspace_account */
+    _Atomic size_t freeing;       /* any thread; the part of `memory` that belongs to `remains` */
+    _Atomic uint64_t left, freed; /* any thread; objects that were ever put into `remains`, and that
+                                     were freed from there */
+    _Atomic(struct remains *) remains; /* any thread; see remains.h */
+    _Atomic uint32_t expiring; /* any thread; number of keyspaces with an expiry: seldom changes */
+    _Atomic uint32_t timed;    /* any thread; the same for keyspaces with a timed hash */
+    _Atomic uint16_t expiring_in[SLOT_COUNT]; /* any thread; the sum of both, by slot */
+    _Atomic unsigned database_count; /* any thread; those from this number on were never used */
+    _Atomic size_t allocation_max;   /* any thread; see store_set_allocation_max */
+    _Atomic uint64_t trim_step_max;  /* any thread; see store_set_trim_step_max */
+    /* any thread; NULL until the database is used, then constant */
+    _Atomic(struct database *) databases[DATABASES_MAX];
+    struct eviction *eviction; /* constant; `own_eviction`, or that of another store */
+    alignas(CACHE_LINE) struct eviction own_eviction;
+    struct database first; /* database 0 */
+};
+
+static inline struct database *keyspace_database(const struct keyspace *keys)
+{
+    return (struct database *)(uintptr_t)((const char *)(keys - keys->slot) -
+                                          offsetof(struct database, keyspaces));
+}
+
+static inline struct store *keyspace_store(const struct keyspace *keys)
+{
+    return keyspace_database(keys)->store;
+}
+
+/* For a new database: empty keyspaces. */
+void database_init(struct database *database, struct store *store, unsigned number);
+
+static inline struct place keyspace_place(struct keyspace *keys, struct bytes key, uint64_t hash)
+{
+    return table_place(&keys->table, key, hash);
+}
+
+/* Of snapshot.c, for the two functions below. */
+void snapshot_save_key(struct keyspace *keys, struct bytes key, uint64_t hash);
+void snapshot_save_all(struct keyspace *keys);
+
+/* Whatever changes, creates or deletes a key calls this first, even before the journal. Places stay
+ * valid. */
+static inline void keyspace_will_change(struct keyspace *keys, struct bytes key, uint64_t hash)
+{
+    if (TORC_UNLIKELY(keys->has_snapshot)) {
+        snapshot_save_key(keys, key, hash);
+    }
+}
+
+/* The same for all keys at once. */
+static inline void keyspace_will_change_all(struct keyspace *keys)
+{
+    if (TORC_UNLIKELY(keys->has_snapshot)) {
+        snapshot_save_all(keys);
+    }
+}
+
+/* Puts an object in, which is moved on success; the key must be absent. 0 or TORC_ENOMEM. */
+int keyspace_insert(struct keyspace *keys, uint64_t hash, struct object *object,
+                    uint64_t expire_at_ms) TORC_MUST_USE;
+/* Takes the object at a place out. It is the caller's from then on. */
+struct object *keyspace_take_out(struct keyspace *keys, struct place place, uint64_t hash);
+/* Stores an object as the draft says, with that expiry (0 = never), and replaces what the key held.
+ * *out may be NULL. 0, or TORC_ENOMEM: nothing changed, and the structure that the draft points to
+ * is still the caller's. */
+int keyspace_put(struct keyspace *keys, uint64_t hash, const struct object_draft *draft,
+                 uint64_t expire_at_ms, struct object **out) TORC_MUST_USE;
+/* Resizes a text or a packed value. Keeps its beginning and fills new bytes with zeros. If it must
+ * be moved to grow, `slack` more bytes are allocated. 0 or TORC_ENOMEM (nothing changed). */
+int keyspace_resize_at(struct keyspace *keys, struct place place, size_t size,
+                       size_t slack) TORC_MUST_USE;
+/* The same for a smaller size. Cannot fail: if there is no memory, the value stays where it is. */
+void keyspace_shrink_at(struct keyspace *keys, struct place place, size_t size);
+/* Replaces a value by another of the same type. Keeps key, expiry and last access. `value` NULL:
+ * the caller writes it later. 0 or TORC_ENOMEM (nothing changed). */
+int keyspace_replace_at(struct keyspace *keys, struct place place, enum object_encoding encoding,
+                        struct bytes value) TORC_MUST_USE;
+
+/* Adds `delta` to the memory of the keyspace and, once enough has come together, to that of the
+ * store. */
+void keyspace_account(struct keyspace *keys, int64_t delta);
+/* Call after the table's memory has changed from `before`. Tells the store once enough has come
+ * together. */
+void keyspace_settle(struct keyspace *keys, uint64_t before);
+
+/* Call after keys were added or removed. Records whether the keyspace has any. */
+void keyspace_note_filled(struct keyspace *keys);
+
+/* Adds to the number of objects with an expiry. */
+void keyspace_count_expiries(struct keyspace *keys, int64_t delta);
+/* Call when a hash has come, changed or gone. `next_ms`: when its first field expires; 0 = never,
+ * or the hash is gone. The hints of a keyspace cover these times too. */
+void keyspace_note_field_expiry(struct keyspace *keys, uint64_t hash, bool was_timed,
+                                uint64_t next_ms);
+
+/* For moving a whole table: what the keyspace has counted of it. */
+struct expiry_counts {
+    uint32_t keys, timed_hashes;
+};
+/* Returns the counts, and sets them to zero. */
+struct expiry_counts keyspace_take_expiry_counts(struct keyspace *keys);
+void keyspace_add_expiry_counts(struct keyspace *keys, struct expiry_counts counts);
+
+/* Frees table space that deletions near that hash have left unused. */
+static inline void keyspace_give_room(struct keyspace *keys, uint64_t hash)
+{
+    if (TORC_UNLIKELY(table_is_wasteful(&keys->table, hash))) {
+        uint64_t before = keys->table.memory;
+        table_give_room(&keys->table, hash);
+        keyspace_settle(keys, before);
+    }
+}
+
+#endif

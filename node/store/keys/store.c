@@ -1,0 +1,315 @@
+#include "node/store/keys/journal.h"
+#include "node/store/keys/keyspace.h"
+#include "node/store/keys/remains.h"
+
+#include <stdlib.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+/* The most that one keyspace may hold back from the store's total. */
+#define PENDING_MAX 4096
+/* What all may hold back together, as a share of the total: 16384 slots x 2^-22 = 1/256. */
+#define PENDING_SHIFT 22
+
+static_assert(PENDING_MAX <= INT16_MAX, "keyspace.pending holds it");
+
+void database_init(struct database *database, struct store *store, unsigned number)
+{
+    database->store = store;
+    database->eviction = store->eviction;
+    database->number = number;
+    atomic_init(&database->journals, NULL);
+    atomic_init(&database->snapshots, NULL);
+    for (size_t i = 0; i < FILLED_WORDS; i++) {
+        atomic_init(&database->filled[i], 0);
+    }
+    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+        struct keyspace *keys = &database->keyspaces[slot];
+        table_init(&keys->table);
+        keys->pending = 0;
+        keys->slot = (uint16_t)slot;
+        keys->journaled = false;
+        keys->has_snapshot = false;
+        keys->timed_hashes = 0;
+    }
+}
+
+struct store *store_create(void)
+{
+    struct store *store = aligned_alloc(CACHE_LINE, sizeof(*store));
+    if (store == NULL) {
+        return NULL;
+    }
+    atomic_init(&store->memory, 0);
+    atomic_init(&store->expiring, 0);
+    atomic_init(&store->timed, 0);
+    for (size_t i = 0; i < SLOT_COUNT; i++) {
+        atomic_init(&store->expiring_in[i], 0);
+    }
+    eviction_init(&store->own_eviction);
+    store->eviction = &store->own_eviction;
+    atomic_init(&store->freeing, 0);
+    atomic_init(&store->left, 0);
+    atomic_init(&store->freed, 0);
+    atomic_init(&store->allocation_max, SIZE_MAX);
+    atomic_init(&store->trim_step_max, 100);
+    atomic_init(&store->remains, NULL);
+    for (size_t i = 0; i < DATABASES_MAX; i++) {
+        atomic_init(&store->databases[i], NULL);
+    }
+    database_init(&store->first, store, 0);
+    atomic_init(&store->databases[0], &store->first);
+    atomic_init(&store->database_count, 1);
+    return store;
+}
+
+static void destroy_keys(struct database *database)
+{
+    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+        keyspace_clear(&database->keyspaces[slot]);
+    }
+    free(atomic_load(&database->journals));
+    free(atomic_load(&database->snapshots));
+}
+
+void store_set_allocation_max(struct store *store, size_t size)
+{
+    atomic_store_explicit(&store->allocation_max, size, memory_order_relaxed);
+}
+
+void store_set_trim_step_max(struct store *store, uint64_t count)
+{
+    atomic_store_explicit(&store->trim_step_max, count, memory_order_relaxed);
+}
+
+uint64_t keyspace_trim_step_max(const struct keyspace *keys)
+{
+    return atomic_load_explicit(&keyspace_store(keys)->trim_step_max, memory_order_relaxed);
+}
+
+size_t keyspace_allocation_max(const struct keyspace *keys)
+{
+    return atomic_load_explicit(&keyspace_store(keys)->allocation_max, memory_order_relaxed);
+}
+
+void store_destroy(struct store *store)
+{
+    if (store == NULL) {
+        return;
+    }
+    for (size_t slot = 0; slot < SLOT_COUNT; slot++) { /* a transaction may have one */
+        keyspace_journal_end(&store->first.keyspaces[slot]);
+    }
+    destroy_keys(&store->first);
+    for (size_t i = 1; i < DATABASES_MAX; i++) {
+        struct database *database = atomic_load(&store->databases[i]);
+        if (database != NULL) {
+            destroy_keys(database);
+            free(database);
+        }
+    }
+    while (store_free_some(store, SIZE_MAX) > 0) {
+    }
+    eviction_deinit(&store->own_eviction);
+    free(store);
+}
+
+struct store *store_create_beside(struct store *first)
+{
+    struct store *store = store_create();
+    if (store != NULL) {
+        store->eviction = first->eviction;
+        store->first.eviction = first->eviction;
+    }
+    return store;
+}
+
+void keyspace_note_filled(struct keyspace *keys)
+{
+    _Atomic uint64_t *word = &keyspace_database(keys)->filled[keys->slot / 64];
+    uint64_t bit = (uint64_t)1 << (keys->slot % 64);
+    bool filled = keyspace_count(keys) > 0;
+    bool noted = (atomic_load_explicit(word, memory_order_relaxed) & bit) != 0;
+    if (filled && !noted) {
+        atomic_fetch_or_explicit(word, bit, memory_order_relaxed);
+    } else if (!filled && noted) {
+        atomic_fetch_and_explicit(word, ~bit, memory_order_relaxed);
+    }
+}
+
+struct keyspace *store_keyspace(struct store *store, uint16_t slot)
+{
+    assert(slot < SLOT_COUNT);
+    return &store->first.keyspaces[slot];
+}
+
+size_t store_memory(const struct store *store)
+{
+    return atomic_load_explicit(&store->memory, memory_order_relaxed);
+}
+
+static unsigned next_filled(const struct database *database, unsigned from)
+{
+    for (unsigned word = from / 64; word < FILLED_WORDS; word++) {
+        uint64_t bits = atomic_load_explicit(&database->filled[word], memory_order_relaxed);
+        bits &= word == from / 64 ? UINT64_MAX << (from % 64) : UINT64_MAX;
+        if (bits != 0) {
+            return word * 64 + (unsigned)__builtin_ctzll(bits);
+        }
+    }
+    return SLOT_COUNT;
+}
+
+/* The database of that number, or the next one that exists. NULL: there is none. */
+static const struct database *next_database(const struct store *store, unsigned number)
+{
+    const unsigned count = atomic_load_explicit(&store->database_count, memory_order_acquire);
+    const struct database *found = NULL;
+    for (; found == NULL && number < count; number++) {
+        found = atomic_load_explicit(&store->databases[number], memory_order_acquire);
+    }
+    return found;
+}
+
+unsigned store_next_filled(const struct store *store, unsigned from)
+{
+    unsigned first = SLOT_COUNT;
+    for (const struct database *at = &store->first; at != NULL;
+         at = next_database(store, at->number + 1)) {
+        const unsigned slot = next_filled(at, from);
+        first = slot < first ? slot : first;
+    }
+    return first;
+}
+
+size_t store_key_count(const struct store *store)
+{
+    size_t count = 0;
+    for (const struct database *at = &store->first; at != NULL;
+         at = next_database(store, at->number + 1)) {
+        for (unsigned slot = next_filled(at, 0); slot < SLOT_COUNT;
+             slot = next_filled(at, slot + 1)) {
+            count += keyspace_count(&at->keyspaces[slot]);
+        }
+    }
+    return count;
+}
+
+size_t store_expiry_count(const struct store *store)
+{
+    size_t count = 0;
+    for (const struct database *at = &store->first; at != NULL;
+         at = next_database(store, at->number + 1)) {
+        for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+            count += keyspace_expiry_count(&at->keyspaces[slot]);
+        }
+    }
+    return count;
+}
+
+bool store_has_expiries(const struct store *store)
+{
+    return store_has_volatile_keys(store) ||
+           atomic_load_explicit(&store->timed, memory_order_relaxed) != 0;
+}
+
+bool store_slot_has_expiries(const struct store *store, uint16_t slot)
+{
+    return atomic_load_explicit(&store->expiring_in[slot], memory_order_relaxed) != 0;
+}
+
+bool store_has_volatile_keys(const struct store *store)
+{
+    return atomic_load_explicit(&store->expiring, memory_order_relaxed) != 0;
+}
+
+uint64_t key_hash(struct bytes key)
+{
+    return XXH3_64bits(key.data, key.size);
+}
+
+void keyspace_discard(struct keyspace *keys)
+{
+    keyspace_will_change_all(keys);
+    if (keyspace_is_journaled(keys)) {
+        journal_clear(keys);
+    }
+    uint64_t before = keys->table.memory;
+    (void)keyspace_take_expiry_counts(keys);
+    store_leave_table(keyspace_store(keys), &keys->table);
+    keyspace_settle(keys, before);
+    keyspace_note_filled(keys);
+}
+
+void keyspace_settle(struct keyspace *keys, uint64_t before)
+{
+    struct store *store = keyspace_store(keys);
+    uint64_t memory = keys->table.memory;
+    int64_t pending = keys->pending + (int64_t)(memory - before);
+    size_t share = store_memory(store) >> PENDING_SHIFT;
+    int64_t limit = share < PENDING_MAX ? (int64_t)share : PENDING_MAX;
+    if (pending > limit || pending < -limit || memory == 0) {
+        atomic_fetch_add_explicit(&store->memory, (size_t)pending, memory_order_relaxed);
+        pending = 0;
+    }
+    keys->pending = (int16_t)pending;
+}
+
+void keyspace_account(struct keyspace *keys, int64_t delta)
+{
+    uint64_t before = keys->table.memory;
+    assert(delta >= 0 || (uint64_t)-delta <= before);
+    keys->table.memory = before + (uint64_t)delta;
+    keyspace_settle(keys, before);
+}
+
+/* Updates the number of keyspaces in which some count is not zero. */
+static void count_keyspace(const struct keyspace *keys, _Atomic uint32_t *keyspaces, size_t before,
+                           size_t after)
+{
+    if ((before == 0) != (after == 0)) {
+        atomic_fetch_add_explicit(keyspaces, after == 0 ? (uint32_t)-1 : 1u, memory_order_relaxed);
+        atomic_fetch_add_explicit(&keyspace_database(keys)->store->expiring_in[keys->slot],
+                                  after == 0 ? UINT16_MAX : 1, memory_order_relaxed);
+    }
+}
+
+void keyspace_count_expiries(struct keyspace *keys, int64_t delta)
+{
+    const size_t before = table_expiry_count(&keys->table);
+    table_count_expiries(&keys->table, delta);
+    count_keyspace(keys, &keyspace_store(keys)->expiring, before, before + (size_t)delta);
+}
+
+static void count_timed_hashes(struct keyspace *keys, int64_t delta)
+{
+    const int64_t after = (int64_t)keys->timed_hashes + delta;
+    assert(after >= 0);
+    assert(after <= TIMED_HASHES_MAX);
+    count_keyspace(keys, &keyspace_store(keys)->timed, keys->timed_hashes, (size_t)after);
+    keys->timed_hashes = (uint32_t)after & TIMED_HASHES_MAX;
+}
+
+void keyspace_note_field_expiry(struct keyspace *keys, uint64_t hash, bool was_timed,
+                                uint64_t next_ms)
+{
+    count_timed_hashes(keys, (next_ms != 0) - (was_timed ? 1 : 0));
+    if (next_ms != 0) {
+        table_expect_expiry(&keys->table, hash, next_ms);
+    }
+}
+
+struct expiry_counts keyspace_take_expiry_counts(struct keyspace *keys)
+{
+    const struct expiry_counts counts = {(uint32_t)keyspace_expiry_count(keys), keys->timed_hashes};
+    keyspace_count_expiries(keys, -(int64_t)counts.keys);
+    count_timed_hashes(keys, -(int64_t)counts.timed_hashes);
+    return counts;
+}
+
+void keyspace_add_expiry_counts(struct keyspace *keys, struct expiry_counts counts)
+{
+    keyspace_count_expiries(keys, counts.keys);
+    count_timed_hashes(keys, counts.timed_hashes);
+}

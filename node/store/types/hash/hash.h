@@ -1,0 +1,84 @@
+/*
+ * Hashes: fields with values, under one key of a keyspace. A hash of up to 512 fields, where no
+ * field or value is longer than 64 bytes, is stored inside its object as one packed run. A larger
+ * hash keeps its fields outside the object (see members.h), and does so from then on. A hash is
+ * never empty: removing the last field deletes the key. Like everything in the store this is pure;
+ * the caller holds the slot's lock.
+ *
+ *      small    object { header | key | count u16 | field, value, field, value ... }    listpack
+ *      large    object { header | key | pointer } ──► members                          hashtable
+ *
+ * A field may have an expiry of its own; a hash with such a field is a *timed* hash. Expired fields
+ * are found, counted and visited like all others until keyspace_hash_expire removes them.
+ *
+ * A function that runs out of memory leaves the hash as it was. Arguments must not be part of the
+ * hash that is changed.
+ */
+#ifndef TORC_NODE_STORE_TYPES_HASH_HASH_H
+#define TORC_NODE_STORE_TYPES_HASH_HASH_H
+
+#include "node/store/store.h"
+
+#define FIELD_EXPIRY_MS_MAX ((UINT64_C(1) << 46) - 1) /* the year 4199, as in Redis */
+#define FIELD_EXPIRY_KEEP UINT64_MAX                  /* when a field is put: its expiry stays */
+#define FIELDS_EXPIRED_MAX 512                        /* by one call of keyspace_hash_expire */
+
+struct hash_field {
+    struct bytes name, value;
+    uint64_t expire_at_ms; /* 0 = never */
+};
+typedef void hash_field_visitor(void *context, const struct hash_field *field);
+
+/* For an object that is a hash. What is read from it is borrowed until the hash changes. */
+size_t hash_count(const struct object *object);
+/* False if there is no such field. */
+bool hash_get(const struct object *object, struct bytes field, struct bytes *value);
+/* As keyspace_scan, but visits fields and their values. A small hash is visited in one call. */
+uint64_t hash_scan(const struct object *object, uint64_t cursor, size_t budget,
+                   member_visitor *visit, void *context);
+/* Visits one random field; all are equally likely. */
+void hash_random(const struct object *object, struct prng *prng, member_visitor *visit,
+                 void *context);
+
+/* As hash_get and hash_scan, with the expiry. */
+bool hash_find(const struct object *object, struct bytes name, struct hash_field *out);
+uint64_t hash_scan_fields(const struct object *object, uint64_t cursor, size_t budget,
+                          hash_field_visitor *visit, void *context);
+/* When the first field expires, in constant time. For a large hash it may be too early, never too
+ * late. Exactly 0 if the object is not a timed hash. */
+uint64_t object_next_field_expiry_ms(const struct object *object);
+static inline bool object_is_timed_hash(const struct object *object)
+{
+    return object_next_field_expiry_ms(object) != 0;
+}
+/* False if no field has expired. */
+static inline bool object_has_fields_due(const struct object *object, uint64_t now_ms)
+{
+    return object_expired_at(object_next_field_expiry_ms(object), now_ms);
+}
+/* Counts expired fields. Of a large hash it reads only the segments that are due. */
+size_t hash_expired_count(const struct object *object, uint64_t now_ms);
+
+/* Sets a field, and creates the hash if need be. *added: the field is new. *out may be NULL. 0,
+ * TORC_ETYPE, TORC_ETOOBIG (over CONTAINER_SIZE_MAX), TORC_ENOMEM. */
+int keyspace_hash_put(struct keyspace *keys, struct bytes key, uint64_t hash,
+                      const struct hash_field *field, bool *added,
+                      struct object **out) TORC_MUST_USE;
+/* The same for a field that never expires. */
+int keyspace_hash_set(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes field,
+                      struct bytes value, bool *added, struct object **out) TORC_MUST_USE;
+/* Removes a field. The key must hold a hash. False if there is no such field. */
+bool keyspace_hash_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
+                          struct bytes field);
+/* Sets the expiry of a field that exists. 0, or TORC_ENOMEM, but not if it removes the expiry. */
+int keyspace_hash_set_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
+                             struct bytes name, uint64_t expire_at_ms) TORC_MUST_USE;
+
+/* Gets the names of expired fields, borrowed until return. It must not use the hash. */
+typedef void expired_fields_visitor(void *context, const struct bytes *names, size_t count);
+/* Removes expired fields of the key's hash: all of a small hash, some of a large one. If there are
+ * any, it calls `visit` once. Returns their number. Needs no memory. */
+size_t keyspace_hash_expire(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t now_ms,
+                            expired_fields_visitor *visit, void *context);
+
+#endif

@@ -1,0 +1,12 @@
+/*
+ * What hash.c needs of hash_type.c. Internal to the store.
+ */
+#ifndef TORC_NODE_STORE_TYPES_HASH_HASH_FORM_H
+#define TORC_NODE_STORE_TYPES_HASH_HASH_FORM_H
+
+#include "node/store/store.h"
+
+/* Before a field changes: see journal.h. */
+void journal_hash_field(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes field);
+
+#endif

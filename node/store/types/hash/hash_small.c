@@ -1,0 +1,200 @@
+#include "node/store/types/hash/hash_small.h"
+
+#include "node/store/types/hash/field_times.h"
+
+bool small_hash_find(const struct packed *run, struct bytes name, struct small_field *out)
+{
+    const uint32_t count = run->count / 2;
+    const char *at = run->data;
+    for (uint32_t index = 0; index < count; index++) {
+        struct bytes here, value;
+        const char *next = packed_read(packed_read(at, &here), &value);
+        if (here.size == name.size && object_bytes_same(here.data, name.data, name.size)) {
+            *out = (struct small_field){(uint32_t)(at - run->data), (uint32_t)(next - run->data),
+                                        index, value};
+            return true;
+        }
+        at = next;
+    }
+    const uint32_t end = (uint32_t)(at - run->data);
+    *out = (struct small_field){.at = end, .end = end, .index = count};
+    return false;
+}
+
+static char *write_field(char *at, const struct hash_field *field)
+{
+    return packed_write(packed_write(at, field->name), field->value);
+}
+
+int small_hash_create(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t expire_at_ms,
+                      const struct hash_field *fields, uint32_t count)
+{
+    struct field_times times;
+    size_t size = 0;
+    times.count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        size += member_size(fields[i].name, fields[i].value);
+        times.expire_at_ms[i] = fields[i].expire_at_ms;
+    }
+    struct packed run = {.capacity = (uint32_t)(size + field_times_size(&times))};
+    int result =
+        small_put(keys, OBJECT_HASH, key, hash, expire_at_ms, 2 * count, run.capacity, &run.data);
+    if (result != 0) {
+        return result;
+    }
+    char *at = run.data;
+    for (uint32_t i = 0; i < count; i++) {
+        at = write_field(at, &fields[i]);
+    }
+    if (run.capacity > size) {
+        field_times_write(&times, &run, (uint32_t)size);
+        small_settle(&run);
+        keyspace_note_field_expiry(keys, hash, false, field_times_soonest(&run));
+    }
+    return 0;
+}
+
+/* Stores the run's count, and frees the room that it does not use. */
+static void finish(struct keyspace *keys, struct place place, struct packed *run)
+{
+    if (run->count > 0 && run->end < run->capacity) {
+        small_shrink(keys, place, run);
+    } else {
+        small_settle(run);
+    }
+}
+
+/* Replaces a range of the run by a field, or by nothing (NULL), and the times by `times`. They are
+ * NULL if no field expires, before or after. */
+static int splice(struct keyspace *keys, struct place place, const struct small_field *where,
+                  const struct hash_field *field, const struct field_times *times)
+{
+    struct packed run = small_run(place_object(place));
+    const uint32_t behind = field_times_offset(&run) - where->end;
+    const uint32_t end =
+        where->at + (field == NULL ? 0 : (uint32_t)member_size(field->name, field->value));
+    const size_t size = end + behind + (times == NULL ? 0 : field_times_size(times));
+    if (size > run.capacity) {
+        int result = small_grow(keys, place, size - run.capacity, &run);
+        if (result != 0) {
+            return result;
+        }
+    }
+    if (behind > 0 && end != where->end) {
+        memmove(run.data + end, run.data + where->end, behind);
+    }
+    if (field != NULL) {
+        write_field(run.data + where->at, field);
+    }
+    if (times != NULL) {
+        field_times_write(times, &run, end + behind);
+    } else {
+        run.end = end + behind;
+        run.count = run.count + (field != NULL ? 2 : 0) - (where->at != where->end ? 2 : 0);
+    }
+    finish(keys, place, &run);
+    return 0;
+}
+
+int small_hash_put(struct keyspace *keys, struct place place, const struct small_field *where,
+                   const struct hash_field *field)
+{
+    const struct packed run = small_run(place_object(place));
+    const bool keeps = field->expire_at_ms == FIELD_EXPIRY_KEEP;
+    const bool sets_no_time = keeps || field->expire_at_ms == 0;
+    const bool added = where->at == where->end;
+    if (!added && field->value.size == where->value.size &&
+        (field_times_exist(&run) ? keeps : sets_no_time)) {
+        packed_write(run.data + where->end - packed_entry_size(field->value.size), field->value);
+        return 0;
+    }
+    if (!field_times_exist(&run) && sets_no_time) {
+        return splice(keys, place, where, field, NULL);
+    }
+    struct field_times times;
+    field_times_read(&run, &times);
+    if (added) {
+        times.expire_at_ms[times.count++] = 0;
+    }
+    if (!keeps) {
+        times.expire_at_ms[where->index] = field->expire_at_ms;
+    }
+    return splice(keys, place, where, field, &times);
+}
+
+int small_hash_set_expiry(struct keyspace *keys, struct place place, struct bytes name,
+                          uint64_t expire_at_ms)
+{
+    static const struct small_field no_field;
+    const struct packed run = small_run(place_object(place));
+    struct small_field where;
+    struct field_times times;
+    const bool found = small_hash_find(&run, name, &where);
+    assert(found);
+    field_times_read(&run, &times);
+    times.expire_at_ms[where.index] = expire_at_ms;
+    return splice(keys, place, &no_field, NULL, &times);
+}
+
+bool small_hash_remove(struct keyspace *keys, struct place place, struct bytes name)
+{
+    const struct packed run = small_run(place_object(place));
+    const bool timed = field_times_exist(&run);
+    struct small_field where;
+    struct field_times times;
+    if (!small_hash_find(&run, name, &where)) {
+        return false;
+    }
+    if (timed) {
+        field_times_read(&run, &times);
+        uint64_t *removed = &times.expire_at_ms[where.index];
+        times.count--;
+        memmove(removed, removed + 1, (times.count - where.index) * sizeof(*removed));
+    }
+    const int result = splice(keys, place, &where, NULL, timed ? &times : NULL);
+    assert(result == 0); /* the run does not grow */
+    return true;
+}
+
+static size_t visit_expired(const struct packed *run, const struct field_times *times,
+                            uint64_t now_ms, expired_fields_visitor *visit, void *context)
+{
+    struct bytes names[SMALL_HASH_FIELDS_MAX];
+    size_t count = 0;
+    const char *at = run->data;
+    for (uint32_t i = 0; i < times->count; i++) {
+        struct bytes value;
+        at = packed_read(packed_read(at, &names[count]), &value);
+        count += object_expired_at(times->expire_at_ms[i], now_ms);
+    }
+    if (count > 0) {
+        assert(count <= FIELDS_EXPIRED_MAX);
+        visit(context, names, count);
+    }
+    return count;
+}
+
+size_t small_hash_expire(struct keyspace *keys, struct place place, uint64_t now_ms,
+                         expired_fields_visitor *visit, void *context)
+{
+    struct packed run = small_run(place_object(place));
+    struct field_times times;
+    field_times_read(&run, &times);
+    const size_t expired = visit_expired(&run, &times, now_ms, visit, context);
+    const char *from = run.data;
+    uint32_t end = 0, kept = 0;
+    for (uint32_t i = 0; i < times.count; i++) {
+        struct bytes name, value;
+        const uint32_t size = (uint32_t)(packed_read(packed_read(from, &name), &value) - from);
+        if (!object_expired_at(times.expire_at_ms[i], now_ms)) {
+            memmove(run.data + end, from, size);
+            end += size;
+            times.expire_at_ms[kept++] = times.expire_at_ms[i];
+        }
+        from += size;
+    }
+    times.count = kept;
+    field_times_write(&times, &run, end);
+    finish(keys, place, &run);
+    return expired;
+}

@@ -1,0 +1,233 @@
+/* The table of functions for hashes: see value_type.h. */
+#include "base/error.h"
+#include "node/store/keys/digest.h"
+#include "node/store/keys/dump_value.h"
+#include "node/store/keys/journal_note.h"
+#include "node/store/keys/piece.h"
+#include "node/store/types/hash/hash.h"
+#include "node/store/types/hash/hash_form.h"
+#include "node/store/types/hash/hash_small.h"
+#include "node/store/types/members.h"
+#include "node/store/value_type.h"
+
+/* ---- dumps ---- */
+
+static void dump_pair(void *context, struct bytes field, struct bytes value)
+{
+    struct buf *out = context;
+    dump_write_value(out, field);
+    dump_write_value(out, value);
+}
+
+static void dump_timed_field(void *context, const struct hash_field *field)
+{
+    dump_pair(context, field->name, field->value);
+    write_u64(context, field->expire_at_ms);
+}
+
+static void hash_dump(const struct object *object, struct buf *out)
+{
+    write_u32(out, (uint32_t)hash_count(object));
+    hash_scan(object, 0, SIZE_MAX, dump_pair, out);
+}
+
+static void timed_hash_dump(const struct object *object, struct buf *out)
+{
+    write_u32(out, (uint32_t)hash_count(object));
+    hash_scan_fields(object, 0, SIZE_MAX, dump_timed_field, out);
+}
+
+struct fit {
+    bool small;
+};
+
+static void note_fit(void *context, struct bytes field, struct bytes value)
+{
+    struct fit *fit = context;
+    fit->small = fit->small && small_hash_fits(field, value);
+}
+
+static bool fits_small(struct members *members)
+{
+    struct fit fit = {members_count(members) <= SMALL_HASH_FIELDS_MAX};
+    if (fit.small) {
+        members_visit(members, 0, SIZE_MAX, note_fit, &fit);
+    }
+    return fit.small;
+}
+
+/* The payload is valid, and its fields fit the small form. */
+static int restore_small(struct keyspace *keys, struct bytes key, uint64_t hash,
+                         struct reader payload, bool timed, uint64_t expire_at_ms)
+{
+    struct hash_field fields[SMALL_HASH_FIELDS_MAX];
+    const uint32_t count = read_u32(&payload);
+    assert(count > 0);
+    for (uint32_t i = 0; i < count; i++) {
+        fields[i].name = dump_read_value(&payload);
+        fields[i].value = dump_read_value(&payload);
+        fields[i].expire_at_ms = timed ? dump_read_expiry(&payload) : 0;
+    }
+    return small_hash_create(keys, key, hash, expire_at_ms, fields, count);
+}
+
+/* A small hash keeps the order of its fields. */
+static int restore_fields(struct keyspace *keys, struct bytes key, uint64_t hash,
+                          struct reader *payload, bool timed, uint64_t expire_at_ms)
+{
+    struct members *members;
+    struct reader again = *payload;
+    int result =
+        members_read(payload, timed ? MEMBER_WITH_VALUE_AND_EXPIRY : MEMBER_WITH_VALUE, &members);
+    if (result != 0) {
+        return result;
+    }
+    bool small = fits_small(members);
+    result = small ? restore_small(keys, key, hash, again, timed, expire_at_ms)
+                   : large_put(keys, OBJECT_HASH, key, hash, expire_at_ms, members);
+    if (small || result != 0) {
+        members_destroy(members);
+    }
+    return result;
+}
+
+static int hash_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
+                        struct reader *payload, uint64_t expire_at_ms)
+{
+    return restore_fields(keys, key, hash, payload, false, expire_at_ms);
+}
+
+static int timed_hash_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
+                              struct reader *payload, uint64_t expire_at_ms)
+{
+    return restore_fields(keys, key, hash, payload, true, expire_at_ms);
+}
+
+/* ---- pieces ---- */
+
+static void write_pair(void *context, struct bytes member, struct bytes value)
+{
+    struct buf *out = context;
+    write_bytes32(out, member);
+    write_bytes32(out, value);
+}
+
+static void write_timed_field(void *context, const struct hash_field *field)
+{
+    write_pair(context, field->name, field->value);
+    write_u64(context, field->expire_at_ms);
+}
+
+static uint64_t hash_piece(const struct object *object, uint64_t cursor, size_t budget,
+                           struct buf *out)
+{
+    return hash_scan(object, cursor, object_elements_within(object, budget), write_pair, out);
+}
+
+static uint64_t timed_hash_piece(const struct object *object, uint64_t cursor, size_t budget,
+                                 struct buf *out)
+{
+    return hash_scan_fields(object, cursor, object_elements_within(object, budget),
+                            write_timed_field, out);
+}
+
+static int add_fields(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece,
+                      bool timed)
+{
+    int result = TORC_OK;
+    while (reader_left(piece) > 0 && !piece->failed && result == TORC_OK) {
+        bool added;
+        struct hash_field field = {.name = read_bytes32(piece, OBJECT_SIZE_MAX)};
+        field.value = read_bytes32(piece, OBJECT_SIZE_MAX);
+        field.expire_at_ms = timed ? dump_read_expiry(piece) : 0;
+        result = piece->failed ? TORC_OK : keyspace_hash_put(keys, key, hash, &field, &added, NULL);
+    }
+    return result;
+}
+
+static int add_to_hash(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece)
+{
+    return add_fields(keys, key, hash, piece, false);
+}
+
+static int add_to_timed_hash(struct keyspace *keys, struct bytes key, uint64_t hash,
+                             struct reader *piece)
+{
+    return add_fields(keys, key, hash, piece, true);
+}
+
+/* ---- digests ---- */
+
+static void digest_pair(void *context, struct bytes field, struct bytes value)
+{
+    digest_add_member(context, field, value, 0);
+}
+
+static void digest_timed_field(void *context, const struct hash_field *field)
+{
+    digest_add_member(context, field->name, field->value, field->expire_at_ms);
+}
+
+static uint64_t digest_some(const struct object *object, uint64_t cursor, size_t budget,
+                            struct digest_part *part)
+{
+    return object_is_timed_hash(object)
+               ? hash_scan_fields(object, cursor, budget, digest_timed_field, part)
+               : hash_scan(object, cursor, budget, digest_pair, part);
+}
+
+static void hash_digest(const struct object *object, struct digest_part *part)
+{
+    digest_add_members(object, part, digest_some);
+}
+
+/* ---- undoing ---- */
+
+enum undo_step {
+    UNDO_SET, /* the field `data` to `value`, with the expiry `number` */
+    UNDO_REMOVE,
+};
+
+void journal_hash_field(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes field)
+{
+    const struct object *object = journal_edit(keys, key, hash);
+    if (object != NULL && object_type(object) == OBJECT_HASH) {
+        struct hash_field old = {0};
+        enum undo_step step = hash_find(object, field, &old) ? UNDO_SET : UNDO_REMOVE;
+        journal_add_note(keys, OBJECT_HASH, step, key, hash, field, old.value)->number =
+            old.expire_at_ms;
+    }
+}
+
+static void hash_undo(struct keyspace *keys, struct note *note)
+{
+    if (note->step == UNDO_REMOVE) {
+        (void)keyspace_hash_remove(keys, note_key(note), note->hash, note_data(note));
+        return;
+    }
+    const struct hash_field field = {note_data(note), note_value(note), note->number};
+    bool added;
+    journal_check(keyspace_hash_put(keys, note_key(note), note->hash, &field, &added, NULL));
+}
+
+/* ---- the table ---- */
+
+static const char *encoding_name(const struct object *object)
+{
+    return object_is_outside(object)      ? "hashtable"
+           : object_is_timed_hash(object) ? "listpackex"
+                                          : "listpack";
+}
+
+const struct value_type hash_value_type = {
+    .name = "hash",
+    .encoding_name = encoding_name,
+    .count = hash_count,
+    .scan = hash_scan,
+    .container = &members_container,
+    .format = {hash_dump, hash_restore, hash_piece, add_to_hash},
+    .is_extended = object_is_timed_hash,
+    .extended_format = {timed_hash_dump, timed_hash_restore, timed_hash_piece, add_to_timed_hash},
+    .digest = hash_digest,
+    .undo = hash_undo,
+};

@@ -1,0 +1,106 @@
+/*
+ * A packed run: values one after the other in a block of bytes, each with its size on both sides,
+ * so that a run can be walked in both directions. Small containers are stored like this, and large
+ * lists consist of such runs. The caller owns the block, and decides how large it may get. This
+ * format never leaves memory; docs/internals/protocol.md has the one that does. Internal to the
+ * store.
+ *
+ *      value of up to 253 bytes     [size]      bytes      [size]
+ *      longer                       [254][u32]  bytes [u32][254]
+ *
+ *      block    | free | value value value ... | free |
+ *               0      start                   end    capacity
+ */
+#ifndef TORC_NODE_STORE_TYPES_PACKED_H
+#define TORC_NODE_STORE_TYPES_PACKED_H
+
+#include "base/bytes.h"
+
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#define PACKED_SHORT_MAX 253u /* the largest size that takes one byte */
+#define PACKED_LONG 254u      /* marks a size that takes four more bytes */
+
+struct packed {
+    char *data;        /* the block */
+    uint32_t capacity; /* of the block */
+    uint32_t start;    /* offset of the first value */
+    uint32_t end;      /* offset after the last value */
+    uint32_t count;    /* values */
+};
+
+/* Bytes that the size of a value takes, on either side of it. */
+static inline size_t packed_mark_size(size_t size)
+{
+    return size <= PACKED_SHORT_MAX ? 1 : 1 + sizeof(uint32_t);
+}
+
+/* Bytes that a value of that size takes in a run. */
+static inline size_t packed_entry_size(size_t size)
+{
+    return size + 2 * packed_mark_size(size);
+}
+
+static inline uint32_t packed_used(const struct packed *run)
+{
+    return run->end - run->start;
+}
+
+static inline uint32_t packed_room(const struct packed *run)
+{
+    return run->capacity - packed_used(run);
+}
+
+/* Reads the value at `at`. Returns where the next one begins. */
+static inline const char *packed_read(const char *at, struct bytes *value)
+{
+    uint32_t size = (unsigned char)*at;
+    if (size == PACKED_LONG) {
+        memcpy(&size, at + 1, sizeof(size));
+        *value = (struct bytes){at + 1 + sizeof(size), size};
+        return value->data + size + sizeof(size) + 1;
+    }
+    *value = (struct bytes){at + 1, size};
+    return value->data + size + 1;
+}
+
+/* Reads the value that ends at `end`. Returns where it begins. */
+static inline const char *packed_read_back(const char *end, struct bytes *value)
+{
+    uint32_t size = (unsigned char)end[-1];
+    size_t mark = 1;
+    if (size == PACKED_LONG) {
+        mark += sizeof(size);
+        memcpy(&size, end - mark, sizeof(size));
+    }
+    *value = (struct bytes){end - mark - size, size};
+    return value->data - mark;
+}
+
+/* Writes a value, which takes packed_entry_size bytes. Returns where the next one goes. */
+char *packed_write(char *at, struct bytes value);
+/* Writes only the sizes around a value. Returns where the caller writes the value itself. */
+char *packed_mark(char *at, size_t size);
+/* Reads a value at `at` of a run that may be damaged. Returns the bytes that it takes; 0: there is
+ * none. */
+size_t packed_check(struct bytes run, size_t at, struct bytes *value);
+
+/* Offset of the value with that index; the run's end if `index` is the count. Searches from the
+ * nearer side. */
+uint32_t packed_seek(const struct packed *run, uint32_t index);
+
+/* Opens a gap of `size` bytes before the value at that offset, or at the end. The run must have
+ * that much room. The caller then writes whole values into the gap, and adds to `count`. */
+char *packed_open(struct packed *run, uint32_t offset, uint32_t size);
+void packed_insert(struct packed *run, uint32_t offset, struct bytes value);
+/* Removes `count` values, which must be all that lie between the two offsets. */
+void packed_remove(struct packed *run, uint32_t from, uint32_t to, uint32_t count);
+
+uint32_t packed_count_equal(const struct packed *run, struct bytes value);
+/* Removes at most `limit` values equal to `value`, after the first `skip` of them. Returns how
+ * many. `value` must not lie in the run. */
+uint32_t packed_remove_equal(struct packed *run, struct bytes value, uint32_t skip, size_t limit);
+
+#endif

@@ -1,0 +1,160 @@
+/*
+ * The consumer groups of a stream: who reads it together, how far they are, and which entries were
+ * delivered and not yet acknowledged (pending). It knows ids and no entries. Pure, as all of the
+ * store; the caller holds the slot's lock, and accounts for groups_memory, which may change even
+ * when a function fails.
+ *
+ *      groups ── group "mail" ── pending    id ─► consumer, time, deliveries     all of the group
+ *                     │
+ *                     └── consumer "a" ── pending    id, id, id ...              its own alone
+ *
+ * A change, and a look at one entry, take logarithmic time. A walk takes time for what it visits.
+ */
+#ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_GROUPS_H
+#define TORC_NODE_STORE_TYPES_STREAM_STREAM_GROUPS_H
+
+#include "base/attributes.h"
+#include "base/bytes.h"
+#include "base/codec.h"
+#include "node/store/freeing.h"
+#include "node/store/types/stream/stream_id.h"
+#include "node/store/types/stream/stream_pending.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define GROUP_READ_UNKNOWN (-1)
+
+struct groups;
+
+struct stream_consumer {
+    uint64_t asked_ms;           /* when it last asked for entries; known to this node alone */
+    uint64_t seen_ms;            /* the same, as all copies know it */
+    uint64_t active_ms;          /* when it last got one; 0 = never */
+    struct pending_tree pending; /* pending.count: entries that it has */
+    uint32_t number;             /* internal */
+    uint32_t name_size;
+    char name[];
+};
+
+struct stream_group {
+    struct stream_id last_id;    /* the last one delivered */
+    int64_t entries_read;        /* up to last_id, since the stream's first; GROUP_READ_UNKNOWN */
+    struct pending_tree pending; /* pending.count: entries of all consumers */
+    uint32_t consumer_count;
+    /* internal */
+    uint32_t number_count;
+    uint32_t number_room; /* of both arrays */
+    uint32_t number_free; /* none below this is */
+    struct stream_consumer **by_name;
+    struct stream_consumer **by_number; /* NULL = free */
+    struct groups *owner;
+    uint32_t name_size;
+    char name[];
+};
+
+struct group_pending {
+    struct stream_id id;
+    struct stream_consumer *consumer;
+    uint64_t delivered_ms;
+    uint64_t deliveries; /* at most UINT32_MAX are counted */
+};
+
+/* ---- all groups: what the type `stream` calls ---- */
+
+/* `groups` may be NULL in all of these: there are none. */
+size_t groups_count(const struct groups *groups);
+size_t groups_memory(const struct groups *groups); /* bytes allocated; in constant time */
+void groups_destroy(struct groups *groups);
+bool groups_free_some(struct groups *groups, struct freeing *freeing); /* see freeing.h */
+/* *out is NULL if there are none. 0 or TORC_ENOMEM. */
+int groups_clone(const struct groups *groups, struct groups **out) TORC_MUST_USE;
+
+/* Appends all groups, as a part of a dump. Source of the format: docs/internals/protocol.md. */
+void groups_dump(const struct groups *groups, struct buf *out);
+/* The same without pending entries; and those with ids from `first` to `last`, for what is sent in
+ * pieces. */
+void groups_dump_heads(const struct groups *groups, struct buf *out);
+void groups_dump_pending(const struct groups *groups, struct stream_id first, struct stream_id last,
+                         struct buf *out);
+/* Adds what groups_dump_pending wrote to groups that have the same consumers. 0, TORC_ECORRUPT,
+ * TORC_ENOMEM; some entries may have been added. */
+int groups_restore_pending(struct reader *dump, struct groups *groups) TORC_MUST_USE;
+/* Reads what groups_dump wrote; more may follow. *out is NULL if there are none. 0, TORC_ECORRUPT,
+ * TORC_ENOMEM. */
+int groups_restore(struct reader *dump, struct groups **out) TORC_MUST_USE;
+/* Equal in copies that hold the same. When consumers were last seen does not count. */
+uint64_t groups_digest(const struct groups *groups);
+
+/* ---- groups ---- */
+
+/* In the order of their names, which is that of their bytes. */
+struct stream_group *groups_at(const struct groups *groups, size_t index);
+struct stream_group *groups_find(const struct groups *groups, struct bytes name); /* or NULL */
+/* Adds a group; *groups is created if it is NULL. `entries_read` may be GROUP_READ_UNKNOWN. *out
+ * may be NULL. 0, TORC_EEXIST, TORC_ENOMEM. */
+int groups_add(struct groups **groups, struct bytes name, struct stream_id last_id,
+               int64_t entries_read, struct stream_group **out) TORC_MUST_USE;
+/* Removes a group with all that it holds. *groups is NULL after the last one. */
+void groups_remove(struct groups **groups, struct stream_group *group);
+
+/* To be called before last_id or entries_read of a group are set: that may have to be undone. */
+void group_touch(struct stream_group *group);
+
+static inline struct bytes group_name(const struct stream_group *group)
+{
+    return (struct bytes){group->name, group->name_size};
+}
+
+/* ---- consumers ---- */
+
+static inline struct bytes consumer_name(const struct stream_consumer *consumer)
+{
+    return (struct bytes){consumer->name, consumer->name_size};
+}
+
+/* In the order of their names. */
+struct stream_consumer *group_consumer_at(const struct stream_group *group, size_t index);
+struct stream_consumer *group_find_consumer(const struct stream_group *group, struct bytes name);
+/* Finds a consumer, or adds one that was never active. *added may be NULL. 0 or TORC_ENOMEM. Only
+ * of a consumer that comes from here may the times be set. */
+int group_put_consumer(struct stream_group *group, struct bytes name, uint64_t seen_ms,
+                       struct stream_consumer **out, bool *added) TORC_MUST_USE;
+/* Removes a consumer; its entries are no longer pending. */
+void group_remove_consumer(struct stream_group *group, struct stream_consumer *consumer);
+
+/* ---- pending entries ---- */
+
+bool group_find_pending(const struct stream_group *group, struct stream_id id,
+                        struct group_pending *out);
+/* Makes an entry pending, or changes what is known of one. 0 or TORC_ENOMEM (as before). */
+int group_put_pending(struct stream_group *group,
+                      const struct group_pending *pending) TORC_MUST_USE;
+/* Acknowledges an entry. False if it is not pending. */
+bool group_remove_pending(struct stream_group *group, struct stream_id id);
+
+/* The first and the last pending entry; there must be one. */
+struct stream_id group_first_pending(const struct stream_group *group);
+struct stream_id group_last_pending(const struct stream_group *group);
+
+/* A walk over pending entries in the order of their ids. It ends when one is added or removed. */
+struct group_cursor {
+    const struct stream_group *group;
+    const struct stream_consumer *consumer; /* NULL = all */
+    struct pending_place place;
+    struct pending_place details; /* of the last entry, if it is a walk over a consumer's */
+};
+
+/* Begins at the first id that is not less than `from`. `consumer` NULL: those of all. */
+struct group_cursor group_pending_from(const struct stream_group *group,
+                                       const struct stream_consumer *consumer,
+                                       struct stream_id from);
+bool group_next_pending(struct group_cursor *cursor, struct group_pending *out);
+/* The same for those alone that were delivered at that time or before; others take no time. */
+struct group_cursor group_idle_from(const struct stream_group *group,
+                                    const struct stream_consumer *consumer, struct stream_id from,
+                                    uint64_t latest_ms);
+bool group_next_idle(struct group_cursor *cursor, uint64_t latest_ms, struct group_pending *out);
+
+#endif

@@ -1,0 +1,19 @@
+/*
+ * How many entries of a stream a group has read, and how many are left, as far as that can be told:
+ * entries that were deleted in between are not counted anywhere. With the same results as Redis
+ * 7.2, which clients show as the group's lag. Pure.
+ */
+#ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_LAG_H
+#define TORC_NODE_STORE_TYPES_STREAM_STREAM_LAG_H
+
+#include "node/store/types/stream/stream.h"
+#include "node/store/types/stream/stream_groups.h"
+
+/* Which one since the first ever the entry with that id is, or would be; or GROUP_READ_UNKNOWN. */
+int64_t stream_entry_number(const struct stream *stream, struct stream_id id);
+/* The group has read the entry with that id, which is above its last_id. The entry still exists. */
+void group_advance(struct stream_group *group, const struct stream *stream, struct stream_id id);
+/* Entries that the group has yet to read. False: nobody knows. */
+bool group_lag(const struct stream_group *group, const struct stream *stream, uint64_t *lag);
+
+#endif

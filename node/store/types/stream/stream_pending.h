@@ -1,0 +1,89 @@
+/*
+ * Ids of pending entries, in order: a B+tree. The tree of a group also holds what is known of each
+ * entry; that of a consumer holds ids alone. Internal to stream_groups.c. The caller holds the
+ * slot's lock.
+ *
+ *      node      firsts   |      | 17-0 | 80-3 |       no id below a child is less than its first
+ *                oldest   |  t1  |  t2  |  t3  |       nothing below it was delivered earlier
+ *                children |  │   |  │   |  │   |
+ *                            ▼      ▼      ▼
+ *      leaf      ids      [1-0 2-0 .. ] ⇄ [ .. ] ⇄ [ .. ]    none empty
+ *                details  [ .        ]                       of a group's tree alone
+ *
+ * The only leaf of a small tree grows with it, because most groups have few entries pending. A
+ * search for what was delivered long ago passes over all that was not. What it finds to be newer
+ * than noted it notes.
+ */
+#ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_PENDING_H
+#define TORC_NODE_STORE_TYPES_STREAM_STREAM_PENDING_H
+
+#include "base/attributes.h"
+#include "node/store/freeing.h"
+#include "node/store/types/stream/stream_id.h"
+
+#include <stdbool.h>
+
+#define PENDING_LEAF_MAX 62u /* with this a leaf is just below a size that allocators have */
+#define PENDING_NODE_MAX 31u /* the same */
+
+struct pending_details {
+    uint64_t delivered_ms;
+    uint32_t consumer; /* its number in the group */
+    uint32_t deliveries;
+};
+
+struct pending_leaf {
+    uint32_t count, capacity;
+    uint64_t oldest_ms; /* nothing in it was delivered earlier */
+    struct pending_leaf *previous, *next;
+    struct stream_id ids[]; /* room for `capacity`; then as many details, if the tree has them */
+};
+
+struct pending_tree {
+    void *root;      /* NULL = empty */
+    size_t *memory;  /* the owner's sum of the bytes allocated */
+    size_t count;    /* ids */
+    unsigned height; /* levels of nodes above the leaves */
+    bool has_details;
+};
+
+/* A position among the ids. Borrowed until the tree changes. */
+struct pending_place {
+    const struct pending_leaf *leaf; /* NULL = after the last id */
+    uint32_t index;
+};
+
+void pending_tree_init(struct pending_tree *tree, bool has_details, size_t *memory);
+/* Frees all that the tree holds, in steps: see freeing.h. `*memory` stays as it was. */
+bool pending_tree_free_some(struct pending_tree *tree, struct freeing *freeing);
+
+/* Finds an id, or adds it. *added says which. It is delivered now, at that time. *out is where its
+ * details are, which the caller writes. Borrowed until the tree changes. `out` may be NULL. 0 or
+ * TORC_ENOMEM (the ids are as before). */
+int pending_tree_put(struct pending_tree *tree, struct stream_id id, uint64_t delivered_ms,
+                     bool *added, struct pending_details **out) TORC_MUST_USE;
+/* False if the id is absent. *out gets its details; NULL: they are not wanted, or there are none.
+ */
+bool pending_tree_remove(struct pending_tree *tree, struct stream_id id,
+                         struct pending_details *out);
+/* The details of an id, or NULL if it is absent. Only of a tree that has details. */
+struct pending_details *pending_tree_find(const struct pending_tree *tree, struct stream_id id);
+
+/* The first id that is not less than this one. */
+struct pending_place pending_tree_seek(const struct pending_tree *tree, struct stream_id id);
+/* The same for an id that was perhaps delivered at that time or before; none in between was.
+ * `details` has those of all ids, and may be the same tree. */
+struct pending_place pending_tree_seek_idle(const struct pending_tree *tree,
+                                            const struct pending_tree *details, struct stream_id id,
+                                            uint64_t latest_ms);
+void pending_place_next(struct pending_place *place);
+/* The greatest id; there must be one. */
+struct stream_id pending_tree_last(const struct pending_tree *tree);
+const struct pending_details *pending_place_details(struct pending_place place);
+/* The details of an id that is there. *near is where the last one was, which must be less; zeroed
+ * for the first. For walks over some of the ids. */
+const struct pending_details *pending_tree_find_next(const struct pending_tree *tree,
+                                                     struct stream_id id,
+                                                     struct pending_place *near);
+
+#endif

@@ -1,0 +1,154 @@
+/* The table of functions for strings: see value_type.h. */
+#include "base/error.h"
+#include "node/store/keys/digest.h"
+#include "node/store/keys/dump_value.h"
+#include "node/store/keys/journal.h"
+#include "node/store/keys/journal_note.h"
+#include "node/store/value_type.h"
+
+#define EMBEDDED_SIZE_MAX 44u /* up to which Redis calls a string "embstr" */
+
+/* ---- dumps ---- */
+
+/* Numbers of the format, not of the program: they never change. */
+enum dump_form {
+    DUMP_TEXT = 0,
+    DUMP_INTEGER = 1,
+};
+
+void dump_write_string(struct buf *out, struct bytes text)
+{
+    write_u8(out, DUMP_TEXT);
+    write_bytes32(out, text);
+}
+
+static void string_dump(const struct object *object, struct buf *out)
+{
+    if (object_is_stored_integer(object)) {
+        write_u8(out, DUMP_INTEGER);
+        write_u64(out, (uint64_t)object_stored_integer(object));
+    } else {
+        dump_write_string(out, object_value(object));
+    }
+}
+
+struct bytes dump_read_string(struct reader *payload, char scratch[INTEGER_TEXT_SIZE_MAX])
+{
+    if (read_u8(payload) == DUMP_INTEGER) {
+        return (struct bytes){scratch, integer_format((int64_t)read_u64(payload), scratch)};
+    }
+    return read_bytes32(payload, OBJECT_SIZE_MAX);
+}
+
+static int string_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
+                          struct reader *payload, uint64_t expire_at_ms)
+{
+    uint8_t form = read_u8(payload);
+    if (form == DUMP_INTEGER) {
+        uint64_t value = read_u64(payload);
+        int result = reader_finish(payload);
+        return result != 0
+                   ? result
+                   : keyspace_set_integer(keys, key, hash, (int64_t)value, expire_at_ms, NULL);
+    }
+    if (form != DUMP_TEXT) {
+        return TORC_ECORRUPT;
+    }
+    struct bytes text = read_bytes32(payload, OBJECT_SIZE_MAX);
+    int result = reader_finish(payload);
+    return result != 0 ? result : keyspace_set_string(keys, key, hash, text, expire_at_ms, NULL);
+}
+
+/* ---- pieces ---- */
+
+static uint64_t string_piece(const struct object *object, uint64_t cursor, size_t budget,
+                             struct buf *out)
+{
+    char scratch[OBJECT_SCRATCH_SIZE];
+    struct bytes text = object_string(object, scratch);
+    size_t from = cursor < text.size ? (size_t)cursor : text.size;
+    size_t size = text.size - from < budget ? text.size - from : budget;
+    buf_append(out, text.data + from, size);
+    return from + size < text.size ? from + size : 0;
+}
+
+static int add_to_string(struct keyspace *keys, struct bytes key, uint64_t hash,
+                         struct reader *piece)
+{
+    struct object *object = keyspace_find(keys, key, hash);
+    size_t before = object == NULL ? 0 : object_string_size(object);
+    size_t size = reader_left(piece);
+    char *data = NULL;
+    int result = keyspace_edit_string(keys, key, hash, before + size, before, size, &data);
+    if (result == TORC_OK) {
+        read_raw(piece, data + before, size);
+    }
+    return result;
+}
+
+/* ---- digests ---- */
+
+static void string_digest(const struct object *object, struct digest_part *part)
+{
+    char scratch[OBJECT_SCRATCH_SIZE];
+    struct bytes text = object_string(object, scratch);
+    size_t to = part->to == 0 || part->to > text.size ? text.size : (size_t)part->to;
+    size_t from = part->from < to ? (size_t)part->from : to;
+    part->digest = digest_bytes((struct bytes){text.data + from, to - from}, 0);
+}
+
+/* ---- undoing ---- */
+
+/* There is one kind of note: the string was `number` bytes long, and had `data` at `from`. */
+void journal_text(struct keyspace *keys, struct bytes key, uint64_t hash, size_t size, size_t from,
+                  size_t count)
+{
+    const struct object *object = journal_edit(keys, key, hash);
+    if (object != NULL && object_type(object) == OBJECT_STRING) {
+        char scratch[OBJECT_SCRATCH_SIZE];
+        struct bytes text = object_string(object, scratch);
+        from = from < text.size ? from : text.size;
+        if (size < text.size) { /* what is cut off has to come back */
+            from = from < size ? from : size;
+            count = text.size;
+        }
+        count = count < text.size - from ? count : text.size - from;
+        struct note *note = journal_add_note(keys, OBJECT_STRING, 0, key, hash,
+                                             (struct bytes){text.data + from, count}, NOTE_NOTHING);
+        note->number = text.size;
+        note->from = from;
+    }
+}
+
+static void string_undo(struct keyspace *keys, struct note *note)
+{
+    char *data;
+    struct bytes old = note_data(note);
+    journal_check(keyspace_edit_string(keys, note_key(note), note->hash, note->number, note->from,
+                                       old.size, &data));
+    if (old.size > 0) {
+        memcpy(data + note->from, old.data, old.size);
+    }
+}
+
+/* ---- the table ---- */
+
+static const char *encoding_name(const struct object *object)
+{
+    if (object_is_stored_integer(object)) {
+        return "int";
+    }
+    return object_encoding(object) == ENCODING_TEXT &&
+                   object_value(object).size <= EMBEDDED_SIZE_MAX
+               ? "embstr"
+               : "raw";
+}
+
+const struct value_type string_value_type = {
+    .name = "string",
+    .encoding_name = encoding_name,
+    .count = object_string_size,
+    .format = {string_dump, string_restore, string_piece, add_to_string},
+    .digest = string_digest,
+    .undo = string_undo,
+};

@@ -1,0 +1,36 @@
+/*
+ * Finds the members of a sorted set that lie in a circle or a box. Pure; the caller holds the
+ * slot's lock.
+ */
+#ifndef TORC_NODE_STORE_TYPES_ZSET_GEO_AREA_H
+#define TORC_NODE_STORE_TYPES_ZSET_GEO_AREA_H
+
+#include "node/store/algorithms/geohash.h"
+#include "node/store/types/zset/zset.h"
+
+/* Sizes are not negative, and may be infinite. */
+struct geo_area {
+    struct geo_point centre;
+    bool is_box;
+    double radius_m;          /* of a circle */
+    double width_m, height_m; /* of a box; the width is measured at each point's latitude */
+};
+
+/* If true, *distance_m is the point's distance from the centre. */
+bool geo_area_contains(const struct geo_area *area, struct geo_point point, double *distance_m);
+
+struct geo_match {
+    struct zset_entry entry; /* borrowed from the set */
+    double distance_m;
+};
+
+struct geo_limits {
+    size_t matches; /* stop after so many */
+    size_t steps;   /* give up after reading so many members */
+};
+
+/* Appends a struct geo_match for each member in the area. False if it gave up. */
+bool geo_area_search(const struct geo_area *area, const struct object *zset,
+                     struct geo_limits limits, struct buf *matches) TORC_MUST_USE;
+
+#endif
