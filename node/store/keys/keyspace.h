@@ -6,7 +6,7 @@
 #define TORC_NODE_STORE_KEYS_KEYSPACE_H
 
 #include "base/limits.h"
-#include "node/store/eviction/eviction.h"
+#include "node/store/keys/marks.h"
 #include "node/store/store.h"
 #include "node/store/table/table.h"
 

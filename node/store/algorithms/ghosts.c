@@ -1,4 +1,4 @@
-#include "node/store/eviction/ghosts.h"
+#include "node/store/algorithms/ghosts.h"
 
 #include "node/store/allocate.h"
 

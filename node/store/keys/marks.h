@@ -17,10 +17,10 @@
  * evicted from it, and shrinks when a key comes back that was evicted from the main queue, as in
  * ARC (Megiddo and Modha, FAST 2003).
  */
-#ifndef TORC_NODE_STORE_EVICTION_EVICTION_H
-#define TORC_NODE_STORE_EVICTION_EVICTION_H
+#ifndef TORC_NODE_STORE_KEYS_MARKS_H
+#define TORC_NODE_STORE_KEYS_MARKS_H
 
-#include "node/store/eviction/ghosts.h"
+#include "node/store/algorithms/ghosts.h"
 #include "node/store/store.h"
 #include "node/store/table/object.h"
 

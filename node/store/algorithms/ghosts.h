@@ -6,8 +6,8 @@
  *
  *      bucket (by the hash's upper half)   [ next | print | print | ... 15 of them ]
  */
-#ifndef TORC_NODE_STORE_EVICTION_GHOSTS_H
-#define TORC_NODE_STORE_EVICTION_GHOSTS_H
+#ifndef TORC_NODE_STORE_ALGORITHMS_GHOSTS_H
+#define TORC_NODE_STORE_ALGORITHMS_GHOSTS_H
 
 #include <stdatomic.h>
 #include <stdbool.h>
