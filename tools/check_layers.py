@@ -28,10 +28,17 @@ ORDER = [
     "base ring rdb torc client/secure+client/rules client/engine client/api client/import client/ring",
 ]
 
+ROOT = Path(__file__).resolve().parent.parent
+
+# Each type of value has a room of its own, and knows no other type.
+VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/types").iterdir()
+                       if path.is_dir())
+
 # The rooms of a folder, from the ground up and in the same notation. A dot is the folder itself. A room may use
 # all that its folder may use, and whoever may use the folder may use all of its rooms.
 ROOMS = {
     "replication": ". disk",
+    "node/store": ". algorithms table keys eviction types " + VALUE_TYPES,
     "node/requests": "execute machine replies fanout peer client commands",
 }
 
@@ -100,10 +107,9 @@ def include_cycle(root: Path, folder: str) -> list[str]:
 
 def main() -> int:
     """Prints what is wrong; 1 if anything is."""
-    root = Path(__file__).resolve().parent.parent
-    wrong = wrong_includes(root, ORDER, ROOMS)
+    wrong = wrong_includes(ROOT, ORDER, ROOMS)
     for folder in WITHOUT_CYCLES:
-        wrong += include_cycle(root, folder)
+        wrong += include_cycle(ROOT, folder)
     for line in wrong:
         print(line)
     return 1 if wrong else 0

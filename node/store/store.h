@@ -7,8 +7,8 @@
  *
  * A slot has one keyspace in each numbered database: see databases.h.
  *
- * Functions for lists are in list.h, for hashes in hash.h, for sets in set.h, for sorted sets in
- * zset.h, and for streams in stream.h. The store never expires or evicts a key by itself: the node
+ * The functions for each type of container are in that type's folder, such as types/list/list.h.
+ * The store never expires or evicts a key by itself: the node
  * asks what to delete, deletes it, and tells the replicas.
  */
 #ifndef TORC_NODE_STORE_STORE_H
@@ -65,11 +65,12 @@ void store_destroy(struct store *store);
  * the policy is not by frequency, their time. After a change, the information about a key is wrong
  * until its next access. Any thread. */
 void store_set_eviction(struct store *store, enum eviction_policy policy, bool limited);
-/* The most that a command may allocate at once; SIZE_MAX at first. The store only keeps the figure
- * for the handlers. Any thread. */
+/* Sets the most bytes that a command may allocate at once; SIZE_MAX at first. The store only keeps
+ * the number; the command handlers enforce it. Any thread. */
 void store_set_allocation_max(struct store *store, size_t size);
 size_t keyspace_allocation_max(const struct keyspace *keys);
-/* Likewise, the most entries in a step of a stream's rough trim; 0 = no limit; 100 at first. */
+/* Sets the most entries that one step of an approximate trim (XTRIM ~) removes; 0 = no limit; 100
+ * at first. The command handlers enforce it. Any thread. */
 void store_set_trim_step_max(struct store *store, uint64_t count);
 uint64_t keyspace_trim_step_max(const struct keyspace *keys);
 /* Tells the store how many keys of both stores may be evicted. Call it when evictor_due says so. */
@@ -91,9 +92,9 @@ size_t store_key_count(const struct store *store);
 size_t store_expiry_count(const struct store *store);
 /* True if any key has an expiry. A single load, for frequent calls. Any thread. */
 bool store_has_volatile_keys(const struct store *store);
-/* The same if any key or any field of a hash has one. */
+/* True if any key or any field of a hash has an expiry. A single load. Any thread. */
 bool store_has_expiries(const struct store *store);
-/* The same for one slot, in any database. It needs no lock, and touches no keyspace. */
+/* As store_has_expiries, for one slot in all databases. Needs no lock, and reads no keyspace. */
 bool store_slot_has_expiries(const struct store *store, uint16_t slot);
 
 /* The hash that all keyspace functions take. Compute it once for each key and command. */
@@ -111,10 +112,11 @@ const void *keyspace_likely_object(struct keyspace *keys, uint64_t hash);
 struct object *keyspace_find(struct keyspace *keys, struct bytes key, uint64_t hash);
 /* When an object of the keyspace expires; 0 = never. */
 uint64_t keyspace_expire_at_ms(struct keyspace *keys, const struct object *object);
-/* Does both in one search, which costs less. If the key is absent: NULL and 0. */
+/* Finds the object and its expiry in one search. If the key is absent: NULL and 0. */
 struct object *keyspace_find_with_expiry(struct keyspace *keys, struct bytes key, uint64_t hash,
                                          uint64_t *expire_at_ms);
-/* The same, but gives the time from which the key or one of its fields may have expired. */
+/* As keyspace_find_with_expiry, but *due_ms is the earliest time at which the key or one of its
+ * fields may expire. */
 struct object *keyspace_find_with_due(struct keyspace *keys, struct bytes key, uint64_t hash,
                                       uint64_t *due_ms);
 static inline bool object_expired_at(uint64_t expire_at_ms, uint64_t now_ms)
@@ -145,15 +147,29 @@ const char *object_type_name(const struct object *object); /* as TYPE: "string",
 const char *object_encoding_name(const struct object *object);
 struct bytes object_key(const struct object *object);
 size_t object_memory(const struct object *object); /* all bytes that it uses, key included */
-/* The most bytes that `count` of its `total` members are likely to take: one may be far larger than
- * the average. */
+/* Estimates the most bytes that `count` of the value's `total` members take. The estimate allows
+ * for one member that is far larger than the average. */
 size_t object_members_memory(const struct object *object, size_t count, size_t total);
+
+#define FIELD_EXPIRY_MS_MAX ((UINT64_C(1) << 46) - 1) /* the year 4199, as in Redis */
+/* When the first field of the value expires, in constant time. For a large value the result may be
+ * too early, never too late. Exactly 0 if no field has an expiry, as in all types but hashes. */
+uint64_t object_next_field_expiry_ms(const struct object *object);
+static inline bool object_is_timed_hash(const struct object *object)
+{
+    return object_next_field_expiry_ms(object) != 0;
+}
+/* False if no field has expired. */
+static inline bool object_has_fields_due(const struct object *object, uint64_t now_ms)
+{
+    return object_expired_at(object_next_field_expiry_ms(object), now_ms);
+}
 
 /* For strings. An integer is written into `scratch`; otherwise the result is borrowed from the
  * object. */
 struct bytes object_string(const struct object *object, char scratch[OBJECT_SCRATCH_SIZE]);
 size_t object_string_size(const struct object *object);
-size_t object_string_capacity(const struct object *object); /* that its allocation has room for */
+size_t object_string_capacity(const struct object *object); /* bytes that fit without moving */
 /* True if the value is the canonical decimal text of an int64 (what Redis's string2ll accepts). */
 bool object_integer(const struct object *object, int64_t *out);
 
@@ -164,7 +180,7 @@ bool object_integer(const struct object *object, int64_t *out);
  */
 int keyspace_set_string(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes value,
                         uint64_t expire_at_ms, struct object **out) TORC_MUST_USE;
-/* The same for a value of `size` bytes, which the caller writes to *data at once. */
+/* As keyspace_set_string, but the caller writes the `size` bytes to *data right after the call. */
 int keyspace_make_string(struct keyspace *keys, struct bytes key, uint64_t hash, size_t size,
                          uint64_t expire_at_ms, struct object **out, char **data) TORC_MUST_USE;
 int keyspace_set_integer(struct keyspace *keys, struct bytes key, uint64_t hash, int64_t value,
@@ -206,8 +222,8 @@ void keyspace_discard(struct keyspace *keys);
 size_t store_free_some(struct store *store, size_t budget);
 /* The part of store_memory that waits to be freed. Any thread. */
 size_t store_freeing(const struct store *store);
-/* The objects in it, and those that were freed in this way since the store was created. Any thread.
- */
+/* The number of objects that wait to be freed, and the number that store_free_some has freed since
+ * the store was created. Any thread. */
 uint64_t store_objects_left(const struct store *store);
 uint64_t store_objects_freed(const struct store *store);
 
@@ -259,7 +275,7 @@ size_t keyspace_expired(struct keyspace *keys, uint64_t now_ms, size_t budget,
 int keyspace_journal_begin(struct keyspace *keys) TORC_MUST_USE;
 void keyspace_journal_undo(struct keyspace *keys);
 void keyspace_journal_end(struct keyspace *keys);
-/* What the journal takes; part of store_memory. */
+/* Bytes that the journal uses; part of store_memory. */
 size_t keyspace_journal_memory(const struct keyspace *keys);
 
 /* Moves keys out of nearly empty pages. Looks at about a thousand keys, from a cursor on (as

@@ -26,6 +26,17 @@ struct container_type {
     bool (*free_some)(void *outside, struct freeing *freeing);
 };
 
+/* For a type whose fields can expire one by one. */
+struct field_expiry {
+    /* As object_next_field_expiry_ms. */
+    uint64_t (*next_ms)(const struct object *object);
+    /* True if the field exists and has not expired. */
+    bool (*is_live)(const struct object *object, struct bytes field, uint64_t now_ms);
+    /* As value_type.scan, but leaves out the fields that have expired. */
+    uint64_t (*scan_live)(const struct object *object, uint64_t now_ms, uint64_t cursor,
+                          size_t budget, member_visitor *visit, void *context);
+};
+
 /* How a value travels: whole as the payload of a dump, or in pieces. */
 struct value_format {
     void (*dump)(const struct object *object, struct buf *out);
@@ -46,7 +57,8 @@ struct value_type {
     /* As keyspace_scan, over the members. NULL: elements are addressed by their index. */
     uint64_t (*scan)(const struct object *object, uint64_t cursor, size_t budget,
                      member_visitor *visit, void *context);
-    const struct container_type *container; /* NULL: the value always lies in its object */
+    const struct container_type *container;  /* NULL: the value always lies in its object */
+    const struct field_expiry *field_expiry; /* NULL: only the whole key can expire */
 
     struct value_format format;
     /* A second format, for values that the first cannot hold. NULL: the type has none. */

@@ -3,7 +3,6 @@
 #include "node/commands/call.h"
 #include "node/core/worker.h"
 #include "node/store/keys/databases.h"
-#include "node/store/types/hash/hash.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,5 @@
 #include "node/store/keys/dump_value.h"
 
-#include "node/store/types/hash/hash.h"
-
 /* Numbers of the format: they are not bound to those of a packed run. */
 #define DUMP_SHORT_MAX 253u
 #define DUMP_LONG 254u

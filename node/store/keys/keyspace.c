@@ -5,7 +5,6 @@
 #include "node/store/allocate.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/remains.h"
-#include "node/store/types/hash/hash.h"
 #include "node/store/value_type.h"
 
 /* A string that grows gets as much again, and from a mebibyte on an eighth: either way a byte is
@@ -146,7 +145,7 @@ static int put(struct keyspace *keys, uint64_t hash, const struct object_draft *
             }
         }
         /* A caller that writes the value later also reports its expiry times. */
-        if (TORC_UNLIKELY(draft->type == OBJECT_HASH) && draft->value.data != NULL) {
+        if (TORC_UNLIKELY(draft->type != OBJECT_STRING) && draft->value.data != NULL) {
             note_entered(keys, hash, object);
         }
     }

@@ -1,7 +1,7 @@
 /* Walks over the objects of a table by the time they expire: keys, or the fields of a large hash.
  */
 #include "node/store/keys/keyspace.h"
-#include "node/store/types/hash/hash.h"
+#include "node/store/value_type.h"
 
 #define EXPIRY_LOOK_MAX 4096 /* objects one sweep may look at: some tens of microseconds */
 #define SWEEP_BATCH 32u      /* objects that are pulled before the first of them is visited */
@@ -110,7 +110,7 @@ static bool sweep_hashes(struct sweep *sweep, const struct segment *segment, uin
             continue;
         }
         const size_t left = sweep->budget - sweep->visited;
-        const size_t cost = 1 + hash_count(object) / FIELDS_PER_KEY;
+        const size_t cost = 1 + value_type_of(object)->count(object) / FIELDS_PER_KEY;
         if (left == 0) {
             return false;
         }

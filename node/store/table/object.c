@@ -289,6 +289,12 @@ const char *object_encoding_name(const struct object *object)
     return value_type_of(object)->encoding_name(object);
 }
 
+uint64_t object_next_field_expiry_ms(const struct object *object)
+{
+    const struct field_expiry *expiry = value_type_of(object)->field_expiry;
+    return expiry == NULL ? 0 : expiry->next_ms(object);
+}
+
 struct bytes object_key(const struct object *object)
 {
     return (struct bytes){object_key_data(object), object_key_size(object)};

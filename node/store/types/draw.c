@@ -1,9 +1,9 @@
 #include "node/store/types/draw.h"
 
 #include "base/error.h"
-#include "node/store/types/hash/hash.h"
 #include "node/store/types/members.h"
 #include "node/store/types/small.h"
+#include "node/store/value_type.h"
 
 /* Where more than this share is wanted, a walk over all of them is quicker than draws of which more
  * and more have been drawn already. */
@@ -23,22 +23,13 @@ struct live_filter {
     bool passed; /* a field was visited */
 };
 
-static void filter_field(void *context, const struct hash_field *field)
-{
-    struct live_filter *filter = context;
-    if (!object_expired_at(field->expire_at_ms, filter->now_ms)) {
-        filter->visit(filter->context, field->name, field->value);
-        filter->passed = true;
-    }
-}
-
 static void filter_drawn(void *context, struct bytes name, struct bytes value)
 {
-    (void)value;
     struct live_filter *filter = context;
-    struct hash_field field;
-    if (hash_find(filter->object, name, &field)) {
-        filter_field(filter, &field);
+    const struct field_expiry *expiry = value_type_of(filter->object)->field_expiry;
+    if (expiry->is_live(filter->object, name, filter->now_ms)) {
+        filter->visit(filter->context, name, value);
+        filter->passed = true;
     }
 }
 
@@ -53,8 +44,8 @@ uint64_t source_scan(const struct object *object, const struct member_source *so
     if (source->now_ms == 0 || !object_has_fields_due(object, source->now_ms)) {
         return source->scan(object, cursor, budget, visit, context);
     }
-    struct live_filter filter = {object, source->now_ms, visit, context, false};
-    return hash_scan_fields(object, cursor, budget, filter_field, &filter);
+    const struct field_expiry *expiry = value_type_of(object)->field_expiry;
+    return expiry->scan_live(object, source->now_ms, cursor, budget, visit, context);
 }
 
 static void source_random(const struct object *object, const struct member_source *source,

@@ -247,11 +247,8 @@ void hash_random(const struct object *object, struct prng *prng, member_visitor 
     visit(context, field, value);
 }
 
-uint64_t object_next_field_expiry_ms(const struct object *object)
+uint64_t hash_next_expiry_ms(const struct object *object)
 {
-    if (object_type(object) != OBJECT_HASH) {
-        return 0;
-    }
     if (object_is_outside(object)) {
         const struct table *table = &large_members(object)->table;
         return table_expiry_count(table) == 0 ? 0 : table_next_expiry_ms(table);

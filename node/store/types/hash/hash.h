@@ -19,9 +19,8 @@
 
 #include "node/store/store.h"
 
-#define FIELD_EXPIRY_MS_MAX ((UINT64_C(1) << 46) - 1) /* the year 4199, as in Redis */
-#define FIELD_EXPIRY_KEEP UINT64_MAX                  /* when a field is put: its expiry stays */
-#define FIELDS_EXPIRED_MAX 512                        /* by one call of keyspace_hash_expire */
+#define FIELD_EXPIRY_KEEP UINT64_MAX /* when a field is put: its expiry stays */
+#define FIELDS_EXPIRED_MAX 512       /* by one call of keyspace_hash_expire */
 
 struct hash_field {
     struct bytes name, value;
@@ -44,18 +43,8 @@ void hash_random(const struct object *object, struct prng *prng, member_visitor 
 bool hash_find(const struct object *object, struct bytes name, struct hash_field *out);
 uint64_t hash_scan_fields(const struct object *object, uint64_t cursor, size_t budget,
                           hash_field_visitor *visit, void *context);
-/* When the first field expires, in constant time. For a large hash it may be too early, never too
- * late. Exactly 0 if the object is not a timed hash. */
-uint64_t object_next_field_expiry_ms(const struct object *object);
-static inline bool object_is_timed_hash(const struct object *object)
-{
-    return object_next_field_expiry_ms(object) != 0;
-}
-/* False if no field has expired. */
-static inline bool object_has_fields_due(const struct object *object, uint64_t now_ms)
-{
-    return object_expired_at(object_next_field_expiry_ms(object), now_ms);
-}
+/* As object_next_field_expiry_ms. */
+uint64_t hash_next_expiry_ms(const struct object *object);
 /* Counts expired fields. Of a large hash it reads only the segments that are due. */
 size_t hash_expired_count(const struct object *object, uint64_t now_ms);
 

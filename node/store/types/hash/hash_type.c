@@ -210,6 +210,41 @@ static void hash_undo(struct keyspace *keys, struct note *note)
     journal_check(keyspace_hash_put(keys, note_key(note), note->hash, &field, &added, NULL));
 }
 
+/* ---- fields that expire ---- */
+
+static bool field_is_live(const struct object *object, struct bytes name, uint64_t now_ms)
+{
+    struct hash_field field;
+    return hash_find(object, name, &field) && !object_expired_at(field.expire_at_ms, now_ms);
+}
+
+struct live_scan {
+    uint64_t now_ms;
+    member_visitor *visit;
+    void *context;
+};
+
+static void visit_if_live(void *context, const struct hash_field *field)
+{
+    const struct live_scan *scan = context;
+    if (!object_expired_at(field->expire_at_ms, scan->now_ms)) {
+        scan->visit(scan->context, field->name, field->value);
+    }
+}
+
+static uint64_t scan_live(const struct object *object, uint64_t now_ms, uint64_t cursor,
+                          size_t budget, member_visitor *visit, void *context)
+{
+    struct live_scan scan = {now_ms, visit, context};
+    return hash_scan_fields(object, cursor, budget, visit_if_live, &scan);
+}
+
+static const struct field_expiry field_expiry = {
+    .next_ms = hash_next_expiry_ms,
+    .is_live = field_is_live,
+    .scan_live = scan_live,
+};
+
 /* ---- the table ---- */
 
 static const char *encoding_name(const struct object *object)
@@ -225,6 +260,7 @@ const struct value_type hash_value_type = {
     .count = hash_count,
     .scan = hash_scan,
     .container = &members_container,
+    .field_expiry = &field_expiry,
     .format = {hash_dump, hash_restore, hash_piece, add_to_hash},
     .is_extended = object_is_timed_hash,
     .extended_format = {timed_hash_dump, timed_hash_restore, timed_hash_piece, add_to_timed_hash},
