@@ -28,6 +28,7 @@
 #include "node/requests/client/client_socket.h"
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
+#include "node/requests/client/read_ahead.h"
 #include "node/requests/execute/key_uses.h"
 #include "node/requests/fanout/bundle.h"
 #include "node/requests/fanout/room_request.h"
@@ -282,7 +283,8 @@ static void poll_streams(struct worker *worker, uint64_t now_ms)
 static bool may_rest(const struct worker *worker)
 {
     return node_rests(worker->node) && worker->sent_total == 0 && worker->unread == NULL &&
-           atomic_load(&worker->node->pause_until_ms) == 0 && !worker->holds_clients;
+           worker->reading_ahead == NULL && atomic_load(&worker->node->pause_until_ms) == 0 &&
+           !worker->holds_clients;
 }
 
 static bool awaits_replicas(const struct worker *worker)
@@ -520,6 +522,7 @@ static void on_tick(struct ev_loop *loop, ev_timer *watcher, int events)
     worker->tracking.is_over_limit =
         worker->tracking.is_over_limit || tracking_is_over(worker->node);
     unread_tick(worker, now_ms, connection_close);
+    read_ahead_tick(worker, now_ms);
     worker_trim_arguments(worker);
     drop_failed_ring(worker);
     if (node_rests(worker->node)) {

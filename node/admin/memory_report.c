@@ -40,7 +40,8 @@ void memory_report_take(struct memory_report *out, const struct node *node)
         .limit = stat_read(&node->config.memory_bytes_max),
         .machine = machine_bytes(),
         .freeing = node_freeing(node),
-        .clients = ledger_balance(&node->ledger, ACCOUNT_REPLIES),
+        .clients = ledger_balance(&node->ledger, ACCOUNT_REPLIES) +
+                   ledger_balance(&node->ledger, ACCOUNT_READ_AHEAD),
         .streams = stream_bytes(node),
         .keys = node_key_count(node),
         .allocated = stat_read(&node->allocator_allocated),

@@ -8,7 +8,8 @@ int64_t excess_noise(const struct node *node)
 int64_t excess_passing(const struct node *node)
 {
     return excess_of_buffers(node) + (int64_t)(ledger_requests(&node->ledger) +
-                                               ledger_balance(&node->ledger, ACCOUNT_REPLIES));
+                                               ledger_balance(&node->ledger, ACCOUNT_REPLIES) +
+                                               ledger_balance(&node->ledger, ACCOUNT_READ_AHEAD));
 }
 
 int64_t excess_arriving(const struct ledger *ledger)

@@ -53,6 +53,7 @@ enum account {
     ACCOUNT_REFILLS,         /* the part of large slots that has yet to arrive */
     ACCOUNT_COPIES,          /* of large values, which are about to be made: see headroom.h */
     ACCOUNT_REPLIES,         /* that clients have not read yet */
+    ACCOUNT_READ_AHEAD,      /* input of clients that do not read their replies yet */
     ACCOUNT_OUTGOING,        /* replies on their way from a helper, or to another node */
     ACCOUNT_SNAPSHOT, /* old values that an export has yet to read: see replicas/snapshot.h */
     ACCOUNTS

@@ -126,9 +126,10 @@ struct session {
     _Atomic uint64_t last_active_ms;
     _Atomic uint64_t command_count;
     _Atomic uint64_t bytes_in, bytes_out;
-    _Atomic uint64_t output_bytes; /* written to no socket yet */
-    _Atomic uint64_t input_bytes;  /* received and not executed yet */
-    _Atomic uint64_t input_room;   /* that much more is allocated for its input */
+    _Atomic uint64_t output_bytes;     /* written to no socket yet */
+    _Atomic uint64_t read_ahead_bytes; /* received and not parsed yet: see read_ahead.h */
+    _Atomic uint64_t input_bytes;      /* received and not executed yet */
+    _Atomic uint64_t input_room;       /* that much more is allocated for its input */
     _Atomic(const struct command *) last_command;
     _Atomic uint64_t subscriptions[LISTEN_KINDS]; /* how many of each kind */
     _Atomic bool kill_wanted; /* the worker that owns it closes it when it next looks */

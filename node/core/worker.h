@@ -221,6 +221,7 @@ struct worker {
     struct connection *pushing;        /* clients with messages to send, the oldest first */
     struct connection *unread;         /* clients that have not read all their replies */
     uint64_t unread_look_at_ms;        /* when to check them next; monotonic clock */
+    struct read_ahead *reading_ahead;  /* see requests/client/read_ahead.h */
     uint64_t moving_until_ms;          /* 0 = its clients were not told to move; monotonic clock */
     struct connection *room_waiters;   /* clients whose large request waits for room */
     struct bus_connection *bus_connections;

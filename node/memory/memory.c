@@ -126,6 +126,7 @@ static int64_t led_limit(const struct node *node, struct budget budget)
         (int64_t)atomic_load_explicit(&ledger->replies_whole, memory_order_relaxed);
     const int64_t spare = part > read + read / 4 ? part - read - read / 4 : 0;
     int64_t left = part - (int64_t)ledger_requests(ledger) - excess_of_buffers(node) -
+                   (int64_t)ledger_balance(ledger, ACCOUNT_READ_AHEAD) -
                    (replies < spare ? replies : spare);
     const int64_t ceiling = atomic_load_explicit(&ledger->led_ceiling, memory_order_relaxed);
     left = ceiling != 0 && ceiling < left ? ceiling : left;
@@ -413,6 +414,7 @@ static bool watch_overhead(struct node *node, int64_t resident, int64_t limit,
     int64_t above =
         resident - (int64_t)node_memory(node) -
         (int64_t)(atomic_load(&ledger->filled) + ledger_balance(ledger, ACCOUNT_REPLIES) +
+                  ledger_balance(ledger, ACCOUNT_READ_AHEAD) +
                   ledger_balance(ledger, ACCOUNT_SNAPSHOT));
     int64_t overhead = atomic_load_explicit(&ledger->overhead, memory_order_relaxed);
     if (stats != NULL) {

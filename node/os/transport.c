@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -15,6 +16,79 @@
 /* Between two shares, so that their first bytes do not compete for one set of the CPU's cache. */
 #define SHARE_GAP 192u
 #define WIRE_KEPT_BYTES 4096 /* of a codec's buffer, between bursts */
+
+#define AHEAD_BLOCK_BYTES (64u * 1024 - 32) /* with its head, a size class of the allocator */
+
+/* ---- reading ahead ---- */
+
+/* Blocks, so that a long queue is never copied as it grows, and is freed as it shrinks. */
+struct ahead_block {
+    struct ahead_block *next, *previous;
+    size_t start, end;
+    char data[AHEAD_BLOCK_BYTES];
+};
+
+static void free_block(struct transport *transport, struct ahead_block *block)
+{
+    transport->ahead_size -= block->end - block->start;
+    LIST_REMOVE(transport->ahead, block, next, previous);
+    free(block);
+}
+
+ssize_t transport_read_ahead(struct transport *transport)
+{
+    struct ahead_block *block = LIST_LAST(transport->ahead, previous);
+    if (block == NULL || block->end == AHEAD_BLOCK_BYTES) {
+        block = malloc(sizeof(*block));
+        if (block == NULL) {
+            return -ENOMEM;
+        }
+        block->start = block->end = 0;
+        LIST_APPEND(transport->ahead, block, next, previous);
+    }
+    struct io_call call = {.fd = transport->fd,
+                           .data = block->data + block->end,
+                           .size = AHEAD_BLOCK_BYTES - block->end};
+    io_batch_run(NULL, IO_RECEIVE, &(struct io_call *){&call}, 1);
+    if (call.result > 0) {
+        block->end += (size_t)call.result;
+        transport->ahead_size += (size_t)call.result;
+    } else if (block->end == 0) {
+        free_block(transport, block);
+    }
+    return call.result;
+}
+
+/* In place of a receive from the socket. */
+static void receive_ahead(struct transport *transport, struct io_call *call)
+{
+    struct ahead_block *block = transport->ahead;
+    const size_t left = block->end - block->start;
+    const size_t size = left < call->size ? left : call->size;
+    memcpy(call->data, block->data + block->start, size);
+    block->start += size;
+    transport->ahead_size -= size;
+    if (size == left) {
+        free_block(transport, block);
+    }
+    call->result = (ssize_t)size;
+    if (transport->reading) {
+        transport_want_receive(transport);
+    }
+}
+
+void transport_drop_ahead(struct transport *transport)
+{
+    while (transport->ahead != NULL) {
+        free_block(transport, transport->ahead);
+    }
+}
+
+bool transport_has_input(const struct transport *transport)
+{
+    char first;
+    return recv(transport->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
 
 /* ---- one transport ---- */
 
@@ -150,6 +224,7 @@ int transport_release(struct transport *transport)
     ev_io_stop(transport->all->loop, &transport->writer);
     leave_ready(transport);
     leave_sending(transport);
+    transport_drop_ahead(transport);
     if (transport->transfer != NULL) {
         transport->transfer->transport = NULL;
     }
@@ -203,7 +278,7 @@ void transport_set_reading(struct transport *transport, bool reading)
     if (!is_channel(transport)) {
         ev_io_start(transport->all->loop, &transport->reader);
     }
-    if (transport->undecoded) {
+    if (transport->undecoded || transport->ahead != NULL) {
         transport_want_receive(transport);
     }
 }
@@ -251,9 +326,14 @@ static void make_calls(struct transports *all, enum io_direction direction,
     struct io_call *calls[TRANSPORT_BATCH_MAX];
     size_t call_count = 0;
     for (size_t i = 0; i < count; i++) {
-        const struct transport *transport = transfers[i].transport;
-        if (transport != NULL && transfers[i].call.size > 0 && !is_channel(transport) &&
-            !(direction == IO_SEND ? transport->blocked : transport->undecoded)) {
+        struct transport *transport = transfers[i].transport;
+        if (transport == NULL || transfers[i].call.size == 0 || is_channel(transport) ||
+            (direction == IO_SEND ? transport->blocked : transport->undecoded)) {
+            continue;
+        }
+        if (TORC_UNLIKELY(direction == IO_RECEIVE && transport->ahead != NULL)) {
+            receive_ahead(transport, &transfers[i].call);
+        } else {
             calls[call_count++] = &transfers[i].call;
         }
     }
@@ -320,7 +400,7 @@ static void decode(struct transport *transport, struct io_call *call)
     }
     transport->undecoded =
         call->result == (ssize_t)call->size || (call->result > 0 && codec->ended);
-    if (transport->undecoded && transport->reading) {
+    if ((transport->undecoded || transport->ahead != NULL) && transport->reading) {
         transport_want_receive(transport);
     }
     if (!is_channel(transport)) {

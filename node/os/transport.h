@@ -26,6 +26,7 @@
 #define TRANSPORT_BATCH_MAX 64           /* sockets in one submission */
 #define TRANSPORT_SHARE_MAX (64u * 1024) /* of shared memory, for one receive */
 
+struct ahead_block;
 struct transport;
 
 /* One receive or send of a batch. */
@@ -93,6 +94,8 @@ struct transport {
     struct transfer *transfer;                         /* in the batch under way; or NULL */
     struct transport *ready_next, *ready_previous;     /* `previous` is NULL outside the list */
     struct transport *sending_next, *sending_previous; /* likewise */
+    struct ahead_block *ahead;                         /* see transport_read_ahead; owned */
+    size_t ahead_size;                                 /* bytes in those blocks */
     int fd;                                            /* -1 in a channel */
     uint32_t pacing_mark;
     bool reading;
@@ -138,6 +141,13 @@ int transport_release(struct transport *transport) TORC_MUST_USE;
 /* Makes the next receive or send fail: for callers that may not close the connection themselves. */
 void transport_abort(struct transport *transport);
 void transport_set_reading(struct transport *transport, bool reading);
+/* Empties the socket a little while the owner is not reading. The bytes are kept as they came over
+ * the wire, and later receives get them first. Returns what recv does, but an error as -errno. */
+ssize_t transport_read_ahead(struct transport *transport) TORC_MUST_USE;
+/* Frees what was read ahead. Nothing may be received afterwards. */
+void transport_drop_ahead(struct transport *transport);
+/* True if the socket has bytes to read, and not only its end. */
+bool transport_has_input(const struct transport *transport);
 /* Asks the owner for room in the next batch, even if the socket is not readable. */
 void transport_want_receive(struct transport *transport);
 /* Asks the owner for output in the next batch. */

@@ -12,6 +12,7 @@
 #include "node/requests/client/client_index.h"
 #include "node/requests/client/large_request.h"
 #include "node/requests/client/lingering_close.h"
+#include "node/requests/client/read_ahead.h"
 #include "node/requests/machine/advance.h"
 #include "node/requests/machine/pause.h"
 #include "node/requests/peer/arrival.h"
@@ -123,6 +124,7 @@ void connection_close(struct connection *connection)
     session_unregister(&worker->node->sessions, &connection->session);
     pause_forgets(worker->node, &connection->session);
     unread_forget(connection);
+    read_ahead_forget(connection);
     large_request_end(connection);
     if (TORC_UNLIKELY(connection->refused)) {
         lingering_close_begin(worker, transport_release(&connection->transport));

@@ -52,18 +52,6 @@ static bool drop_argument(struct connection *connection)
     return true;
 }
 
-/* Replies with the error now, and closes the connection: the end of the request is not known. */
-static void refuse_and_close(struct connection *connection)
-{
-    large_request_refuse(connection);
-    replies_seal(connection);
-    session_end(&connection->session);
-    connection->refused = true;
-    buf_reset(&connection->in, 0);
-    request_parser_deinit(&connection->parser);
-    request_parser_init(&connection->parser);
-}
-
 static void update_list(struct connection *connection)
 {
     struct large_request *large = &connection->large;
@@ -90,7 +78,7 @@ static void refuse_arriving(struct connection *connection, size_t kept_max)
     large_request_end(connection);
     connection->large.refused = connection->parser.offset <= kept_max && drop_argument(connection);
     if (!connection->large.refused) {
-        refuse_and_close(connection);
+        large_request_refuse_and_close(connection, INTAKE_ERROR);
     }
 }
 
@@ -204,6 +192,21 @@ void large_request_refuse(struct connection *connection)
 {
     connection->large.refused = false;
     reply_refusal(connection, INTAKE_ERROR);
+}
+
+void large_request_refuse_and_close(struct connection *connection, const char *error)
+{
+    large_request_end(connection);
+    connection->large.refused = false;
+    connection->large.skip = 0;
+    reply_refusal(connection, error);
+    replies_seal(connection);
+    session_end(&connection->session);
+    connection->refused = true;
+    connection->stalled = false;
+    buf_reset(&connection->in, 0);
+    request_parser_deinit(&connection->parser);
+    request_parser_init(&connection->parser);
 }
 
 bool large_request_must_wait_for_upgrade(struct connection *connection, size_t argument_count)

@@ -29,6 +29,9 @@ void large_request_note_read(struct connection *connection, size_t size);
 void large_request_note_sent(struct connection *connection);
 /* Replies to the refused request, which is complete now. */
 void large_request_refuse(struct connection *connection);
+/* Drops all input that is not executed yet, replies with the error, and then closes the
+ * connection. For input whose end is not known. */
+void large_request_refuse_and_close(struct connection *connection, const char *error);
 /* Replies with an error if the request has more arguments than some node of the cluster accepts.
  * False if it has not. */
 bool large_request_must_wait_for_upgrade(struct connection *connection,

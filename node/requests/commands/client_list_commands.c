@@ -16,7 +16,7 @@ void client_describe(struct buf *out, struct session *session, uint64_t now_ms)
         atomic_load_explicit(&session->last_command, memory_order_relaxed);
     int protocol = atomic_load_explicit(&session->protocol_shown, memory_order_relaxed);
     uint64_t unsent = stat_read(&session->output_bytes);
-    uint64_t unread = stat_read(&session->input_bytes);
+    uint64_t unread = stat_read(&session->input_bytes) + stat_read(&session->read_ahead_bytes);
     uint64_t room = stat_read(&session->input_room);
     unsigned modes = atomic_load_explicit(&session->modes, memory_order_relaxed);
     bool tracks = (modes & SESSION_TRACKING) != 0;

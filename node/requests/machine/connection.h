@@ -22,6 +22,7 @@
 
 struct large_copy;
 struct last_reads;
+struct read_ahead;
 struct request;
 
 /* A request of more than a few KiB, while it is read: see large_request.h. */
@@ -94,9 +95,10 @@ struct connection {
     struct connection *next, *previous;               /* of the worker */
     struct connection *unread_next, *unread_previous; /* see unread.h */
     uint64_t unread_most;                             /* since it has last read everything */
-    uint32_t unread_looks;       /* of the worker, since it has read anything */
-    uint64_t over_soft_since_ms; /* above its soft output limit; monotonic clock; 0 = it is not */
-    struct connection *id_next;  /* see client_index.h */
+    uint32_t unread_looks;         /* of the worker, since it has read anything */
+    struct read_ahead *read_ahead; /* see read_ahead.h; usually NULL */
+    uint64_t over_soft_since_ms;   /* above its soft output limit; monotonic clock; 0 = it is not */
+    struct connection *id_next;    /* see client_index.h */
     uint64_t invalidated_all_at; /* where in the output the last "everything has changed" ended; see
                              invalidation.c */
     struct session session;

@@ -7,7 +7,8 @@
 #include "node/requests/machine/connection.h"
 
 #define LOOK_MS 100
-#define STALLED_LOOKS 10 /* so long without reading: the client has stopped */
+#define STOPPED_LOOKS 2  /* so many without reading: the client is busy with something else */
+#define STALLED_LOOKS 10 /* so many: it may be disconnected for the sake of others */
 #define PEAK_MS 4000     /* the recent maximum is that of the last one or two such periods */
 
 /* Of --memory: from there on a client has to read everything before its next request, */
@@ -133,6 +134,11 @@ bool unread_has_room(struct connection *connection, size_t size)
         node_wake_worker(connection->worker->node, connection->worker->index);
     }
     return false;
+}
+
+bool unread_has_stopped(const struct connection *connection)
+{
+    return connection->unread_looks >= STOPPED_LOOKS;
 }
 
 void unread_forget(struct connection *connection)
