@@ -27,8 +27,8 @@ static struct {
     struct signal_hooks hooks;
     struct backtrace_symbols symbols;
     struct sigaction before[CRASH_SIGNALS]; /* the default, or a sanitizer's handler */
-    _Atomic bool crashed;
-    _Atomic unsigned backtraces; /* written so far */
+    _Atomic int crashed;                    /* the signal of the first crash; 0 = none */
+    _Atomic unsigned backtraces;            /* written so far */
 } handlers;
 
 /* ---- an operator's signals ---- */
@@ -97,9 +97,23 @@ static void on_backtrace(int number)
     errno = saved;
 }
 
+/* Exits with the code that a shell or a container reports for a death by the crash's signal. */
+static void exit_as_crashed(int unused)
+{
+    (void)unused;
+    _exit(128 + atomic_load(&handlers.crashed));
+}
+
+/* True if returning from the handler runs into the same fault. */
+static bool fault_repeats(int number, const siginfo_t *info)
+{
+    return info->si_code > 0 && number != SIGTRAP;
+}
+
 static void on_crash(int number, siginfo_t *info, void *context)
 {
-    while (atomic_exchange(&handlers.crashed, true)) {
+    for (int none = 0; !atomic_compare_exchange_strong(&handlers.crashed, &none, number);
+         none = 0) {
         pause(); /* another thread has crashed first, and ends the process */
     }
     size_t index = 0;
@@ -107,6 +121,7 @@ static void on_crash(int number, siginfo_t *info, void *context)
         index++;
     }
     const bool own_fault = info->si_code > 0 || info->si_pid == getpid();
+    signal(SIGALRM, exit_as_crashed);
     alarm(CRASH_LIMIT_S);
     /* The hook comes first: on a broken stack, the unwinder may crash too. */
     handlers.hooks.crashed(handlers.hooks.context, own_fault);
@@ -118,6 +133,10 @@ static void on_crash(int number, siginfo_t *info, void *context)
         before->sa_sigaction(number, info, context);
     }
     signal(number, SIG_DFL);
+    /* Process 1, as in a container, ignores a signal without a handler unless a fault raises it. */
+    if (getpid() == 1 && !fault_repeats(number, info)) {
+        exit_as_crashed(number);
+    }
     raise(number); /* it arrives on return, so that a core dump shows the place of the crash */
 }
 

@@ -1,6 +1,8 @@
 """A crash leaves a backtrace in the log, and the request that caused it takes no second node along."""
 
 import contextlib
+import os
+import pathlib
 import re
 import resource
 import secrets
@@ -12,7 +14,7 @@ import pytest
 from recovery import fast_arguments
 from secure_cluster import write_secrets
 from test_client import Shell, seeds_of
-from torc_cluster import PATIENCE, encode, key_for, wait_until
+from torc_cluster import PATIENCE, Cluster, Node, encode, key_for, wait_until
 
 
 @pytest.fixture(autouse=True)
@@ -57,6 +59,34 @@ def test_the_other_signals_of_a_crash(new_cluster, number):
     node.signal(number)
     assert death(node) == number
     assert f"killed by another process: {number.name} in " in node.log()
+
+
+class FirstProcessNode(Node):
+    """Process 1 of a namespace, as in a container. `unshare` passes its exit code on."""
+
+    runner = ("unshare", "--pid", "--fork", "--kill-child")
+
+
+class FirstProcessCluster(Cluster):
+    node_class = FirstProcessNode
+
+
+@pytest.mark.parametrize("words, number", [("CRASH k ABORT", signal.SIGABRT), ("SEGFAULT", signal.SIGSEGV),
+                                           (None, signal.SIGABRT), (None, signal.SIGBUS)])
+def test_process_1_ends_when_it_crashes(words, number):
+    """The kernel drops signals that process 1 has no handler for, also those that it sends itself."""
+    with FirstProcessCluster(1) as cluster, cluster[0].raw() as raw:
+        node = cluster[0]
+        if words:
+            raw.send(encode("DEBUG", *words.split()))
+        else:
+            parent = node.process.pid
+            os.kill(int(pathlib.Path(f"/proc/{parent}/task/{parent}/children").read_text()), number)
+        try:
+            assert death(node) in (number, -(128 + number))
+        finally:
+            node.process.kill()
+        assert f"{number.name} in " in node.log()
 
 
 def test_only_an_administrator_may_crash_a_node(new_cluster):
