@@ -35,6 +35,13 @@ struct open_segment {
     bool is_attempt; /* it follows a failure, and nothing relies on it yet */
 };
 
+/* A listed segment that is no longer written, and that the writer expects to find in the folder. */
+struct closed_segment {
+    uint64_t number;
+    uint64_t size; /* SIZE_UNKNOWN after a write error */
+};
+#define SIZE_UNKNOWN UINT64_MAX
+
 struct read_back {
     uint32_t keep_from; /* the order that it is for; 0 = none is under way */
     uint32_t segment;   /* that is being read */
@@ -58,6 +65,8 @@ struct disk_files {
     struct disk_orders following;
     struct disk_report state;
     struct open_segment open;
+    struct buf closed; /* of struct closed_segment, the oldest first */
+    bool has_written_manifest;
     struct read_back read_back;
     uint32_t oldest;  /* segment that may still be in the folder */
     uint32_t unsound; /* one that has failed when it was read back; 0 = none */
@@ -76,8 +85,22 @@ static int change_manifest(struct disk_files *files, struct manifest next)
         next.synced = disk_place(files->open.number, files->open.synced);
     }
     const int result = manifest_write(&files->node->config, &next);
-    files->state.manifest = result == TORC_OK ? next : files->state.manifest;
+    if (result == TORC_OK) {
+        files->state.manifest = next;
+        files->has_written_manifest = true;
+    }
     return result;
+}
+
+static bool is_known_damaged(const struct disk_files *files, uint32_t segment)
+{
+    return segment >= files->following.damaged_first && segment <= files->following.damaged_last;
+}
+
+static void watch_closed(struct disk_files *files, uint32_t segment, uint64_t size)
+{
+    buf_append(&files->closed, &(struct closed_segment){segment, size},
+               sizeof(struct closed_segment));
 }
 
 /* ---- the open segment ---- */
@@ -128,6 +151,9 @@ static int close_segment(struct disk_files *files)
     if (files->open.fd >= 0 &&
         (sync_segment(files, true) != TORC_OK || data_file_sync(files->open.fd) != TORC_OK)) {
         return TORC_EIO;
+    }
+    if (files->open.fd >= 0) {
+        watch_closed(files, files->open.number, files->open.size);
     }
     drop_segment(files);
     return TORC_OK;
@@ -229,6 +255,94 @@ static int write_batch(struct disk_files *files, struct disk_batch *batch)
                : result;
 }
 
+/* ---- are the files still there? ---- */
+
+/* TORC_ENOTFOUND: the segment is lost, and that is logged. TORC_EIO: the disk does not say. */
+static int check_segment(struct disk_files *files, uint32_t segment, int fd, uint64_t size)
+{
+    char path[SEGMENT_PATH_SIZE];
+    uint64_t found = 0;
+    segment_path(folder_of(files), segment, path);
+    const int result = data_file_size(path, fd, &found);
+    if (result == TORC_EIO || (result == TORC_OK && (found == size || size == SIZE_UNKNOWN))) {
+        return result;
+    }
+    log_error(&files->node->log,
+              "%s was removed or replaced while this node was running. The node writes all its "
+              "keys again",
+              path);
+    /* At the next start an older copy could pass for the whole segment, so it is set aside. A
+     * damaged segment stays: the operator was asked to put a sound copy in its place. */
+    if (!is_known_damaged(files, segment) &&
+        segment_retire(folder_of(files), segment, true) != TORC_OK && errno != ENOTDIR) {
+        log_error(&files->node->log, "cannot set %s aside: %s", path, strerror(errno));
+    }
+    files->unsound = segment > files->unsound ? segment : files->unsound;
+    files->state.file_bytes -= size <= files->state.file_bytes ? size : 0;
+    files->state.loss_count++;
+    errno = ENOENT;
+    return TORC_ENOTFOUND;
+}
+
+static int check_open_segment(struct disk_files *files)
+{
+    const struct open_segment *open = &files->open;
+    const int result =
+        open->fd < 0 ? TORC_OK : check_segment(files, open->number, open->fd, open->size);
+    if (result == TORC_ENOTFOUND) {
+        drop_segment(files);
+    }
+    return result;
+}
+
+/* Each lost segment is reported once, and is not watched after that. */
+static int check_closed_segments(struct disk_files *files)
+{
+    struct closed_segment *all = (struct closed_segment *)(void *)buf_head(&files->closed);
+    const size_t count = buf_size(&files->closed) / sizeof(*all);
+    size_t kept = 0;
+    int worst = TORC_OK;
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].number < files->state.manifest.first) {
+            continue;
+        }
+        const int result = check_segment(files, (uint32_t)all[i].number, -1, all[i].size);
+        worst = result != TORC_OK ? result : worst;
+        if (result != TORC_ENOTFOUND) {
+            all[kept++] = all[i];
+        }
+    }
+    files->closed.end -= (count - kept) * sizeof(*all);
+    return worst;
+}
+
+/* The manifest only lists the segments, so writing it again repairs its loss. */
+static int check_manifest(struct disk_files *files)
+{
+    const char *state_dir = files->node->config.state_dir;
+    struct manifest found;
+    if (!files->has_written_manifest || files->state.manifest.on_epoch == 0 ||
+        (manifest_read(state_dir, &found) == TORC_OK &&
+         memcmp(&found, &files->state.manifest, sizeof(found)) == 0)) {
+        return TORC_OK;
+    }
+    const int result = change_manifest(files, files->state.manifest);
+    if (result == TORC_OK) {
+        log_error(&files->node->log,
+                  "%s/manifest was removed or replaced while this node was running. The node has "
+                  "written it again",
+                  state_dir);
+    }
+    return result;
+}
+
+static int check_files(struct disk_files *files)
+{
+    const int closed = check_closed_segments(files);
+    return check_open_segment(files) == TORC_OK && closed == TORC_OK ? check_manifest(files)
+                                                                     : TORC_EIO;
+}
+
 /* ---- failures ---- */
 
 /* Gives the room back that nobody relies on. */
@@ -242,6 +356,7 @@ static void give_segment_up(struct disk_files *files)
     files->state.file_bytes -= is_cut ? open.size - open.synced : 0;
     drop_segment(files);
     if (open.number <= files->state.manifest.last && !open.is_attempt) {
+        watch_closed(files, open.number, is_cut ? open.synced : SIZE_UNKNOWN);
         return;
     }
     files->stray = open.number;
@@ -298,8 +413,12 @@ static int write_queue(struct disk_files *files, bool wants_sync)
     const uint64_t position = disk->taken = disk->log->position;
     const uint32_t era = disk->log->is_broken ? 0 : disk->log->era;
     spin_unlock(&disk->lock);
-    int result = TORC_OK;
-    int error = 0;
+    /* A write would make a segment that was cut short as long as expected, and hide the loss. */
+    int result = batch == NULL ? TORC_OK : check_open_segment(files);
+    if (result == TORC_ENOTFOUND) {
+        (void)check_closed_segments(files); /* so that one failure covers all that is lost */
+    }
+    int error = errno;
     bool was_crowded = false;
     while (batch != NULL) {
         struct disk_batch *next = batch->next;
@@ -319,7 +438,7 @@ static int write_queue(struct disk_files *files, bool wants_sync)
     if (result != TORC_OK || !(wants_sync || disk_gates(disk))) {
         return result;
     }
-    result = sync_segment(files, wants_sync);
+    result = sync_segment(files, wants_sync) == TORC_OK ? check_files(files) : TORC_EIO;
     if (result == TORC_OK && era != 0) {
         files->state.synced = position;
         files->state.synced_era = era;
@@ -362,12 +481,11 @@ static int keep_promise(struct disk_files *files)
 /* Those that the manifest no longer lists. */
 static int retire_segments(struct disk_files *files)
 {
-    const struct disk_orders *orders = &files->following;
     for (; files->oldest < files->state.manifest.first; files->oldest++) {
         const uint32_t segment = files->oldest;
         const uint64_t size = segment_size(folder_of(files), segment);
-        const bool keeps = segment >= orders->damaged_first && segment <= orders->damaged_last;
-        if (segment_retire(folder_of(files), segment, keeps) != TORC_OK) {
+        if (segment_retire(folder_of(files), segment, is_known_damaged(files, segment)) !=
+            TORC_OK) {
             return TORC_EIO;
         }
         files->state.file_bytes -= size < files->state.file_bytes ? size : files->state.file_bytes;
@@ -474,6 +592,7 @@ static void *run(void *context)
             files->state.promise = files->following.promise.number;
             fail(files);
         }
+        files->state.followed = files->following.number;
     }
     pthread_mutex_lock(&disk->mutex);
     files->report = files->state;
@@ -481,10 +600,11 @@ static void *run(void *context)
     return NULL;
 }
 
-void writer_order(struct node *node, const struct disk_orders *orders)
+void writer_order(struct node *node, struct disk_orders *orders)
 {
     struct disk *disk = &node->disk;
     struct disk_files *files = disk->files;
+    orders->number++;
     pthread_mutex_lock(&disk->mutex);
     files->orders = *orders;
     files->wants_sync = true;
@@ -549,7 +669,11 @@ int disk_open(struct node *node)
                                       &files->oldest);
     for (uint32_t segment = files->oldest;
          result == TORC_OK && segment <= files->state.manifest.last; segment++) {
-        files->state.file_bytes += segment_size(folder_of(files), segment);
+        const uint64_t size = segment_size(folder_of(files), segment);
+        files->state.file_bytes += size;
+        if (size > 0) {
+            watch_closed(files, segment, size);
+        }
     }
     files->report = files->state;
     files->report.is_idle = true;
@@ -563,6 +687,7 @@ void disk_destroy(struct node *node)
         writer_stop(node);
         drop_segment(disk->files);
         end_read_back(&disk->files->read_back);
+        buf_deinit(&disk->files->closed);
     }
     if (disk->log != NULL) {
         disk_log_deinit(disk->log);

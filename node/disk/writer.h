@@ -3,6 +3,9 @@
  * queue of the log (core/disk.h), and follows the control thread's orders. No other thread waits
  * for it, except when the node stops.
  *
+ * A sync succeeds even if the file has been deleted. So after each sync, and for each order, the
+ * writer checks that its files are still in the folder. A lost segment counts as an error.
+ *
  * After an error it gives the segment up and breaks the log: a second sync would prove nothing.
  */
 #ifndef TORC_NODE_DISK_WRITER_H
@@ -22,6 +25,7 @@ struct disk_promise {
 };
 
 struct disk_orders {
+    uint64_t number; /* grows with each writer_order */
     struct node_id cluster_id;
     uint64_t on_epoch;  /* files of another one are deleted; the log must be closed for that */
     uint32_t keep_from; /* older segments are deleted, once the others have been read back */
@@ -34,7 +38,9 @@ struct disk_report {
     bool is_idle;
     int error; /* the last errno; 0 = none yet */
     uint64_t error_count;
-    uint64_t synced; /* position */
+    uint64_t loss_count; /* errors that were segments removed or replaced by somebody else */
+    uint64_t followed; /* number of the last orders that the writer has carried out or failed at */
+    uint64_t synced;   /* position */
     uint32_t synced_era;
     uint64_t promise;       /* the number of the last one that was kept or given up */
     uint64_t file_bytes;    /* in the folder */
@@ -50,7 +56,7 @@ int disk_open(struct node *node) TORC_MUST_USE;
 void disk_destroy(struct node *node);
 
 /* The others are for the control thread. This one starts the writer if need be, and has it sync. */
-void writer_order(struct node *node, const struct disk_orders *orders);
+void writer_order(struct node *node, struct disk_orders *orders);
 struct disk_report writer_report(struct node *node);
 /* Waits until it has written the queue and followed the orders, or has failed; then ends it. */
 void writer_stop(struct node *node);

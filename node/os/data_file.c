@@ -82,6 +82,23 @@ void data_file_close(int fd)
     errno = error;
 }
 
+int data_file_size(const char *path, int fd, uint64_t *size)
+{
+    struct stat named;
+    struct stat opened;
+    if (stat(path, &named) != 0) {
+        return errno == ENOENT || errno == ENOTDIR ? TORC_ENOTFOUND : TORC_EIO;
+    }
+    if (fd >= 0 && fstat(fd, &opened) != 0) {
+        return TORC_EIO;
+    }
+    if (fd >= 0 && (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino)) {
+        return TORC_ENOTFOUND;
+    }
+    *size = (uint64_t)named.st_size;
+    return TORC_OK;
+}
+
 int data_file_read(int fd, uint64_t offset, char *out, size_t size)
 {
     for (size_t done = 0; done < size;) {

@@ -26,6 +26,9 @@ int data_file_create(const char *path, int *fd) TORC_MUST_USE;
 /* For reading. TORC_ENOTFOUND too. */
 int data_file_open(const char *path, int *fd, uint64_t *size) TORC_MUST_USE;
 void data_file_close(int fd);
+/* The size of the file at `path`. TORC_ENOTFOUND if there is none, or if `fd` is not -1 and the
+ * path names another file than `fd`. */
+int data_file_size(const char *path, int fd, uint64_t *size) TORC_MUST_USE;
 /* All of these bytes, or it fails. */
 int data_file_read(int fd, uint64_t offset, char *out, size_t size) TORC_MUST_USE;
 int data_file_write(int fd, uint64_t offset, struct bytes data) TORC_MUST_USE;

@@ -11,8 +11,8 @@ import pytest
 from data_samples import FOLDER as SAMPLES
 from disks import SmallDisk
 from http_port import scrape
-from persisted import (arguments, contents, data_files, fill, info, kill_all, ok, persisting, probe, start,
-                       start_all, stop_all, wait_ready)
+from persisted import (MODES, arguments, contents, data_files, fill, info, kill_all, ok, persisting, probe,
+                       start, start_all, stop_all, wait_ready)
 from ring_tool import PROBLEM, run, well
 from torc_cluster import PATIENCE, run_node, wait_until
 
@@ -140,6 +140,86 @@ def test_an_older_copy_of_the_folder_does_not_pass_for_the_present(new_cluster, 
     assert check_data(cluster[0])[0] == 1
     start(cluster.nodes)
     wait_until(lambda: info(cluster[0])["recovery_stage"] == "stuck")
+
+
+def remove_segments(node):
+    for path in data_files(node):
+        path.unlink()
+
+
+def replace_folder_by_its_copy(node):
+    folder = node.state_dir / "data"
+    shutil.copytree(folder, node.state_dir / "copy")
+    folder.rename(node.state_dir / "old")
+    (node.state_dir / "copy").rename(folder)
+
+
+LOSSES = {"oldest segment removed": lambda node: data_files(node)[0].unlink(),
+          "segments removed": remove_segments,
+          "segment emptied": lambda node: data_files(node)[-1].write_bytes(b""),
+          "folder removed": lambda node: shutil.rmtree(node.state_dir / "data"),
+          "folder renamed": lambda node: (node.state_dir / "data").rename(node.state_dir / "old"),
+          "folder replaced": replace_folder_by_its_copy,
+          "manifest removed": lambda node: (node.state_dir / "manifest").unlink()}
+NOTICED = "was removed or replaced while this node was running"
+
+
+def saved(new_cluster, count, mode):
+    """A running cluster whose files have all keys, and those keys."""
+    cluster = persisting(new_cluster, count, mode)
+    fill(cluster[0], large=False)
+    ok(cluster[0], "SAVE")
+    return cluster, contents(cluster[0])
+
+
+@pytest.mark.parametrize("loss", LOSSES)
+def test_files_that_are_lost_under_a_running_node_are_written_again(new_cluster, loss):
+    cluster, _ = saved(new_cluster, 1, "always")
+    node = cluster[0]
+    stop_all(cluster)
+    start_all(cluster)  # the keys are now in a segment that is no longer written
+    ok(node, "SAVE")
+    LOSSES[loss](node)
+    wait_until(lambda: node.ask("SET", "later", 1) == b"OK")
+    assert NOTICED in node.log()
+    written = contents(node)
+    kill_all(cluster)
+    start_all(cluster)
+    assert contents(node) == written
+
+
+@pytest.mark.parametrize("mode, command", [
+    *((mode, "SAVE") for mode in MODES), ("everysec", "WAITAOF 1 0 0"), ("always", "WAITAOF 1 0 0")])
+def test_removed_files_do_not_count_as_saved(new_cluster, mode, command):
+    cluster, written = saved(new_cluster, 1, mode)
+    remove_segments(cluster[0])
+    wait_until(lambda: cluster[0].ask(*command.split()) in (b"OK", [1, 0]))
+    kill_all(cluster)
+    start_all(cluster)
+    assert contents(cluster[0]) == written
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_a_stop_writes_removed_files_again(new_cluster, mode):
+    cluster, written = saved(new_cluster, 3, mode)
+    for node in cluster.nodes:
+        shutil.rmtree(node.state_dir / "data")
+    stop_all(cluster)
+    start_all(cluster)
+    assert contents(cluster[0]) == written
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_idle_nodes_write_removed_files_again(new_cluster, mode):
+    cluster, written = saved(new_cluster, 3, mode)
+    for node in cluster.nodes:
+        remove_segments(node)
+    for node in cluster.nodes:
+        wait_until(lambda: "follow the keys again" in node.log().partition(NOTICED)[2], 30)
+        wait_until(lambda: check_data(node)[0] == 0, 30, "the manifest lists only the new files")
+    kill_all(cluster)
+    start_all(cluster)
+    assert contents(cluster[0]) == written
 
 
 def make_later(path):

@@ -64,6 +64,7 @@ void cuts_driver_receive(struct persistence_driver *driver, size_t sender, struc
         return;
     }
     if (message.kind == CUT_POLL) {
+        driver->polled_at = cuts_now(&driver->node->cuts);
         message.kind = CUT_POLLED;
         send_to(driver, sender, message);
         return;
@@ -218,7 +219,10 @@ static enum cut_state judge(struct persistence_driver *driver)
     if (!can_claim) {
         return CUT_PREPARING;
     }
-    return has_changed || claimed->cut != driver->news.durable || claimed->era != driver->era
+    /* SAVE and WAITAOF begin with a poll. The sync of a new claim shows that the files still exist.
+     */
+    return has_changed || claimed->cut <= driver->polled_at ||
+                   claimed->cut != driver->news.durable || claimed->era != driver->era
                ? CUT_READY
                : CUT_UNCHANGED;
 }
@@ -303,6 +307,7 @@ static void follow_claim(struct persistence_driver *driver)
         driver->report.synced >= claim->position) {
         driver->claimed = *claim;
         driver->retry_ms = 0;
+        driver->has_lost_files = driver->has_lost_files && driver->is_failing;
         claim->cut = 0;
     } else if (claim->era != driver->era || (driver->is_failing && !driver->is_open)) {
         claim->cut = 0;

@@ -190,6 +190,9 @@ static void note_failure(struct persistence_driver *driver, uint64_t now_ms)
     driver->is_failing = true;
     driver->failure_count++;
     driver->errors_seen = driver->report.error_count;
+    driver->has_lost_files =
+        driver->has_lost_files || driver->report.loss_count != driver->losses_seen;
+    driver->losses_seen = driver->report.loss_count;
     driver->retry_ms = driver->retry_ms == 0 ? RETRY_MS_MIN : 2 * driver->retry_ms;
     driver->retry_ms = driver->retry_ms < RETRY_MS_MAX ? driver->retry_ms : RETRY_MS_MAX;
     driver->retry_at_ms = now_ms + driver->retry_ms;
@@ -208,7 +211,8 @@ static bool is_broken(struct persistence_driver *driver)
 static bool wants_log(const struct persistence_driver *driver)
 {
     return mode_of(driver) > PERSIST_SNAPSHOT ||
-           (mode_of(driver) == PERSIST_SNAPSHOT && driver->snapshot_runs);
+           (mode_of(driver) == PERSIST_SNAPSHOT &&
+            (driver->snapshot_runs || driver->has_lost_files));
 }
 
 static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
@@ -231,6 +235,9 @@ static void follow_log(struct persistence_driver *driver, uint64_t now_ms)
     if (driver->is_failing && is_synced && persistence_is_established(driver)) {
         log_info(&node->log, "the files in %s follow the keys again", node->config.data_dir);
         driver->is_failing = false;
+        if (driver->has_lost_files) {
+            cuts_driver_want(driver, cuts_now(&node->cuts), false); /* replaces the lost snapshot */
+        }
     }
     driver->is_failing = driver->is_failing && mode_of(driver) != PERSIST_OFF;
     atomic_store(&node->disk.refuses_writes,
@@ -386,13 +393,10 @@ static void sync_regularly(struct persistence_driver *driver, uint64_t now_ms)
     if (now_ms < driver->sync_at_ms) {
         return;
     }
-    const uint64_t position = disk_position(&driver->node->disk);
-    if (position != driver->sync_position ||
-        driver->report.manifest.on_epoch != driver->orders.on_epoch ||
-        (driver->is_open && driver->report.synced_era != driver->era)) {
+    /* Also with nothing to sync, so that the writer notices files that were removed. */
+    if (driver->orders.on_epoch != 0 || driver->report.manifest.on_epoch != 0) {
         give_orders(driver);
     }
-    driver->sync_position = position;
     driver->sync_at_ms = now_ms + SYNC_PERIOD_MS;
 }
 

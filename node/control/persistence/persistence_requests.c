@@ -12,6 +12,7 @@
 
 #define CONTACT_LIMIT_MS 10000 /* without a lease, or without a view that has the mode */
 #define LAST_CUT_LIMIT_MS 2000
+#define FILE_CHECK_LIMIT_MS 1000 /* then WAITAOF waits for a cut, which other disks can make */
 #define IS_OFF_ERROR                                                                               \
     "ERR persistence is off: switch it on with CONFIG SET persist, or with --persist"
 #define LEFT_OUT_ERROR "CLUSTERDOWN some slots have no node that is up; the others are "
@@ -31,10 +32,11 @@ struct persist_request {
     struct persist_request *next;
     struct async_reply *reply; /* NULL = the handler has replied */
     enum request_kind kind;
-    uint64_t poll;         /* see cuts_driver_has_polled */
-    uint64_t count;        /* what came before it is not above this; 0 = not known yet */
-    uint64_t until_ms;     /* REQUEST_WAIT: its timeout; else see CONTACT_LIMIT_MS */
-    uint64_t cut_until_ms; /* see awaits_last_cut */
+    uint64_t poll;                  /* see cuts_driver_has_polled */
+    uint64_t count;                 /* what came before it is not above this; 0 = not known yet */
+    uint64_t until_ms;              /* REQUEST_WAIT: its timeout; else see CONTACT_LIMIT_MS */
+    uint64_t cut_until_ms;          /* see awaits_last_cut */
+    uint64_t check, check_until_ms; /* see awaits_file_check */
     bool has_begun;
     enum persist_mode mode;
     int64_t local, replicas;
@@ -258,14 +260,33 @@ static int64_t count_replicas(const struct view *view)
     return least == 0 ? 0 : (int64_t)least - 1;
 }
 
+/* Has the writer check that this node's files still exist. True while the result is awaited. */
+static bool awaits_file_check(struct persistence_driver *driver, struct persist_request *request,
+                              uint64_t now_ms)
+{
+    if (request->check == 0) {
+        writer_order(driver->node, &driver->orders);
+        request->check = driver->orders.number;
+        request->check_until_ms = now_ms + FILE_CHECK_LIMIT_MS;
+    }
+    return driver->report.followed < request->check && now_ms < request->check_until_ms &&
+           now_ms < request->until_ms;
+}
+
 /* "Local" is any owner of the slot. It waits for all earlier writes, not only for the client's. */
 static bool step_wait(struct persistence_driver *driver, struct persist_request *request,
                       struct reply_writer *writer, uint64_t now_ms)
 {
     const struct cut_news *news = &driver->news;
-    const bool was_synced =
+    /* With `always` each write was synced before its reply, but its file may be gone since. */
+    const bool syncs_each_write =
         mode_of(driver) == PERSIST_ALWAYS && driver->node->config.acks != ACKS_PRIMARY &&
         news->everywhere >= persistence_first_count(driver->view->persistence.mode_epoch);
+    if (syncs_each_write && awaits_file_check(driver, request, now_ms)) {
+        return false;
+    }
+    const bool was_synced = syncs_each_write && driver->report.followed >= request->check &&
+                            !driver->has_lost_files && news->failed <= news->covered;
     const bool has_log = mode_of(driver) > PERSIST_SNAPSHOT;
     const bool is_known = !was_synced && has_log && knows_count(driver, request, now_ms);
     const bool everywhere =

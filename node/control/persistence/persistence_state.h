@@ -60,12 +60,14 @@ struct persistence_driver {
     bool snapshot_runs;
     bool is_failing;
     int error;
+    bool has_lost_files; /* and has not claimed a cut since */
+    uint64_t losses_seen;
     uint64_t failure_count, errors_seen, generation_count;
     uint64_t retry_ms, retry_at_ms;
     uint64_t first_pass, last_pass; /* of this era */
     uint64_t base_bytes;            /* of the last generation, without its effects; 0 = not known */
     uint64_t effects_before;        /* disk_effect_bytes when it began */
-    uint64_t sync_at_ms, sync_position;
+    uint64_t sync_at_ms;
     uint64_t rewrite, rewritten; /* as in struct cut_news, of this node */
     bool serves;                 /* it has been up in this run, or is about to be */
     bool has_completed;
@@ -80,6 +82,7 @@ struct persistence_driver {
     struct cut_poll poll;
     struct cut_part part;
     struct own_claim unsynced, claimed;
+    uint64_t polled_at; /* this node's counter at the last CUT_POLL */
 
     /* recovery_driver.c */
     struct loader loader;

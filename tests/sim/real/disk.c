@@ -319,6 +319,21 @@ void disk_repair(const struct host *host)
     flip(&disks[host->index]);
 }
 
+void disk_remove_files(const struct host *host, bool all)
+{
+    struct drive *disk = &disks[host->index];
+    for (bool goes_on = true; goes_on && disk->cached.count > 0; goes_on = all) {
+        const struct entry *entry = &disk->cached.entries[draw_index(disk->cached.count)];
+        struct folder_change change = {.content = entry->content};
+        trace("fault: %s is removed at %s", entry->path, host->name);
+        memcpy(change.removed, entry->path, PATH_SIZE);
+        write_folder_back(disk, NEVER, 1);
+        apply_to_folder(&disk->cached, &change);
+        apply_to_folder(&disk->stored, &change);
+    }
+    disk->fault_count++;
+}
+
 /* ---- what the node calls ---- */
 
 /* A few writes are to overflow the queue while the disk stalls, and large ones at no other time. */
@@ -446,6 +461,17 @@ REPLACE(void, data_file_close, int fd)
 {
     (void)content_of(fd);
     descriptors[fd].process = NULL;
+}
+
+/* It takes no time: the kernel knows the answer without the disk. */
+REPLACE(int, data_file_size, const char *path, int fd, uint64_t *size)
+{
+    const struct entry *entry = find(&own_disk()->cached, path);
+    if (entry == NULL || (fd >= 0 && entry->content != content_of(fd))) {
+        return TORC_ENOTFOUND;
+    }
+    *size = buf_size(&entry->content->cached);
+    return TORC_OK;
 }
 
 REPLACE(int, data_file_read, int fd, uint64_t offset, char *out, size_t size)

@@ -25,5 +25,7 @@ bool disks_have_misbehaved(void);
 bool disk_damage(const struct host *host);
 /* Flips it back, as an operator who has a copy of the file. */
 void disk_repair(const struct host *host);
+/* Removes one data file or all of them, for good, while the node may be running. */
+void disk_remove_files(const struct host *host, bool all);
 
 #endif

@@ -501,6 +501,29 @@ void outages_after_a_partial_save(struct client *client)
     journals_check(client);
 }
 
+/* The files of a running node are removed. SAVE must fail until they are written again. */
+void outages_after_files_were_removed(struct client *client)
+{
+    begin();
+    journals_start(client);
+    save(client);
+    scenario.phase = PHASE_SETTLING;
+    fiber_sleep(draw(0, 3 * LEASE));
+    outages.calm_since = NEVER;
+    disk_remove_files(scenario_any_host(), chance(0.5));
+    const uint64_t sent = world_now();
+    while (!succeeds(client, "SAVE")) {
+        if (world_now() > sent + DISK_RETRY_LIMIT) {
+            fail("healing", "removed files are not written again");
+        }
+        fiber_sleep(LEASE / 3);
+    }
+    promises_saved(sent);
+    lose_all_power(client);
+    scenario_end_load(client);
+    journals_check(client);
+}
+
 void outages_set_up_without_acks(void)
 {
     outages_set_up_three_nodes();

@@ -17,6 +17,7 @@ void outages_set_up_three_nodes(void);
 void outages_after_a_late_cut(struct client *client);
 void outages_after_a_start_on_a_bad_disk(struct client *client);
 void outages_after_a_partial_save(struct client *client);
+void outages_after_files_were_removed(struct client *client);
 
 void outages_set_up_two_copies(void);
 void outages_after_the_saver_was_cut_off(struct client *client);

@@ -584,6 +584,7 @@ const struct script scripts[] = {
     {"outages-and-modes", outages_set_up_changing_modes, outages_play},
     {"outage-after-a-late-cut", outages_set_up_three_nodes, outages_after_a_late_cut},
     {"outage-after-a-partial-save", outages_set_up_three_nodes, outages_after_a_partial_save},
+    {"outage-after-removed-files", outages_set_up_three_nodes, outages_after_files_were_removed},
     {"outage-after-a-bad-start", outages_set_up_three_nodes, outages_after_a_start_on_a_bad_disk},
     {"outage-after-a-slow-replica", outages_set_up_without_acks, outages_after_a_slow_replica},
     {"outage-after-a-cut-off", outages_set_up_two_copies, outages_after_the_saver_was_cut_off},
