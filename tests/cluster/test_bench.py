@@ -110,7 +110,7 @@ def shape(tables):
 def test_one_node_is_compared_also_with_a_peer_that_lacks_a_command(tables, control_program):
     port = free_port_base(1)
     peer = f"other={port}:{control_program} --port {port} --save '' --bind 127.0.0.1 --rename-command MSET ''"
-    common, others = shape(tables("node", "--server", control_program, "--peer", peer))
+    common, others = shape(tables("node", "--torc-bench", "--server", control_program, "--peer", peer))
     assert common == [4, 4, 4, 3, 3, 3, 3, 2, 2, 3]  # with the echo server; the peer has no script either
     assert others == [3, 3, 3, 3, 3, 2]
 
