@@ -51,14 +51,16 @@ def cells(line: str) -> list[str]:
 
 
 def tables() -> Iterator[tuple[str, list[tuple[str, float]]]]:
-    """For each table its title, and for each row Torc's first figure as a multiple of Valkey's."""
+    """For each table its title, and for each row Torc's figure as a multiple of Valkey's.
+
+    Of a range such as "0.7 to 0.8", the worse end counts."""
     section = (ROOT / "docs" / "benchmarks.md").read_text().split(SECTION)[1].split("\n## ")[0]
     for table in re.findall(r"(?:^\|.*\n)+", section, re.MULTILINE):
         head, _, *rows = map(cells, table.splitlines())
         torc = next(place for place, name in enumerate(head) if name.startswith("Torc"))
         base = head.index(BASE)
         yield (head[0] + head[torc].removeprefix("Torc"),
-               [(row[0], float(row[torc]) / float(row[base].split()[0])) for row in rows])
+               [(row[0], float(row[torc].split()[-1]) / float(row[base].split()[0])) for row in rows])
 
 
 def place(ratio: float) -> float:
@@ -83,6 +85,8 @@ def draw_chart() -> str:
     sheet.text(MARGIN, f"What Torc takes, as a multiple of what {BASE} takes", size=16, weight="600")
     sheet.y += 18
     sheet.text(MARGIN, f"Dashed: {BASE}. Left of it is better. Logarithmic scale.", size=12, colour=FAINT)
+    sheet.y += 16
+    sheet.text(MARGIN, "CPU is measured under the load of valkey-benchmark.", size=12, colour=FAINT)
     sheet.y += 22
     for title, rows in tables():
         sheet.y += 6
