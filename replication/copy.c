@@ -5,6 +5,7 @@
 #include "replication/copy_disk.h"
 #include "replication/copy_internal.h"
 #include "replication/copy_reads.h"
+#include "ring/feature_level.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -418,7 +419,7 @@ static void take_epoch(struct copy *copy, const struct copy_host *host, const st
     copy->epoch = view->epoch;
     copy->level = view->level;
     copy->lets_read = copy->role == COPY_PRIMARY && !copy->acting &&
-                      view->level >= LEVEL_REPLICA_READS && !host->replies_first;
+                      level_has(view->level, FEATURE_REPLICA_READS) && !host->replies_first;
     for (size_t i = 0; i < copy->member_count; i++) {
         copy->members[i].was_allowed = false; /* it may have had this view first */
     }

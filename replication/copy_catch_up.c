@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "replication/copy_internal.h"
+#include "ring/feature_level.h"
 
 /* A view may spoil an attempt. If several fail, the history is too short, and a refill follows. */
 #define OFFERS_MAX 3
@@ -59,7 +60,7 @@ static bool has_other_copies(const struct copy *copy)
 
 size_t copy_limit_history(struct copy *copy, struct history_limits limits)
 {
-    if (limits.usual == 0 || !copy->complete || copy->level < CATCH_UP_LEVEL ||
+    if (limits.usual == 0 || !copy->complete || !level_has(copy->level, FEATURE_CATCH_UP) ||
         !has_other_copies(copy)) {
         copy_end_history(copy);
         return 0;

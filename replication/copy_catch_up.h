@@ -17,8 +17,6 @@
 #include "replication/copy.h"
 #include "replication/effect_history.h"
 
-#define CATCH_UP_LEVEL 2 /* the feature level that has it */
-
 /* Begins, trims or ends the history. The caller says how large it may be, and repeats that
  * regularly; limits of 0 end it. A copy has none while no other copy could use it. Returns the
  * bytes that it takes. */

@@ -24,8 +24,6 @@
 #include "replication/copy.h"
 #include "replication/transactions.h"
 
-#define LEVEL_LOCK_QUEUES 2 /* feature level: older nodes neither share nor leave a queue */
-
 /* Of a transaction, whatever its attempts are named. The one with the lower count is older. */
 struct transaction_age {
     uint64_t count; /* every node counts above what it hears */

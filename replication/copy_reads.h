@@ -18,8 +18,6 @@
 
 #include "replication/copy.h"
 
-#define LEVEL_REPLICA_READS 2 /* feature level */
-
 /* Primary: true if an effect is committed as soon as the first member has applied it. Whatever else
  * replies wait for must make this false. */
 static inline bool copy_commits_at_replica(const struct copy *copy)

@@ -14,7 +14,6 @@
 #include <stdint.h>
 
 #define CUT_MAX ((UINT64_C(1) << 56) - 1) /* what a frame has room for */
-#define LEVEL_CUTS 2                      /* feature level: below it every counter is 0 */
 
 /* Zeroed = a node that has just started. */
 struct cuts {

@@ -11,8 +11,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CAPACITY_LEVEL 2 /* the feature level from which nodes report it, and heed credits */
-
 /* What a node reports of its memory. Zeroed = it has not, or is empty and has no limit. */
 struct capacity {
     uint64_t unevictable_bytes; /* of all its copies */

@@ -5,6 +5,11 @@
 
 #define LEVEL_MARK "+level."
 
+bool feature_level_is_valid(int64_t number)
+{
+    return number >= 0 && number <= UINT16_MAX;
+}
+
 void feature_level_write(char *out, size_t size, const char *version, uint16_t level)
 {
     if (level == 0) {

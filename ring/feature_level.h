@@ -1,28 +1,183 @@
 /*
- * Feature levels: how nodes of different releases form one cluster. A node reads everything that
- * its level and the levels below it have, at any time. It writes by the level of the cluster
- * (view.level), which is agreed in the view and rises once every member can read it.
+ * Feature levels let nodes of different releases form one cluster. Each release has a level, and
+ * each level adds features: formats or commands that older nodes do not understand. A node always
+ * reads the features of its own level and below. It sends and stores only those of the cluster's
+ * level (view.level), which rises once every member supports the higher one.
  *
- *      0   release 0.1.0
- *      1   the view says the level itself; settings of the whole cluster; DUMP as Redis has it;
- *          requests and effects of more than 1 048 576 arguments; torc.changes
- *      2   release 0.2.0: torc.crashed; keys that were read and messages travel with replies;
- *          a clock in the heads of transactions; an epoch in torc.messages;
- *          memory in requests for a lease; credits in torc.room; shares of slots, and queues for
- *          them; the client in a request's id; one request for a node's slots in a wait;
- *          key groups; persistence, and a count in each effect
+ * Levels 0 to 2 are released, and frozen. A new feature gets a value in the enum and a row with
+ * level 3 in the table; the first such feature also raises FEATURE_LEVEL. Describe the feature in
+ * docs/internals/protocol.md, "Feature levels". A command has its level in its row in node/table.
  *
- * To change a format: raise FEATURE_LEVEL with each release that changes any, add a line here and
- * to docs/internals/protocol.md ("Feature levels"), and write the new form from that level of the
- * view on.
+ * Only this module compares levels: tools/check_levels.py refuses any other comparison.
+ * Pure functions, for any thread.
  */
 #ifndef TORC_RING_FEATURE_LEVEL_H
 #define TORC_RING_FEATURE_LEVEL_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #define FEATURE_LEVEL 2 /* of this software; fits 16 bits */
+
+/* The values are never sent or stored. */
+enum feature {
+    FEATURE_FULL_VIEW,          /* version 4 of the view, which has the level; TORC.VIEW LEVEL */
+    FEATURE_TLS_PORTS,          /* the view has the TLS ports of nodes */
+    FEATURE_LEFT_OUT_NODES,     /* a ring change can end without the nodes that are lost */
+    FEATURE_KEEPS_OLDER,        /* the view's flag keeps_older */
+    FEATURE_SHARED_SETTINGS,    /* users, functions and parameters of the whole cluster */
+    FEATURE_DATABASES,          /* databases other than 0 */
+    FEATURE_TRUNKS,             /* replication streams share a connection: see bus/trunks.h */
+    FEATURE_PARTS,              /* large frames and operations travel in parts */
+    FEATURE_WORKING_FRAMES,     /* FRAME_WORKING: a node reports that a request takes long */
+    FEATURE_WRITER_ID,          /* FRAME_FLAG_WRITER: a forwarded write names its client */
+    FEATURE_MANY_ARGUMENTS,     /* more than REQUEST_ARGUMENTS_LEVEL_0 in a request */
+    FEATURE_ROOM,               /* torc.room: replicas reserve memory for a large write */
+    FEATURE_DEFERRED_FLUSH,     /* a client's next write waits for FLUSHALL on a helper thread */
+    FEATURE_BATCHES,            /* MULTI and EXEC in one slot */
+    FEATURE_TRANSACTIONS,       /* transactions and commands over several slots */
+    FEATURE_SCRIPTS,            /* scripts and functions */
+    FEATURE_PUBSUB,             /* nodes pass published messages to each other */
+    FEATURE_BROADCAST_TRACKING, /* torc.changes: CLIENT TRACKING BCAST sees all nodes */
+    FEATURE_RDB_DUMPS,          /* DUMP writes the format of Redis */
+    FEATURE_STREAMS,            /* values of the type stream */
+    FEATURE_BITMAPS,            /* SETBIT, BITFIELD and BITOP */
+    FEATURE_HYPERLOGLOGS,       /* PFADD and PFMERGE */
+    FEATURE_FIELD_EXPIRY,       /* fields of a hash can expire */
+    FEATURE_TOTALS,             /* torc.totals: INFO adds up all nodes */
+    FEATURE_FIGURES,            /* torc.figures: a node's figures for the status page */
+    FEATURE_HOTKEYS,            /* torc.hotkeys: HOTKEYS asks all nodes */
+    FEATURE_OBSERVE,            /* torc.slowlog and torc.monitor */
+
+    FEATURE_KEY_GROUPS,          /* the view has key groups */
+    FEATURE_PERSISTENCE,         /* the view has a persistence mode */
+    FEATURE_OUTAGE_EPOCH,        /* the view has outage_epoch */
+    FEATURE_CAPACITY,            /* nodes report their memory, and heed credits */
+    FEATURE_CRASH_NOTICE,        /* torc.crashed: a crashing node tells its peers */
+    FEATURE_CUTS,                /* effects have a cut counter, which exports need */
+    FEATURE_CATCH_UP,            /* OP_CATCH_UP: a replica gets only the effects that it missed */
+    FEATURE_REPLICA_READS,       /* OP_READS: a primary lets its replica answer reads */
+    FEATURE_UNCHANGED_OUTCOMES,  /* effects that have nothing but an outcome */
+    FEATURE_CLIENT_IN_ID,        /* the id of a request has a number of its client */
+    FEATURE_KEY_TERMS,           /* all fields of struct key_terms in a request */
+    FEATURE_BUNDLES,             /* FRAME_BUNDLE: one frame has requests for several slots */
+    FEATURE_EPOCH_FLAG,          /* FRAME_FLAG_EPOCH, for commands on all keys */
+    FEATURE_DIRECT_FLAG,         /* FRAME_FLAG_DIRECT, for batches from the direct port */
+    FEATURE_READ_KEYS,           /* a response lists the keys that were read */
+    FEATURE_MESSAGES_IN_REPLIES, /* published messages travel behind their reply */
+    FEATURE_EPOCH_IN_MESSAGES,   /* torc.messages has the sender's epoch */
+    FEATURE_WAIT_FOR_HAND_OVER,  /* a node asks again under a newer view when a slot moves */
+    FEATURE_LOCK_QUEUES,         /* transactions share slots, and queue for them */
+    FEATURE_ONE_CLOCK,           /* all steps of a transaction use its coordinator's clock */
+    FEATURE_SCOPES,              /* transactions and scripts have commands beyond SCOPE_SLOT */
+    FEATURE_PROBE,               /* torc.probe: a transaction's reads cause keymiss events */
+    FEATURE_WRITE_BACK,          /* torc.writeback: a step names the command that caused it */
+    FEATURE_NODE_REQUESTS,       /* torc.slots: one request for all slots of a node */
+    FEATURE_WAITS_ON_MANY_KEYS,  /* tickets, torc.pass, and waits of a stream's consumer */
+    FEATURE_DATABASE_RULES,      /* ACL rules that limit a user to some databases */
+    FEATURE_CLIENT_FILTERS,      /* filters of CLIENT LIST and KILL that Redis 7.4 lacks */
+    FEATURE_COMMAND_LOGS,        /* torc.commandlog: COMMANDLOG GET asks all nodes */
+    FEATURE_SERVER_TABLE,        /* Lua knows the table `redis` as `server` too */
+    FEATURE_MORE_BIT_OPERATIONS, /* BITOP DIFF, DIFF1, ANDOR and ONE */
+    FEATURE_STREAM_REFERENCES,   /* XDELEX, XACKDEL, and trimming with DELREF or ACKED */
+    FEATURE_AGGREGATE_COUNT,     /* AGGREGATE COUNT of ZUNION and ZINTER */
+
+    FEATURE_COUNT
+};
+
+/* The level that added each feature. Level 0 has none of them. */
+static const uint16_t feature_levels[FEATURE_COUNT] = {
+    [FEATURE_FULL_VIEW] = 1,
+    [FEATURE_TLS_PORTS] = 1,
+    [FEATURE_LEFT_OUT_NODES] = 1,
+    [FEATURE_KEEPS_OLDER] = 1,
+    [FEATURE_SHARED_SETTINGS] = 1,
+    [FEATURE_DATABASES] = 1,
+    [FEATURE_TRUNKS] = 1,
+    [FEATURE_PARTS] = 1,
+    [FEATURE_WORKING_FRAMES] = 1,
+    [FEATURE_WRITER_ID] = 1,
+    [FEATURE_MANY_ARGUMENTS] = 1,
+    [FEATURE_ROOM] = 1,
+    [FEATURE_DEFERRED_FLUSH] = 1,
+    [FEATURE_BATCHES] = 1,
+    [FEATURE_TRANSACTIONS] = 1,
+    [FEATURE_SCRIPTS] = 1,
+    [FEATURE_PUBSUB] = 1,
+    [FEATURE_BROADCAST_TRACKING] = 1,
+    [FEATURE_RDB_DUMPS] = 1,
+    [FEATURE_STREAMS] = 1,
+    [FEATURE_BITMAPS] = 1,
+    [FEATURE_HYPERLOGLOGS] = 1,
+    [FEATURE_FIELD_EXPIRY] = 1,
+    [FEATURE_TOTALS] = 1,
+    [FEATURE_FIGURES] = 1,
+    [FEATURE_HOTKEYS] = 1,
+    [FEATURE_OBSERVE] = 1,
+
+    [FEATURE_KEY_GROUPS] = 2,
+    [FEATURE_PERSISTENCE] = 2,
+    [FEATURE_OUTAGE_EPOCH] = 2,
+    [FEATURE_CAPACITY] = 2,
+    [FEATURE_CRASH_NOTICE] = 2,
+    [FEATURE_CUTS] = 2,
+    [FEATURE_CATCH_UP] = 2,
+    [FEATURE_REPLICA_READS] = 2,
+    [FEATURE_UNCHANGED_OUTCOMES] = 2,
+    [FEATURE_CLIENT_IN_ID] = 2,
+    [FEATURE_KEY_TERMS] = 2,
+    [FEATURE_BUNDLES] = 2,
+    [FEATURE_EPOCH_FLAG] = 2,
+    [FEATURE_DIRECT_FLAG] = 2,
+    [FEATURE_READ_KEYS] = 2,
+    [FEATURE_MESSAGES_IN_REPLIES] = 2,
+    [FEATURE_EPOCH_IN_MESSAGES] = 2,
+    [FEATURE_WAIT_FOR_HAND_OVER] = 2,
+    [FEATURE_LOCK_QUEUES] = 2,
+    [FEATURE_ONE_CLOCK] = 2,
+    [FEATURE_SCOPES] = 2,
+    [FEATURE_PROBE] = 2,
+    [FEATURE_WRITE_BACK] = 2,
+    [FEATURE_NODE_REQUESTS] = 2,
+    [FEATURE_WAITS_ON_MANY_KEYS] = 2,
+    [FEATURE_DATABASE_RULES] = 2,
+    [FEATURE_CLIENT_FILTERS] = 2,
+    [FEATURE_COMMAND_LOGS] = 2,
+    [FEATURE_SERVER_TABLE] = 2,
+    [FEATURE_MORE_BIT_OPERATIONS] = 2,
+    [FEATURE_STREAM_REFERENCES] = 2,
+    [FEATURE_AGGREGATE_COUNT] = 2,
+};
+
+/* True if software, or a cluster, of this level has the feature. For a constant feature this
+ * compiles to one comparison with a constant. */
+static inline bool level_has(uint16_t level, enum feature feature)
+{
+    return level >= feature_levels[feature];
+}
+
+/* True if software, or a cluster, of this level understands a view or a command of level
+ * `needed`. */
+static inline bool level_supports(uint16_t level, uint16_t needed)
+{
+    return level >= needed;
+}
+
+/* The highest level that both support. */
+static inline uint16_t level_common(uint16_t level, uint16_t other)
+{
+    return level < other ? level : other;
+}
+
+/* True if a cluster gains features by going from one level to the other. */
+static inline bool level_rises(uint16_t from, uint16_t to)
+{
+    return to > from;
+}
+
+/* True if a number that a client has sent can be a level. */
+bool feature_level_is_valid(int64_t number);
 
 /* Writes what a node says of its software, zero-terminated: "0.1.0" at level 0, "0.2.0+level.2" at
  * level 2. The text is cut if `size` is too small. */

@@ -23,7 +23,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GROUPS_LEVEL 2 /* feature level */
 #define GROUP_NAME_SIZE_MAX 32
 #define GROUP_PREFIX_SIZE_MAX 64
 #define GROUP_PREFIXES_MAX 250 /* of all groups together */

@@ -61,8 +61,9 @@ static bool is_lawful(const struct member_fact *fact)
 
 static void describe_tls(struct view_node *node, const struct member_fact *fact, uint16_t level)
 {
-    node->tls_port = level > 0 ? fact->node.tls_port : 0;
-    node->tls_direct_port = level > 0 ? fact->node.tls_direct_port : 0;
+    const bool has_tls = level_has(level, FEATURE_TLS_PORTS);
+    node->tls_port = has_tls ? fact->node.tls_port : 0;
+    node->tls_direct_port = has_tls ? fact->node.tls_direct_port : 0;
 }
 
 static void describe(struct view_node *node, const struct member_fact *fact, uint16_t level)
@@ -101,7 +102,8 @@ static const struct member_fact *fact_of_run(const struct membership_input *inpu
 static bool reads_view(const struct membership_input *input, const struct view_node *node)
 {
     const struct member_fact *fact = fact_of_run(input, node);
-    return input->view->level == 0 || (fact != NULL && fact->level >= input->view->level);
+    return !level_has(input->view->level, FEATURE_FULL_VIEW) ||
+           (fact != NULL && level_supports(fact->level, input->view->level));
 }
 
 /* A process that started anew has nothing of what it held, unless it has files. */
@@ -111,7 +113,7 @@ static bool restart(const struct membership_input *input, struct view_node *node
     const struct member_fact *fact = fact_of(input, &node->id);
     uint64_t epoch = input->view->epoch;
     bool described = fact != NULL && fact->node.incarnation > node->incarnation &&
-                     fact->level >= input->view->level && is_lawful(fact);
+                     level_supports(fact->level, input->view->level) && is_lawful(fact);
     if (!described && state->incarnation <= node->incarnation) {
         return false;
     }
@@ -375,7 +377,8 @@ static bool is_awaited(const struct view *view, const bool leaves[NODES_MAX], ui
         up += is_up;
         stays = stays || (is_up && !leaves[targets[i]]);
     }
-    return stays && (view->level == 0 || (up == count && !places_await_missing(view, slot)));
+    return stays && (!level_has(view->level, FEATURE_LEFT_OUT_NODES) ||
+                     (up == count && !places_await_missing(view, slot)));
 }
 
 /* Slots whose primary says so, and is the same in the next view. */
@@ -464,7 +467,7 @@ static bool move_slots(const struct membership_input *input, struct view *next)
     bool look = input->looked == NULL || !*input->looked;
     bool changed = move_ready(input, next);
     changed = (look && move_by_themselves(view, next)) || changed;
-    if (!changed && view->level > 0) {
+    if (!changed && level_has(view->level, FEATURE_LEFT_OUT_NODES)) {
         changed = absent_hold_up_rest(view, input->states) && places_leave_out_missing(next, view);
     } else if (!changed) {
         changed = look && get_unstuck(view, next);
@@ -540,7 +543,7 @@ static bool admit(const struct membership_input *input, struct view *next)
                                    .status = NODE_UP,
                                    .weight_asked = fact->node.weight_asked,
                                    .weight_target = fact->waits ? 0 : fact->node.weight_asked};
-        if (fact->gone || fact->level < input->view->level || !is_lawful(fact)) {
+        if (fact->gone || !level_supports(fact->level, input->view->level) || !is_lawful(fact)) {
             continue; /* an unlawful one would keep every other change from being made */
         }
         const struct view_node *before = absent_at_address(input->view, &fact->node);
@@ -658,7 +661,7 @@ static const struct key_groups *next_groups(const struct membership_input *input
     const struct view *view = input->view;
     const enum key_groups_step step = key_groups_step(view->groups);
     if (key_groups_version(input->groups) == key_groups_version(view->groups) + 1 &&
-        view->level >= GROUPS_LEVEL && (step != GROUPS_STEADY || settled)) {
+        level_has(view->level, FEATURE_KEY_GROUPS) && (step != GROUPS_STEADY || settled)) {
         return key_groups_retain(input->groups);
     }
     if (step >= GROUPS_MEASURE && step <= GROUPS_COPY && !view_serves_all_slots(view)) {
@@ -705,7 +708,7 @@ static uint16_t common_level(const struct membership_input *input)
         if (fact == NULL) {
             return view->level;
         }
-        common = fact->level < common ? fact->level : common;
+        common = level_common(common, fact->level);
     }
     return common;
 }
@@ -715,7 +718,7 @@ static uint16_t common_level(const struct membership_input *input)
 static struct view *raise_level(const struct membership_input *input)
 {
     uint16_t level = common_level(input);
-    struct view *next = level > input->view->level ? view_clone(input->view) : NULL;
+    struct view *next = level_rises(input->view->level, level) ? view_clone(input->view) : NULL;
     if (next == NULL) {
         return NULL;
     }

@@ -11,8 +11,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define PERSISTENCE_LEVEL 2 /* the feature level that has it */
-
 /* Each promises more than the one before. */
 enum persist_mode { PERSIST_OFF, PERSIST_SNAPSHOT, PERSIST_EVERYSEC, PERSIST_ALWAYS };
 

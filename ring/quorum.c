@@ -233,7 +233,8 @@ static void install(struct quorum *quorum, const struct view *view)
  * either, and take it for the view. */
 static bool is_readable(const struct view *view, uint16_t level)
 {
-    return view == NULL || (view->level <= level && (!view->outline || level == 0));
+    return view == NULL || (level_supports(level, view->level) &&
+                            (!view->outline || !level_has(level, FEATURE_FULL_VIEW)));
 }
 
 bool quorum_offer(struct quorum *quorum, const struct view *view, uint64_t now_ms)
@@ -485,14 +486,14 @@ int quorum_wish(struct quorum *quorum, const struct quorum_wish *wish, uint64_t 
 
 static void handle_persistence_wish(struct quorum *quorum, const struct quorum_wire *wire)
 {
-    if (wire->epoch == quorum->view->epoch && quorum->view->level >= PERSISTENCE_LEVEL) {
+    if (wire->epoch == quorum->view->epoch && level_has(quorum->view->level, FEATURE_PERSISTENCE)) {
         quorum->asked_persistence = wire->persistence;
     }
 }
 
 void quorum_wish_persistence(struct quorum *quorum, struct persistence_wish wish, uint64_t now_ms)
 {
-    assert(quorum->view->level >= PERSISTENCE_LEVEL);
+    assert(level_has(quorum->view->level, FEATURE_PERSISTENCE));
     quorum->now_ms = now_ms;
     struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_PERSISTENCE_WISH);
     wire.persistence = wish;
@@ -502,7 +503,7 @@ void quorum_wish_persistence(struct quorum *quorum, struct persistence_wish wish
 
 void quorum_wish_groups(struct quorum *quorum, const struct key_groups *next, uint64_t now_ms)
 {
-    assert(quorum->view->level >= GROUPS_LEVEL);
+    assert(level_has(quorum->view->level, FEATURE_KEY_GROUPS));
     quorum->now_ms = now_ms;
     struct quorum_wire wire = quorum_wire_begin(quorum, QUORUM_WISH);
     wire.groups = next; /* borrowed */
@@ -658,7 +659,7 @@ struct durable {
  * what would follow it. No later release votes for that, or takes what comes of it. */
 static void drop_vote_for_outline(struct durable *durable, uint16_t level)
 {
-    if (durable->view != NULL && durable->view->outline && level > 0) {
+    if (durable->view != NULL && durable->view->outline && level_has(level, FEATURE_FULL_VIEW)) {
         view_release(durable->view);
         durable->view = NULL;
         durable->accepted = (struct ballot){0};

@@ -13,6 +13,7 @@
  * - In the last second it has not had to refuse a view because it supports the sender.
  */
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/quorum_internal.h"
 
 #include <string.h>
@@ -53,7 +54,7 @@ void quorum_ask_lease(struct quorum *quorum, bool farewell)
     wire.leaving = quorum->leaving;
     wire.farewell = farewell;
     wire.complete_epoch = quorum->complete_epoch;
-    wire.has_capacity = quorum->view->level >= CAPACITY_LEVEL;
+    wire.has_capacity = level_has(quorum->view->level, FEATURE_CAPACITY);
     wire.capacity = wire.has_capacity ? quorum->capacity : (struct capacity){0};
     wire.silent_count = quorum_is_voter(quorum) ? list_silent(quorum, wire.silent) : 0;
     for (size_t i = 0; i < quorum->view->voter_count; i++) {

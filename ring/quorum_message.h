@@ -50,7 +50,7 @@ struct quorum_wire {
      * that are down and that it hears. */
     size_t silent_count;
     struct node_id silent[QUORUM_SILENT_MAX];
-    bool has_capacity; /* request, from CAPACITY_LEVEL on */
+    bool has_capacity; /* request, with FEATURE_CAPACITY */
     struct capacity capacity;
 
     struct agreement_message agreement; /* its view is retained by the decoder */

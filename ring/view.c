@@ -1,6 +1,7 @@
 #include "ring/view.h"
 
 #include "base/error.h"
+#include "ring/feature_level.h"
 #include "ring/view_places.h"
 
 #include <assert.h>
@@ -327,9 +328,11 @@ static bool node_is_valid(const struct view *view, const struct view_node *node)
 {
     return view_node_is_lawful(node) &&
            (node->status != NODE_UP || (node->last_up == 0 && !node->lost)) &&
-           (!node->left_out || (view_node_is_missing(node) && view->level > 0)) &&
+           (!node->left_out ||
+            (view_node_is_missing(node) && level_has(view->level, FEATURE_LEFT_OUT_NODES))) &&
            (node->tls_port == 0) == (node->tls_direct_port == 0) &&
-           (node->tls_port == 0 || view->level > 0) && node->last_up < view->epoch &&
+           (node->tls_port == 0 || level_has(view->level, FEATURE_TLS_PORTS)) &&
+           node->last_up < view->epoch &&
            (view->changing || node->weight_target == node->weight_current);
 }
 
@@ -352,7 +355,8 @@ static bool view_is_valid(const struct view *view)
         preferred_count += view->nodes[i].preferred;
     }
     if (preferred_count > 1 || (view->turned_back && !view->changing) ||
-        (view->outline && view->level > 0) || (view->keeps_older && view->level == 0)) {
+        (view->outline && level_has(view->level, FEATURE_FULL_VIEW)) ||
+        (view->keeps_older && !level_has(view->level, FEATURE_KEEPS_OLDER))) {
         return false;
     }
     for (size_t i = 0; i < view->voter_count; i++) {
@@ -602,7 +606,8 @@ int view_seal(struct view *view)
 int view_seal_proposal(struct view *view)
 {
     const int error = seal(view, true);
-    if (error == TORC_OK && view->level >= OUTAGE_LEVEL && !view_serves_all_slots(view)) {
+    if (error == TORC_OK && level_has(view->level, FEATURE_OUTAGE_EPOCH) &&
+        !view_serves_all_slots(view)) {
         view->outage_epoch = view->epoch;
     }
     return error;

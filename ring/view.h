@@ -24,8 +24,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define OUTAGE_LEVEL 2 /* feature level */
-
 enum node_status {
     NODE_UP = 1,      /* holds every acknowledged write of the slots it owns, and serves */
     NODE_SYNCING = 2, /* is being refilled; owns nothing, but see view_owners */
@@ -76,7 +74,7 @@ struct view {
     uint64_t settled_epoch; /* newest epoch known to be carried out by every node that was up in it.
                                A node may drop slots that others took over in it or before */
     uint64_t outage_epoch; /* newest epoch in which some slot had no owner up; 0 = none. Only such a
-                              slot can lose what was acknowledged. From OUTAGE_LEVEL on */
+                              slot can lose what was acknowledged. With FEATURE_OUTAGE_EPOCH */
     bool changing;         /* a target ring is set */
     bool turned_back;      /* the change is being undone: the target is the ring from before it */
     struct view_node *nodes;

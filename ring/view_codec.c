@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "ring/feature_level.h"
 
 #include <assert.h>
 #include <string.h>
@@ -48,9 +49,9 @@ static void write_removed(const struct view *view, bool outline, struct buf *out
     }
 }
 
-static void write_node(const struct view_node *node, bool has_level, bool changing, struct buf *out)
+static void write_node(const struct view_node *node, bool is_full, bool changing, struct buf *out)
 {
-    bool has_tls = has_level && node->tls_port != 0;
+    bool has_tls = is_full && node->tls_port != 0;
     buf_append(out, node->id.bytes, NODE_ID_SIZE);
     write_u64(out, node->incarnation);
     write_bytes16(out, bytes_of(node->host));
@@ -64,7 +65,7 @@ static void write_node(const struct view_node *node, bool has_level, bool changi
                             (node->preferred ? NODE_FLAG_PREFERRED : 0) |
                             (node->removing ? NODE_FLAG_REMOVING : 0) |
                             (node->lost ? NODE_FLAG_LOST : 0) |
-                            (has_level && node->left_out ? NODE_FLAG_LEFT_OUT : 0) |
+                            (is_full && node->left_out ? NODE_FLAG_LEFT_OUT : 0) |
                             (has_tls ? NODE_FLAG_TLS : 0)));
     if (has_tls) {
         write_u16(out, node->tls_port);
@@ -86,12 +87,14 @@ void view_encode(const struct view *view, struct buf *out)
 void view_encode_for(const struct view *view, uint16_t reader_level, struct buf *out)
 {
     assert(view->owners != NULL); /* sealed, so that every field was checked */
-    bool has_level = view->level > 0 && reader_level > 0;
-    const bool has_groups = view->groups != NULL && reader_level >= GROUPS_LEVEL;
+    bool is_full =
+        level_has(view->level, FEATURE_FULL_VIEW) && level_has(reader_level, FEATURE_FULL_VIEW);
+    const bool has_groups = view->groups != NULL && level_has(reader_level, FEATURE_KEY_GROUPS);
     const bool has_persistence =
-        view->persistence.mode_epoch != 0 && reader_level >= PERSISTENCE_LEVEL;
-    const bool has_outage = view->outage_epoch != 0 && reader_level >= OUTAGE_LEVEL;
-    write_u16(out, has_level ? VERSION_OF_LEVEL_1 : VERSION_OF_LEVEL_0);
+        view->persistence.mode_epoch != 0 && level_has(reader_level, FEATURE_PERSISTENCE);
+    const bool has_outage =
+        view->outage_epoch != 0 && level_has(reader_level, FEATURE_OUTAGE_EPOCH);
+    write_u16(out, is_full ? VERSION_OF_LEVEL_1 : VERSION_OF_LEVEL_0);
     write_u64(out, view->epoch);
     buf_append(out, view->cluster_id.bytes, NODE_ID_SIZE);
     write_bytes16(out, bytes_of(view->cluster_name));
@@ -100,26 +103,27 @@ void view_encode_for(const struct view *view, uint16_t reader_level, struct buf 
     write_u64(out, view->settled_epoch);
     write_u8(out, (uint8_t)((view->changing ? VIEW_FLAG_CHANGING : 0) |
                             (view->turned_back ? VIEW_FLAG_TURNED_BACK : 0) |
-                            (has_level && view->keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) |
+                            (is_full && view->keeps_older ? VIEW_FLAG_KEEPS_OLDER : 0) |
                             (has_groups ? VIEW_FLAG_GROUPS : 0) |
                             (has_persistence ? VIEW_FLAG_PERSISTENCE : 0) |
                             (has_outage ? VIEW_FLAG_OUTAGE : 0)));
     write_u16(out, (uint16_t)view->node_count);
     for (size_t i = 0; i < view->node_count; i++) {
-        write_node(&view->nodes[i], has_level, view->changing, out);
+        write_node(&view->nodes[i], is_full, view->changing, out);
     }
     if (view->changing) {
         buf_append(out, view->moved, sizeof(view->moved));
     }
-    if (has_level && has_left_out(view)) {
+    if (is_full && has_left_out(view)) {
         buf_append(out, view->gaps, sizeof(view->gaps));
     }
     write_u8(out, (uint8_t)view->voter_count);
     for (size_t i = 0; i < view->voter_count; i++) {
         buf_append(out, view->voters[i].bytes, NODE_ID_SIZE);
     }
-    write_removed(view, view->outline || (view->level > 0 && !has_level), out);
-    if (has_level) {
+    write_removed(view, view->outline || (level_has(view->level, FEATURE_FULL_VIEW) && !is_full),
+                  out);
+    if (is_full) {
         write_u16(out, view->databases);
         write_u16(out, view->level);
     }
@@ -263,19 +267,22 @@ static int read_view(struct reader *reader, struct view *view)
     if (version == VERSION_OF_LEVEL_1) {
         view->databases = read_u16(reader);
         view->level = read_u16(reader);
-        reader->failed = reader->failed || view->level == 0; /* or there were two encodings */
+        /* Otherwise a view of level 0 would have two encodings. */
+        reader->failed = reader->failed || !level_has(view->level, FEATURE_FULL_VIEW);
     }
     if ((flags & VIEW_FLAG_OUTAGE) != 0) {
         view->outage_epoch = read_u64(reader);
-        reader->failed = reader->failed || view->level < OUTAGE_LEVEL || view->outage_epoch == 0 ||
-                         view->outage_epoch > view->epoch;
+        reader->failed = reader->failed || !level_has(view->level, FEATURE_OUTAGE_EPOCH) ||
+                         view->outage_epoch == 0 || view->outage_epoch > view->epoch;
     }
     if ((flags & VIEW_FLAG_PERSISTENCE) != 0) {
         persistence_read(reader, &view->persistence);
-        reader->failed = reader->failed || view->level < PERSISTENCE_LEVEL;
+        reader->failed = reader->failed || !level_has(view->level, FEATURE_PERSISTENCE);
     }
     if ((flags & VIEW_FLAG_GROUPS) != 0) {
-        error = view->level < GROUPS_LEVEL ? TORC_ECORRUPT : key_groups_read(reader, &view->groups);
+        error = !level_has(view->level, FEATURE_KEY_GROUPS)
+                    ? TORC_ECORRUPT
+                    : key_groups_read(reader, &view->groups);
     }
     return error != 0 ? error : reader_finish(reader);
 }

@@ -381,7 +381,8 @@ static void ask_candidate(struct torc *handle)
         }
         const uint64_t deadline_ms = clock_now_ms() + handle->options.connect_timeout_ms;
         const int result = topology->kind == TOPOLOGY_TORC
-                               ? ask_for_view(handle, endpoint, topology->view->level > 0,
+                               ? ask_for_view(handle, endpoint,
+                                              level_has(topology->view->level, FEATURE_FULL_VIEW),
                                               deadline_ms, got_topology)
                                : ask_for_slots(handle, endpoint, deadline_ms, got_topology);
         if (result == TORC_OK) {

@@ -2,6 +2,7 @@
 #include "base/error.h"
 #include "client/ring/render_groups.h"
 #include "client/ring/verb.h"
+#include "ring/feature_level.h"
 
 #include <string.h>
 
@@ -169,11 +170,11 @@ static enum exit_code make_plan(struct session *session, struct group_plan *plan
 {
     const struct view *view = plan->view;
     char why[GROUPS_WHY_SIZE];
-    if (view->level < GROUPS_LEVEL) {
+    if (!level_has(view->level, FEATURE_KEY_GROUPS)) {
         return session_refuse(EXIT_REFUSED,
                               "key groups need feature level %d, and the cluster has %u: upgrade "
                               "all nodes first",
-                              GROUPS_LEVEL, view->level);
+                              feature_levels[FEATURE_KEY_GROUPS], view->level);
     }
     const int result = key_groups_begin(view->groups, plan->wish, &plan->next, why);
     switch (result) {

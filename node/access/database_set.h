@@ -12,8 +12,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LEVEL_DATABASE_RULES 2 /* of nodes that can read a user with such a limit */
-
 /* Zeroed = all databases, as for a new user. */
 struct database_set {
     bool limited;     /* to these: */

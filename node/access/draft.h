@@ -13,7 +13,7 @@ struct draft {
     const struct catalog *catalog;
     const struct settings *settings; /* borrowed */
     uint64_t new_id;                 /* for users that the change creates */
-    bool has_older_nodes;            /* the cluster is below LEVEL_DATABASE_RULES */
+    bool has_older_nodes;            /* the cluster lacks FEATURE_DATABASE_RULES */
 
     struct setting_edit *edits; /* own their names and values */
     size_t count;

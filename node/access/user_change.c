@@ -47,8 +47,7 @@ static void draft_and_post(struct worker *helper, struct shared_change *change,
     struct draft draft = {.catalog = &helper->node->access->catalog,
                           .settings = settings,
                           .new_id = settings->change_count + 1,
-                          .has_older_nodes =
-                              node_feature_level(helper->node) < LEVEL_DATABASE_RULES};
+                          .has_older_nodes = !node_may_use(helper->node, FEATURE_DATABASE_RULES)};
     buf_reset(reply.out, 0);
     buf_reset(&change->edits, 0);
     order->drafter(&draft, &call);

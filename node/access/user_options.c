@@ -329,7 +329,7 @@ static void settle(struct user_options *options, struct node *node, const struct
 /* An older node would take a user with rules on databases for one that is off. */
 static bool must_postpone(struct user_options *options, const struct node *node, uint16_t level)
 {
-    const bool must = options->limits_databases && level < LEVEL_DATABASE_RULES;
+    const bool must = options->limits_databases && !level_has(level, FEATURE_DATABASE_RULES);
     if (must && !options->postponed) {
         log_warning(
             &node->log,

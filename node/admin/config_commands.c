@@ -204,8 +204,8 @@ static bool choose_persistence(struct call *call, struct config_pairs *pairs)
     }
     wrong = !pairs->sets_mode
                 ? NULL
-                : node_level_error(
-                      node, PERSISTENCE_LEVEL,
+                : node_feature_error(
+                      node, FEATURE_PERSISTENCE,
                       "ERR persistence can be used once all nodes of the cluster run this release");
     if (wrong != NULL) {
         reply_error(call->reply, "%s", wrong);

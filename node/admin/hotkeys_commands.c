@@ -139,7 +139,7 @@ static const struct asker hotkeys_asker = {.deliver = deliver};
 static void ask_all_nodes(struct call *call)
 {
     /* Checked before any part runs, or START would fail and yet leave a session at this node. */
-    if (node_feature_level(call->worker->node) < 1) {
+    if (!node_may_use(call->worker->node, FEATURE_HOTKEYS)) {
         reply_error(call->reply, "ERR HOTKEYS works only on the direct port until all nodes of the "
                                  "cluster run this release");
         return;

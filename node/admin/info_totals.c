@@ -19,8 +19,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define LEVEL_TOTALS 1 /* of nodes that know torc.totals */
-
 static const struct summed_field {
     const char *name;
     bool is_size; /* the next line repeats it for people */
@@ -152,7 +150,7 @@ bool info_asks_others(struct call *call)
         wanted = wanted || call_argument_is(call, i, "keyspace");
     }
     if (!wanted || call->session == NULL || call->session->access != ACCESS_ANY ||
-        call->session->reply_mode != REPLY_ON || node_feature_level(node) < LEVEL_TOTALS) {
+        call->session->reply_mode != REPLY_ON || !node_may_use(node, FEATURE_TOTALS)) {
         return false;
     }
     struct bytes *argv = rewrite_begin(call, "torc.totals", call->argc, &info_asker);

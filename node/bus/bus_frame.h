@@ -22,10 +22,9 @@
 #define FRAME_HEADER_SIZE 16
 #define FRAME_NO_SLOT UINT16_MAX
 
-/* The id of a request has a number of the client that has sent it; from LEVEL_CLIENT_IN_ID on, the
+/* The id of a request has a number of the client that has sent it; with FEATURE_CLIENT_IN_ID, the
  * receiver may rely on that. It is below CLIENT_NUMBERS. */
 #define FRAME_CLIENT_SHIFT 20
-#define LEVEL_CLIENT_IN_ID 2
 
 enum frame_kind {
     FRAME_HELLO = 1,
@@ -119,14 +118,13 @@ void frame_number_encode(struct buf *out, uint64_t number);
 int frame_number_decode(struct bytes *payload, uint64_t *out) TORC_MUST_USE;
 
 /* The field of FRAME_FLAG_KEYS: how the request uses keys, if not as usual. All but the database
- * need LEVEL_KEY_TERMS. */
+ * need FEATURE_KEY_TERMS. */
 struct key_terms {
     uint16_t database;
     bool no_touch;
     uint64_t groups_version; /* of the key groups by which all its keys were routed; or 0 */
     uint64_t repeat_epoch;   /* see request_repeat_epoch */
 };
-#define LEVEL_KEY_TERMS 2 /* feature level */
 static inline bool key_terms_are_usual(const struct key_terms *terms)
 {
     return (terms->database | terms->groups_version | terms->repeat_epoch) == 0 && !terms->no_touch;
@@ -137,7 +135,6 @@ int key_terms_decode(struct bytes *payload, struct key_terms *out) TORC_MUST_USE
 
 /* A bundle stands for one request in each of its slots. Its payload has the fields of a request,
  * this table, and one command with the keys of all these requests, in the order of the table. */
-#define LEVEL_BUNDLES 2 /* feature level */
 #define BUNDLE_PARTS_MAX 32
 struct bundle_table {
     size_t count;

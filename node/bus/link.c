@@ -222,7 +222,7 @@ int link_send(struct link *link, struct link_request *request, uint16_t slot, ui
                           .slot = slot,
                           .id = request->id,
                           .payload = before};
-    if (TORC_UNLIKELY(command.size >= REQUEST_LARGE) && node_feature_level(link->node) >= 1) {
+    if (TORC_UNLIKELY(command.size >= REQUEST_LARGE) && node_may_use(link->node, FEATURE_PARTS)) {
         return send_large(link, request, &frame, command);
     }
     if (buf_reserve(&link->out, FRAME_HEADER_SIZE + before.size + command.size) != TORC_OK) {

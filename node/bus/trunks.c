@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_TRUNKS 1 /* see ring/feature_level.h */
 #define READ_SIZE (128u * 1024)
 
 struct trunk_connection {
@@ -239,7 +238,7 @@ static struct trunk_connection *find(const struct trunks *trunks, const struct p
 
 bool trunks_replace_bare(const struct node *node, bool is_bare)
 {
-    return is_bare && node_feature_level(node) >= LEVEL_TRUNKS;
+    return is_bare && node_may_use(node, FEATURE_TRUNKS);
 }
 
 void trunks_note_closed(struct node *node, bool *is_bare)
@@ -257,7 +256,7 @@ int trunks_connect(struct trunks *trunks, struct peer *peer, struct transport *t
     if (!peer_address(peer, &address)) {
         return TORC_ECONNECT;
     }
-    if (trunks->accept == NULL || node_feature_level(trunks->node) < LEVEL_TRUNKS) {
+    if (trunks->accept == NULL || !node_may_use(trunks->node, FEATURE_TRUNKS)) {
         const int result = dial(trunks, &address, transport, owner, context);
         *is_bare = result == TORC_OK && trunks->accept != NULL;
         atomic_fetch_add(&trunks->node->bare_links, *is_bare);

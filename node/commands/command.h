@@ -39,19 +39,17 @@ enum command_flag {
     COMMAND_LONG = 1 << 17,        /* without a slot: a helper executes it */
     COMMAND_TOGETHER = 1 << 18,    /* executes a command whose keys are in several slots */
     COMMAND_ANY_KEY = 1 << 19,     /* may change any key of its slot, not only those it names */
-    COMMAND_LEVEL_ONE = 1 << 20,   /* nodes of feature level 0 do not know it */
-    COMMAND_KEY_STREAMS = 1 << 21, /* the keys follow the word STREAMS, and are half of what does */
-    COMMAND_ECHOES = 1 << 22,      /* without a slot: a helper executes it if it is large */
-    COMMAND_LEVEL_TWO = 1 << 26,   /* nodes of feature levels 0 and 1 do not know it */
-    COMMAND_SPREADS = 1 << 27,     /* changes no key, but a pause holds it like a write: PUBLISH */
+    COMMAND_KEY_STREAMS = 1 << 20, /* the keys follow the word STREAMS, and are half of what does */
+    COMMAND_ECHOES = 1 << 21,      /* without a slot: a helper executes it if it is large */
+    COMMAND_SPREADS = 1 << 22,     /* changes no key, but a pause holds it like a write: PUBLISH */
 
-    COMMAND_ALL_ACKS = 1 << 28,   /* its reply waits for the replicas also with --acks primary */
-    COMMAND_AT_PRIMARY = 1 << 29, /* a read whose reply may differ between copies */
+    COMMAND_ALL_ACKS = 1 << 23,   /* its reply waits for the replicas also with --acks primary */
+    COMMAND_AT_PRIMARY = 1 << 24, /* a read whose reply may differ between copies */
 
     /* See key_options.h. */
-    COMMAND_KEY_STORE = 1 << 23,    /* a second key may follow the word STORE */
-    COMMAND_KEY_PATTERNS = 1 << 24, /* patterns may name keys; of a form: they do */
-    COMMAND_ANY_SLOT = 1 << 25,     /* of a form: those keys may be in any slot */
+    COMMAND_KEY_STORE = 1 << 25,    /* a second key may follow the word STORE */
+    COMMAND_KEY_PATTERNS = 1 << 26, /* patterns may name keys; of a form: they do */
+    COMMAND_ANY_SLOT = 1 << 27,     /* of a form: those keys may be in any slot */
     COMMAND_KEY_OPTIONS = COMMAND_KEY_STORE | COMMAND_KEY_PATTERNS,
     COMMAND_HAS_FORMS = COMMAND_KEY_STREAMS | COMMAND_KEY_OPTIONS,
 };
@@ -130,6 +128,7 @@ struct command {
      * the table, for each place where the keys may be, with and without BLOCK. */
     const struct command *subcommands;
     const char *syntax; /* of its arguments: see admin/command_syntax.h; NULL if it has none */
+    uint16_t level;     /* the feature level that the cluster needs before a node forwards it */
     uint16_t number;    /* given by the table, for counters; below COMMANDS_MAX */
     uint8_t rank;       /* given by the table: enum command_rank, if its keys need no transaction */
 };
@@ -172,12 +171,6 @@ static inline bool command_leaves_slot(unsigned flags, const struct key_groups *
 {
     return (flags & COMMAND_ANY_SLOT) != 0 ||
            ((flags & COMMAND_KEY_PATTERNS) != 0 && key_groups_exist(groups));
-}
-/* The feature level from which on the command may be sent to other nodes. */
-static inline unsigned command_level(const struct command *command)
-{
-    return (command->flags & COMMAND_LEVEL_TWO) != 0 ? 2
-                                                     : (command->flags & COMMAND_LEVEL_ONE) != 0;
 }
 /* True if the command accepts so many arguments. */
 static inline bool command_arity_ok(const struct command *command, size_t argc)

@@ -169,18 +169,13 @@ char *string_edit_in_place(struct call *call, struct bytes text, size_t from, si
     return data;
 }
 
-bool known_everywhere(struct call *call, const char *feature)
+bool known_everywhere(struct call *call, enum feature feature, const char *name)
 {
-    return known_from_level(call, 1, feature);
-}
-
-bool known_from_level(struct call *call, unsigned level, const char *feature)
-{
-    if (call->copy == NULL || call->applying || call->copy->level >= level) {
+    if (call->copy == NULL || call->applying || level_has(call->copy->level, feature)) {
         return true;
     }
     reply_error(call->reply, "ERR %s can be used once all nodes of the cluster run this release",
-                feature);
+                name);
     return false;
 }
 

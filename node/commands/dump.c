@@ -15,8 +15,6 @@
 
 #include <assert.h>
 
-#define LEVEL_RDB 1 /* feature level from which on every node restores the dumps of Redis */
-
 void dump_command(struct call *call)
 {
     struct object *object = find_unnoticed(call, call->argv[1], call->hash);
@@ -28,7 +26,7 @@ void dump_command(struct call *call)
         return;
     }
     struct buf dump = {0};
-    if (call->copy != NULL && call->copy->level < LEVEL_RDB) {
+    if (call->copy != NULL && !level_has(call->copy->level, FEATURE_RDB_DUMPS)) {
         object_dump(object, &dump); /* released nodes restore only the portable form */
     } else {
         rdb_write_dump(object, &dump);
@@ -130,7 +128,8 @@ static void restore_value(struct call *call, struct bytes value, uint64_t expire
     struct bytes key = call->argv[1];
     const uint8_t type = value.size > 1 ? (uint8_t)value.data[1] : 0;
     if ((type == OBJECT_STREAM && !stream_known_everywhere(call)) ||
-        (type == DUMP_TIMED_HASH && !known_everywhere(call, "field expiry"))) {
+        (type == DUMP_TIMED_HASH &&
+         !known_everywhere(call, FEATURE_FIELD_EXPIRY, "field expiry"))) {
         return;
     }
     int error = keyspace_restore(call->keys, key, call->hash, value, expire_at_ms);

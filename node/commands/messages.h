@@ -40,8 +40,7 @@ static inline bool messages_exist(const struct buf *messages)
 void messages_move(struct buf *messages, size_t size, struct buf *to);
 
 /* Between nodes, messages travel behind their reply: docs/internals/protocol.md, "Messages". */
-#define LEVEL_MESSAGES_IN_REPLIES 2 /* feature level */
-#define MESSAGES_END 'M'            /* a reply alone ends with a line feed */
+#define MESSAGES_END 'M' /* a reply alone ends with a line feed */
 
 void messages_attach(struct buf *reply, struct bytes messages);
 static inline bool messages_are_attached(const struct buf *reply)

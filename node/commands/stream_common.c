@@ -33,5 +33,5 @@ bool stream_change_ok(struct call *call, int error)
 
 bool stream_known_everywhere(struct call *call)
 {
-    return known_everywhere(call, "streams");
+    return known_everywhere(call, FEATURE_STREAMS, "streams");
 }

@@ -75,7 +75,7 @@ bool trim_options_ok(struct call *call, const struct trim *trim)
         return false;
     }
     return !reference_rule_minds_groups(trim->rule) ||
-           known_from_level(call, 2, "DELREF and ACKED");
+           known_everywhere(call, FEATURE_STREAM_REFERENCES, "DELREF and ACKED");
 }
 
 /* How many of the stream's entries such a node would have. The stream is not empty. */

@@ -19,7 +19,6 @@
 #define LINGER_MS 1000
 #define PROTECTED_SIZE_MIN (1024u * 1024)
 #define LOOK_NS 2000000
-#define LEVEL_ROOM 1 /* feature level of torc.room */
 
 enum room {
     ROOM_YES,
@@ -66,7 +65,7 @@ static int64_t excess(const struct node *node, const struct need *need, enum mem
 bool headroom_shrink_copies(struct node *node, int64_t copied, int64_t lacking)
 {
     if (!node_may_evict(node) || copied <= (int64_t)one_percent(node) ||
-        node_feature_level(node) < LEVEL_ROOM) {
+        !node_may_use(node, FEATURE_ROOM)) {
         return false;
     }
     const int64_t permille = lacking < copied ? (copied - lacking) * 999 / copied : 0;

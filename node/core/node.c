@@ -65,10 +65,10 @@ void node_leave(struct node *node)
     }
 }
 
-const char *node_level_error(const struct node *node, uint16_t level, const char *too_old)
+const char *node_feature_error(const struct node *node, enum feature feature, const char *too_old)
 {
     const bool has_joined = atomic_load(&node->epoch) != 0; /* the level is stored before it */
-    return node_feature_level(node) >= level ? NULL : has_joined ? too_old : CALL_NOT_JOINED;
+    return node_may_use(node, feature) ? NULL : has_joined ? too_old : CALL_NOT_JOINED;
 }
 
 uint64_t node_run(const struct node *node)

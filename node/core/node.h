@@ -21,6 +21,7 @@
 #include "node/store/eviction/evictor.h"
 #include "node/store/store.h"
 #include "replication/cut.h"
+#include "ring/feature_level.h"
 #include "ring/gossip.h"
 #include "ring/settings.h"
 #include "ring/view.h"
@@ -363,9 +364,15 @@ static inline uint16_t node_feature_level(const struct node *node)
     return atomic_load_explicit(&node->feature_level, memory_order_relaxed);
 }
 
-/* The error for what needs that feature level, or NULL if the cluster has it. `too_old`: the one
- * for a cluster with older nodes. Any thread. */
-const char *node_level_error(const struct node *node, uint16_t level, const char *too_old);
+/* True if the cluster's level has the feature, so that all nodes understand it. Any thread. */
+static inline bool node_may_use(const struct node *node, enum feature feature)
+{
+    return level_has(node_feature_level(node), feature);
+}
+
+/* NULL if the node may use the feature. Otherwise an error for the client: `too_old`, or
+ * CALL_NOT_JOINED if the node is in no cluster yet. Any thread. */
+const char *node_feature_error(const struct node *node, enum feature feature, const char *too_old);
 
 /* A number for this run of this node, which no other one has. */
 uint64_t node_run(const struct node *node);

@@ -66,8 +66,8 @@ void sync_command(struct call *call)
     const unsigned needed = EXPORT_WITH_MARK | EXPORT_ALONE;
     const unsigned pushed =
         SESSION_TRACKING | SESSION_SUBSCRIBED | SESSION_REDIRECTED_TO | SESSION_MONITOR;
-    const char *error = node_level_error(worker_node(call->worker), LEVEL_CUTS,
-                                         "ERR an export needs all nodes to run this release");
+    const char *error = node_feature_error(worker_node(call->worker), FEATURE_CUTS,
+                                           "ERR an export needs all nodes to run this release");
     if ((session->export_options & needed) != needed) {
         error = "ERR 'sync' is not supported for a replica: Redis cannot replicate Torc; copy keys "
                 "with redis-cli --rdb, or DUMP and RESTORE.";

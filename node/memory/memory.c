@@ -568,11 +568,11 @@ static void watch_fragmentation(struct node *node, bool pressed,
 static void watch_pressure(struct node *node, uint64_t resident, bool may_fall)
 {
     struct ledger *ledger = &node->ledger;
-    const uint64_t level = resident + (uint64_t)excess_noise(node);
+    const uint64_t with_noise = resident + (uint64_t)excess_noise(node);
     const bool gives_back = may_fall || compaction_goes_on(node) || node_freeing(node) > 0 ||
                             atomic_load(&ledger->is_shrinking);
-    if (!gives_back || level < atomic_load(&ledger->settled)) {
-        atomic_store(&ledger->settled, level);
+    if (!gives_back || with_noise < atomic_load(&ledger->settled)) {
+        atomic_store(&ledger->settled, with_noise);
     }
 }
 

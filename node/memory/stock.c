@@ -44,7 +44,7 @@ static void count_slot(struct stock *stock, const struct slot *slot)
     const bool has_moved = copy->role == COPY_NONE && copy->complete;
     const bool leads = copy->role == COPY_PRIMARY;
     /* Older nodes send slots whether they fit or not, so all must fit at once. */
-    const bool leaves = has_moved || (copy->leaves && copy->level >= CAPACITY_LEVEL);
+    const bool leaves = has_moved || (copy->leaves && level_has(copy->level, FEATURE_CAPACITY));
     const uint64_t bytes = leads || leaves ? databases_memory(slot_keys(slot)) : 0;
     stock->led_slots += leads;
     stock->led_bytes += leads ? bytes : 0;

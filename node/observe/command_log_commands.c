@@ -12,7 +12,6 @@
 #include "node/resp/number.h"
 
 #define COUNT_DEFAULT "10"
-#define LEVEL_ALL_LOGS 2 /* of nodes that know torc.commandlog */
 
 /* The log that argument `index` names. SLOWLOG has no such argument. False: an error was replied.
  */
@@ -117,7 +116,7 @@ void commandlog_get_command(struct call *call)
         return;
     }
     if (call->session->access != ACCESS_ANY || call->session->reply_mode != REPLY_ON ||
-        node_feature_level(call->worker->node) < (has_type ? LEVEL_ALL_LOGS : OBSERVE_LEVEL)) {
+        !node_may_use(call->worker->node, has_type ? FEATURE_COMMAND_LOGS : FEATURE_OBSERVE)) {
         struct buf entries = {0};
         write_entries(call, type, count, &entries);
         command_log_merge(buf_bytes(&entries), count, call->reply);

@@ -105,7 +105,7 @@ static void read_feeds(struct monitor *monitor)
     }
     buf_deinit(&lines);
     if (monitor->connection->session.access == ACCESS_ANY && view != NULL &&
-        view->level >= OBSERVE_LEVEL) {
+        level_has(view->level, FEATURE_OBSERVE)) {
         broadcast_follow_view(monitor->sources, view, TO_OTHERS_ALIVE);
         broadcast_send(monitor->sources, clock_monotonic_ms());
     }

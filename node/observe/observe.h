@@ -16,7 +16,6 @@
 #include <pthread.h>
 #include <stdint.h>
 
-#define OBSERVE_LEVEL 1      /* feature level of nodes that know torc.slowlog and torc.monitor */
 #define UNKNOWN_CLIENT "?:0" /* as in Redis; client libraries expect a colon and a number */
 
 struct observe {

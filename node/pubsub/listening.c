@@ -47,7 +47,7 @@ bool listening_begin(struct node *node, enum listen_kind kind, const struct byte
     }
     subscribing->version = pubsub->teller->interest.version;
     const bool known =
-        node_feature_level(node) < PUBSUB_LEVEL ||
+        !node_may_use(node, FEATURE_PUBSUB) ||
         (has_lease(node) && teller_confirmed(pubsub->teller) >= subscribing->version);
     if (!known) {
         subscribing->deadline_ms = clock_monotonic_ms() + ALONE_LIMIT_MS;
@@ -153,7 +153,7 @@ void listening_step(struct worker *worker, uint64_t now_ms)
 {
     struct node *node = worker->node;
     struct broadcast **broadcast = &node->pubsub->interest_broadcast;
-    if (node_feature_level(node) < PUBSUB_LEVEL) {
+    if (!node_may_use(node, FEATURE_PUBSUB)) {
         return;
     }
     if (*broadcast == NULL) {

@@ -9,7 +9,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define LEVEL_BATCH_EPOCH 2     /* feature level */
 #define ANSWER_LIMIT_MS 10000   /* a view gives a silent node up sooner */
 #define BATCH_MESSAGES_MAX 4096 /* larger batches would keep the receiver from others */
 #define BATCH_BYTES_MAX (1024u * 1024)
@@ -99,7 +98,7 @@ static bool write_first(struct recipient *recipient, struct reply_writer *writer
         return false;
     }
     batch->number = batch->number != 0 ? batch->number : ++outbox->last_number;
-    const bool has_epoch = node_feature_level(worker->node) >= LEVEL_BATCH_EPOCH;
+    const bool has_epoch = node_may_use(worker->node, FEATURE_EPOCH_IN_MESSAGES);
     reply_array(writer, (has_epoch ? 5 : 4) + 3 * (size_t)batch->count);
     reply_bulk_text(writer, "torc.messages");
     reply_bulk_integer(writer, (int64_t)worker->node->incarnation);

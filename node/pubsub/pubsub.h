@@ -29,8 +29,6 @@ struct subscribing;
 
 #define CHANNEL_TOO_LONG "ERR the name of a channel may have %u bytes"
 
-#define PUBSUB_LEVEL 1 /* feature level from which on nodes pass messages to each other */
-
 struct pubsub {
     struct channels *channels;
     struct hearer *hearer; /* `hearing` guards it, but for what any thread may call */

@@ -136,7 +136,7 @@ static void stream_append_op(void *context, struct replica_stream *stream, const
 {
     struct copy_adapter *adapter = context;
     if (adapter->worker != NULL && adapter->worker->is_helper && op_size(op) > REQUEST_LARGE &&
-        node_feature_level(adapter->node) >= 1) {
+        node_may_use(adapter->node, FEATURE_PARTS)) {
         append_parts(adapter, stream, op, position);
     } else {
         append_whole(adapter, stream, op, position);
@@ -624,7 +624,7 @@ static uint64_t refill_size(void *context, uint16_t index)
     const uint64_t size = databases_memory(slot_keys(slot));
     const uint64_t share = ledger_mark(adapter->node, MARK_LIMIT) / LARGE_SLOT_SHARE;
     const bool is_large = size >= LARGE_SLOT_BYTES || (share > 0 && size >= share);
-    return is_large && slot->copy.level >= CAPACITY_LEVEL ? size : 0;
+    return is_large && level_has(slot->copy.level, FEATURE_CAPACITY) ? size : 0;
 }
 
 static bool refill_refused(void *context, uint16_t slot, const struct copy_member *member)

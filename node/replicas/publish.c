@@ -8,8 +8,6 @@
 
 #include <stdlib.h>
 
-#define LEVEL_UNCHANGED_OUTCOMES 2 /* feature level of effects that have nothing but an outcome */
-
 void slot_publish(struct worker *worker, struct slot *slot, struct effects *effects)
 {
     if (worker->effects.failed) {
@@ -27,7 +25,7 @@ void slot_publish(struct worker *worker, struct slot *slot, struct effects *effe
 void slot_publish_unchanged(struct worker *worker, struct slot *slot,
                             const struct write_name *write_name, struct bytes reply)
 {
-    if (node_feature_level(worker->node) < LEVEL_UNCHANGED_OUTCOMES) {
+    if (!node_may_use(worker->node, FEATURE_UNCHANGED_OUTCOMES)) {
         return;
     }
     const bool fits = reply.size > 0 && reply.size <= OUTCOME_REPLY_SIZE_MAX;

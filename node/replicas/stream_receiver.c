@@ -189,7 +189,7 @@ static size_t apply_all(struct bus_connection *bus, uint64_t *skipped, bool *bro
 /* Primaries of older releases cannot be told. */
 static bool reports_full(struct node *node)
 {
-    return ledger_is_full(node) && node_feature_level(node) >= CAPACITY_LEVEL;
+    return ledger_is_full(node) && node_may_use(node, FEATURE_CAPACITY);
 }
 
 static void acknowledge(struct bus_connection *bus)

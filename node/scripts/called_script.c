@@ -32,7 +32,7 @@ static bool may_be_called(const struct call *call, const struct command *command
         const enum command_scope scope = command_scope_in_script(command);
         return scope == SCOPE_SLOT
                    ? command->group != GROUP_TRANSACTIONS
-                   : scope != SCOPE_NONE && node_feature_level(call->worker->node) >= LEVEL_SCOPES;
+                   : scope != SCOPE_NONE && node_may_use(call->worker->node, FEATURE_SCOPES);
     }
     const bool is_debug = (command->flags & COMMAND_ADMIN) != 0 && command->group == GROUP_SERVER;
     return (command->flags & (COMMAND_BATCH | COMMAND_SCRIPT)) == 0 && !is_debug &&

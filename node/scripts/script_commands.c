@@ -11,11 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_SCRIPTS 1 /* of nodes that know scripts */
-
 bool known_scripts_allowed(struct call *call)
 {
-    if (node_feature_level(call->worker->node) >= LEVEL_SCRIPTS) {
+    if (node_may_use(call->worker->node, FEATURE_SCRIPTS)) {
         return true;
     }
     reply_error(call->reply, "ERR scripts wait until all nodes of the cluster run this release");

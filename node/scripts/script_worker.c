@@ -12,8 +12,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define LEVEL_SERVER_TABLE 2 /* of nodes whose scripts know `redis` as `server` too */
-
 #define SHORT_TEXT_SIZE                                                                            \
     (16 * 1024)               /* of a script that compiles within milliseconds, whatever it says */
 #define COMPILE_TIME_US 50000 /* that a worker gives a longer one; it keeps the result */
@@ -263,7 +261,7 @@ struct library *script_worker_load(struct worker *worker, struct bytes text,
                                      .must_stop = must_stop,
                                      .log = write_log,
                                      .has_older_nodes =
-                                         node_feature_level(worker->node) < LEVEL_SERVER_TABLE};
+                                         !node_may_use(worker->node, FEATURE_SERVER_TABLE)};
     return library_load(own->engine, text, limits, &host, reply, result);
 }
 

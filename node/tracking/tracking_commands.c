@@ -15,8 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_CHANGES 1 /* nodes tell each other of all changes: see ring/feature_level.h */
-
 static unsigned flags_of(const struct call *call)
 {
     return atomic_load_explicit(&call->session->modes, memory_order_relaxed);
@@ -163,9 +161,10 @@ static void begin(struct call *call, const struct tracking_options *options)
         return;
     }
     bool everywhere = call->session->access == ACCESS_ANY && (options->flags & SESSION_BCAST) != 0;
-    const char *refusal = node_level_error(worker_node(call->worker), LEVEL_CHANGES,
-                                           "ERR CLIENT TRACKING with BCAST works on the client "
-                                           "port once every node of the cluster runs this release");
+    const char *refusal =
+        node_feature_error(worker_node(call->worker), FEATURE_BROADCAST_TRACKING,
+                           "ERR CLIENT TRACKING with BCAST works on the client "
+                           "port once every node of the cluster runs this release");
     if (everywhere && refusal != NULL) {
         reply_error(call->reply, "%s", refusal);
         return;

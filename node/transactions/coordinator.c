@@ -187,7 +187,7 @@ bool transaction_coordinate(struct request *request)
                                  .run = self->head.name.run};
     self->needs_holds = (request->command->flags & COMMAND_WRITE) != 0 ||
                         misses_have_events(worker->node) ||
-                        node_feature_level(worker->node) < LEVEL_LOCK_QUEUES;
+                        !node_may_use(worker->node, FEATURE_LOCK_QUEUES);
     self->is_long = request_is_large(buf_size(&request->text));
     LIST_PREPEND(all->first, self, next, previous);
     return true;
@@ -276,7 +276,7 @@ static void end(struct coordinator *self, bool executed)
     request_returned(request, executed);
     /* Without queues the next transaction would be refused by the slots that have yet to settle. */
     if (executed && (!self->decided || buf_size(&self->prepared) == 0 ||
-                     node_feature_level(self->worker->node) >= LEVEL_LOCK_QUEUES)) {
+                     node_may_use(self->worker->node, FEATURE_LOCK_QUEUES))) {
         requests_retry_slot(self->worker, self->head.slot); /* else settling.c does */
     }
 }
@@ -360,7 +360,7 @@ static void take_home(struct coordinator *self, uint64_t now_ms)
         self->epoch = worker->view_epoch;
         open_script_set_waiting(&self->scripts, false);
         set_stage(self, STAGE_STEPS);
-        begin_execution(self, node_feature_level(worker->node) >= LEVEL_ONE_CLOCK);
+        begin_execution(self, node_may_use(worker->node, FEATURE_ONE_CLOCK));
     }
 }
 
@@ -777,7 +777,7 @@ void coordinators_go_on(struct worker *worker)
 
 void coordinators_tick(struct worker *worker, uint64_t now_ms)
 {
-    if (node_feature_level(worker->node) >= 1 && coordinators_of(worker) != NULL) {
+    if (node_may_use(worker->node, FEATURE_TRANSACTIONS) && coordinators_of(worker) != NULL) {
         settling_tick(worker->transactions.coordinators->settling, now_ms);
     }
 }

@@ -18,17 +18,15 @@ struct transaction_head {
     struct transaction_age age;
     uint16_t slot; /* that is asked */
     uint64_t hold; /* see copy_hold; 0 = take the slot first */
-    /* Wall clock. Both are 0 below LEVEL_ONE_CLOCK, where each step takes its node's clock. */
+    /* Wall clock. Both are 0 without FEATURE_ONE_CLOCK, where each step takes its node's clock. */
     uint64_t clock_us;   /* at which the commands are executed */
     uint64_t latest_us;  /* of that, and of the clocks of the slots that it has taken so far */
-    enum lock_mode mode; /* LOCK_EXCLUSIVE below LEVEL_LOCK_QUEUES */
+    enum lock_mode mode; /* LOCK_EXCLUSIVE without FEATURE_LOCK_QUEUES */
     bool recalls;        /* the slot's replicas must stop answering reads before it gets the hold */
     bool may_free;       /* in prepare: no replica answers reads in any slot that it holds */
 };
 
-#define LEVEL_ONE_CLOCK 2 /* feature level */
-
-/* The reply of torc.txn.find for TRANSACTION_RUNNING, if it makes progress. LEVEL_LOCK_QUEUES. */
+/* The reply of torc.txn.find for TRANSACTION_RUNNING, if it makes progress. FEATURE_LOCK_QUEUES. */
 #define TRANSACTION_ADVANCING 4
 
 /* What a step replies about time, if its head has a clock. */

@@ -270,8 +270,7 @@ static void commit_again(struct looking *looking, const struct answer *answer)
         /* Its clock is not known any more. The present time is no earlier. */
         const struct transaction_head head = {
             .name = decided.name,
-            .latest_us =
-                node_feature_level(worker->node) >= LEVEL_ONE_CLOCK ? worker->now_wall_us : 0};
+            .latest_us = node_may_use(worker->node, FEATURE_ONE_CLOCK) ? worker->now_wall_us : 0};
         settling_commit(worker, &head, decided.slots, answer);
     }
     buf_deinit(&looking->unsettled);
@@ -324,7 +323,7 @@ void settling_tick(struct settling *settling, uint64_t now_ms)
 {
     struct worker *worker = settling->worker;
     struct node *node = worker->node;
-    if (now_ms < settling->look_at_ms || node_feature_level(node) < 1) {
+    if (now_ms < settling->look_at_ms || !node_may_use(node, FEATURE_TRANSACTIONS)) {
         return;
     }
     settling->look_at_ms = now_ms + LOOK_MS;

@@ -62,7 +62,7 @@ enum hold_result slot_lock_for(struct worker *thread, struct slot *slot,
     struct lock_grant grant = {0};
     request->awaits_readers =
         request->awaits_readers && slot_leads(slot) && !replica_recall_reads(thread, slot);
-    request->queues = node_feature_level(thread->node) >= LEVEL_LOCK_QUEUES;
+    request->queues = node_may_use(thread->node, FEATURE_LOCK_QUEUES);
     request->gives_way = request->queues && slot_must_give_way(slot);
     const enum hold_result result =
         thread->has_lease ? copy_hold(&slot->copy, &thread->adapter->copies, request, &grant)
@@ -477,7 +477,7 @@ void torc_transaction_find_command(struct call *call)
     if (slot != NULL) {
         const enum transaction_state state = copy_find_transaction(&slot->copy, &head.name);
         const bool advances = state == TRANSACTION_RUNNING && slot_makes_progress(slot) &&
-                              node_feature_level(call->worker->node) >= LEVEL_LOCK_QUEUES;
+                              node_may_use(call->worker->node, FEATURE_LOCK_QUEUES);
         reply_integer(call->reply, advances ? TRANSACTION_ADVANCING : (int64_t)state);
         end_guarded(call, slot);
     }

@@ -18,8 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_NODE_REQUESTS 2 /* feature level of torc.slots */
-#define PREFETCH_AHEAD 3      /* slots */
+#define PREFETCH_AHEAD 3 /* slots */
 #define NO_MEMORY BYTES_LITERAL("-ERR out of memory\r\n")
 
 /* Ascending. */
@@ -285,7 +284,7 @@ static void ask_leader(struct slot_query *query, uint16_t leader, struct slot_li
         /* Two nodes whose views differ must not pass a node request back and forth. */
         const struct peer *peer = peers_get(node->peers, id);
         if (peer != NULL && !asker_is_peer(request->asker) &&
-            node_feature_level(node) >= LEVEL_NODE_REQUESTS) {
+            node_may_use(node, FEATURE_NODE_REQUESTS)) {
             ask_peer(query, peer, list);
             return;
         }

@@ -8,7 +8,7 @@
  *              └───────────► slot request: an ordinary one, which is held and follows its slot
  *
  * A slot gets a request of its own if it is the only one of its node, has no leader, or cannot be
- * served at once; and at other nodes while the feature level is below 2. A node request comes back
+ * served at once; and at other nodes without FEATURE_NODE_REQUESTS. A node request comes back
  * as outdated when one of its slots moves or is flushed. Its slots are then divided anew.
  *
  * A command that blocks ends at the first reply. That reply is only a hint: replicas may lack what

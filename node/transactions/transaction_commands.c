@@ -28,8 +28,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_BATCHES 1 /* of nodes that know batches */
-
 static bool in_multi(const struct session *session)
 {
     return (atomic_load_explicit(&session->modes, memory_order_relaxed) & SESSION_MULTI) != 0;
@@ -68,8 +66,8 @@ static void ended(struct node *node, struct session *session)
 static const char *find_fault(const struct node *node, const struct transaction *transaction,
                               const struct command *command)
 {
-    const char *fault = node_level_error(
-        node, LEVEL_BATCHES,
+    const char *fault = node_feature_error(
+        node, FEATURE_BATCHES,
         "ERR transactions are not executed until all nodes of the cluster run this release");
     if (fault != NULL) {
         return fault;
@@ -77,9 +75,9 @@ static const char *find_fault(const struct node *node, const struct transaction 
     fault = local_commands_fault(transaction, command);
     return fault != NULL || command_scope(command) == SCOPE_SLOT
                ? fault
-               : node_level_error(node, LEVEL_SCOPES,
-                                  "ERR this command cannot be part of a transaction until all "
-                                  "nodes of the cluster run this release");
+               : node_feature_error(node, FEATURE_SCOPES,
+                                    "ERR this command cannot be part of a transaction until all "
+                                    "nodes of the cluster run this release");
 }
 
 static bool is_by_name(const struct command *command)
@@ -594,7 +592,7 @@ void watch_command(struct call *call)
     }
     /* In Redis WATCH does not fail, so a client may send its transaction without looking. */
     call->session->transaction->missing_watches++;
-    if (node_feature_level(node) < LEVEL_BATCHES) {
+    if (!node_may_use(node, FEATURE_BATCHES)) {
         reply_error(call->reply, "ERR WATCH waits until all nodes of the cluster run this release");
         return;
     }

@@ -28,7 +28,6 @@
 #define POP_MS 1   /* how long one waits in the slot where a value has come */
 #define FEW_KEYS 8 /* with so few, clients that collide at one key soon succeed at the next */
 #define WANTED_SIZE sizeof("list:65535")
-#define LEVEL_MANY_KEYS 2 /* feature level of tickets, torc.pass, and waits of a consumer */
 
 enum phase {
     PHASE_NEW,
@@ -77,7 +76,7 @@ static size_t keys_to_wait_for(const struct command *command, const struct bytes
 static bool has_many_keys(const struct request *request, const struct bytes *argv, size_t argc)
 {
     return keys_to_wait_for(request->command, argv, argc) > FEW_KEYS &&
-           node_feature_level(request->worker->node) >= LEVEL_MANY_KEYS;
+           node_may_use(request->worker->node, FEATURE_WAITS_ON_MANY_KEYS);
 }
 
 /* True for an XREADGROUP of new entries from many streams. Its transaction would cost requests for

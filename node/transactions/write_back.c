@@ -7,8 +7,7 @@
 #include "node/resp/number.h"
 #include "node/transactions/plan.h"
 
-#define LEVEL_WRITE_BACK 2 /* feature level */
-#define HEAD_ARGUMENTS 2   /* torc.writeback and the origin, before RESTORE or DEL */
+#define HEAD_ARGUMENTS 2 /* torc.writeback and the origin, before RESTORE or DEL */
 
 /* ---- at the coordinator ---- */
 
@@ -27,7 +26,7 @@ int write_back_add(struct plan *plan, const struct node *node, const struct writ
                                  BYTES_LITERAL("replace")};
     const size_t argc =
         deletes ? HEAD_ARGUMENTS + 2 : sizeof(argv) / sizeof(*argv) - write->only_if_missing;
-    const size_t first = node_feature_level(node) >= LEVEL_WRITE_BACK ? 0 : HEAD_ARGUMENTS;
+    const size_t first = node_may_use(node, FEATURE_WRITE_BACK) ? 0 : HEAD_ARGUMENTS;
     return plan_add_borrowing(plan, command_find(node->commands, argv[first]), argv + first,
                               argc - first);
 }

@@ -1,4 +1,5 @@
 /* Every epoch has one view, and the epochs of a node only grow. */
+#include "ring/feature_level.h"
 #include "tests/sim/check_history.h"
 #include "tests/sim/cluster_node.h"
 
@@ -65,7 +66,8 @@ static void check_copy_counts(struct cluster *cluster, const struct view *before
                               const struct view *view)
 {
     size_t possible = copies_possible(view);
-    for (uint16_t slot = 0; slot < SLOT_COUNT && before->level > 0; slot++) {
+    for (uint16_t slot = 0; slot < SLOT_COUNT && level_has(before->level, FEATURE_LEFT_OUT_NODES);
+         slot++) {
         uint16_t owners[COPIES_MAX];
         size_t had = 0;
         size_t count = view_owners(before, slot, owners);

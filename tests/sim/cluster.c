@@ -166,7 +166,7 @@ static struct view *first_view(struct cluster *cluster)
     view->level = cluster->setup.upgrading ? 0 : FEATURE_LEVEL;
     view->copies = (uint8_t)cluster->setup.copies;
     view->lease_ms = cluster->setup.lease_ms;
-    view->keeps_older = cluster->setup.keeps_older && view->level > 0;
+    view->keeps_older = cluster->setup.keeps_older && level_has(view->level, FEATURE_KEEPS_OLDER);
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct view_node node = {.id = cluster->nodes[i]->id,
                                  .incarnation = 1,

@@ -4,6 +4,7 @@
 
 #include "base/codec.h"
 #include "base/error.h"
+#include "ring/feature_level.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -222,7 +223,7 @@ static struct view *first_view(struct sim_node *node)
     if (view_decode(&view, buf_bytes(&node->disk.view), NULL) != TORC_OK) {
         abort();
     }
-    if (view->outline && node->level > 0) {
+    if (view->outline && level_has(node->level, FEATURE_FULL_VIEW)) {
         view_release(view);
         view = cluster_seed_view(node->cluster);
     }

@@ -1,6 +1,7 @@
 #include "tests/sim/cluster_settings.h"
 
 #include "base/error.h"
+#include "ring/feature_level.h"
 
 #include <stdlib.h>
 
@@ -11,7 +12,7 @@ void sim_settings_start(struct sim_node *node)
 {
     const struct cluster *cluster = node->cluster;
     struct settings *remembered = NULL;
-    if (cluster->settings == NULL || node->level == 0) {
+    if (cluster->settings == NULL || !level_has(node->level, FEATURE_SHARED_SETTINGS)) {
         return; /* a release that knows nothing of them */
     }
     if (buf_size(&node->disk.settings) > 0 &&
@@ -49,7 +50,8 @@ void sim_settings_end(struct sim_node *node)
 void sim_settings_install(struct sim_node *node)
 {
     if (node->settings != NULL) {
-        settings_agreement_install(node->settings, node->view, node->view->level >= 1,
+        settings_agreement_install(node->settings, node->view,
+                                   level_has(node->view->level, FEATURE_SHARED_SETTINGS),
                                    sim_now_ms(node));
     }
 }

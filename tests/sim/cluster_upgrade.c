@@ -35,8 +35,9 @@ static bool can_start(const struct sim_node *node, uint16_t level)
         abort();
     }
     bool joins = node->disk.incarnation == 0;
-    bool can = (view->level <= level || (joins && level == 0)) &&
-               quorum_check_durable(buf_bytes(&node->disk.durable), level) == TORC_OK;
+    bool can =
+        (level_supports(level, view->level) || (joins && !level_has(level, FEATURE_FULL_VIEW))) &&
+        quorum_check_durable(buf_bytes(&node->disk.durable), level) == TORC_OK;
     view_release(view);
     return can;
 }
@@ -118,7 +119,7 @@ bool cluster_replace_old(struct cluster *cluster, bool healthy)
             continue;
         }
         /* One that the cluster goes on without need not wait for a good moment. */
-        if (healthy || view->level > node->level) {
+        if (healthy || !level_supports(node->level, view->level)) {
             sim_crash(node);
             sim_start(node);
             return true;

@@ -9,8 +9,8 @@
 static void post(struct call *call, const struct group_wish *wish)
 {
     struct node *node = worker_node(call->worker);
-    const char *error = node_level_error(
-        node, GROUPS_LEVEL,
+    const char *error = node_feature_error(
+        node, FEATURE_KEY_GROUPS,
         "ERR key groups can be used once all nodes of the cluster run this release");
     if (error != NULL) {
         reply_error(call->reply, "%s", error);

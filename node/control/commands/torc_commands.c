@@ -27,7 +27,7 @@ void torc_view_command(struct call *call)
     if (call->argc == 3 && !call_argument_int64(call, 2, &reader_level)) {
         return;
     }
-    if (reader_level < 0 || reader_level > UINT16_MAX) {
+    if (!feature_level_is_valid(reader_level)) {
         reply_error(call->reply, "ERR the level is out of range");
         return;
     }

@@ -13,7 +13,6 @@
 
 #include <poll.h>
 
-#define LEVEL_CRASH_NOTICE 2
 #define TELL_LIMIT_MS 1000 /* the control thread may need a lock that the crashed thread holds */
 
 /* ---- in the signal handler ---- */
@@ -54,8 +53,7 @@ static struct request_origin origin_of(const struct activity *activity)
 
 static bool is_worth_naming(const struct node *node, struct request_origin origin)
 {
-    return (origin.peer != NULL || origin.id != 0) &&
-           node_feature_level(node) >= LEVEL_CRASH_NOTICE;
+    return (origin.peer != NULL || origin.id != 0) && node_may_use(node, FEATURE_CRASH_NOTICE);
 }
 
 static void on_traced(void *context)

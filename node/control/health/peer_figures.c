@@ -119,7 +119,7 @@ static void ask(struct control *control, struct peer *peer)
     pthread_mutex_unlock(&figures->lock);
     /* A node of level 0 closes the link at an unknown command. Its INFO has the basic figures. */
     const struct bytes command =
-        bytes_of(node_feature_level(control->node) >= 1 ? "torc.figures" : "info");
+        bytes_of(node_may_use(control->node, FEATURE_FIGURES) ? "torc.figures" : "info");
     control_request_send(control, peer, 1, &command, on_answer);
 }
 

@@ -70,7 +70,8 @@ static enum seed_outcome read_view(const redisReply *reply, struct view **out, c
     struct view *view = NULL;
     int result = view_decode(&view, (struct bytes){reply->str, reply->len}, NULL);
     enum seed_outcome outcome = SEED_VIEW;
-    if (result == TORC_EVERSION || (result == TORC_OK && view->level > FEATURE_LEVEL)) {
+    if (result == TORC_EVERSION ||
+        (result == TORC_OK && !level_supports(FEATURE_LEVEL, view->level))) {
         snprintf(why, why_size, "its cluster runs a newer release: install that one here");
         outcome = SEED_NEWER;
     } else if (result != TORC_OK) {

@@ -1,5 +1,6 @@
 #include "node/control/membership/old_members.h"
 
+#include "ring/feature_level.h"
 #include <stdlib.h>
 
 struct old_member {
@@ -40,7 +41,7 @@ void old_members_tell(struct old_members *told, const struct view *view,
 {
     size_t old_count = 0;
     for (size_t i = 0; i < fact_count; i++) {
-        old_count += facts[i].level < view->level;
+        old_count += !level_supports(facts[i].level, view->level);
     }
     struct old_members now = {0};
     if (old_count > 0) {
@@ -51,8 +52,9 @@ void old_members_tell(struct old_members *told, const struct view *view,
     }
     for (size_t i = 0; i < fact_count && old_count > 0; i++) {
         const struct member_fact *fact = &facts[i];
-        bool known = fact->level < view->level && is_told(told, &fact->node);
-        if (fact->level < view->level && !known && !fact->gone) {
+        const bool is_old = !level_supports(fact->level, view->level);
+        bool known = is_old && is_told(told, &fact->node);
+        if (is_old && !known && !fact->gone) {
             tell(view, fact, log);
             known = true;
         }

@@ -413,7 +413,7 @@ static void ask_for_option(struct persistence_driver *driver, uint64_t now_ms)
     const unsigned asked = driver->node->config.persist_asked;
     if (!driver->wants_option || !is_up(driver) ||
         !persistence_may_become(driver, (enum persist_mode)asked) ||
-        driver->view->level < PERSISTENCE_LEVEL) {
+        !level_has(driver->view->level, FEATURE_PERSISTENCE)) {
         return;
     }
     driver->wants_option = mode_of(driver) != asked && !driver->view->persistence.pinned;

@@ -95,8 +95,8 @@ void persistence_discard(struct control *control);
 
 /* Any thread. */
 void persistence_status(struct node *node, struct persistence_status *out);
-/* Any thread, at PERSISTENCE_LEVEL. Changes the cluster's mode, and gives the reply when the new
- * promise holds. */
+/* Any thread, with FEATURE_PERSISTENCE. Changes the cluster's mode, and gives the reply when the
+ * new promise holds. */
 void persistence_set_mode(struct node *node, enum persist_mode mode, struct async_reply *reply);
 
 #endif

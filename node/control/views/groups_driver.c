@@ -79,7 +79,7 @@ static void take_config_line(struct control *control)
     struct groups_driver *driver = &control->groups;
     const char *text = control->node->config.group_lines + driver->lines_read;
     if (*text == '\0' || !atomic_load(&control->ready) ||
-        node_feature_level(control->node) < GROUPS_LEVEL) {
+        !node_may_use(control->node, FEATURE_KEY_GROUPS)) {
         return;
     }
     const struct bytes rest = {text, strcspn(text, "\n")};

@@ -183,7 +183,7 @@ static void apply_options(struct settings_driver *driver, const struct settings 
 static void apply(struct settings_driver *driver)
 {
     const struct settings *settings = settings_agreement_settings(driver->agreement);
-    if (driver->level < SETTINGS_SHARED_LEVEL || settings == driver->node->settings) {
+    if (!level_has(driver->level, FEATURE_SHARED_SETTINGS) || settings == driver->node->settings) {
         return;
     }
     node_set_settings(driver->node, settings_retain(settings));
@@ -222,7 +222,7 @@ static void send_messages(struct control *control, struct settings_driver *drive
 static enum forwarding choose_forwarding(const struct settings_driver *driver)
 {
     const struct node *node = driver->node;
-    if (driver->level < SETTINGS_SHARED_LEVEL || atomic_load(&node->leaving)) {
+    if (!level_has(driver->level, FEATURE_SHARED_SETTINGS) || atomic_load(&node->leaving)) {
         return FORWARD_ALWAYS; /* one that leaves is gone in a moment */
     }
     if (!settings_agreement_is_current(driver->agreement)) {
@@ -235,12 +235,12 @@ static enum forwarding choose_forwarding(const struct settings_driver *driver)
 static void tell_access(struct settings_driver *driver)
 {
     if (driver->has_view) {
-        const struct access_news news = {.settings = settings_agreement_settings(driver->agreement),
-                                         .level = driver->level,
-                                         .shared = driver->level >= SETTINGS_SHARED_LEVEL,
-                                         .current =
-                                             settings_agreement_is_current(driver->agreement),
-                                         .was_member = driver->was_member};
+        const struct access_news news = {
+            .settings = settings_agreement_settings(driver->agreement),
+            .level = driver->level,
+            .shared = level_has(driver->level, FEATURE_SHARED_SETTINGS),
+            .current = settings_agreement_is_current(driver->agreement),
+            .was_member = driver->was_member};
         access_follow(driver->node, &news);
     }
 }
@@ -353,11 +353,11 @@ static void offer_own_options(struct settings_driver *driver, bool founds)
 void settings_driver_install(struct control *control, const struct view *view)
 {
     struct settings_driver *driver = control->settings;
-    bool shared = view->level >= SETTINGS_SHARED_LEVEL;
+    bool shared = level_has(view->level, FEATURE_SHARED_SETTINGS);
     if (driver->agreement == NULL) {
         return;
     }
-    if (shared && driver->level < SETTINGS_SHARED_LEVEL) {
+    if (shared && !level_has(driver->level, FEATURE_SHARED_SETTINGS)) {
         offer_own_options(driver, view->epoch == 1);
     }
     int self = view_find(view, &driver->node->id);

@@ -54,7 +54,7 @@ static int decode_state(struct bytes input, struct node_state *state)
     if (result == TORC_OK && view.size > 0) {
         struct view *decoded = NULL;
         result = view_decode(&decoded, view, NULL);
-        if (result == TORC_OK && decoded->level > FEATURE_LEVEL) {
+        if (result == TORC_OK && !level_supports(FEATURE_LEVEL, decoded->level)) {
             view_release(decoded); /* a later release has run here */
             decoded = NULL;
             result = TORC_EVERSION;

@@ -37,8 +37,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_TOGETHER 1 /* feature level of transactions over several slots */
-
 void dispatch_prepare(struct worker *worker, struct prepared *prepared)
 {
     const struct node *node = worker->node;
@@ -319,7 +317,7 @@ static bool may_cross(const struct connection *connection, const struct executio
     return (connection->session.access == ACCESS_ANY ||
             moving_keys_excuse_crossing(connection->worker->groups.now, execution->command,
                                         execution->argv, execution->argc)) &&
-           node_feature_level(connection->worker->node) >= LEVEL_TOGETHER;
+           node_may_use(connection->worker->node, FEATURE_TRANSACTIONS);
 }
 
 /* True if it waits for what comes behind the last entry of a stream: which one that is has to be

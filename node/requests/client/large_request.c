@@ -12,9 +12,8 @@
 
 #include <assert.h>
 
-#define BURST_WAIT_MS 100      /* then one small read: a connection may serve many users */
-#define IDLE_STEP_MS 5         /* more between two looks is the worker's delay, not the client's */
-#define LEVEL_MANY_ARGUMENTS 1 /* see ring/feature_level.h */
+#define BURST_WAIT_MS 100 /* then one small read: a connection may serve many users */
+#define IDLE_STEP_MS 5    /* more between two looks is the worker's delay, not the client's */
 
 /* A node takes the way of large requests with all that only nodes of that level accept. */
 static_assert(REQUEST_ARGUMENTS_LEVEL_0 == REQUEST_ARGUMENTS_MAX ||
@@ -212,7 +211,7 @@ void large_request_refuse_and_close(struct connection *connection, const char *e
 bool large_request_must_wait_for_upgrade(struct connection *connection, size_t argument_count)
 {
     if (argument_count <= REQUEST_ARGUMENTS_LEVEL_0 ||
-        node_feature_level(connection->worker->node) >= LEVEL_MANY_ARGUMENTS) {
+        node_may_use(connection->worker->node, FEATURE_MANY_ARGUMENTS)) {
         return false;
     }
     reply_refusal(connection, "ERR more than 1048576 arguments are accepted once every node of the "

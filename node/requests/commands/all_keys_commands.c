@@ -299,7 +299,8 @@ static void flush(struct call *call, bool all)
     }
     /* If it were deferred halfway, it would empty some slots twice. But a node of feature level 0
      * sends the client's next write at once, which would overtake a helper. */
-    if (node_feature_level(worker_node(call->worker)) >= 1 && call_defer(call, UINT64_MAX)) {
+    if (node_may_use(worker_node(call->worker), FEATURE_DEFERRED_FLUSH) &&
+        call_defer(call, UINT64_MAX)) {
         return;
     }
     struct slot *slots = call_slots(call);

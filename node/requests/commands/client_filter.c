@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LEVEL_FILTERS 2 /* of nodes that know more filters than Redis 7.4 */
 #define NEGATION "not-"
 #define KNOWN_FLAGS "ABEIMNOPRSTUbcdeirtux" /* Valkey's; no client of Torc has some of them */
 #define KNOWN_CAPABILITIES "r"
@@ -187,7 +186,7 @@ struct filter_reader {
     enum client_filter_use use;
     size_t at;     /* the next argument */
     bool negated;  /* the present filter */
-    bool is_newer; /* a node below LEVEL_FILTERS refuses some filter so far */
+    bool is_newer; /* a node without FEATURE_CLIENT_FILTERS refuses some filter so far */
 };
 
 static int shown(struct bytes text)
@@ -336,7 +335,8 @@ static enum client_property find_property(struct bytes name, bool *negated)
                                                                           : found;
 }
 
-/* True if the nodes below LEVEL_FILTERS have the filter. They list by one filter at most. */
+/* True if the nodes without FEATURE_CLIENT_FILTERS have the filter. They list by one filter at
+ * most. */
 static bool is_older(const struct filter_reader *reader, enum client_property property,
                      bool is_first)
 {
@@ -375,12 +375,12 @@ static bool read_filter(struct filter_reader *reader, struct client_filter *filt
 }
 
 /* A node that refuses a filter is left out of the reply, which would then look complete. */
-static bool check_level(struct call *call)
+static bool check_newer_filters(struct call *call)
 {
     const struct node *node = worker_node(call->worker);
     const bool asks_others =
         call->session->access != ACCESS_DIRECT && atomic_load(&node->epoch) != 0;
-    if (asks_others && node_feature_level(node) < LEVEL_FILTERS) {
+    if (asks_others && !node_may_use(node, FEATURE_CLIENT_FILTERS)) {
         reply_error(call->reply, "ERR on the client port, these filters can be used once all nodes "
                                  "of the cluster run this release");
         return false;
@@ -404,7 +404,7 @@ bool client_filter_read(struct client_filter *filter, struct call *call, enum cl
     while (valid && reader.at < call->argc) {
         valid = read_filter(&reader, filter);
     }
-    if (!valid || (reader.is_newer && !check_level(call))) {
+    if (!valid || (reader.is_newer && !check_newer_filters(call))) {
         client_filter_deinit(filter);
         return false;
     }

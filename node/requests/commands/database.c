@@ -6,8 +6,6 @@
 
 #include <limits.h>
 
-#define LEVEL_DATABASES 1 /* of nodes that know other databases than 0 */
-
 bool database_is_only(const struct call *call)
 {
     return call->session != NULL && call->session->access == ACCESS_DIRECT;
@@ -32,9 +30,9 @@ bool database_read(struct call *call, size_t index, const char *refusal, unsigne
     } else if (number < 0 || number >= count) {
         fault = "ERR DB index is out of range";
     } else if (number != 0 && !call->applying) {
-        fault = node_level_error(node, LEVEL_DATABASES,
-                                 "ERR databases other than 0 can be used once all nodes of the "
-                                 "cluster run this release");
+        fault = node_feature_error(node, FEATURE_DATABASES,
+                                   "ERR databases other than 0 can be used once all nodes of the "
+                                   "cluster run this release");
     }
     if (fault != NULL) {
         reply_error(call->reply, "%s", fault);

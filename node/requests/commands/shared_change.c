@@ -19,7 +19,7 @@ void shared_change_destroy(struct shared_change *change)
 
 bool settings_are_shared(const struct node *node)
 {
-    return node_feature_level(node) >= SETTINGS_SHARED_LEVEL;
+    return node_may_use(node, FEATURE_SHARED_SETTINGS);
 }
 
 bool settings_are_unknown(const struct node *node)

@@ -16,8 +16,6 @@
 struct async_reply;
 struct node;
 
-#define SETTINGS_SHARED_LEVEL 1 /* feature level from which on nodes have settings in common */
-
 /* Names of settings begin with what they belong to. */
 #define SETTING_CONFIG "config:"   /* an option: the value is as CONFIG SET accepts it */
 #define SETTING_LIBRARY "library:" /* a library of functions: see scripts/library_set.h */

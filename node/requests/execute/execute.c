@@ -635,7 +635,7 @@ static enum executed place_of_large(const struct worker *worker, struct slot *sl
 {
     /* A transaction over slots takes its place in the slot's queue, unless it may be banned. */
     const bool queues = (execution->command->flags & COMMAND_TOGETHER) != 0 && slot_leads(slot) &&
-                        node_feature_level(worker->node) >= LEVEL_LOCK_QUEUES &&
+                        node_may_use(worker->node, FEATURE_LOCK_QUEUES) &&
                         !fingerprint_any_banned(worker->node);
     if (((slot_serves(slot) || queues) && worker->has_lease) ||
         replica_may_read_stale(slot, execution)) {

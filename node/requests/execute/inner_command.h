@@ -37,7 +37,6 @@ enum command_scope {
     SCOPE_COORDINATOR, /* where the transaction's scripts are executed */
     SCOPE_ALL_NODES,   /* see transactions/all_nodes.h */
 };
-#define LEVEL_SCOPES 2 /* feature level of those after SCOPE_SLOT */
 #define NEEDS_PRIMARY_ERROR "ERR a transaction or script with this command cannot run on a replica"
 
 enum command_scope command_scope(const struct command *command);

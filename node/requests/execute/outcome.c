@@ -80,7 +80,7 @@ bool reply_says_unexecuted(struct bytes reply)
 struct bytes outcome_of_write(const struct node *node, struct bytes reply, struct bytes messages,
                               struct buf *storage)
 {
-    if (TORC_LIKELY(messages.size == 0) || node_feature_level(node) < LEVEL_MESSAGES_IN_REPLIES) {
+    if (TORC_LIKELY(messages.size == 0) || !node_may_use(node, FEATURE_MESSAGES_IN_REPLIES)) {
         return reply;
     }
     if (reply.size == 0 || reply.size + messages.size > OUTCOME_REPLY_SIZE_MAX) {

@@ -15,8 +15,6 @@
 struct command;
 struct key_log;
 
-#define LEVEL_READ_KEYS 2 /* feature level from which responses carry them */
-
 /* Zeroed: any key may have been read. */
 struct read_keys {
     struct buf list; /* bytes32 each */

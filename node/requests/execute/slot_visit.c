@@ -13,7 +13,6 @@
 #include <assert.h>
 
 #define LOCK_SLEEP_NS 20000
-#define LEVEL_WAIT_FOR_HAND_OVER 2 /* older nodes do not ask again under a newer view */
 
 /* The only function that blocks on a slot. */
 static void wait_for_slot(struct worker *helper, struct slot *slot)
@@ -99,8 +98,8 @@ static bool lock_when_free(struct slot_visit *visit, struct slot *slot, bool onl
             return false;
         }
         /* The part of the slot's next primary will have it. */
-        const bool is_leaving =
-            !in_transaction && slot->copy.acting && slot->copy.level >= LEVEL_WAIT_FOR_HAND_OVER;
+        const bool is_leaving = !in_transaction && slot->copy.acting &&
+                                level_has(slot->copy.level, FEATURE_WAIT_FOR_HAND_OVER);
         if (!visit->is_own || (slot_serves(slot) && !is_leaving) ||
             (in_transaction && !transactions_has_prepared(slot->copy.transactions)) ||
             (only_reads && !is_leaving && copy_may_read_all(&slot->copy))) {

@@ -33,7 +33,7 @@ struct large_route {
 bool large_route_is_due(const struct worker *worker, size_t count)
 {
     return count >= MANY_ARGUMENTS && worker->has_large_request &&
-           node_feature_level(worker->node) >= 1;
+           node_may_use(worker->node, FEATURE_TRANSACTIONS);
 }
 
 struct bytes together_name(const struct command *command)

@@ -50,7 +50,7 @@ static void give_credit(struct worker *worker, uint64_t now_ms)
     /* A syncing node gets its slots too fast to wait for a good estimate. */
     const bool is_syncing = atomic_load(&node->ledger.missing) > 0 && credit != UINT64_MAX;
     if ((credit / 2 >= atomic_load(&node->ledger.awaited) && !is_syncing) ||
-        now_ms < node->memory_watch.credit_at_ms || node_feature_level(node) < CAPACITY_LEVEL) {
+        now_ms < node->memory_watch.credit_at_ms || !node_may_use(node, FEATURE_CAPACITY)) {
         return;
     }
     const size_t nodes = worker_view(worker)->node_count;

@@ -44,7 +44,7 @@ static inline bool is_behind(const struct request *request)
     const struct worker *worker = request->worker;
     return worker_is_behind(worker, request->slot) &&
            !(worker->routes[request->slot].sent == worker->coordinated[request->slot] &&
-             may_pass_others(request) && node_feature_level(worker->node) >= LEVEL_CLIENT_IN_ID);
+             may_pass_others(request) && node_may_use(worker->node, FEATURE_CLIENT_IN_ID));
 }
 
 /* True if this node's part of a command for all nodes would lack slots that it is taking over,

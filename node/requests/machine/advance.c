@@ -219,8 +219,8 @@ static bool end_empty(struct request *request)
 
 static bool send_to_peer(struct request *request, struct peer *peer)
 {
-    if (TORC_UNLIKELY(command_level(request->command) >
-                      node_feature_level(request->worker->node))) {
+    if (TORC_UNLIKELY(
+            !level_supports(node_feature_level(request->worker->node), request->command->level))) {
         return fail(request,
                     "ERR this command can be used once all nodes of the cluster run this release");
     }

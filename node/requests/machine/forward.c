@@ -15,9 +15,6 @@
 #include <string.h>
 #include <xxhash.h>
 
-#define LEVEL_EPOCH_OF_PARTS 2 /* feature level of FRAME_FLAG_EPOCH */
-#define LEVEL_DIRECT_FLAG 2    /* and of FRAME_FLAG_DIRECT */
-
 /* ---- names of writes ---- */
 
 static uint64_t make_origin(const struct request *request)
@@ -82,7 +79,7 @@ void request_set_name(struct request *request, const struct write_name *write_na
 static uint8_t write_key_terms(const struct request *request, struct buf *before)
 {
     struct key_terms terms = {.database = request->database};
-    if (node_feature_level(request->worker->node) >= LEVEL_KEY_TERMS) {
+    if (node_may_use(request->worker->node, FEATURE_KEY_TERMS)) {
         terms.no_touch = request->no_touch;
         terms.groups_version = request->is_routed ? request->groups->version : 0;
         terms.repeat_epoch = request_repeat_epoch(request);
@@ -112,7 +109,7 @@ static uint8_t write_head(struct request *request, struct buf *before)
     } else if (request->slot != FRAME_NO_SLOT && worker->routes[request->slot].sent == 0) {
         flags |= FRAME_FLAG_FIRST;
     }
-    if (TORC_UNLIKELY(request->writer != 0) && node_feature_level(worker->node) >= 1) {
+    if (TORC_UNLIKELY(request->writer != 0) && node_may_use(worker->node, FEATURE_WRITER_ID)) {
         frame_number_encode(before, request->writer);
         flags |= FRAME_FLAG_WRITER;
     }
@@ -121,17 +118,17 @@ static uint8_t write_head(struct request *request, struct buf *before)
         flags |= write_key_terms(request, before);
     }
     if (request->slot == FRAME_NO_SLOT && command_is_node_wide(request->command) &&
-        node_feature_level(worker->node) >= LEVEL_EPOCH_OF_PARTS) {
+        node_may_use(worker->node, FEATURE_EPOCH_FLAG)) {
         frame_number_encode(before, worker->view_epoch);
         flags |= FRAME_FLAG_EPOCH;
     }
     if (TORC_UNLIKELY(request->is_direct) && request->slot != FRAME_NO_SLOT &&
         (request->command->flags & COMMAND_BATCH) != 0 &&
-        node_feature_level(worker->node) >= LEVEL_DIRECT_FLAG) {
+        node_may_use(worker->node, FEATURE_DIRECT_FLAG)) {
         flags |= FRAME_FLAG_DIRECT;
     }
     if (TORC_UNLIKELY(request->tracked) && ((request->command->flags & COMMAND_TOGETHER) == 0 ||
-                                            node_feature_level(worker->node) >= LEVEL_READ_KEYS)) {
+                                            node_may_use(worker->node, FEATURE_READ_KEYS))) {
         flags |= FRAME_FLAG_TRACKED;
         listeners_read_sent(request, worker->node);
     }
@@ -214,7 +211,7 @@ void forward_settle_read(struct request *request, bool noted)
     const struct node *node = request->worker->node;
     const struct buf *reply = &request->answer.bytes;
     if (!read_keys_are_known(&request->reads)) {
-        if (!command_hides_reads(request->command) || node_feature_level(node) < LEVEL_READ_KEYS) {
+        if (!command_hides_reads(request->command) || !node_may_use(node, FEATURE_READ_KEYS)) {
             take_keys_for_reads(request);
         } else if (buf_size(reply) > 0 && *buf_head(reply) == '-') {
             return; /* it was refused */

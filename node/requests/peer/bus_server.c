@@ -109,7 +109,7 @@ static inline void pass_messages_on(struct worker *worker, struct answer *answer
     if (TORC_LIKELY(buf_size(&answer->messages) == 0)) {
         return;
     }
-    if (node_feature_level(worker->node) >= LEVEL_MESSAGES_IN_REPLIES) {
+    if (node_may_use(worker->node, FEATURE_MESSAGES_IN_REPLIES)) {
         messages_attach(&answer->bytes, buf_bytes(&answer->messages));
     } else {
         replies_publish_unasked(worker, &answer->messages);
@@ -124,7 +124,7 @@ static void respond(struct bus_connection *bus, uint64_t id, enum response_statu
     /* What the peer is told of a noted key must not arrive before the reply. */
     if (TORC_LIKELY(buf_size(reply) < REQUEST_LARGE) || buf_size(reply) > BUS_FRAME_SIZE_MAX ||
         ((int)status & ~RESPONSE_WITH_READS) == RESPONSE_NOTED ||
-        node_feature_level(bus->worker->node) < 1) {
+        !node_may_use(bus->worker->node, FEATURE_PARTS)) {
         bus_respond(bus, id, status, buf_bytes(reply));
         if (TORC_UNLIKELY(buf_size(reply) >= INTAKE_SMALL)) {
             note_unsent(bus, buf_size(&bus->out) + bus->outgoing.size);
@@ -196,7 +196,7 @@ static void deliver(struct request *request)
     pass_messages_on(request->worker, &request->answer);
     if (request->bus != NULL) {
         const bool with_reads = TORC_UNLIKELY(request->reads.complete) && !request->uncertain &&
-                                node_feature_level(request->worker->node) >= LEVEL_READ_KEYS &&
+                                node_may_use(request->worker->node, FEATURE_READ_KEYS) &&
                                 read_keys_encode(&request->reads, &request->answer.bytes);
         const unsigned status = request->uncertain ? RESPONSE_UNCERTAIN
                                 : request->tracked ? RESPONSE_NOTED
@@ -295,7 +295,7 @@ static uint32_t client_of(struct bus_connection *bus, const struct frame *frame)
     /* While the level rises, a client's requests would have two numbers. */
     bus->names_clients =
         bus->names_clients ||
-        (bus->first == NULL && node_feature_level(bus->worker->node) >= LEVEL_CLIENT_IN_ID);
+        (bus->first == NULL && node_may_use(bus->worker->node, FEATURE_CLIENT_IN_ID));
     const uint16_t number = (frame->id >> FRAME_CLIENT_SHIFT) % CLIENT_NUMBERS;
     return client_of_peer(bus->number, bus->names_clients ? number : 0);
 }
@@ -443,8 +443,7 @@ static bool is_tracked(struct bus_connection *bus, const struct frame *frame,
 {
     return (frame->flags & FRAME_FLAG_TRACKED) != 0 && command->first_key > 0 &&
            ((command->flags & COMMAND_READONLY) != 0 ||
-            (command_hides_reads(command) &&
-             node_feature_level(bus->worker->node) >= LEVEL_READ_KEYS)) &&
+            (command_hides_reads(command) && node_may_use(bus->worker->node, FEATURE_READ_KEYS))) &&
            listeners_note_for_peer(bus->worker->node, &bus->session);
 }
 

@@ -28,7 +28,7 @@ static bool takes_long(const struct request *request, uint64_t now_ms)
 void bus_report_long_requests(struct bus_connection *bus, uint64_t now_ms)
 {
     if (now_ms < bus->reported_ms + WORKING_PERIOD_MS ||
-        node_feature_level(bus->worker->node) < 1) {
+        !node_may_use(bus->worker->node, FEATURE_WORKING_FRAMES)) {
         return;
     }
     const uint64_t old =

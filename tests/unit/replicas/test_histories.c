@@ -7,6 +7,7 @@
 #include "tests/unit/node/support/refill_fixture.h"
 
 #include "node/replicas/copy_adapter.h"
+#include "ring/feature_level.h"
 
 #include <check.h>
 
@@ -26,7 +27,7 @@ static uint16_t next_served(unsigned slot)
     while (!copy_serves(copy_of(slot))) {
         slot++;
     }
-    copy_of(slot)->level = CATCH_UP_LEVEL;
+    copy_of(slot)->level = feature_levels[FEATURE_CATCH_UP];
     return (uint16_t)slot;
 }
 

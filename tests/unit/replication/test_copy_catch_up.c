@@ -1,6 +1,7 @@
 #include "replication/copy_catch_up.h"
 
 #include "replication/copy_sink.h"
+#include "ring/feature_level.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -25,7 +26,7 @@ static const struct copy_host *host_of(uint16_t node)
 static void change(uint16_t node, enum node_status status)
 {
     struct view *next = fake_next(view);
-    next->level = CATCH_UP_LEVEL;
+    next->level = feature_levels[FEATURE_CATCH_UP];
     if (status != NODE_SYNCING) {
         next->nodes[node].last_up = status == NODE_DOWN ? view->epoch : 0;
     }
@@ -293,7 +294,7 @@ END_TEST
 
 START_TEST(older_releases_get_no_offer)
 {
-    copy_of(0)->level = CATCH_UP_LEVEL - 1;
+    copy_of(0)->level = feature_levels[FEATURE_CATCH_UP] - 1;
     copy_limit_history(copy_of(0), ample);
     ck_assert(!copy_of(0)->has_history);
     miss_writes();

@@ -1,4 +1,5 @@
 #include "replication/copy_reads.h"
+#include "ring/feature_level.h"
 #include "tests/unit/replication/support/fake_cluster.h"
 
 #include <check.h>
@@ -65,14 +66,14 @@ START_TEST(the_only_replica_reads_what_it_has_applied_from_level_two_on)
     begin(2, (uint16_t)_i);
     ck_assert(!copy_at(1)->readable);
     write_everywhere();
-    ck_assert_int_eq(copy_at(1)->readable, _i == LEVEL_REPLICA_READS);
+    ck_assert_int_eq(copy_at(1)->readable, _i == feature_levels[FEATURE_REPLICA_READS]);
     ck_assert(!copy_may_allow_reads(copy_at(0), 1));
 }
 END_TEST
 
 START_TEST(one_of_two_replicas_reads_when_it_is_told_that_both_have_all)
 {
-    begin(3, LEVEL_REPLICA_READS);
+    begin(3, feature_levels[FEATURE_REPLICA_READS]);
     fake_write(&cluster, 0, slot, 'a', '1');
     ck_assert(fake_deliver(&cluster, 0, 1));
     allow(1);
@@ -89,7 +90,7 @@ END_TEST
 
 START_TEST(what_the_primary_has_said_ends_with_its_reign)
 {
-    begin(3, LEVEL_REPLICA_READS);
+    begin(3, feature_levels[FEATURE_REPLICA_READS]);
     allow(1);
     fake_deliver_all(&cluster);
     allow(2);
@@ -111,7 +112,7 @@ END_TEST
 /* The slot leaves node 1. With _i, node 0 hands it over in the same view, and acts. */
 START_TEST(a_former_owner_is_awaited_until_it_reads_no_more)
 {
-    begin(2, LEVEL_REPLICA_READS);
+    begin(2, feature_levels[FEATURE_REPLICA_READS]);
     write_everywhere();
     struct view *next = fake_next(view);
     next->changing = true;
@@ -135,7 +136,7 @@ END_TEST
 
 START_TEST(after_a_recall_no_replica_reads_until_one_asks_again)
 {
-    begin(2, LEVEL_REPLICA_READS);
+    begin(2, feature_levels[FEATURE_REPLICA_READS]);
     const struct copy_host *host = &cluster.nodes[0]->host;
     write_everywhere();
     ck_assert(!copy_recall_reads(copy_at(0), host) && copy_at(1)->readable);

@@ -1,5 +1,6 @@
 /* The leader of three nodes with two copies of each slot: any two nodes have all slots. */
 #include "replication/disk/cut_rounds.h"
+#include "ring/feature_level.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 static struct rig rig;
@@ -12,7 +13,7 @@ static void set_up(void)
 {
     rig_init(&rig, 3);
     CHANGE_VIEW(&rig, {
-        view->level = PERSISTENCE_LEVEL;
+        view->level = feature_levels[FEATURE_PERSISTENCE];
         view->persistence =
             ((struct persistence){.mode = PERSIST_EVERYSEC, .mode_epoch = 2, .on_epoch = 2});
     });

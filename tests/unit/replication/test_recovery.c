@@ -1,5 +1,6 @@
 /* Three nodes with two copies of each slot, which all were up last in the same view. */
 #include "replication/disk/recovery.h"
+#include "ring/feature_level.h"
 #include "tests/unit/ring/support/membership_rig.h"
 
 #define NODES 3
@@ -25,7 +26,7 @@ static void set_up(void)
     view_owners(rig.view, SLOT, owners);
     other = 3 - owners[0] - owners[1];
     CHANGE_VIEW(&rig, {
-        view->level = PERSISTENCE_LEVEL;
+        view->level = feature_levels[FEATURE_PERSISTENCE];
         view->persistence = ((struct persistence){
             .mode = PERSIST_EVERYSEC, .has_cut = true, .mode_epoch = 2, .on_epoch = 2});
         for (size_t i = 0; i < NODES; i++) {

@@ -1,4 +1,5 @@
 /* Key groups in views: their encoding, the view that follows, and a wish at a voter. */
+#include "ring/feature_level.h"
 #include "ring/quorum.h"
 #include "tests/unit/ring/support/groups_rig.h"
 #include "tests/unit/ring/support/membership_rig.h"
@@ -10,7 +11,7 @@ static void begin(struct rig *rig, size_t count, const struct key_groups *groups
 {
     rig_init(rig, count);
     CHANGE_VIEW(rig, {
-        view->level = GROUPS_LEVEL;
+        view->level = feature_levels[FEATURE_KEY_GROUPS];
         view->groups = groups;
     });
 }
@@ -34,8 +35,9 @@ START_TEST(only_readers_of_their_level_get_the_groups)
     begin(&rig, 3, groups_changed(NULL, "+jobs q:"));
     view_encode_for(rig.view, (uint16_t)_i, &bytes);
     ck_assert_int_eq(view_decode(&read, buf_bytes(&bytes), NULL), TORC_OK);
-    ck_assert((read->groups != NULL) == (_i >= GROUPS_LEVEL));
-    ck_assert(key_groups_protect_key(read->groups, BYTES_LITERAL("q:1")) == (_i >= GROUPS_LEVEL));
+    ck_assert((read->groups != NULL) == level_has((uint16_t)_i, FEATURE_KEY_GROUPS));
+    ck_assert(key_groups_protect_key(read->groups, BYTES_LITERAL("q:1")) ==
+              level_has((uint16_t)_i, FEATURE_KEY_GROUPS));
     view_release(read);
     for (size_t size = 0; size < buf_size(&bytes); size++) {
         ck_assert_int_ne(view_decode(&read, (struct bytes){buf_head(&bytes), size}, NULL), TORC_OK);
@@ -74,7 +76,7 @@ START_TEST(a_wish_waits_for_the_level_and_for_all_nodes_and_counts_once)
     rig_init(&rig, 3);
     rig.input.groups = wish;
     expect_nothing(&rig);
-    CHANGE_VIEW(&rig, view->level = GROUPS_LEVEL);
+    CHANGE_VIEW(&rig, view->level = feature_levels[FEATURE_KEY_GROUPS]);
     rig.states[1].complete_epoch--;
     expect_nothing(&rig);
     CHANGE_VIEW(&rig, view->groups = groups_changed(NULL, "mail m:"));
@@ -132,8 +134,10 @@ START_TEST(the_voters_hear_a_wish_of_any_node)
     begin(&rig, 2, NULL);
     CHANGE_VIEW(&rig, view->lease_ms = 1000);
     for (size_t i = 0; i < 2; i++) {
-        const struct quorum_options options = {
-            .self = id_of(i + 1), .incarnation = 10, .seed = 1, .level = GROUPS_LEVEL};
+        const struct quorum_options options = {.self = id_of(i + 1),
+                                               .incarnation = 10,
+                                               .seed = 1,
+                                               .level = feature_levels[FEATURE_KEY_GROUPS]};
         nodes[i] = quorum_create(&options, rig.view, (struct bytes){NULL, 0}, now_ms);
     }
     run(nodes, &now_ms, 2000);
@@ -156,7 +160,8 @@ int main(void)
     Suite *suite = suite_create("ring/membership_groups");
     TCase *tests = tcase_create("all");
     tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, only_readers_of_their_level_get_the_groups, 0, GROUPS_LEVEL + 1);
+    tcase_add_loop_test(tests, only_readers_of_their_level_get_the_groups, 0,
+                        feature_levels[FEATURE_KEY_GROUPS] + 1);
     tcase_add_test(tests, steps_end_when_all_have_carried_them_out_or_on_a_wish);
     tcase_add_test(tests, a_wish_waits_for_the_level_and_for_all_nodes_and_counts_once);
     tcase_add_loop_test(tests, a_slot_without_an_owner_undoes_a_change_until_the_switch,
