@@ -1,5 +1,5 @@
 include(${PROJECT_SOURCE_DIR}/cmake/layer.cmake)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
-add_library(torc_rdb_format STATIC ${sources})
-target_link_libraries(torc_rdb_format PUBLIC torc_base)
-torc_check_layer(torc_rdb_format)
+add_library(torc_rdb STATIC ${sources})
+target_link_libraries(torc_rdb PUBLIC torc_base)
+torc_check_layer(torc_rdb)

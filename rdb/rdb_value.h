@@ -1,6 +1,6 @@
 /*
  * Finds where a value ends, which a file does not say. It follows the lengths and looks into no
- * value: node/rdb/ translates values, and judges them. Pure.
+ * value: the store translates and validates values. Pure.
  */
 #ifndef TORC_RDB_RDB_VALUE_H
 #define TORC_RDB_RDB_VALUE_H

@@ -9,7 +9,7 @@ import re
 import sys
 from pathlib import Path
 
-NODE = ("node/os node/resp node/store node/rdb node/config node/security "
+NODE = ("node/os node/resp node/store node/config node/security "
         "node/commands node/core node/bus node/replicas node/disk "
         "node/memory node/hotkeys node/requests node/access "
         "node/tracking+node/pubsub+node/transactions+node/scripts"
@@ -20,9 +20,7 @@ NODE = ("node/os node/resp node/store node/rdb node/config node/security "
 ORDER = [
     "base ring replication",
     "base ring node/os",
-    "base node/resp",
-    "base node/store",
-    "base rdb",
+    "base rdb+node/resp node/store",
     "base ring replication rdb " + NODE,
     "base ring torc client/secure+client/rules client/engine client/api client/examples",
     "base ring rdb torc client/secure+client/rules client/engine client/api client/import client/ring",
@@ -38,7 +36,7 @@ VALUE_TYPES = "+".join(f"types/{path.name}" for path in (ROOT / "node/store/type
 # all that its folder may use, and whoever may use the folder may use all of its rooms.
 ROOMS = {
     "replication": ". disk",
-    "node/store": ". algorithms table keys eviction types " + VALUE_TYPES,
+    "node/store": ". algorithms table keys eviction+rdb types " + VALUE_TYPES,
     "node/requests": "execute machine replies fanout peer client commands",
 }
 

@@ -3,8 +3,8 @@
 #include "node/commands/handlers.h"
 #include "node/core/node.h"
 #include "node/os/signals.h"
-#include "node/rdb/rdb_record.h"
 #include "node/resp/escape.h"
+#include "node/store/rdb/rdb_record.h"
 
 #include <stdio.h>
 #include <time.h>

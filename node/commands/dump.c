@@ -6,10 +6,10 @@
 #include "node/commands/common.h"
 #include "node/commands/handlers.h"
 #include "node/commands/stream.h"
-#include "node/rdb/rdb.h"
-#include "node/rdb/rdb_record.h"
 #include "node/resp/number.h"
 #include "node/store/keys/dump_value.h"
+#include "node/store/rdb/rdb_read.h"
+#include "node/store/rdb/rdb_record.h"
 #include "rdb/rdb_foreign.h"
 #include "replication/copy.h"
 

@@ -16,7 +16,7 @@
 
 #include "node/core/answer.h"
 #include "node/core/worker.h"
-#include "node/rdb/rdb_record.h"
+#include "node/store/rdb/rdb_record.h"
 
 #define SNAPSHOT_IDLE_MS 10000 /* without a read: the reader is taken for dead */
 

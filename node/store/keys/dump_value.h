@@ -1,6 +1,6 @@
 /*
  * The parts of a dump: its frame, a string, and one value, member or field of a container. Source:
- * docs/internals/protocol.md. Only for the store and for node/rdb/.
+ * docs/internals/protocol.md. Internal to the store.
  */
 #ifndef TORC_NODE_STORE_KEYS_DUMP_VALUE_H
 #define TORC_NODE_STORE_KEYS_DUMP_VALUE_H

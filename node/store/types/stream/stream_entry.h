@@ -1,6 +1,6 @@
 /*
  * The bytes of an entry in a block of a stream. They are also those of dumps and pieces: see
- * docs/internals/protocol.md, "Stream blocks". Pure. Internal to the store and node/rdb/.
+ * docs/internals/protocol.md, "Stream blocks". Pure. Internal to the store.
  *
  *      entry    head  rest
  *      head     (ms above that of the block) * 2 + own, sequence         both as varints

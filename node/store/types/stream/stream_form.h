@@ -22,7 +22,7 @@ void stream_dump(const struct object *object, struct buf *out);
 int stream_restore(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *payload,
                    uint64_t expire_at_ms) TORC_MUST_USE;
 
-/* The same without a keyspace, for node/rdb/. */
+/* The same without a keyspace, for stream_rdb_read.c. */
 void stream_write(const struct stream *stream, struct buf *out);
 /* NULL in *out on failure. 0, TORC_ECORRUPT, TORC_ENOMEM. */
 int stream_read(struct reader *payload, struct stream **out) TORC_MUST_USE;

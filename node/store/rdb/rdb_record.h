@@ -4,12 +4,12 @@
  *
  *      [expiry]  type  key  count ── elements ── elements ── ...
  */
-#ifndef TORC_NODE_RDB_RDB_RECORD_H
-#define TORC_NODE_RDB_RDB_RECORD_H
+#ifndef TORC_NODE_STORE_RDB_RDB_RECORD_H
+#define TORC_NODE_STORE_RDB_RDB_RECORD_H
 
 #include "base/buf.h"
-#include "node/rdb/rdb_stream.h"
 #include "node/store/store.h"
+#include "node/store/types/stream/stream_rdb.h"
 
 /* The two families differ in the header, and in hashes whose fields expire. */
 enum rdb_family { RDB_FOR_REDIS, RDB_FOR_VALKEY };

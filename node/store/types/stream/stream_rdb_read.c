@@ -1,10 +1,10 @@
 #include "base/error.h"
-#include "node/rdb/rdb_stream.h"
 #include "node/resp/number.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/types/stream/stream_form.h"
 #include "node/store/types/stream/stream_groups.h"
 #include "node/store/types/stream/stream_lag.h"
+#include "node/store/types/stream/stream_rdb.h"
 #include "rdb/rdb_packed.h"
 #include "rdb/rdb_string.h"
 

@@ -5,8 +5,8 @@
  */
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/rdb/rdb.h"
-#include "node/rdb/rdb_record.h"
+#include "node/store/rdb/rdb_read.h"
+#include "node/store/rdb/rdb_record.h"
 #include "node/store/store.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_foreign.h"

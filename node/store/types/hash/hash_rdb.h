@@ -1,6 +1,6 @@
 /* Translates hashes whose fields expire; rdb/rdb_timed_fields.h has their forms. Pure. */
-#ifndef TORC_NODE_RDB_RDB_TIMED_HASH_H
-#define TORC_NODE_RDB_RDB_TIMED_HASH_H
+#ifndef TORC_NODE_STORE_TYPES_HASH_HASH_RDB_H
+#define TORC_NODE_STORE_TYPES_HASH_HASH_RDB_H
 
 #include "base/codec.h"
 #include "rdb/rdb_timed_fields.h"

@@ -7,8 +7,8 @@
  *                  flags  ms  seq  value ...            length   SAME_FIELDS; differences to the
  *                  flags  ms  seq  n  field value ...   length   id that is the key of the listpack
  */
-#ifndef TORC_NODE_RDB_RDB_STREAM_H
-#define TORC_NODE_RDB_RDB_STREAM_H
+#ifndef TORC_NODE_STORE_TYPES_STREAM_STREAM_RDB_H
+#define TORC_NODE_STORE_TYPES_STREAM_STREAM_RDB_H
 
 #include "base/attributes.h"
 #include "base/codec.h"

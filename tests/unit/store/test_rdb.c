@@ -1,9 +1,9 @@
 /* Dumps of Redis, read and written. The long ones were made by redis-server 7.0.15. */
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/rdb/rdb.h"
-#include "node/rdb/rdb_record.h"
 #include "node/store/keys/dump_value.h"
+#include "node/store/rdb/rdb_read.h"
+#include "node/store/rdb/rdb_record.h"
 #include "node/store/table/object.h"
 #include "node/store/types/hash/hash.h"
 #include "node/store/types/stream/stream_blocks.h"

@@ -1,13 +1,13 @@
 /* Reads the dumps of Redis and Valkey. */
-#include "node/rdb/rdb.h"
+#include "node/store/rdb/rdb_read.h"
 
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/rdb/rdb_stream.h"
-#include "node/rdb/rdb_timed_hash.h"
 #include "node/resp/number.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/table/object.h"
+#include "node/store/types/hash/hash_rdb.h"
+#include "node/store/types/stream/stream_rdb.h"
 #include "node/store/types/zset/zset_bound.h"
 #include "rdb/rdb_crc.h"
 #include "rdb/rdb_packed.h"

@@ -1,4 +1,4 @@
-#include "node/rdb/rdb_timed_hash.h"
+#include "node/store/types/hash/hash_rdb.h"
 
 #include "base/error.h"
 #include "node/store/keys/dump_value.h"

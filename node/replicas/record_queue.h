@@ -6,8 +6,8 @@
  *
  * The reader may put what it takes between records of other queues, unless `within_record` is set.
  */
-#ifndef TORC_NODE_RDB_RECORD_QUEUE_H
-#define TORC_NODE_RDB_RECORD_QUEUE_H
+#ifndef TORC_NODE_REPLICAS_RECORD_QUEUE_H
+#define TORC_NODE_REPLICAS_RECORD_QUEUE_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

@@ -1,6 +1,6 @@
-#include "node/rdb/rdb_stream.h"
 #include "node/store/types/stream/stream_form.h"
 #include "node/store/types/stream/stream_groups.h"
+#include "node/store/types/stream/stream_rdb.h"
 #include "rdb/rdb_string.h"
 
 #include <endian.h>

@@ -1,4 +1,4 @@
-#include "node/rdb/rdb_record.h"
+#include "node/store/rdb/rdb_record.h"
 
 #include "node/store/keys/piece.h"
 #include "node/store/types/hash/hash.h"

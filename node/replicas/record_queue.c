@@ -1,4 +1,4 @@
-#include "node/rdb/record_queue.h"
+#include "node/replicas/record_queue.h"
 
 #include "base/codec.h"
 #include "base/list.h"

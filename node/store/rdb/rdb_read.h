@@ -5,8 +5,8 @@
  * A dump of any version is read. Neither family has ever changed a type: a new form gets a new
  * number.
  */
-#ifndef TORC_NODE_RDB_RDB_H
-#define TORC_NODE_RDB_RDB_H
+#ifndef TORC_NODE_STORE_RDB_RDB_READ_H
+#define TORC_NODE_STORE_RDB_RDB_READ_H
 
 #include "base/attributes.h"
 #include "base/buf.h"
