@@ -13,6 +13,7 @@
 
 struct digest_part;
 struct note;
+struct rdb_format;
 
 /* The structure that a large container keeps outside its object. Types may share one. */
 struct container_type {
@@ -64,6 +65,7 @@ struct value_type {
     /* A second format, for values that the first cannot hold. NULL: the type has none. */
     bool (*is_extended)(const struct object *object);
     struct value_format extended_format;
+    const struct rdb_format *rdb; /* the format of Redis and Valkey: see rdb/rdb_format.h */
 
     /* Adds the elements of the part to part->digest: see digest.h. */
     void (*digest)(const struct object *object, struct digest_part *part);
@@ -73,13 +75,6 @@ struct value_type {
     /* Frees what such a note owns, undone or not. NULL: they own nothing. */
     void (*release_note)(struct keyspace *keys, struct note *note);
 };
-
-extern const struct value_type string_value_type;
-extern const struct value_type list_value_type;
-extern const struct value_type hash_value_type;
-extern const struct value_type set_value_type;
-extern const struct value_type zset_value_type;
-extern const struct value_type stream_value_type;
 
 /* By enum object_type. */
 extern const struct value_type *const value_types[OBJECT_TYPE_LAST + 1];

@@ -1,12 +1,11 @@
 /*
- * The parts of a dump: its frame, a string, and one value, member or field of a container. Source:
+ * The parts of a dump: its frame, and one value, member or field of a container. Source:
  * docs/internals/protocol.md. Internal to the store.
  */
 #ifndef TORC_NODE_STORE_KEYS_DUMP_VALUE_H
 #define TORC_NODE_STORE_KEYS_DUMP_VALUE_H
 
 #include "base/codec.h"
-#include "node/store/algorithms/integer.h"
 #include "node/store/table/object.h"
 
 /* Added to the type of a dump or piece that has the type's second format. */
@@ -18,16 +17,11 @@
 uint8_t dump_type(const struct object *object);
 /* Appends what comes before the payload. */
 void dump_begin(struct buf *out, uint8_t type);
-/* Appends what comes behind it. The dump began at byte `begin` of *out. */
+/* Appends the checksum. The dump began at byte `begin` of *out. */
 void dump_seal(struct buf *out, size_t begin);
-/* Splits a dump into its type and payload. 0, TORC_ECORRUPT, TORC_EVERSION. The type may be
- * unknown.
- */
+/* Splits a dump into its type, which is not checked, and its payload. 0, TORC_ECORRUPT,
+ * TORC_EVERSION. */
 int dump_open(struct bytes dump, uint8_t *type, struct reader *payload);
-
-/* The payload of a string. Reading, the text is borrowed from the payload or from `scratch`. */
-void dump_write_string(struct buf *out, struct bytes text);
-struct bytes dump_read_string(struct reader *payload, char scratch[INTEGER_TEXT_SIZE_MAX]);
 
 void dump_write_value(struct buf *out, struct bytes value);
 /* Borrowed from the payload. The reader fails if there is no value, or if its size is encoded in

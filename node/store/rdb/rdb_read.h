@@ -1,9 +1,9 @@
 /*
- * Translates the dumps of Redis and Valkey to the portable form of a value (dump.c), which is what
- * replicas get. rdb_record.h writes such dumps. Pure.
+ * Translates a DUMP payload of Redis or Valkey to Torc's own dump format (keys/dump.c), which is
+ * what replicas get. rdb_record.h goes the other way. Pure.
  *
- * A dump of any version is read. Neither family has ever changed a type: a new form gets a new
- * number.
+ * Payloads of any RDB version are accepted, because neither Redis nor Valkey has ever changed an
+ * RDB type: a new encoding gets a new number.
  */
 #ifndef TORC_NODE_STORE_RDB_RDB_READ_H
 #define TORC_NODE_STORE_RDB_RDB_READ_H
@@ -13,10 +13,10 @@
 #include "base/bytes.h"
 
 /*
- * Appends the value in its portable form to *out. TORC_ENOTFOUND: not such a dump, by its checksum;
- * TORC_EUNSUPPORTED: it holds something that Torc does not have (rdb/rdb_foreign.h); TORC_ECORRUPT;
- * TORC_ENOMEM. *out may then have some bytes more. keyspace_restore decides whether
- * the value is lawful.
+ * Appends the translated value to *out. TORC_ENOTFOUND: the checksum is not that of an RDB payload;
+ * TORC_EUNSUPPORTED: the value holds something that Torc does not have (rdb/rdb_foreign.h);
+ * TORC_ECORRUPT; TORC_ENOMEM. After an error *out may have grown. The value may still be invalid,
+ * for example a set with a member twice: keyspace_restore checks that.
  */
 int rdb_to_object(struct bytes dump, struct buf *out) TORC_MUST_USE;
 

@@ -9,16 +9,18 @@
 
 #include "base/buf.h"
 #include "node/store/store.h"
-#include "node/store/types/stream/stream_rdb.h"
+#include "rdb/rdb_type.h"
 
-/* The two families differ in the header, and in hashes whose fields expire. */
+/* The RDB files of Redis and of Valkey differ in their header, and in hashes whose fields expire.
+ */
 enum rdb_family { RDB_FOR_REDIS, RDB_FOR_VALKEY };
 
+/* How far a value has been written. */
 struct rdb_record_writer {
-    enum rdb_family family;
-    uint64_t cursor;     /* of the elements */
-    uint64_t soonest_ms; /* no field expires earlier; 0 = none expires */
-    struct rdb_stream_writer stream;
+    enum rdb_type type;
+    /* These two start as zeros, and belong to the type of value: see rdb_format.h. */
+    uint64_t cursor;
+    uint64_t state[6];
 };
 
 /* Appends what stands before the elements. `expire_at_ms` 0 = never. */

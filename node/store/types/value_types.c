@@ -2,6 +2,13 @@
 
 #include "node/store/keys/dump_value.h"
 
+extern const struct value_type string_value_type;
+extern const struct value_type list_value_type;
+extern const struct value_type hash_value_type;
+extern const struct value_type set_value_type;
+extern const struct value_type zset_value_type;
+extern const struct value_type stream_value_type;
+
 const struct value_type *const value_types[OBJECT_TYPE_LAST + 1] = {
     [OBJECT_STRING] = &string_value_type, [OBJECT_LIST] = &list_value_type,
     [OBJECT_HASH] = &hash_value_type,     [OBJECT_SET] = &set_value_type,

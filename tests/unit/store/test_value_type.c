@@ -1,4 +1,5 @@
 #include "node/store/keys/dump_value.h"
+#include "node/store/rdb/rdb_format.h"
 #include "node/store/value_type.h"
 #include "tests/unit/store/support.h"
 
@@ -20,6 +21,8 @@ START_TEST(every_type_has_all_its_functions)
     if (type->is_extended != NULL) {
         expect_complete(value_format_find((uint8_t)(DUMP_EXTENDED | _i)));
     }
+    ck_assert(type->rdb != NULL && type->rdb->variant_count > 0);
+    ck_assert(type->rdb->read != NULL && type->rdb->write_some != NULL);
     const struct container_type *container = type->container;
     if (container != NULL) {
         ck_assert(container->memory != NULL && container->largest != NULL);
@@ -34,6 +37,17 @@ START_TEST(no_other_byte_names_a_format)
         const bool known =
             (byte >= OBJECT_STRING && byte <= OBJECT_TYPE_LAST) || byte == DUMP_TIMED_HASH;
         ck_assert_int_eq(value_format_find((uint8_t)byte) != NULL, known);
+    }
+}
+END_TEST
+
+START_TEST(no_two_types_read_the_same_rdb_type)
+{
+    const struct rdb_format *format = value_types[_i]->rdb;
+    for (size_t i = 0; i < format->variant_count; i++) {
+        for (int other = OBJECT_STRING; other < _i; other++) {
+            ck_assert_ptr_null(rdb_find_variant(value_types[other]->rdb, format->variants[i].type));
+        }
     }
 }
 END_TEST
@@ -71,6 +85,8 @@ int main(void)
     Suite *suite = suite_create("value_type");
     TCase *tests = tcase_create("value_type");
     tcase_add_loop_test(tests, every_type_has_all_its_functions, OBJECT_STRING,
+                        OBJECT_TYPE_LAST + 1);
+    tcase_add_loop_test(tests, no_two_types_read_the_same_rdb_type, OBJECT_STRING,
                         OBJECT_TYPE_LAST + 1);
     tcase_add_test(tests, no_other_byte_names_a_format);
     tcase_add_test(tests, an_object_holds_every_type_in_every_encoding);

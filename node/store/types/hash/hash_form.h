@@ -1,6 +1,4 @@
-/*
- * What hash.c needs of hash_type.c. Internal to the store.
- */
+/* What the files of the hash type share. Internal to the store. */
 #ifndef TORC_NODE_STORE_TYPES_HASH_HASH_FORM_H
 #define TORC_NODE_STORE_TYPES_HASH_HASH_FORM_H
 
@@ -8,5 +6,7 @@
 
 /* Before a field changes: see journal.h. */
 void journal_hash_field(struct keyspace *keys, struct bytes key, uint64_t hash, struct bytes field);
+
+extern const struct rdb_format hash_rdb_format;
 
 #endif

@@ -264,6 +264,7 @@ const struct value_type hash_value_type = {
     .format = {hash_dump, hash_restore, hash_piece, add_to_hash},
     .is_extended = object_is_timed_hash,
     .extended_format = {timed_hash_dump, timed_hash_restore, timed_hash_piece, add_to_timed_hash},
+    .rdb = &hash_rdb_format,
     .digest = hash_digest,
     .undo = hash_undo,
 };

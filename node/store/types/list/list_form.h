@@ -21,4 +21,6 @@ void journal_list_remove(struct keyspace *keys, struct bytes key, uint64_t hash,
 void journal_list_remove_equal(struct keyspace *keys, struct bytes key, uint64_t hash,
                                struct bytes value, enum list_end from, size_t limit);
 
+extern const struct rdb_format list_rdb_format;
+
 #endif

@@ -260,6 +260,7 @@ const struct value_type list_value_type = {
     .count = list_count,
     .container = &container,
     .format = {list_dump, list_restore, list_piece, add_to_list},
+    .rdb = &list_rdb_format,
     .digest = list_digest,
     .undo = list_undo,
 };

@@ -17,4 +17,6 @@ int set_put(struct keyspace *keys, struct bytes key, uint64_t hash, uint64_t exp
 void journal_set_member(struct keyspace *keys, struct bytes key, uint64_t hash,
                         struct bytes member);
 
+extern const struct rdb_format set_rdb_format;
+
 #endif

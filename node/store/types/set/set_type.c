@@ -123,6 +123,7 @@ const struct value_type set_value_type = {
     .scan = set_scan,
     .container = &members_container,
     .format = {set_dump, set_restore, set_piece, add_to_set},
+    .rdb = &set_rdb_format,
     .digest = set_digest,
     .undo = set_undo,
 };

@@ -1,3 +1,4 @@
+#include "node/store/types/stream/stream.h"
 #include "node/store/types/stream/stream_form.h"
 #include "node/store/types/stream/stream_groups.h"
 #include "node/store/types/stream/stream_rdb.h"
@@ -151,11 +152,20 @@ enum stage {
     STAGE_END,
 };
 
-static enum stage write_next_block(struct rdb_stream_writer *writer, const struct stream *stream,
+/* How far a stream has been written; kept in rdb_record_writer.state. Zeroed = not at all. */
+struct progress {
+    enum stage stage;
+    enum rdb_type type;
+    size_t block, group, consumer; /* indexes */
+    struct stream_id pending;      /* the next pending entry has this id, or a larger one */
+};
+static_assert(sizeof(struct progress) <= sizeof((struct rdb_record_writer){0}.state), "it fits");
+
+static enum stage write_next_block(struct progress *progress, const struct stream *stream,
                                    struct buf *out)
 {
-    if (writer->block < stream->length) {
-        write_block(out, stream, writer->block++);
+    if (progress->block < stream->length) {
+        write_block(out, stream, progress->block++);
         return STAGE_BLOCKS;
     }
     rdb_write_length(out, stream->count);
@@ -168,15 +178,15 @@ static enum stage write_next_block(struct rdb_stream_writer *writer, const struc
 }
 
 /* Writes some pending entries of the group, or of one consumer. False: there are no more. */
-static bool write_pending(struct rdb_stream_writer *writer, const struct stream_group *group,
+static bool write_pending(struct progress *progress, const struct stream_group *group,
                           const struct stream_consumer *consumer, struct buf *out)
 {
     enum { PENDING_AT_ONCE = 64 };
-    struct group_cursor cursor = group_pending_from(group, consumer, writer->pending);
+    struct group_cursor cursor = group_pending_from(group, consumer, progress->pending);
     struct group_pending pending;
     for (unsigned count = 0; group_next_pending(&cursor, &pending); count++) {
         if (count == PENDING_AT_ONCE) {
-            writer->pending = pending.id;
+            progress->pending = pending.id;
             return true;
         }
         write_raw_id(out, pending.id);
@@ -185,74 +195,78 @@ static bool write_pending(struct rdb_stream_writer *writer, const struct stream_
             rdb_write_length(out, pending.deliveries);
         }
     }
-    writer->pending = STREAM_ID_MIN;
+    progress->pending = STREAM_ID_MIN;
     return false;
 }
 
-static enum stage write_of_group(struct rdb_stream_writer *writer, const struct stream_group *group,
+static enum stage write_of_group(struct progress *progress, const struct stream_group *group,
                                  struct buf *out)
 {
-    if (writer->stage == STAGE_GROUP) {
+    if (progress->stage == STAGE_GROUP) {
         rdb_write_string(out, group_name(group));
         write_id_lengths(out, group->last_id);
         rdb_write_length(out, (uint64_t)group->entries_read);
         rdb_write_length(out, group->pending.count);
         return STAGE_GROUP_PENDING;
     }
-    if (writer->stage == STAGE_GROUP_PENDING) {
-        if (write_pending(writer, group, NULL, out)) {
+    if (progress->stage == STAGE_GROUP_PENDING) {
+        if (write_pending(progress, group, NULL, out)) {
             return STAGE_GROUP_PENDING;
         }
         rdb_write_length(out, group->consumer_count);
         return STAGE_CONSUMER;
     }
-    if (writer->consumer == group->consumer_count) {
-        writer->consumer = 0;
-        writer->group++;
+    if (progress->consumer == group->consumer_count) {
+        progress->consumer = 0;
+        progress->group++;
         return STAGE_GROUP;
     }
-    const struct stream_consumer *consumer = group_consumer_at(group, writer->consumer);
-    if (writer->stage == STAGE_CONSUMER) {
+    const struct stream_consumer *consumer = group_consumer_at(group, progress->consumer);
+    if (progress->stage == STAGE_CONSUMER) {
         rdb_write_string(out, consumer_name(consumer));
         write_u64(out, consumer->seen_ms);
-        if (writer->type >= RDB_STREAM_7_2) {
+        if (progress->type >= RDB_STREAM_7_2) {
             write_u64(out, consumer->active_ms == 0 ? UINT64_MAX : consumer->active_ms);
         }
         rdb_write_length(out, consumer->pending.count);
     }
-    if (write_pending(writer, group, consumer, out)) {
+    if (write_pending(progress, group, consumer, out)) {
         return STAGE_CONSUMER_PENDING;
     }
-    writer->consumer++;
+    progress->consumer++;
     return STAGE_CONSUMER;
 }
 
-static enum stage write_item(struct rdb_stream_writer *writer, const struct stream *stream,
+static enum stage write_item(struct progress *progress, const struct stream *stream,
                              struct buf *out)
 {
-    if (writer->stage == STAGE_BEGIN) {
+    if (progress->stage == STAGE_BEGIN) {
         rdb_write_length(out, stream->length);
         return STAGE_BLOCKS;
     }
-    if (writer->stage == STAGE_BLOCKS) {
-        return write_next_block(writer, stream, out);
+    if (progress->stage == STAGE_BLOCKS) {
+        return write_next_block(progress, stream, out);
     }
-    return writer->group == groups_count(stream->groups)
+    return progress->group == groups_count(stream->groups)
                ? STAGE_END
-               : write_of_group(writer, groups_at(stream->groups, writer->group), out);
+               : write_of_group(progress, groups_at(stream->groups, progress->group), out);
 }
 
-bool rdb_write_stream_part(struct rdb_stream_writer *writer, const struct stream *stream,
-                           size_t budget, struct buf *out)
+static bool write_some(struct rdb_record_writer *writer, const struct object *object, size_t budget,
+                       struct buf *out)
 {
+    struct progress progress;
+    memcpy(&progress, writer->state, sizeof(progress));
+    progress.type = writer->type;
     const size_t before = buf_size(out);
-    while (writer->stage != STAGE_END && buf_size(out) - before < budget) {
-        writer->stage = (uint8_t)write_item(writer, stream, out);
+    while (progress.stage != STAGE_END && buf_size(out) - before < budget) {
+        progress.stage = write_item(&progress, object_stream(object), out);
     }
-    return writer->stage == STAGE_END;
+    memcpy(writer->state, &progress, sizeof(progress));
+    return progress.stage == STAGE_END;
 }
 
-/* Without such times a reader takes it that each consumer got an entry when it was last seen. */
+/* RDB_STREAM_7_0 has no active time of consumers: a reader takes their seen time instead. */
 static bool needs_active_times(const struct stream *stream)
 {
     for (size_t i = 0; i < groups_count(stream->groups); i++) {
@@ -267,7 +281,25 @@ static bool needs_active_times(const struct stream *stream)
     return false;
 }
 
-enum rdb_type rdb_stream_type(const struct stream *stream)
+/* The oldest type that loses nothing of the stream. */
+static enum rdb_type choose_type(const struct object *object, enum rdb_family family)
 {
-    return needs_active_times(stream) ? RDB_STREAM_7_2 : RDB_STREAM_7_0;
+    (void)family;
+    return needs_active_times(object_stream(object)) ? RDB_STREAM_7_2 : RDB_STREAM_7_0;
 }
+
+static const struct rdb_variant variants[] = {
+    {.type = RDB_STREAM},
+    {.type = RDB_STREAM_7_0, .version = 10},
+    {.type = RDB_STREAM_7_2, .version = 11},
+    {.type = RDB_STREAM_8_6},
+    {.type = RDB_STREAM_8_8},
+};
+
+const struct rdb_format stream_rdb_format = {
+    .variants = variants,
+    .variant_count = sizeof(variants) / sizeof(*variants),
+    .read = rdb_read_stream,
+    .choose_type = choose_type,
+    .write_some = write_some,
+};

@@ -5,6 +5,7 @@
 #include "node/store/types/stream/stream_form.h"
 #include "node/store/types/stream/stream_groups.h"
 #include "node/store/types/stream/stream_groups_undo.h"
+#include "node/store/types/stream/stream_rdb.h"
 #include "node/store/value_type.h"
 
 /* ---- digests ---- */
@@ -283,6 +284,7 @@ const struct value_type stream_value_type = {
     .count = entry_count,
     .container = &container,
     .format = {stream_dump, stream_restore, stream_piece, stream_add_piece},
+    .rdb = &stream_rdb_format,
     .digest = stream_digest,
     .undo = stream_undo,
     .release_note = stream_release_note,

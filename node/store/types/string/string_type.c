@@ -4,6 +4,7 @@
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/journal_note.h"
+#include "node/store/types/string/string_form.h"
 #include "node/store/value_type.h"
 
 #define EMBEDDED_SIZE_MAX 44u /* up to which Redis calls a string "embstr" */
@@ -32,14 +33,6 @@ static void string_dump(const struct object *object, struct buf *out)
     }
 }
 
-struct bytes dump_read_string(struct reader *payload, char scratch[INTEGER_TEXT_SIZE_MAX])
-{
-    if (read_u8(payload) == DUMP_INTEGER) {
-        return (struct bytes){scratch, integer_format((int64_t)read_u64(payload), scratch)};
-    }
-    return read_bytes32(payload, OBJECT_SIZE_MAX);
-}
-
 static int string_restore(struct keyspace *keys, struct bytes key, uint64_t hash,
                           struct reader *payload, uint64_t expire_at_ms)
 {
@@ -61,8 +54,7 @@ static int string_restore(struct keyspace *keys, struct bytes key, uint64_t hash
 
 /* ---- pieces ---- */
 
-static uint64_t string_piece(const struct object *object, uint64_t cursor, size_t budget,
-                             struct buf *out)
+uint64_t string_piece(const struct object *object, uint64_t cursor, size_t budget, struct buf *out)
 {
     char scratch[OBJECT_SCRATCH_SIZE];
     struct bytes text = object_string(object, scratch);
@@ -149,6 +141,7 @@ const struct value_type string_value_type = {
     .encoding_name = encoding_name,
     .count = object_string_size,
     .format = {string_dump, string_restore, string_piece, add_to_string},
+    .rdb = &string_rdb_format,
     .digest = string_digest,
     .undo = string_undo,
 };

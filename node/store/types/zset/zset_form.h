@@ -31,4 +31,6 @@ static inline bool zset_takes(unsigned conditions, bool present, double before, 
            ((conditions & ZSET_LESS) == 0 || score < before);
 }
 
+extern const struct rdb_format zset_rdb_format;
+
 #endif

@@ -263,6 +263,7 @@ const struct value_type zset_value_type = {
     .scan = zset_scan,
     .container = &container,
     .format = {zset_dump, zset_restore, zset_piece, add_to_zset},
+    .rdb = &zset_rdb_format,
     .digest = zset_digest,
     .undo = zset_undo,
 };

@@ -1,0 +1,56 @@
+/*
+ * What a type of value provides so that it can be read from, and written to, the RDB format of
+ * Redis and Valkey. Each type has its code in its own folder, such as types/set/set_rdb.c, and
+ * names it in its `struct value_type`. Internal to the store. Pure.
+ */
+#ifndef TORC_NODE_STORE_RDB_RDB_FORMAT_H
+#define TORC_NODE_STORE_RDB_RDB_FORMAT_H
+
+#include "base/codec.h"
+#include "node/store/rdb/rdb_record.h"
+#include "rdb/rdb_type.h"
+
+/* Redis has several RDB types for one type of value: they differ by encoding and by release. */
+struct rdb_variant {
+    enum rdb_type type;
+    /* The oldest RDB version that has this type. Needed only for a type that Torc writes, and only
+     * if Redis 4.0 does not have it. */
+    uint16_t version;
+    bool is_extended; /* it translates to value_type.extended_format */
+};
+
+struct rdb_format {
+    const struct rdb_variant *variants;
+    size_t variant_count;
+    /* Translates an RDB value to the payload of a Torc dump. Damaged input sets in->failed, and
+     * lack of memory out->failed. Returns false if the value holds something that Torc cannot
+     * store. */
+    bool (*read)(struct reader *in, enum rdb_type type, struct buf *out);
+
+    /* Chooses the RDB type to write. NULL: always that of the first variant. */
+    enum rdb_type (*choose_type)(const struct object *object, enum rdb_family family);
+    /* Appends what stands between the key and the elements. NULL: nothing. */
+    void (*write_head)(struct rdb_record_writer *writer, const struct object *object,
+                       struct buf *out);
+    /* As rdb_record_continue. */
+    bool (*write_some)(struct rdb_record_writer *writer, const struct object *object, size_t budget,
+                       struct buf *out);
+};
+
+/* NULL if the format does not have that RDB type. */
+static inline const struct rdb_variant *rdb_find_variant(const struct rdb_format *format,
+                                                         unsigned type)
+{
+    for (size_t i = 0; i < format->variant_count; i++) {
+        if (format->variants[i].type == type) {
+            return &format->variants[i];
+        }
+    }
+    return NULL;
+}
+
+/* The `write_head` of most types: appends value_type.count. */
+void rdb_write_count(struct rdb_record_writer *writer, const struct object *object,
+                     struct buf *out);
+
+#endif

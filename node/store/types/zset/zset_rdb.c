@@ -1,0 +1,146 @@
+/* Reads and writes sorted sets in the RDB format: see rdb/rdb_format.h. */
+#include "node/resp/number.h"
+#include "node/store/keys/dump_value.h"
+#include "node/store/keys/piece.h"
+#include "node/store/rdb/rdb_elements.h"
+#include "node/store/rdb/rdb_format.h"
+#include "node/store/types/zset/zset.h"
+#include "node/store/types/zset/zset_form.h"
+#include "rdb/rdb_string.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+static double read_score(struct reader *in, bool text)
+{
+    enum { SCORE_NAN = 253, SCORE_INFINITE = 254, SCORE_MINUS_INFINITE = 255 };
+    double score = 0;
+    if (!text) {
+        uint64_t bits = read_u64(in);
+        memcpy(&score, &bits, sizeof(score));
+        return score;
+    }
+    uint8_t size = read_u8(in);
+    if (size >= SCORE_NAN) {
+        return size == SCORE_NAN ? NAN : size == SCORE_INFINITE ? INFINITY : -INFINITY;
+    }
+    in->failed = !parse_double(rdb_read_bytes(in, size), &score) || in->failed;
+    return score;
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+    const struct zset_entry *left = a;
+    const struct zset_entry *right = b;
+    return left->score != right->score ? (left->score < right->score ? -1 : 1)
+                                       : member_compare(left->member, right->member);
+}
+
+/* Members with their scores, in the order of the input. A Torc dump needs them sorted. */
+struct pairs {
+    struct buf bytes; /* strings, as dump_write_value writes them */
+    uint64_t count;   /* pairs */
+    bool binary;      /* scores are doubles; else text */
+};
+
+static bool read_pair(struct reader *in, bool binary, struct zset_entry *entry)
+{
+    entry->member = dump_read_value(in);
+    struct bytes score = dump_read_value(in);
+    if (binary) {
+        memcpy(&entry->score, score.data, sizeof(entry->score));
+        return !isnan(entry->score);
+    }
+    return parse_double(score, &entry->score);
+}
+
+/* False if a score is not a number, or if there is no memory (out->failed). */
+static bool write_sorted(const struct pairs *pairs, struct buf *out)
+{
+    struct zset_entry *entries = calloc((size_t)pairs->count + 1, sizeof(*entries));
+    struct reader in;
+    bool good = entries != NULL;
+    out->failed = out->failed || !good;
+    reader_init(&in, buf_bytes(&pairs->bytes));
+    for (uint64_t i = 0; i < pairs->count && good; i++) {
+        good = read_pair(&in, pairs->binary, &entries[i]);
+    }
+    if (good) {
+        qsort(entries, (size_t)pairs->count, sizeof(*entries), compare_entries);
+    }
+    for (uint64_t i = 0; i < pairs->count && good; i++) {
+        uint64_t bits;
+        memcpy(&bits, &entries[i].score, sizeof(bits));
+        write_u64(out, bits);
+        dump_write_value(out, entries[i].member);
+    }
+    free(entries);
+    return good;
+}
+
+/* Reads a count, and then that many members, each followed by its score. */
+static void read_scored(struct reader *in, bool text, struct rdb_elements *values)
+{
+    struct buf scratch = {0};
+    uint64_t count = rdb_read_length(in);
+    for (uint64_t i = 0; i < count && !in->failed && !values->out->failed; i++) {
+        rdb_elements_add(values, rdb_read_string(in, &scratch));
+        double score = read_score(in, text);
+        rdb_elements_add(values, (struct bytes){(const char *)&score, sizeof(score)});
+    }
+    values->out->failed = values->out->failed || scratch.failed;
+    buf_deinit(&scratch);
+}
+
+static bool read_value(struct reader *in, enum rdb_type type, struct buf *out)
+{
+    struct rdb_elements sorted = rdb_elements_begin(out);
+    struct pairs pairs = {.binary = type == RDB_ZSET || type == RDB_ZSET_TEXT};
+    struct rdb_elements found = {.out = &pairs.bytes};
+    switch (type) {
+    case RDB_ZSET_ZIPLIST: rdb_elements_read_run(&found, in, RDB_RUN_ZIPLIST); break;
+    case RDB_ZSET_LISTPACK: rdb_elements_read_run(&found, in, RDB_RUN_LISTPACK); break;
+    default: read_scored(in, type == RDB_ZSET_TEXT, &found); break;
+    }
+    pairs.count = found.strings / 2;
+    out->failed = out->failed || pairs.bytes.failed;
+    if (!in->failed && !out->failed && !write_sorted(&pairs, out)) {
+        in->failed = true;
+    }
+    buf_deinit(&pairs.bytes);
+    sorted.strings = found.strings;
+    rdb_elements_end(&sorted, in, 2);
+    return true;
+}
+
+static void write_scored(void *context, struct bytes member, struct bytes held)
+{
+    const double score = zset_held_score(held);
+    uint64_t bits;
+    memcpy(&bits, &score, sizeof(bits));
+    rdb_write_string(context, member);
+    write_u64(context, bits);
+}
+
+static bool write_some(struct rdb_record_writer *writer, const struct object *object, size_t budget,
+                       struct buf *out)
+{
+    const size_t count = object_elements_within(object, budget);
+    writer->cursor = zset_scan(object, writer->cursor, count, write_scored, out);
+    return writer->cursor == 0;
+}
+
+static const struct rdb_variant variants[] = {
+    {.type = RDB_ZSET},
+    {.type = RDB_ZSET_TEXT},
+    {.type = RDB_ZSET_ZIPLIST},
+    {.type = RDB_ZSET_LISTPACK},
+};
+
+const struct rdb_format zset_rdb_format = {
+    .variants = variants,
+    .variant_count = sizeof(variants) / sizeof(*variants),
+    .read = read_value,
+    .write_head = rdb_write_count,
+    .write_some = write_some,
+};
