@@ -13,13 +13,6 @@
     8 /* scanning bytes is about this much faster than copying them to a client                    \
        */
 
-bool bit_offset_parse(struct bytes text, unsigned unit, uint64_t *out)
-{
-    uint64_t count;
-    return parse_uint64(text, &count) && !__builtin_mul_overflow(count, unit, out) &&
-           *out / 8 < REQUEST_BULK_SIZE_MAX;
-}
-
 bool bitmap_extend(struct call *call, uint64_t bits, struct bytes *map, bool *grown)
 {
     const struct bytes key = call->argv[1];

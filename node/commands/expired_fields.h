@@ -9,8 +9,6 @@
 #include "node/commands/call.h"
 #include "node/store/types/hash/hash.h"
 
-#define EFFECT_FIELDS_EXPIRED "torc.hexpired"
-
 /* One step of keyspace_hash_expire, with its effect and events. `key` must not lie in the hash.
  * Returns the hash; NULL if it has lost its last field. */
 struct object *expired_fields_remove(struct call *call, struct bytes key, uint64_t hash);

@@ -11,7 +11,6 @@
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"
-#include "node/replicas/piece_effect.h"
 #include "node/replicas/refills.h"
 #include "node/replicas/snapshot.h"
 #include "node/resp/number.h"
@@ -545,7 +544,7 @@ static bool look_at_keys(void *context, const struct bytes *argv, size_t argc)
     }
     const struct command *command = find_command(look->adapter->worker, argv, argc);
     size_t first = command == NULL ? 0 : (size_t)command->first_key;
-    look->commands += !piece_effect_has_company(argv[0]);
+    look->commands += !piece_effect_is_combinable(argv[0]);
     look->on_key_alone = first > 0 && command_keys_end(command, argv, argc) == first + 1 &&
                          bytes_equal(argv[first], look->key);
     return look->on_key_alone && look->commands <= 1;
@@ -569,7 +568,11 @@ static bool judge_effect(void *context, const struct bytes *argv, size_t argc)
     const struct command *command = find_command(look->adapter->worker, argv, argc);
     struct bytes key = argv[command->first_key];
     const struct object *object = keyspace_find(look->keys, key, key_hash(key));
-    look->verdict = piece_effect(object, argv, argc, look->cursor);
+    switch (piece_effect(object, argv, argc, look->cursor)) {
+    case PIECE_EFFECT_FORWARD: look->verdict = PIECE_TELL; break;
+    case PIECE_EFFECT_SKIP: look->verdict = PIECE_SKIP; break;
+    case PIECE_EFFECT_RESTART: look->verdict = PIECE_BEGIN; break;
+    }
     return look->verdict != PIECE_BEGIN;
 }
 

@@ -1,8 +1,8 @@
 /*
  * One table of functions for each type of value. The store sizes, copies, frees, dumps, compares
- * and restores values only through it. Each type defines its table in its own file, such as
- * list_type.c. Source of all formats: docs/internals/protocol.md. Internal to the store; the caller
- * holds the slot's lock.
+ * and restores values only through these tables. Each type defines its table in its own folder, as
+ * in types/list/list_type.c, and has a row in types/value_types.c. Source of all formats:
+ * docs/internals/protocol.md. The caller holds the slot's lock.
  */
 #ifndef TORC_NODE_STORE_VALUE_TYPE_H
 #define TORC_NODE_STORE_VALUE_TYPE_H
@@ -38,7 +38,7 @@ struct field_expiry {
                           size_t budget, member_visitor *visit, void *context);
 };
 
-/* How a value travels: whole as the payload of a dump, or in pieces. */
+/* How a value is serialized: whole as the payload of a dump, or in pieces. */
 struct value_format {
     void (*dump)(const struct object *object, struct buf *out);
     /* Reads the whole payload. 0, TORC_ECORRUPT, TORC_ENOMEM; on failure nothing changed. */
@@ -49,6 +49,27 @@ struct value_format {
     /* Adds such a piece, and creates the key if it is absent. 0, TORC_ECORRUPT, TORC_ETYPE,
      * TORC_ETOOBIG, TORC_ENOMEM. Malformed bytes may show only in piece->failed. */
     int (*add_piece)(struct keyspace *keys, struct bytes key, uint64_t hash, struct reader *piece);
+};
+
+/* What the sender of a value does with a write to that value, while the receiver has only some of
+ * its pieces. */
+enum piece_effect {
+    PIECE_EFFECT_FORWARD, /* the receiver can apply the write to the part that it has */
+    PIECE_EFFECT_SKIP,    /* the write changes only what later pieces will carry */
+    PIECE_EFFECT_RESTART, /* neither: the value must be sent again from its beginning */
+};
+
+/* Which writes need not restart the pieces of a value. The lists have names of effects, and end
+ * with NULL. Each field may be NULL. */
+struct piece_effects {
+    /* Writes that change each element independently of the others. The receiver changes the
+     * elements that it has, and gets the others later with their new value. */
+    const char *const *forwarded;
+    /* The same, and piece_effect_is_combinable is true for them. */
+    const char *const *combinable;
+    /* As piece_effect, for all other writes. NULL: they restart the pieces. */
+    enum piece_effect (*judge)(const struct object *object, const struct bytes *argv, size_t argc,
+                               uint64_t *cursor);
 };
 
 struct value_type {
@@ -65,6 +86,7 @@ struct value_type {
     /* A second format, for values that the first cannot hold. NULL: the type has none. */
     bool (*is_extended)(const struct object *object);
     struct value_format extended_format;
+    const struct piece_effects *piece_effects;
     const struct rdb_format *rdb; /* the format of Redis and Valkey: see rdb/rdb_format.h */
 
     /* Adds the elements of the part to part->digest: see digest.h. */

@@ -188,8 +188,8 @@ static bool effect_is_on(void *context, struct bytes effects, struct bytes key)
 }
 
 /* A text makes no sense half old and half new. What is added to a stream is added to a part too. */
-static enum piece_verdict piece_effect(void *context, uint16_t slot, struct bytes effects,
-                                       uint64_t *cursor)
+static enum piece_verdict judge_piece_effect(void *context, uint16_t slot, struct bytes effects,
+                                             uint64_t *cursor)
 {
     struct reader reader;
     (void)context;
@@ -294,7 +294,7 @@ void sim_host_init_data(struct copy_host *host)
     host->data_scan = data_scan;
     host->data_piece = data_piece;
     host->effect_is_on = effect_is_on;
-    host->piece_effect = piece_effect;
+    host->piece_effect = judge_piece_effect;
     host->incoming_piece = incoming_piece;
     host->incoming_apply = incoming_apply;
     host->data_digest = data_digest;

@@ -44,3 +44,40 @@ int keyspace_add_piece(struct keyspace *keys, struct bytes key, uint64_t hash, s
     }
     return result == TORC_ETYPE || result == TORC_ETOOBIG ? TORC_ECORRUPT : result;
 }
+
+static bool is_among(struct bytes name, const char *const *names)
+{
+    for (size_t i = 0; names != NULL && names[i] != NULL; i++) {
+        if (bytes_equal_nocase(name, names[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum piece_effect piece_effect(const struct object *object, const struct bytes *argv, size_t argc,
+                               uint64_t *cursor)
+{
+    static const char *const only_expiry[] = {"expire",    "pexpire", "expireat",
+                                              "pexpireat", "persist", NULL};
+    if (object == NULL) {
+        return PIECE_EFFECT_RESTART; /* which finds nothing left to send */
+    }
+    const struct piece_effects *effects = value_type_of(object)->piece_effects;
+    if (is_among(argv[0], only_expiry) || is_among(argv[0], effects->forwarded) ||
+        is_among(argv[0], effects->combinable)) {
+        return PIECE_EFFECT_FORWARD;
+    }
+    return effects->judge == NULL ? PIECE_EFFECT_RESTART
+                                  : effects->judge(object, argv, argc, cursor);
+}
+
+bool piece_effect_is_combinable(struct bytes name)
+{
+    for (unsigned type = OBJECT_STRING; type <= OBJECT_TYPE_LAST; type++) {
+        if (is_among(name, value_types[type]->piece_effects->combinable)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,6 +1,6 @@
 /* How copies reach the data and the streams of a node that is put together in memory. */
 #include "node/replicas/copy_adapter.h"
-#include "node/replicas/piece_effect.h"
+#include "node/store/keys/piece.h"
 #include "replication/copy_sink.h"
 
 #include "base/error.h"
@@ -301,13 +301,13 @@ START_TEST(test_bits_change_during_a_refill)
 {
     static const struct {
         const char *words[7];
-        enum piece_verdict verdict;
+        enum piece_effect effect;
     } cases[] = {
-        {{"SETBIT", "k", "15", "1"}, PIECE_TELL},
-        {{"SETBIT", "k", "16", "1"}, PIECE_SKIP},
-        {{"BITFIELD", "k", "SET", "u8", "#1", "1"}, PIECE_TELL},
-        {{"BITFIELD", "k", "INCRBY", "u8", "9", "1"}, PIECE_BEGIN},
-        {{"BITFIELD", "k", "SET", "u8", "#2", "1"}, PIECE_SKIP},
+        {{"SETBIT", "k", "15", "1"}, PIECE_EFFECT_FORWARD},
+        {{"SETBIT", "k", "16", "1"}, PIECE_EFFECT_SKIP},
+        {{"BITFIELD", "k", "SET", "u8", "#1", "1"}, PIECE_EFFECT_FORWARD},
+        {{"BITFIELD", "k", "INCRBY", "u8", "9", "1"}, PIECE_EFFECT_RESTART},
+        {{"BITFIELD", "k", "SET", "u8", "#2", "1"}, PIECE_EFFECT_SKIP},
     };
     const struct bytes key = bytes_of("k");
     struct object *object;
@@ -321,7 +321,7 @@ START_TEST(test_bits_change_during_a_refill)
         for (; cases[i].words[argc] != NULL; argc++) {
             argv[argc] = bytes_of(cases[i].words[argc]);
         }
-        ck_assert_int_eq(piece_effect(object, argv, argc, &sent), cases[i].verdict);
+        ck_assert_int_eq(piece_effect(object, argv, argc, &sent), cases[i].effect);
     }
 }
 END_TEST

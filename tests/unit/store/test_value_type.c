@@ -21,6 +21,7 @@ START_TEST(every_type_has_all_its_functions)
     if (type->is_extended != NULL) {
         expect_complete(value_format_find((uint8_t)(DUMP_EXTENDED | _i)));
     }
+    ck_assert_ptr_nonnull(type->piece_effects);
     ck_assert(type->rdb != NULL && type->rdb->variant_count > 0);
     ck_assert(type->rdb->read != NULL && type->rdb->write_some != NULL);
     const struct container_type *container = type->container;

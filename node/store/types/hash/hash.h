@@ -22,6 +22,9 @@
 #define FIELD_EXPIRY_KEEP UINT64_MAX /* when a field is put: its expiry stays */
 #define FIELDS_EXPIRED_MAX 512       /* by one call of keyspace_hash_expire */
 
+/* The effect by which a primary tells its replicas which fields have expired. */
+#define EFFECT_FIELDS_EXPIRED "torc.hexpired"
+
 struct hash_field {
     struct bytes name, value;
     uint64_t expire_at_ms; /* 0 = never */

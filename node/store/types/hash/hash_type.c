@@ -156,6 +156,12 @@ static int add_to_timed_hash(struct keyspace *keys, struct bytes key, uint64_t h
     return add_fields(keys, key, hash, piece, true);
 }
 
+static const struct piece_effects piece_effects = {
+    .forwarded = (const char *const[]){"hset", "hmset", "hsetnx", "hdel", "hincrby", "hincrbyfloat",
+                                       "hpexpireat", "hpersist", "hsetex", NULL},
+    .combinable = (const char *const[]){EFFECT_FIELDS_EXPIRED, NULL},
+};
+
 /* ---- digests ---- */
 
 static void digest_pair(void *context, struct bytes field, struct bytes value)
@@ -264,6 +270,7 @@ const struct value_type hash_value_type = {
     .format = {hash_dump, hash_restore, hash_piece, add_to_hash},
     .is_extended = object_is_timed_hash,
     .extended_format = {timed_hash_dump, timed_hash_restore, timed_hash_piece, add_to_timed_hash},
+    .piece_effects = &piece_effects,
     .rdb = &hash_rdb_format,
     .digest = hash_digest,
     .undo = hash_undo,

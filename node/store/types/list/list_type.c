@@ -1,5 +1,6 @@
 /* The table of functions for lists: see value_type.h. */
 #include "base/error.h"
+#include "node/resp/number.h"
 #include "node/store/keys/digest.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal_note.h"
@@ -110,6 +111,45 @@ static int add_to_list(struct keyspace *keys, struct bytes key, uint64_t hash, s
     }
     return result;
 }
+
+/* How many values a pop removes: argv[2], or one. */
+static uint64_t pop_count(const struct bytes *argv, size_t argc)
+{
+    uint64_t count = 1;
+    if (argc > 2 && !parse_uint64(argv[2], &count)) {
+        return UINT64_MAX;
+    }
+    return count;
+}
+
+/* The cursor is the number of values that were sent, from the head on. */
+static enum piece_effect list_effect(const struct object *list, const struct bytes *argv,
+                                     size_t argc, uint64_t *cursor)
+{
+    if (bytes_equal_nocase(argv[0], "rpush") || bytes_equal_nocase(argv[0], "rpushx")) {
+        return PIECE_EFFECT_SKIP; /* the tail is still to be sent */
+    }
+    if (bytes_equal_nocase(argv[0], "lpush") || bytes_equal_nocase(argv[0], "lpushx")) {
+        *cursor += argc - 2;
+        return PIECE_EFFECT_FORWARD;
+    }
+    if (bytes_equal_nocase(argv[0], "lpop") && pop_count(argv, argc) < *cursor) {
+        *cursor -= pop_count(argv, argc);
+        return PIECE_EFFECT_FORWARD;
+    }
+    if (bytes_equal_nocase(argv[0], "rpop") && list_count(list) > *cursor) {
+        return PIECE_EFFECT_SKIP;
+    }
+    uint64_t index = 0;
+    if (bytes_equal_nocase(argv[0], "lset") && argc == 4 && parse_uint64(argv[2], &index)) {
+        return index < *cursor ? PIECE_EFFECT_FORWARD : PIECE_EFFECT_SKIP;
+    }
+    return PIECE_EFFECT_RESTART;
+}
+
+static const struct piece_effects piece_effects = {
+    .judge = list_effect,
+};
 
 /* ---- digests ---- */
 
@@ -260,6 +300,7 @@ const struct value_type list_value_type = {
     .count = list_count,
     .container = &container,
     .format = {list_dump, list_restore, list_piece, add_to_list},
+    .piece_effects = &piece_effects,
     .rdb = &list_rdb_format,
     .digest = list_digest,
     .undo = list_undo,

@@ -62,6 +62,10 @@ static int add_to_set(struct keyspace *keys, struct bytes key, uint64_t hash, st
     return result;
 }
 
+static const struct piece_effects piece_effects = {
+    .forwarded = (const char *const[]){"sadd", "srem", NULL},
+};
+
 /* ---- digests ---- */
 
 static void digest_member(void *context, struct bytes member, struct bytes value)
@@ -123,6 +127,7 @@ const struct value_type set_value_type = {
     .scan = set_scan,
     .container = &members_container,
     .format = {set_dump, set_restore, set_piece, add_to_set},
+    .piece_effects = &piece_effects,
     .rdb = &set_rdb_format,
     .digest = set_digest,
     .undo = set_undo,

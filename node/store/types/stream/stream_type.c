@@ -8,6 +8,12 @@
 #include "node/store/types/stream/stream_rdb.h"
 #include "node/store/value_type.h"
 
+/* These effects name entries by id. */
+static const struct piece_effects piece_effects = {
+    .combinable = (const char *const[]){"xadd", "xdel", "xtrim", "xsetid", "xack", "xgroup",
+                                        "torc.deliver", "torc.xtrim", NULL},
+};
+
 /* ---- digests ---- */
 
 static void add_id(struct digest_part *part, struct stream_id id)
@@ -284,6 +290,7 @@ const struct value_type stream_value_type = {
     .count = entry_count,
     .container = &container,
     .format = {stream_dump, stream_restore, stream_piece, stream_add_piece},
+    .piece_effects = &piece_effects,
     .rdb = &stream_rdb_format,
     .digest = stream_digest,
     .undo = stream_undo,

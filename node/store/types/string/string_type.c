@@ -1,9 +1,11 @@
 /* The table of functions for strings: see value_type.h. */
 #include "base/error.h"
+#include "node/resp/number.h"
 #include "node/store/keys/digest.h"
 #include "node/store/keys/dump_value.h"
 #include "node/store/keys/journal.h"
 #include "node/store/keys/journal_note.h"
+#include "node/store/types/string/bitfield.h"
 #include "node/store/types/string/string_form.h"
 #include "node/store/value_type.h"
 
@@ -78,6 +80,41 @@ static int add_to_string(struct keyspace *keys, struct bytes key, uint64_t hash,
     return result;
 }
 
+/* Judges a write to the bytes from `first` up to, but not including, `end`. */
+static enum piece_effect range_effect(uint64_t first, uint64_t end, uint64_t sent)
+{
+    return first >= sent ? PIECE_EFFECT_SKIP
+           : end <= sent ? PIECE_EFFECT_FORWARD
+                         : PIECE_EFFECT_RESTART;
+}
+
+/* The cursor is the number of bytes that were sent. */
+static enum piece_effect
+string_effect(const struct object *string, const struct bytes *argv, size_t argc,
+              uint64_t *cursor) /* NOLINT(readability-non-const-parameter): the table says so */
+{
+    (void)string;
+    uint64_t offset = 0;
+    if (bytes_equal_nocase(argv[0], "append")) {
+        return PIECE_EFFECT_SKIP; /* the tail is still to be sent */
+    }
+    if (bytes_equal_nocase(argv[0], "setrange") && argc == 4 && parse_uint64(argv[2], &offset)) {
+        return range_effect(offset, offset + argv[3].size, *cursor);
+    }
+    if (bytes_equal_nocase(argv[0], "setbit") && parse_uint64(argv[2], &offset)) {
+        return range_effect(offset / 8, offset / 8 + 1, *cursor);
+    }
+    if (bytes_equal_nocase(argv[0], "bitfield")) {
+        const struct bit_range bits = bitfield_summarize(argv, argc).written;
+        return range_effect(bits.first / 8, (bits.end + 7) / 8, *cursor);
+    }
+    return PIECE_EFFECT_RESTART;
+}
+
+static const struct piece_effects piece_effects = {
+    .judge = string_effect,
+};
+
 /* ---- digests ---- */
 
 static void string_digest(const struct object *object, struct digest_part *part)
@@ -141,6 +178,7 @@ const struct value_type string_value_type = {
     .encoding_name = encoding_name,
     .count = object_string_size,
     .format = {string_dump, string_restore, string_piece, add_to_string},
+    .piece_effects = &piece_effects,
     .rdb = &string_rdb_format,
     .digest = string_digest,
     .undo = string_undo,

@@ -151,6 +151,11 @@ static int add_to_zset(struct keyspace *keys, struct bytes key, uint64_t hash, s
     return result;
 }
 
+static const struct piece_effects piece_effects = {
+    .forwarded = (const char *const[]){"zadd", "zincrby", "zrem", "zremrangebyscore",
+                                       "zremrangebylex", NULL},
+};
+
 /* ---- digests ---- */
 
 /* A score counts as it is, not as it is held. */
@@ -263,6 +268,7 @@ const struct value_type zset_value_type = {
     .scan = zset_scan,
     .container = &container,
     .format = {zset_dump, zset_restore, zset_piece, add_to_zset},
+    .piece_effects = &piece_effects,
     .rdb = &zset_rdb_format,
     .digest = zset_digest,
     .undo = zset_undo,
