@@ -156,18 +156,6 @@ static int judge(struct comparing *comparing, uint64_t database, struct suspect 
     return result;
 }
 
-/* *has: the server has that database. */
-static int select_database(struct link *link, uint64_t database, bool *has)
-{
-    char text[DECIMAL_SIZE];
-    redisReply *reply = NULL;
-    link_put_words(link, "SELECT ?", link_decimal(database, text));
-    const int result = link_next(link, &reply);
-    *has = result == TORC_OK && reply->type != REDIS_REPLY_ERROR;
-    torc_reply_free(reply);
-    return result;
-}
-
 static int visit_source(void *context, uint64_t database, const redisReply *keys)
 {
     struct comparing *comparing = context;
@@ -176,7 +164,7 @@ static int visit_source(void *context, uint64_t database, const redisReply *keys
     if (suspects == NULL) {
         return job_fail_memory(comparing->source->job);
     }
-    int result = select_database(comparing->links[AT_TARGET], database, &has);
+    int result = key_scan_select(comparing->links[AT_TARGET], database, &has);
     comparing->out->source_keys += keys->elements;
     for (size_t i = 0; i < keys->elements && result == TORC_OK; i++) {
         suspects[i].key = reply_bytes(keys->element[i]);
@@ -197,7 +185,7 @@ static int find_surplus(struct comparing *comparing, size_t shard, uint64_t data
     struct link *link = comparing->links[AT_SOURCE] = &comparing->source->shards[shard].link;
     size_t asked = 0, missing = 0;
     bool has = false;
-    int result = select_database(link, database, &has);
+    int result = key_scan_select(link, database, &has);
     for (size_t i = 0; i < keys->elements && result == TORC_OK; i++) {
         const struct bytes key = reply_bytes(keys->element[i]);
         if (!source_shard_has(comparing->source, shard, key)) {
@@ -263,7 +251,7 @@ int compare(struct source *source, struct target *target, struct comparison *out
                                         &comparing.has_field_expiries[AT_SOURCE]);
         if (result == TORC_OK) {
             result =
-                key_scan(comparing.links[AT_SOURCE], "comparing", NULL, visit_source, &comparing);
+                key_scan_source(comparing.links[AT_SOURCE], "comparing", visit_source, &comparing);
         }
     }
     if (result == TORC_OK) {

@@ -3,6 +3,7 @@
  * interrupted it. A function of this folder that fails has said why in the job. One thread.
  *
  *      source          a running server or cluster
+ *      sentinel        asks a sentinel which server that is
  *      sync            its snapshot and stream, as for a replica
  *      follow          applies the streams, and pauses the source for a switch
  *      scan_copy       copies by SCAN and DUMP, where PSYNC is forbidden

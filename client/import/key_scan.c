@@ -1,5 +1,6 @@
 #include "client/import/key_scan.h"
 
+#include "base/limits.h"
 #include "base/text.h"
 #include "client/rules/reply.h"
 
@@ -53,11 +54,27 @@ bool key_scan_read_page(const redisReply *reply, uint64_t *cursor)
     return true;
 }
 
+int key_scan_select(struct link *link, uint64_t database, bool *exists)
+{
+    char text[DECIMAL_SIZE];
+    redisReply *reply = NULL;
+    link_put_words(link, "SELECT ?", link_decimal(database, text));
+    int result = link_next(link, &reply);
+    if (result == TORC_OK && reply->type == REDIS_REPLY_ERROR && !link_is_error(reply, "ERR")) {
+        result = link_fail_reply(link, "SELECT", reply); /* such as NOPERM: it may exist */
+    }
+    /* A server without SELECT still has database 0. */
+    *exists = result == TORC_OK && (reply->type != REDIS_REPLY_ERROR || database == 0);
+    torc_reply_free(reply);
+    return result;
+}
+
+/* The database is selected already. */
 static int scan_database(struct link *link, uint64_t database, const char *type, key_visitor *visit,
                          void *context)
 {
     uint64_t cursor = 0;
-    int result = link_call(link, NULL, "SELECT %" PRIu64, database);
+    int result = TORC_OK;
     for (bool more = true; more && result == TORC_OK; more = cursor != 0) {
         redisReply *reply = NULL;
         result = link_call(link, &reply, "SCAN %" PRIu64 " COUNT 250%s%s", cursor,
@@ -74,8 +91,9 @@ static int scan_database(struct link *link, uint64_t database, const char *type,
     return result;
 }
 
-int key_scan(struct link *link, const char *activity, const char *type, key_visitor *visit,
-             void *context)
+/* *listed_count is the number of databases that INFO lists. */
+static int scan_listed(struct link *link, const char *activity, const char *type,
+                       key_visitor *visit, void *context, size_t *listed_count)
 {
     redisReply *info = NULL;
     int result = link_call(link, &info, "INFO keyspace");
@@ -85,8 +103,35 @@ int key_scan(struct link *link, const char *activity, const char *type, key_visi
     struct bytes rest = reply_bytes(info);
     job_begin(link->job, activity, type == NULL ? count_keys(rest) : 0);
     for (uint64_t database, keys; result == TORC_OK && next_database(&rest, &database, &keys);) {
-        result = scan_database(link, database, type, visit, context);
+        bool exists = false;
+        (*listed_count)++;
+        result = key_scan_select(link, database, &exists);
+        if (result == TORC_OK) {
+            result = exists ? scan_database(link, database, type, visit, context)
+                            : job_fail(link->job, TORC_EREPLY, "%s refuses SELECT %" PRIu64,
+                                       link->name, database);
+        }
     }
     torc_reply_free(info);
+    return result;
+}
+
+int key_scan(struct link *link, const char *activity, const char *type, key_visitor *visit,
+             void *context)
+{
+    return scan_listed(link, activity, type, visit, context, &(size_t){0});
+}
+
+int key_scan_source(struct link *link, const char *activity, key_visitor *visit, void *context)
+{
+    size_t listed_count = 0;
+    int result = scan_listed(link, activity, NULL, visit, context, &listed_count);
+    bool exists = listed_count == 0;
+    /* The limit is for a server that accepts any number. */
+    for (uint64_t database = 0; database < DATABASES_MAX && exists && result == TORC_OK;
+         database++) {
+        result = key_scan_select(link, database, &exists);
+        result = exists ? scan_database(link, database, NULL, visit, context) : result;
+    }
     return result;
 }

@@ -8,9 +8,16 @@
  * selected. Its error ends the scan. */
 typedef int key_visitor(void *context, uint64_t database, const redisReply *keys);
 
-/* `activity` is for the job's progress. `type` is as TYPE says it; NULL = all. */
+/* Scans the databases that INFO lists. `activity` is shown as the job's progress. `type` is a name
+ * that TYPE returns; NULL = all types. */
 int key_scan(struct link *link, const char *activity, const char *type, key_visitor *visit,
              void *context) TORC_MUST_USE;
+/* Like key_scan, but does not trust an INFO that lists no database, as that of many proxies: it
+ * then scans every database that SELECT accepts. */
+int key_scan_source(struct link *link, const char *activity, key_visitor *visit,
+                    void *context) TORC_MUST_USE;
+/* Selects the database, if the server has it. */
+int key_scan_select(struct link *link, uint64_t database, bool *exists) TORC_MUST_USE;
 /* False unless this is a reply to SCAN or its kin: a cursor, and then an array. */
 bool key_scan_read_page(const redisReply *reply, uint64_t *cursor);
 /* How many keys there are, in all databases. */

@@ -82,7 +82,7 @@ int scan_copy(struct pass *pass, struct source *source)
     int result = copy_libraries(pass, &source->shards[0].link);
     for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
         struct copying copying = {pass, source, &source->shards[i].link};
-        result = key_scan(copying.link, "scanning", NULL, copy_keys, &copying);
+        result = key_scan_source(copying.link, "scanning", copy_keys, &copying);
     }
     result = result == TORC_OK ? target_flush(pass->target) : result;
     return result == TORC_OK ? source_check_unchanged(source) : result;

@@ -1,6 +1,7 @@
 #include "client/import/source.h"
 
 #include "client/engine/clock.h"
+#include "client/import/sentinel.h"
 #include "client/rules/reply.h"
 #include "ring/slot.h"
 
@@ -17,20 +18,90 @@ static int read_slots(struct link *link, const struct endpoint *endpoint, struct
     return result;
 }
 
-static int discover(struct source *source, const struct endpoint *seed)
+/* Opens the link, and reads INFO. The caller frees *info. A sentinel often has no password although
+ * its master has one, so a sentinel that refuses the login but answers INFO is accepted. */
+static int open_seed(struct source *source, const struct endpoint *seed, struct link *link,
+                     redisReply **info)
+{
+    const int result = link_open(link, source->job, seed, &source->credentials);
+    if (result != TORC_EREPLY) {
+        return result == TORC_OK ? link_call(link, info, "INFO") : result;
+    }
+    if (link_call(link, info, "INFO") != TORC_OK || !sentinel_wrote_info(*info)) {
+        return result;
+    }
+    source->job->failure[0] = '\0';
+    return TORC_OK;
+}
+
+/* If *seed is a sentinel, replaces it with the address of the master. */
+static int resolve_sentinel(struct source *source, const char *master_name, struct endpoint *seed,
+                            bool *was_sentinel)
+{
+    struct link link;
+    redisReply *info = NULL;
+    int result = open_seed(source, seed, &link, &info);
+    *was_sentinel = result == TORC_OK && sentinel_wrote_info(info);
+    if (*was_sentinel) {
+        result = sentinel_find_master(&link, master_name, seed);
+    } else if (result == TORC_OK && master_name != NULL) {
+        result =
+            job_fail(source->job, TORC_EINVAL, "--source-master: %s is not a sentinel", link.name);
+    }
+    torc_reply_free(info);
+    link_close(&link);
+    return result;
+}
+
+static bool info_says(const redisReply *info, const char *field, const char *value)
+{
+    return bytes_equal(link_info_field(info, field), bytes_of(value));
+}
+
+/* Fails for a server that would look like a source with few or no keys, although it is none. */
+static int check_server(const struct source *source, struct link *link, const redisReply *info)
+{
+    if (info_says(info, "cluster_id", source->target_id)) {
+        return job_fail(link->job, TORC_ESTALE,
+                        "%s is a node of this cluster; the source must be another server",
+                        link->name);
+    }
+    const char *problem = NULL;
+    if (sentinel_wrote_info(info)) {
+        problem = "is a sentinel, and has no keys";
+    } else if (!info_says(info, "torc_version", "") && info_says(info, "cluster_id", "")) {
+        problem = "is a Torc node that has not joined a cluster";
+    } else if (info_says(info, "loading", "1") || info_says(info, "async_loading", "1")) {
+        problem = "is still loading its keys; try again later";
+    } else if (info_says(info, "master_sync_in_progress", "1") ||
+               info_says(info, "master_link_down_since_seconds", "-1")) {
+        problem = "is a replica that has not received its primary's keys; use the primary";
+    }
+    return problem == NULL ? TORC_OK
+                           : job_fail(link->job, TORC_ENOTFOUND, "%s %s", link->name, problem);
+}
+
+static int discover(struct source *source, const struct endpoint *seed, bool must_be_primary)
 {
     struct link link;
     redisReply *info = NULL;
     redisReply *expiry = NULL;
     int result = link_open(&link, source->job, seed, &source->credentials);
-    result = result == TORC_OK ? link_call(&link, &info, "INFO cluster") : result;
+    result = result == TORC_OK ? link_call(&link, &info, "INFO") : result;
+    result = result == TORC_OK ? check_server(source, &link, info) : result;
+    if (result == TORC_OK && must_be_primary && !info_says(info, "role", "master")) {
+        result = job_fail(source->job, TORC_ESTALE,
+                          "the sentinel names %s as its master, but that server is a replica; try "
+                          "again after the failover",
+                          link.name);
+    }
     if (result == TORC_OK) {
         link_put_words(&link, "PEXPIRETIME ?", BYTES_LITERAL("key"));
         result = link_next(&link, &expiry);
     }
     if (result == TORC_OK) {
         source->has_expiry_times = !link_is_error(expiry, "ERR unknown command");
-        if (bytes_equal(link_info_field(info, "cluster_enabled"), BYTES_LITERAL("1"))) {
+        if (info_says(info, "cluster_enabled", "1")) {
             result = read_slots(&link, seed, &source->topology);
         } else if (topology_of_single(&source->topology, seed) != TORC_OK) {
             result = job_fail_memory(source->job);
@@ -49,7 +120,7 @@ static const struct endpoint *primary_of(const struct topology *topology, uint16
     return owners == NULL ? NULL : &topology->nodes[owners->nodes[0]].direct;
 }
 
-static int open_shards(struct source *source)
+static int list_shards(struct source *source)
 {
     int result = TORC_OK;
     source->shards = calloc(source->topology->node_count, sizeof(*source->shards));
@@ -67,21 +138,22 @@ static int open_shards(struct source *source)
                 job_fail(source->job, TORC_ECONNECT, "slot %u of the source has no owner", slot);
         } else if (i == source->count) {
             source->shards[source->count++].endpoint = primary;
-            result = link_open(&source->shards[i].link, source->job, primary, &source->credentials);
         }
     }
     return result;
 }
 
-int source_open(struct source *source, struct job *job, const char *url,
-                const struct torc_security *security)
+int source_open(struct source *source, struct job *job, const struct source_options *options)
 {
     static const char of_url[] = "seeds: ";
     char error[SECURITY_ERROR_SIZE];
     struct endpoint seed;
+    bool was_sentinel = false;
     source->job = job;
-    int result = credentials_init(&source->credentials, &(struct torc_options){.seeds = url},
-                                  security, error);
+    node_id_format(options->target_id, source->target_id);
+    int result =
+        credentials_init(&source->credentials, &(struct torc_options){.seeds = options->url},
+                         options->security, error);
     if (result != TORC_OK) {
         const bool skip = strncmp(error, of_url, strlen(of_url)) == 0;
         return job_fail(job, result, "the source: %s", skip ? error + strlen(of_url) : error);
@@ -91,9 +163,10 @@ int source_open(struct source *source, struct job *job, const char *url,
         return job_fail(job, TORC_EINVAL,
                         "the source is one URL: redis[s]://[USER:PASSWORD@]HOST[:PORT]");
     }
-    result = discover(source, &seed);
-    result = result == TORC_OK ? open_shards(source) : result;
-    return result == TORC_OK ? source_check_unchanged(source) : result;
+    result = resolve_sentinel(source, options->master_name, &seed, &was_sentinel);
+    result = result == TORC_OK ? discover(source, &seed, was_sentinel) : result;
+    result = result == TORC_OK ? list_shards(source) : result;
+    return result == TORC_OK ? source_check_usable(source) : result;
 }
 
 void source_close(struct source *source)
@@ -171,6 +244,20 @@ int source_check_unchanged(struct source *source)
         } while (source_mend(source, i, &source->shards[i].link, begun_ms, &result));
     }
     return result;
+}
+
+int source_check_usable(struct source *source)
+{
+    int result = TORC_OK;
+    for (size_t i = 0; i < source->count && result == TORC_OK; i++) {
+        struct link *link = &source->shards[i].link;
+        redisReply *info = NULL;
+        result = source_reopen(source, i, link); /* the server may have closed an idle link */
+        result = result == TORC_OK ? link_call(link, &info, "INFO") : result;
+        result = result == TORC_OK ? check_server(source, link, info) : result;
+        torc_reply_free(info);
+    }
+    return result == TORC_OK ? source_check_unchanged(source) : result;
 }
 
 const char *source_expiry_words(const struct source *source)

@@ -1,6 +1,6 @@
 /*
  * A running Redis or Valkey that is copied or compared: one server, or the primaries of a cluster,
- * found from one address. One thread.
+ * found from the address of one of them or of a sentinel. One thread.
  */
 #ifndef TORC_CLIENT_IMPORT_SOURCE_H
 #define TORC_CLIENT_IMPORT_SOURCE_H
@@ -22,11 +22,21 @@ struct source {
     struct shard *shards;
     size_t count;
     bool has_expiry_times; /* PEXPIRETIME, from Redis 7 on */
+    char target_id[NODE_ID_TEXT_SIZE];
 };
 
-/* TORC_EINVAL: the URL or the options are wrong. Call source_close in any case. */
-int source_open(struct source *source, struct job *job, const char *url,
-                const struct torc_security *security) TORC_MUST_USE;
+/* All is borrowed until source_open returns. */
+struct source_options {
+    const char *url;
+    const struct torc_security *security;
+    const char *master_name;         /* selects among a sentinel's masters; may be NULL */
+    const struct node_id *target_id; /* of the cluster that is imported into */
+};
+
+/* TORC_EINVAL: the URL or the options are wrong. Also fails as source_check_usable does. Call
+ * source_close in any case. */
+int source_open(struct source *source, struct job *job,
+                const struct source_options *options) TORC_MUST_USE;
 void source_close(struct source *source);
 
 /* Opens a link to the shard anew. */
@@ -40,6 +50,10 @@ enum share source_share(const struct source *source, size_t shard);
 bool source_shard_has(const struct source *source, size_t shard, struct bytes key);
 /* Fails if a cluster moves slots, or has other primaries than at the beginning. */
 int source_check_unchanged(struct source *source) TORC_MUST_USE;
+/* Connects to every shard anew, and checks that it can be read. TORC_ENOTFOUND: a server does not
+ * have its keys, for example while it loads. TORC_ESTALE: a server belongs to the target, or
+ * source_check_unchanged fails. */
+int source_check_usable(struct source *source) TORC_MUST_USE;
 
 /* For link_put_words: asks when a key expires. */
 const char *source_expiry_words(const struct source *source);

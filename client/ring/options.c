@@ -90,7 +90,8 @@ const char *ring_options_help(void)
            "NODE is an id, its first 4 or more characters, or host:port of any of its\n"
            "ports. A change is made by the cluster: it goes on when torc-ring is killed.\n"
            "SOURCE is an RDB or append-only file, maybe compressed; an append-only folder;\n"
-           "or the URL of a server or cluster: redis[s]://[USER:PASSWORD@]HOST[:PORT].\n"
+           "or the URL of a server, of a cluster's node or of a sentinel:\n"
+           "redis[s]://[USER:PASSWORD@]HOST[:PORT].\n"
            "\n"
            "  -s, --server HOST:PORT[,..]  ports of any nodes; the first that answers\n"
            "                       is asked (required)\n"
@@ -106,9 +107,11 @@ const char *ring_options_help(void)
            "      --dry-run            only read the source, and show the plan\n"
            "      --replace            overwrite keys that exist; export: the file\n"
            "      --for WHOM           export: redis (default) or valkey\n"
-           "      --flush              first delete ALL keys and functions of the cluster\n"
+           "      --flush              check the source, then delete ALL keys and functions\n"
+           "                           of the cluster before copying\n"
            "      --follow             go on applying the source's writes until Ctrl-C\n"
            "      --switch             follow, then pause the source's writes and compare\n"
+           "      --source-master NAME which of a sentinel's masters is the source\n"
            "      --source-password-file FILE  the source's password is its first line\n"
            "      --source-ca FILE     trust these CAs for the source\n"
            "      --source-cert FILE   client certificate for the source\n"
@@ -392,7 +395,8 @@ static const char *check_import(const struct ring_options *options)
         return "--follow, --switch: only with import redis://..., and not with --dry-run";
     }
     if (!import->is_url && (security->password_file != NULL || security->ca_file != NULL ||
-                            security->cert_file != NULL || security->key_file != NULL)) {
+                            security->cert_file != NULL || security->key_file != NULL ||
+                            import->master_name != NULL)) {
         return "--source-*: only with import redis://... and compare";
     }
     return options->json && import->source != NULL ? "--json: not with import and compare" : NULL;
@@ -447,6 +451,7 @@ static bool set_import_option(struct import_request *out, int code, const char *
     case 'D': out->dry_run = true; return true;
     case 'F': out->follow = true; return true;
     case 'S': out->follow = out->switches = true; return true;
+    case 'M': out->master_name = value; return true;
     case 'P': out->security.password_file = value; return true;
     case 'A': out->security.ca_file = value; return true;
     case 'C': out->security.cert_file = value; return true;
@@ -472,6 +477,7 @@ int ring_options_parse(struct ring_options *out, int argc, char **argv, char err
         {"dry-run", no_argument, NULL, 'D'},
         {"follow", no_argument, NULL, 'F'},
         {"switch", no_argument, NULL, 'S'},
+        {"source-master", required_argument, NULL, 'M'},
         {"source-password-file", required_argument, NULL, 'P'},
         {"source-ca", required_argument, NULL, 'A'},
         {"source-cert", required_argument, NULL, 'C'},

@@ -57,6 +57,7 @@ struct import_request {
     const char *source; /* a path, or a URL */
     bool is_url;
     struct torc_security security; /* for that URL */
+    const char *master_name;       /* if the URL is a sentinel's; NULL = its only master */
     bool replace;
     bool flush;
     bool dry_run;

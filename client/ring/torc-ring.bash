@@ -39,7 +39,7 @@ _torc_ring() {
         --for) skip=reader ;;
         --password-file | --tls-ca | --tls-cert | --tls-key | --source-password-file | \
             --source-ca | --source-cert | --source-key) skip='file' ;;
-        --user | --password | --tls-name) skip=text ;;
+        --user | --password | --tls-name | --source-master) skip=text ;;
         --tls | --tls-*=* | --user=* | --password*=*) login+=("$word") ;;
         -*) ;;
         *)
@@ -77,7 +77,7 @@ _torc_ring() {
         [ "$verb $action" != 'group add' ] || choices+=' --keep --yes'
         [ "$verb $action" != 'group remove' ] || choices+=' --yes'
         if [[ $verb == import || $verb == compare ]]; then
-            choices+=' --source-password-file --source-ca --source-cert --source-key'
+            choices+=' --source-master --source-password-file --source-ca --source-cert --source-key'
         fi
         if [ "$verb" = cancel ] || { [ -n "$change" ] && [ "$verb" != plan ]; }; then
             choices+=' --yes --watch'

@@ -81,9 +81,9 @@ static void show_progress(struct transfer *transfer)
     }
 }
 
-/* Adds what one node has free. */
+/* Fails if the node has evicted keys since the last check. Adds its memory to *sum. */
 static int check_node(struct transfer *transfer, size_t index, const redisReply *reply,
-                      uint64_t *free_bytes)
+                      struct cluster_memory *sum)
 {
     uint64_t *before = &transfer->evicted[index];
     struct node_info info;
@@ -92,9 +92,11 @@ static int check_node(struct transfer *transfer, size_t index, const redisReply 
         transfer->acks_early = true;
     }
     if (!info.answers || info.memory_limit == 0 || info.memory_limit == INFO_UNKNOWN) {
-        *free_bytes = UINT64_MAX;
-    } else if (*free_bytes != UINT64_MAX && info.memory_limit > info.memory_bytes) {
-        *free_bytes += info.memory_limit - info.memory_bytes;
+        *sum = (struct cluster_memory){UINT64_MAX, UINT64_MAX};
+    } else if (sum->limit_bytes != UINT64_MAX) {
+        sum->limit_bytes += info.memory_limit;
+        sum->free_bytes +=
+            info.memory_limit > info.memory_bytes ? info.memory_limit - info.memory_bytes : 0;
     }
     if (info.evicted_keys != INFO_UNKNOWN && info.evicted_keys > *before) {
         char address[CELL_SIZE];
@@ -158,13 +160,13 @@ static int follow_view(struct transfer *transfer)
     return TORC_OK;
 }
 
-int transfer_watch(struct transfer *transfer, uint64_t *free_bytes)
+int transfer_watch(struct transfer *transfer, struct cluster_memory *memory)
 {
     const struct bytes argv[] = {BYTES_LITERAL("INFO"), BYTES_LITERAL("memory"),
                                  BYTES_LITERAL("stats"), BYTES_LITERAL("torc")};
     bool is_up[NODES_MAX];
     struct answers answers;
-    uint64_t sum = 0;
+    struct cluster_memory sum = {0};
     int result = follow_view(transfer);
     if (result != TORC_OK) {
         return result;
@@ -185,8 +187,8 @@ int transfer_watch(struct transfer *transfer, uint64_t *free_bytes)
         result = is_up[i] ? check_node(transfer, i, answers.replies[i], &sum) : result;
     }
     answers_deinit(&answers);
-    if (free_bytes != NULL) {
-        *free_bytes = sum;
+    if (memory != NULL) {
+        *memory = sum;
     }
     return result;
 }
@@ -240,13 +242,19 @@ enum exit_code transfer_init(struct transfer *transfer, struct session *session)
                                               options->import.replace || options->import.follow};
     int result = target_create(&transfer->target, &target);
     if (result == TORC_OK && options->import.is_url) {
-        result = source_open(&transfer->source, &transfer->job, options->import.source,
-                             &options->import.security);
+        const struct source_options source = {.url = options->import.source,
+                                              .security = &options->import.security,
+                                              .master_name = options->import.master_name,
+                                              .target_id = &session_view(session)->cluster_id};
+        result = source_open(&transfer->source, &transfer->job, &source);
     }
-    return result == TORC_OK ? EXIT_WELL
-                             : transfer_fail(transfer, result == TORC_EINVAL   ? EXIT_USAGE
-                                                       : result == TORC_ESTALE ? EXIT_REFUSED
-                                                                               : EXIT_UNREACHABLE);
+    switch (result) {
+    case TORC_OK: return EXIT_WELL;
+    case TORC_EINVAL: return transfer_fail(transfer, EXIT_USAGE);
+    case TORC_ESTALE: return transfer_fail(transfer, EXIT_REFUSED);
+    case TORC_ENOTFOUND: return transfer_fail(transfer, EXIT_BAD_SOURCE);
+    default: return transfer_fail(transfer, EXIT_UNREACHABLE);
+    }
 }
 
 void transfer_deinit(struct transfer *transfer)

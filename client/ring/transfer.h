@@ -29,10 +29,14 @@ struct transfer {
 enum exit_code transfer_init(struct transfer *transfer, struct session *session);
 void transfer_deinit(struct transfer *transfer);
 
-/* From the first call on, the job fails if a node evicts keys, or a slot loses its data. Says how
- * many bytes the nodes have free together, if `free_bytes` is not NULL: UINT64_MAX if that is
- * unknown or has no limit. */
-int transfer_watch(struct transfer *transfer, uint64_t *free_bytes) TORC_MUST_USE;
+/* The sum over all nodes. Both are UINT64_MAX if a node does not answer or has no limit. */
+struct cluster_memory {
+    uint64_t limit_bytes, free_bytes;
+};
+
+/* From the first call on, the job fails if a node evicts keys, or a slot loses its data. `memory`
+ * may be NULL. */
+int transfer_watch(struct transfer *transfer, struct cluster_memory *memory) TORC_MUST_USE;
 void transfer_stop_watching(struct transfer *transfer);
 
 /* To standard output, in place of the line of progress. */

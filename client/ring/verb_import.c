@@ -21,6 +21,7 @@ struct import {
     struct inputs inputs; /* files, or the snapshots of the shards */
     struct load_facts facts;
     struct tally plan;
+    bool exceeds_memory; /* the plan would not fit even into the empty cluster */
     struct group_hints hints;
     struct pass pass; /* the one that copies */
     bool scans;       /* the source forbids PSYNC */
@@ -112,8 +113,9 @@ static int show_plan(struct import *import)
     const double needed = (double)import->plan.memory_bytes * (double)copies;
     struct buf text = {0};
     char number[CELL_SIZE];
-    uint64_t free_bytes = UINT64_MAX;
-    const int result = transfer_watch(transfer, &free_bytes);
+    struct cluster_memory memory = {UINT64_MAX, UINT64_MAX};
+    const int result = transfer_watch(transfer, &memory);
+    import->exceeds_memory = needed > (double)memory.limit_bytes;
     for (size_t i = 0; i < import->inputs.count; i++) {
         cells_number(number, (double)import->inputs.items[i].size, 1024);
         buf_append_format(&text, "%s: %s bytes\n", import->inputs.items[i].name, number);
@@ -127,10 +129,10 @@ static int show_plan(struct import *import)
     buf_append_format(&text, "memory: about %s bytes with %zu %s%s", number, copies,
                       copies == 1 ? "copy" : "copies",
                       import->plan.commands > 0 ? ", besides what the commands write" : "");
-    if (free_bytes != UINT64_MAX) {
-        cells_number(number, (double)free_bytes, 1024);
+    if (memory.free_bytes != UINT64_MAX) {
+        cells_number(number, (double)memory.free_bytes, 1024);
         buf_append_format(&text, "; the nodes have %s free%s", number,
-                          needed > (double)free_bytes ? ", which is too little" : "");
+                          needed > (double)memory.free_bytes ? ", which is too little" : "");
     }
     buf_append_text(&text, "\n");
     group_hints_write(&import->hints, &text);
@@ -138,26 +140,50 @@ static int show_plan(struct import *import)
     return result;
 }
 
-static enum exit_code empty_cluster(struct import *import)
+static bool plan_has_keys(const struct import *import)
+{
+    return tally_keys(&import->plan) > 0 || import->plan.commands > 0;
+}
+
+/* Refuses to delete the cluster's keys for an import that cannot replace them. Asks otherwise. */
+static enum exit_code confirm_flush(struct import *import, uint64_t keys)
 {
     struct transfer *transfer = &import->transfer;
     char question[128];
+    if (!plan_has_keys(import) || import->exceeds_memory) {
+        return session_refuse(EXIT_BAD_SOURCE,
+                              "the source %s, so --flush keeps the cluster's %" PRIu64
+                              " keys and nothing is changed; to import anyway, send FLUSHALL first",
+                              import->exceeds_memory ? "needs more memory than the cluster has"
+                                                     : "has no keys to copy",
+                              keys);
+    }
+    (void)snprintf(question, sizeof(question),
+                   "Delete all %" PRIu64 " keys and all functions of the cluster?", keys);
+    job_hold_signals(false);
+    const enum exit_code code = confirm(transfer->session, question);
+    job_hold_signals(true);
+    return code;
+}
+
+static enum exit_code empty_cluster(struct import *import)
+{
+    struct transfer *transfer = &import->transfer;
+    const bool copies_something = plan_has_keys(import) || import->request->follow ||
+                                  import->plan.rows[RDB_KIND_LIBRARY].taken > 0;
     uint64_t keys = 0;
     enum exit_code code = refuse_if_in_use(import, &keys);
-    if (code == EXIT_WELL && keys > 0) {
-        (void)snprintf(question, sizeof(question),
-                       "Delete all %" PRIu64 " keys and all functions of the cluster?", keys);
-        job_hold_signals(false);
-        code = confirm(transfer->session, question);
-        job_hold_signals(true);
+    code = code == EXIT_WELL && keys > 0 ? confirm_flush(import, keys) : code;
+    if (code != EXIT_WELL || !import->request->flush || !copies_something) {
+        return code;
     }
-    if (code == EXIT_WELL && import->request->flush) {
-        transfer_say(transfer, "deleting the cluster's %" PRIu64 " keys and its functions\n", keys);
-        if (target_empty(transfer->target) != TORC_OK) {
-            code = transfer_fail(transfer, EXIT_UNFINISHED);
-        }
+    /* Unlike a file or a snapshot, a scanned source can be lost while the operator decides. */
+    if (import->scans && source_check_usable(&transfer->source) != TORC_OK) {
+        return session_refuse(transfer_fail(transfer, EXIT_BAD_SOURCE), "nothing is changed");
     }
-    return code;
+    transfer_say(transfer, "deleting the cluster's %" PRIu64 " keys and its functions\n", keys);
+    return target_empty(transfer->target) == TORC_OK ? EXIT_WELL
+                                                     : transfer_fail(transfer, EXIT_UNFINISHED);
 }
 
 /* ---- writing ---- */

@@ -136,6 +136,7 @@ START_TEST(changes)
     REFUSE("--replace, --flush, --dry-run: only with import; --replace also with export", "-s",
            "a:1", "check", "--replace");
     REFUSE("--source-*: only with", "-s", "a:1", "import", "dump.rdb", "--source-ca", "x");
+    REFUSE("--source-*: only with", "-s", "a:1", "import", "dump.rdb", "--source-master", "x");
 }
 END_TEST
 

@@ -1,0 +1,229 @@
+"""torc-ring import and compare with sources that are not a plain, healthy primary."""
+
+import contextlib
+import os
+import pty
+import socket
+import socketserver
+import subprocess
+import threading
+
+import pytest
+
+from ring_tool import BAD_SOURCE, PROBLEM, REFUSED, RING, UNREACHABLE, USAGE, address, end, run, well
+from test_import import LIBRARY, ask, assert_same, fill, saved, serving
+from torc_cluster import SENTINEL_PORT, Raw, listening_socket, wait_until
+
+FLUSH = ("--flush", "--yes")
+
+
+@pytest.fixture
+def source(control_program):
+    with serving(control_program) as raw:
+        yield raw
+
+
+@pytest.fixture
+def target(cluster):
+    """A cluster with one key, which a refused import must not delete."""
+    cluster[0].ask("SET", "mine", 1)
+    yield cluster
+    cluster[0].ask("FUNCTION", "FLUSH")
+
+
+def free_port():
+    with listening_socket() as free:
+        return free.getsockname()[1]
+
+
+@contextlib.contextmanager
+def sentinel_of(program, folder, **masters):
+    port = free_port()
+    (folder / "sentinel.conf").write_text(f"bind 127.0.0.1\nport {port}\ndir {folder}\n" + "".join(
+        f"sentinel monitor {name} 127.0.0.1 {master.port} 1\n" for name, master in masters.items()))
+    process = subprocess.Popen([program, folder / "sentinel.conf", "--sentinel"], stdout=subprocess.DEVNULL)
+    try:
+        wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None)
+        with Raw(port) as raw:
+            raw.url = f"redis://127.0.0.1:{port}"
+            yield raw
+    finally:
+        process.kill()
+        process.wait()
+
+
+@contextlib.contextmanager
+def cluster_node(program):
+    bus = free_port()
+    with serving(program, "--cluster-enabled", "yes", "--cluster-port", bus) as raw:
+        raw.meet = f"CLUSTER MEET 127.0.0.1 {raw.port} {bus}"
+        yield raw
+
+
+@contextlib.contextmanager
+def without_keyspace(server):
+    """The URL of a proxy in front of the server that blanks out the databases in replies to INFO."""
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self):
+            def send_requests():
+                with contextlib.suppress(OSError):
+                    while data := self.request.recv(65536):
+                        upstream.sendall(data)
+                    upstream.shutdown(socket.SHUT_WR)
+
+            with socket.create_connection(("127.0.0.1", server.port)) as upstream, \
+                    contextlib.suppress(OSError):
+                threading.Thread(target=send_requests, daemon=True).start()
+                while data := upstream.recv(65536):
+                    self.request.sendall(data.replace(b"# Keyspace", b"#" * 10).replace(b"\r\ndb", b"\r\n##"))
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as proxy:
+        threading.Thread(target=proxy.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            yield f"redis://127.0.0.1:{proxy.server_address[1]}"
+        finally:
+            proxy.shutdown()
+
+
+def assert_keeps_keys(target, source, code, message, *options):
+    result = run(target, "import", source, *FLUSH, *options)
+    assert target[0].ask("GET", "mine") == b"1", result
+    assert result[0] == code and message in result[2], result
+
+
+def assert_unusable(target, url, code, message, *options):
+    """The import deletes nothing, and compare gives no verdict, even if the cluster is empty."""
+    assert_keeps_keys(target, url, code, message, *options)
+    target[0].ask("DEL", "mine")
+    code, out, err = run(target, "compare", url, *options)
+    assert code > PROBLEM and "equal" not in out and message in err, (code, out, err)
+    target[0].ask("SET", "mine", 1)
+
+
+def test_a_sentinel_is_asked_for_its_master(control_program, source, target, tmp_path):
+    fill(source)
+    ask(source, "CONFIG SET requirepass secret")  # the sentinel has none
+    with sentinel_of(control_program, tmp_path, shop=source) as sentinel:
+        url = sentinel.url.replace("//", "//:secret@")
+        assert_unusable(target, url.replace("secret", "wrong"), UNREACHABLE, "WRONGPASS")
+        well(target, "import", url, *FLUSH)
+        assert_same(source, target)
+        assert "9 keys of the source and 9 of the cluster: they are equal" in well(target, "compare", url)
+
+
+def test_one_of_several_masters_must_be_chosen(control_program, source, target, tmp_path):
+    fill(source)
+    with serving(control_program) as other, \
+            sentinel_of(control_program, tmp_path, shop=source, blog=other) as sentinel:
+        assert_unusable(target, sentinel.url, USAGE, "several masters; choose with --source-master NAME")
+        assert_unusable(target, sentinel.url, USAGE, "'shop'", "--source-master", "absent")
+        assert_unusable(target, source.url, USAGE, "is not a sentinel", "--source-master", "shop")
+        ask(other, f"REPLICAOF 127.0.0.1 {source.port}")
+        wait_until(lambda: b"master_link_status:up" in ask(other, "INFO replication"))
+        assert_unusable(target, sentinel.url, REFUSED, "is a replica", "--source-master", "blog")
+        well(target, "import", sentinel.url, "--source-master", "shop", *FLUSH)
+        assert_same(source, target)
+        target[0].ask("SET", "mine", 1)
+        ask(sentinel, "SENTINEL REMOVE shop", "SENTINEL REMOVE blog")
+        assert_unusable(target, sentinel.url, BAD_SOURCE, "monitors no master")
+
+
+def test_the_cluster_is_not_its_own_source_but_another_cluster_is_one(new_cluster):
+    target, other = (new_cluster(count, ["--sentinel-port", SENTINEL_PORT]) for count in (2, 1))
+    target[0].ask("SET", "mine", 1)
+    node = target[1]
+    for host in ("127.0.0.1", "localhost"):
+        for port in (target[0].port, node.port, node.direct_port, node.sentinel_port):
+            assert_unusable(target, f"redis://{host}:{port}", REFUSED, "is a node of this cluster")
+    for port in (node.http_port, node.bus_port):
+        assert_unusable(target, f"redis://127.0.0.1:{port}", UNREACHABLE, f"127.0.0.1:{port}")
+    other[0].ask("SET", "theirs", 1)
+    well(target, "import", f"redis://127.0.0.1:{other[0].sentinel_port}", *FLUSH)
+    assert target[0].ask("KEYS", "*") == [b"theirs"]
+
+
+@pytest.mark.parametrize("options", [(), ("--rename-command", "select", "")], ids=["databases", "no-select"])
+def test_a_server_whose_info_has_no_keyspace_is_scanned(control_program, target, options):
+    with serving(control_program, *options) as source, without_keyspace(source) as url:
+        ask(source, "ACL SETUSER default -psync", "SET a 1", *(() if options else ("SELECT 15", "SET b 2")))
+        count = 1 if options else 2
+        target[0].ask("DEL", "mine")
+        code, out, _ = run(target, "compare", url)
+        assert code == PROBLEM and f"{count} keys of the source and 0 of the cluster: they differ" in out
+        assert f"copied {count} keys" in well(target, "import", url, *FLUSH)
+        assert f"{count} of the cluster: they are equal" in well(target, "compare", url)
+
+
+def test_a_server_that_refuses_to_be_read(source, target):
+    fill(source)
+    ask(source, "ACL SETUSER default -psync -sync -scan")
+    assert_unusable(target, source.url, BAD_SOURCE, "refuses SCAN")
+    ask(source, "ACL SETUSER default +scan -dump")
+    assert_keeps_keys(target, source.url, BAD_SOURCE, "refuses DUMP")
+    ask(source, "ACL SETUSER default +dump -select")
+    with without_keyspace(source) as url:
+        assert_unusable(target, url, BAD_SOURCE, "refuses SELECT")
+    ask(source, "CONFIG SET requirepass secret")
+    assert_unusable(target, source.url, UNREACHABLE, "NOAUTH")
+
+
+def test_a_server_that_is_loading(control_program, source, target):
+    ask(source, "CONFIG SET rdbcompression no", *(f"SET key:{i} {i:02000}" for i in range(3000)))
+    with serving(control_program, "--dir", saved(source).parent, "--key-load-delay", 100_000,
+                 "--loading-process-events-interval-bytes", 1024) as loading:
+        assert_unusable(target, loading.url, BAD_SOURCE, "is still loading")
+
+
+def test_a_replica_that_has_never_synchronized(source, target):
+    with listening_socket() as silent:
+        ask(source, "ACL SETUSER default -psync", f"REPLICAOF 127.0.0.1 {silent.getsockname()[1]}")
+        assert_unusable(target, source.url, BAD_SOURCE, "has not received its primary's keys")
+
+
+def test_a_cluster_with_an_unreachable_shard(control_program, target):
+    with cluster_node(control_program) as low:
+        ask(low, "CLUSTER SET-CONFIG-EPOCH 1", "CLUSTER ADDSLOTSRANGE 0 8191")
+        assert_unusable(target, low.url, UNREACHABLE, "slot 8192 of the source has no owner")
+        with cluster_node(control_program) as high:
+            ask(high, "CLUSTER SET-CONFIG-EPOCH 2", "CLUSTER ADDSLOTSRANGE 8192 16383", low.meet)
+            wait_until(lambda: b"cluster_state:ok" in ask(low, "CLUSTER INFO"), 30)
+            ask(low, "SET b 1")
+        assert_unusable(target, low.url, UNREACHABLE, f"cannot connect to 127.0.0.1:{high.port}")
+
+
+def test_flush_keeps_the_keys_if_a_file_is_bad_or_a_source_is_empty(source, target, tmp_path):
+    assert_keeps_keys(target, source.url, BAD_SOURCE, "has no keys to copy")
+    assert_keeps_keys(target, source.url, BAD_SOURCE, "has no keys to copy", "--switch")
+    assert_keeps_keys(target, saved(source), BAD_SOURCE, "has no keys to copy")
+    assert_keeps_keys(target, tmp_path / "absent", BAD_SOURCE, "cannot read")
+
+    target[0].ask("DEL", "mine")
+    target[0].ask("FUNCTION", "LOAD", LIBRARY)
+    well(target, "import", source.url, *FLUSH)
+    assert target[0].ask("FCALL", "moved", 0) == 7
+
+    target[0].ask("SET", "mine", 1)
+    fill(source)
+    (tmp_path / "damaged").write_bytes(saved(source).read_bytes().replace(b"three", b"thre!"))
+    assert_keeps_keys(target, tmp_path / "damaged", BAD_SOURCE, "the checksum is wrong")
+
+
+def test_flush_keeps_the_keys_if_the_source_cannot_fit(source, new_cluster):
+    target = new_cluster(1, ["--memory", "32mb"])
+    target[0].ask("SET", "mine", 1)
+    ask(source, *(("SET", i, os.urandom(1 << 20)) for i in range(40)))
+    assert_keeps_keys(target, source.url, BAD_SOURCE, "needs more memory than the cluster has")
+
+
+def test_flush_keeps_the_keys_if_a_scanned_source_is_lost_during_the_question(control_program, target):
+    keyboard, terminal = pty.openpty()
+    with serving(control_program) as source:
+        ask(source, "ACL SETUSER default -psync", "SET a 1")
+        process = subprocess.Popen([RING, "-s", address(target[0]), "import", source.url, "--flush"],
+                                   stdin=terminal, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        assert any("memory: about" in line for line in process.stdout)
+    os.write(keyboard, b"yes\n")
+    code, _, err = end(process)
+    os.close(keyboard)
+    os.close(terminal)
+    assert code == BAD_SOURCE and "nothing is changed" in err and target[0].ask("GET", "mine") == b"1"
