@@ -39,8 +39,14 @@ def pytest_collection_modifyitems(items):
     cluster and wait for no lease. The marks `quick` and `slow` make exceptions."""
     for item in items:
         if (item.path.parent.name == "cluster" and "shared" in item.fixturenames
-                and "new_cluster" not in item.fixturenames and not item.get_closest_marker("slow")):
+                and "new_cluster" not in item.fixturenames and not item.get_closest_marker("slow")
+                and not item.get_closest_marker("failover")):
             item.add_marker("quick")
+
+
+@pytest.hookimpl(tryfirst=True)  # before fixtures start clusters
+def pytest_runtest_setup(item):
+    torc_cluster.Cluster.steady = item.get_closest_marker("failover") is None
 
 
 class Shared:
@@ -53,7 +59,7 @@ class Shared:
 
     def take(self):
         if self.cluster is None:
-            self.cluster = torc_cluster.Cluster(3, self.arguments).__enter__()
+            self.cluster = torc_cluster.Cluster(3, self.arguments, steady=True).__enter__()
         return self.cluster
 
     def give_back(self):

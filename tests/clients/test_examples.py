@@ -303,6 +303,7 @@ def reader(tmp_path, new_cluster, installed_redis, build_folder):
         reader.run("./dev", "down")
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
 def test_the_examples_of(page, reader):
     for example in examples(page):

@@ -20,6 +20,7 @@ def do_jobs(queues, numbers):
         queue.wait(numbers)
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("fault, names", [("kill", NAMES), ("pause", ["bullmq"])], ids=["kill", "pause"])
 def test_queues_survive_their_node(new_cluster, fault, names):
     cluster = new_cluster(3, ["--sentinel-port", SENTINEL_PORT])

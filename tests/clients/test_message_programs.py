@@ -51,6 +51,7 @@ def at_cluster(new_cluster):
         yield [forwarder.balance(targets, random), nodes[1].port], kill
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("place", ["at_redis_server", "at_cluster"])
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_messages_between_servers(program, place, request):

@@ -10,7 +10,11 @@ import select
 import subprocess
 import sys
 
+import pytest
+
 from torc_cluster import PATIENCE, SENTINEL_PORT
+
+pytestmark = pytest.mark.failover
 
 FOLDER = pathlib.Path(__file__).parent / "programs"
 PROGRAMS = [["node", FOLDER / "sentinel_ioredis.mjs"], ["ruby", FOLDER / "sentinel_sidekiq.rb"],

@@ -12,6 +12,8 @@ import ring_tool
 from recovery import fast_arguments, status
 from torc_cluster import PATIENCE, slot_of, wait_until
 
+pytestmark = pytest.mark.failover
+
 KEYS = {f"key:{number}": f"value {number}".encode() for number in range(300)}
 EXIT_SECONDS = 40
 

@@ -7,8 +7,12 @@ import select
 import shutil
 import socket
 
+import pytest
+
 from netns import Namespace, ip
 from torc_cluster import Cluster, Node, Raw, wait_until
+
+pytestmark = pytest.mark.failover
 
 
 class MovableNode(Node):

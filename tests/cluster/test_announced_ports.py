@@ -9,6 +9,8 @@ import ring_tool
 from forwarder import Forwarder
 from torc_cluster import Cluster, Node, parse_nodes, wait_until
 
+pytestmark = pytest.mark.failover
+
 
 class PublishedNode(Node):
     """Listens where nobody looks for it; what it announces leads there."""

@@ -14,6 +14,7 @@ import random
 import threading
 import time
 
+import pytest
 import redis
 
 from netns import NetCluster, Network
@@ -261,6 +262,7 @@ def wait_progress(workers):
     wait_until(lambda: all((totals() - before)[kind] >= 10 for kind in ("count", "push", "work")), 60)
 
 
+@pytest.mark.failover
 def test_nothing_is_lost_or_doubled():
     seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
     print(f"seed {seed}")

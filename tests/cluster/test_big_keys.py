@@ -3,6 +3,8 @@
 import random
 import threading
 
+import pytest
+
 from recovery import fast_arguments
 from torc_cluster import PATIENCE, Cluster, wait_until
 
@@ -113,6 +115,7 @@ def has_moved(cluster):
             info["cluster_known_nodes"] == str(len(cluster.running())))
 
 
+@pytest.mark.failover
 def test_big_values_move_while_they_are_changed():
     with Cluster(1, fast_arguments(copies=1), room=3) as cluster:
         change = Change(cluster[0])

@@ -244,6 +244,7 @@ class Consumer(threading.Thread):
             self.error = error
 
 
+@pytest.mark.failover
 def test_killed_while_they_wait(quick):
     """Each item that was pushed is taken once, though the node that leads the list is killed and comes
     back, and comes to lead it again."""

@@ -2,6 +2,8 @@
 
 import time
 
+import pytest
+
 import ring_tool
 from torc_cluster import parse_info, slot_of, wait_until
 
@@ -12,6 +14,7 @@ def figure(node, name):
     return int(parse_info(node.ask("INFO", "migration"))[f"migration_{name}"])
 
 
+@pytest.mark.failover
 def test_a_node_that_was_frozen_gets_only_what_it_has_missed(new_cluster):
     cluster = new_cluster(3, ["--copies", 3])
     primary = cluster.primary("{q}")

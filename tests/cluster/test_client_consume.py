@@ -131,6 +131,7 @@ def only_waited(errors):
     return all(line.startswith("no entries at present: ") for line in errors.splitlines())
 
 
+@pytest.mark.failover
 def test_the_node_of_the_stream_is_killed(new_cluster, consume):
     """Every entry that was added is processed once, as its consumer lives."""
     cluster = new_cluster(3)
@@ -149,6 +150,7 @@ def test_the_node_of_the_stream_is_killed(new_cluster, consume):
     assert pending(client) == 0
 
 
+@pytest.mark.failover
 def test_the_stream_moves_to_another_node(new_cluster, consume):
     cluster = new_cluster(2, ["--copies", 1])
     process = consume(seeds_of(cluster.nodes), "a")
@@ -162,6 +164,7 @@ def test_the_stream_moves_to_another_node(new_cluster, consume):
     assert pending(client) == 0
 
 
+@pytest.mark.failover
 def test_the_node_of_the_stream_is_silent(new_cluster, consume):
     """Its connections stay open. The consumer goes on at the node that has taken over."""
     cluster = new_cluster(3)

@@ -1,10 +1,13 @@
 """libtorc reads where it is told to: from the primary, from replicas, in its zone; and says who it is."""
 
+import pytest
 import redis
 
 from test_client import Shell, error_code, pause, seeds_of
 from test_client_shared import redis_servers
 from torc_cluster import key_for, parse_info, slot_of, wait_until
+
+pytestmark = pytest.mark.failover
 
 PRIMARY, REPLICA, NEAREST, LEAST, ROBIN, IN_SYNC = 1, 2, 3, 4, 5, 6
 READS = 30

@@ -40,6 +40,7 @@ def check_counters(counters, read, refused_are_few=True):
 
 # ------------------------------------------------------------------------------------ Torc
 
+@pytest.mark.failover
 def test_threads_count_through_a_failover(new_cluster):
     cluster = new_cluster(3)
     load = Load(seeds_of(cluster))
@@ -178,6 +179,7 @@ def use_everything(shell):
     assert error_code(shell.ask("MULTI")) == -2
 
 
+@pytest.mark.failover
 def test_a_lock_that_is_lost_is_noticed(cluster):
     seed = f"127.0.0.1:{cluster[0].port}"
     with Shell(seed) as one, Shell(seed) as two:
@@ -195,6 +197,7 @@ def test_a_lock_that_is_lost_is_noticed(cluster):
         assert error_code(two.ask(".unlock k")) == ENOTFOUND
 
 
+@pytest.mark.failover
 def test_a_plain_redis_is_served(tmp_path):
     with redis_servers(1, tmp_path) as (ports, processes):
         with Shell(f"127.0.0.1:{ports[0]}", timeout_ms=2000) as shell:
@@ -219,6 +222,7 @@ def test_a_plain_redis_is_served(tmp_path):
             assert error_code(reply) in (-10, -12) and f"127.0.0.1:{ports[0]}: SET: " in reply
 
 
+@pytest.mark.failover
 def test_a_redis_cluster_is_served_and_followed(tmp_path):
     with redis_cluster(tmp_path) as (ports, clients):
         with Shell(f"127.0.0.1:{ports[1]}") as shell:
@@ -286,6 +290,7 @@ int main(int argc, char **argv)
 
 # ------------------------------------------------------------------------------------ get or load
 
+@pytest.mark.failover
 @pytest.mark.parametrize("fault", ["kill", "pause"])
 def test_a_loader_is_not_kept_waiting_by_a_dead_cache(new_cluster, fault):
     cluster = new_cluster(3)

@@ -65,6 +65,7 @@ def test_another_node_takes_over(tmp_path):
         finish(process, "a: stop")
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("channel, publish", [("a", "PUBLISH"), ("a*", "PUBLISH"), ("{a}", "SPUBLISH")])
 def test_the_node_of_a_subscription_is_killed(new_cluster, channel, publish):
     cluster = new_cluster(3)

@@ -10,6 +10,8 @@ import pytest
 from secure_cluster import Keys, TlsCluster, connect, security
 from torc_cluster import BUILD, wait_until
 
+pytestmark = pytest.mark.failover
+
 SHIFTED = BUILD / "tests" / "programs" / "libshifted-clock.so"
 WRONG = "the clock of this machine is"
 

@@ -148,6 +148,7 @@ def _node_command(base, tmp_path, address):
     return [NODE, "--port", base, "--state-dir", tmp_path / "state", "--join", address]
 
 
+@pytest.mark.failover
 def test_joining_a_redis_server_fails_clearly_and_harms_neither(tmp_path):
     port = free_port_base(1)
     server = subprocess.Popen(
@@ -167,11 +168,13 @@ def test_joining_a_redis_server_fails_clearly_and_harms_neither(tmp_path):
         server.wait(timeout=10)
 
 
+@pytest.mark.failover
 def test_joining_something_that_accepts_and_says_nothing(tmp_path):
     with listening_socket() as silent:
         joins_in_vain("127.0.0.1:%d" % silent.getsockname()[1], tmp_path)
 
 
+@pytest.mark.failover
 def test_joining_where_nobody_listens(tmp_path):
     joins_in_vain(f"127.0.0.1:{free_port_base(1)}", tmp_path)
 

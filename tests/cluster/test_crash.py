@@ -34,6 +34,7 @@ def death(node):
     return -node.process.wait(timeout=10 * PATIENCE)
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("words, number, thread, function", [
     ("SEGFAULT", signal.SIGSEGV, "worker", "debug_segfault_command"),
     ("CRASH hush ABORT", signal.SIGABRT, "worker", "debug_crash_command"),
@@ -71,6 +72,7 @@ class FirstProcessCluster(Cluster):
     node_class = FirstProcessNode
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("words, number", [("CRASH k ABORT", signal.SIGABRT), ("SEGFAULT", signal.SIGSEGV),
                                            (None, signal.SIGABRT), (None, signal.SIGBUS)])
 def test_process_1_ends_when_it_crashes(words, number):
@@ -89,6 +91,7 @@ def test_process_1_ends_when_it_crashes(words, number):
         assert f"{number.name} in " in node.log()
 
 
+@pytest.mark.failover
 def test_only_an_administrator_may_crash_a_node(new_cluster):
     node = new_cluster(1)[0]
     wait_until(lambda: node.ask("ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all", "-@admin") == b"OK")
@@ -128,6 +131,7 @@ def new_scene(new_cluster, tmp_path):
     return Scene(new_cluster(3, [*fast_arguments(), "--secret-file", secret]))
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("thread", [[], ["HELPER"]], ids=["worker", "helper"])
 def test_a_forwarded_request_is_not_sent_again_and_all_others_are(scene, thread):
     increment = encode("INCR", scene.neighbour)
@@ -144,6 +148,7 @@ def test_a_forwarded_request_is_not_sent_again_and_all_others_are(scene, thread)
     assert sorted([first, last, *counts]) == list(range(1, 803))
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("thread", [[], ["HELPER"]], ids=["worker", "helper"])
 @pytest.mark.parametrize("home", ["far", "neighbour"])
 def test_a_transaction_is_not_begun_again(scene, home, thread):
@@ -156,6 +161,7 @@ def test_a_transaction_is_not_begun_again(scene, home, thread):
         scene.check(raw.command("EXEC"))
 
 
+@pytest.mark.failover
 def test_libtorc_gets_an_error_from_the_next_primary(scene):
     with Shell(seeds_of(scene.cluster)) as shell:
         assert shell.ask(f"GET {scene.key}") == "0"
@@ -165,6 +171,7 @@ def test_libtorc_gets_an_error_from_the_next_primary(scene):
     assert [replies[0], replies[2]] == ["(1)", "0"]
 
 
+@pytest.mark.failover
 def test_a_request_without_a_name_is_refused_once_on_the_direct_port(scene):
     words = ("DEBUG", "CRASH", scene.key)
     with scene.victim.raw(direct=True) as raw:

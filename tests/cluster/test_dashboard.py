@@ -113,6 +113,7 @@ def test_a_key_group_is_advised(new_cluster, browser):
     assert browser.get_log("browser") == []
 
 
+@pytest.mark.failover
 def test_a_recovery_names_the_node_that_it_waits_for(new_cluster, browser):
     cluster = persisting(new_cluster, 3, "everysec")
     kill_all(cluster)
@@ -125,6 +126,7 @@ def test_a_recovery_names_the_node_that_it_waits_for(new_cluster, browser):
     browser.wait_for(row(cluster[2]), "on disk")
 
 
+@pytest.mark.failover
 def test_slots_move_and_nodes_fail(new_cluster, browser):
     cluster = new_cluster(2, ["--cluster-name", MARKUP], room=3)
     first, second = cluster.nodes

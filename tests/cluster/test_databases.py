@@ -289,6 +289,7 @@ def expect_known(cluster, writers):
     assert NEW.run_ring(node, "check").endswith("\nAll is well.\n")
 
 
+@pytest.mark.failover
 def test_every_database_survives(new_cluster):
     """Writes go on while a slot's copies are made, moved, lost and restarted."""
     cluster = new_cluster(3, fast_arguments(), room=4)

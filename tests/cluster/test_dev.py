@@ -137,6 +137,7 @@ def test_a_port_in_use_is_named(dev):
     assert f"port {dev.port + 1001}" in text and str(os.getpid()) in text, text
 
 
+@pytest.mark.failover
 def test_down_leaves_alone_what_is_not_ours(dev):
     """A pid file whose number now belongs to some other process."""
     with subprocess.Popen(["sleep", "60"]) as other:

@@ -134,6 +134,7 @@ def test_later_changes_are_not_in_the_file(cluster, control_program, tmp_path, c
     assert_all_freed(cluster.nodes)
 
 
+@pytest.mark.failover
 def test_the_sum_of_a_bank_holds(cluster, control_program, tmp_path):
     accounts = [f"account:{i}" for i in range(50)]
     stop, failures, rounds = threading.Event(), [], [0, 0, 0]
@@ -227,6 +228,7 @@ def test_a_slow_reader_fails_and_no_client_does(new_cluster):
     assert_all_freed([node])
 
 
+@pytest.mark.failover
 def test_ctrl_c_leaves_no_file_and_a_lost_node_only_delays(new_cluster, tmp_path):
     cluster = new_cluster(3, ["--busy-reply-threshold", "10"])
     primaries = cluster.primaries()

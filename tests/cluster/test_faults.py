@@ -7,6 +7,8 @@ import redis
 
 from torc_cluster import PATIENCE, encode, slot_of, wait_until
 
+pytestmark = pytest.mark.failover
+
 ANSWER_SECONDS = 12  # every command has an answer by then, whatever has happened
 CLEAR_ERRORS = ("CLUSTERDOWN", "TRYAGAIN", "UNCERTAIN", "LOADING", "MASTERDOWN", "NOREPLICAS")
 

@@ -6,6 +6,8 @@ from recovery import fast_arguments
 from released import COMMITS, FIRST, LATER, NEW, each_of, released
 from torc_cluster import PATIENCE, Node, encode, key_for, parse_info, wait_until
 
+pytestmark = pytest.mark.failover
+
 EXIT_SECONDS = 8
 
 

@@ -40,6 +40,7 @@ def test_the_sweep_removes_fields_at_every_copy(cluster):
     assert node.ask("HKEYS", "small") == node.ask("HKEYS", "large") == [b"stays"]
 
 
+@pytest.mark.failover
 def test_expiry_survives_moves_and_failover(new_cluster):
     cluster = new_cluster(1, fast_arguments(), room=3)
     names = range(15_000)  # enough to be sent in pieces

@@ -8,6 +8,8 @@ import pytest
 from test_memory import wait_resident, watched
 from torc_cluster import BUILD, encode, key_for, parse_info, slot_of, wait_until
 
+pytestmark = pytest.mark.failover
+
 MEGABYTE = 1 << 20
 MEMORY = 64 * MEGABYTE
 OPTIONS = ["--memory", MEMORY, "--threads", 1]

@@ -123,6 +123,7 @@ def test_others_are_served_while_a_whole_stream_is_read(new_cluster, forwarded):
         assert busy.reply() is None
 
 
+@pytest.mark.failover
 def test_a_replica_has_what_followed_a_long_command(new_cluster):
     """Effects queue behind one that the replica still applies, and all are there when it takes over."""
     cluster = new_cluster(3, ["--threads", "1"])
@@ -157,6 +158,7 @@ ACROSS = {
 }
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("name", ACROSS)
 def test_a_long_command_over_slots_outlasts_timeouts_and_its_primary(new_cluster, name):
     cluster = new_cluster(3, ["--threads", "1"])

@@ -7,6 +7,8 @@ import time
 
 from redis.cluster import ClusterNode, RedisCluster
 
+import pytest
+
 from history import History, endpoints
 from recovery import fast_arguments, wait_recovered
 from ring_tool import address, well
@@ -88,6 +90,7 @@ def all_keys(history, aware):
     return [record.key for record in history.records if record.floor > 0] + [*aware.kept, *STILL]
 
 
+@pytest.mark.failover
 def test_one_three_five_two(new_cluster):
     cluster = new_cluster(1, fast_arguments(), room=5)
     started_ms = int(time.time() * 1000)

@@ -445,6 +445,7 @@ def test_follow_fetches_what_it_cannot_replay(control_program, target):
         assert_same(source, target)
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("fault", ["kill", "pause"])
 def test_follow_outlives_a_node_and_applies_each_write_once(source, new_cluster, fault):
     cluster = new_cluster(3, ["--proxy-timeout-ms", 500 if fault == "kill" else 3000])
@@ -478,6 +479,7 @@ def test_follow_outlives_a_node_and_applies_each_write_once(source, new_cluster,
         assert end(process)[::2] == (WELL, "")
 
 
+@pytest.mark.failover
 def test_follow_stops_if_a_lost_node_had_the_only_copy(source, new_cluster):
     cluster = new_cluster(3, ["--copies", 1])
     with following(cluster, source.url, "--follow") as process:
@@ -511,6 +513,7 @@ def test_follow_stops_where_the_source_cannot_resume(source, target):
     assert code == UNFINISHED and "cannot resume" in err and "NOT FINISHED" in out
 
 
+@pytest.mark.failover
 def test_a_switch_under_load_loses_no_write(source, target):
     fill(source)
     answered = []

@@ -162,6 +162,7 @@ def test_a_flush_of_the_direct_port_does_not_follow_its_slot(new_cluster):
     assert sorted(cluster[0].client().keys()) == sorted(moved)
 
 
+@pytest.mark.failover
 def test_no_command_on_all_keys_leaves_out_a_slot(new_cluster):
     cluster = new_cluster(3, ["--copies", 1, "--replace-after", 0])
     cluster[0].client().mset({f"key:{number}": 1 for number in range(30)})

@@ -176,6 +176,7 @@ def test_waiters_follow_watchers_abort_and_a_repeated_write_counts_once(new_clus
             assert {b"q:stream", b"q:once"} <= set(seen)
 
 
+@pytest.mark.failover
 def test_libtorc_follows_and_goes_straight_to_the_group(new_cluster):
     cluster = new_cluster(3)
     keys = [f"q:{i}" for i in range(30)]
@@ -240,6 +241,7 @@ def test_kept_keys_stay_and_others_make_room(new_cluster):
     assert 1000 < accepted == len(client.keys("q:*")) < 4000  # half of the memory is for copies
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("is_mover", [False, True])
 def test_a_node_that_dies_while_keys_are_copied_loses_none(new_cluster, is_mover):
     cluster = new_cluster(3)

@@ -2,6 +2,8 @@
 
 import random
 
+import pytest
+
 from torc_cluster import encode, slot_of, wait_until
 
 
@@ -57,6 +59,7 @@ def test_lists_of_one_slot(cluster):
         assert str(node.ask("LMPOP", 9, "{a}1", "LEFT")).endswith("syntax error")
 
 
+@pytest.mark.failover
 def test_replicas_hold_what_was_done(new_cluster):
     """Every kind of change, then a node is killed: the copies are the same lists."""
     rng = random.Random(3)

@@ -171,6 +171,7 @@ def test_nobody_waits_for_ever_behind_a_script_that_stalls(new_cluster):
             assert "killed" in str(script.reply())
 
 
+@pytest.mark.failover
 def test_transactions_on_hot_keys_queue_and_a_write_gets_its_turn(cluster):
     keys = [led_by(cluster, node, "hot") for node in cluster.nodes]
     rounds, clients = 40, 12

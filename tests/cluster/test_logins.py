@@ -139,6 +139,7 @@ def test_the_password_is_stored_and_shown_nowhere(locked):
             assert stat.S_IMODE(path.stat().st_mode) == 0o600
 
 
+@pytest.mark.failover
 def test_a_nodes_proof_opens_only_the_questions_of_a_join(locked):
     stored = hashlib.sha256(PASSWORD.encode()).hexdigest()
     proof = hashlib.sha256(f"torc.seed:{stored}".encode()).hexdigest()
@@ -154,6 +155,7 @@ def test_a_nodes_proof_opens_only_the_questions_of_a_join(locked):
         stranger.kill()
 
 
+@pytest.mark.failover
 def test_options_count_when_they_are_new_and_undo_nothing_otherwise():
     with LockedCluster(2, fast_arguments(), []) as cluster:
         cluster[1].arguments += ["--requirepass", "first"]
@@ -176,6 +178,7 @@ def test_options_count_when_they_are_new_and_undo_nothing_otherwise():
         assert try_login(cluster[1], "app", "pw") == b"OK"
 
 
+@pytest.mark.failover
 def test_an_acl_file_is_loaded_and_saved(tmp_path):
     path = tmp_path / "users.acl"
     lines = "\ufeff# people\r\nuser default off\r\n\r\nuser 100%admin on >pw ~* &* +@all\r\n"
@@ -215,6 +218,7 @@ def test_a_bad_file_stops_the_start(tmp_path_factory, option, content, words):
     assert status != 0 and words in output and str(path) in output and "hunter2" not in output
 
 
+@pytest.mark.failover
 def test_a_node_that_was_cut_off_serves_nobody_on_old_users():
     with Network(3) as network, NetCluster(network, fast_arguments()) as cluster:
         away, admin = cluster[2], cluster[0].raw()
@@ -244,6 +248,7 @@ def test_a_node_that_was_cut_off_serves_nobody_on_old_users():
         assert admin.command("EXISTS", "a", "b") == 0
 
 
+@pytest.mark.failover
 def test_a_node_without_a_majority_lets_known_users_only_look_at_it():
     with LockedCluster(3, ["--requirepass", "pw", *fast_arguments()], ["pw"]) as cluster:
         assert cluster[0].ask("CONFIG", "SET", "proxy-timeout-ms", 500) == b"OK"
@@ -273,6 +278,7 @@ def ask_from(host, node, *words):
         return client.command(*words)
 
 
+@pytest.mark.failover
 def test_protected_mode_refuses_clients_from_elsewhere(outside):
     with LockedCluster(1, ["--bind", "0.0.0.0", *fast_arguments()], [], room=2) as cluster:
         node = cluster[0]
@@ -324,6 +330,7 @@ def test_a_required_certificate_passes_protected_mode(outside, tmp_path):
             assert client.command("PING") == b"PONG"
 
 
+@pytest.mark.failover
 def test_a_cluster_of_a_release_serves_on_and_gets_users_after_its_upgrade(outside):
     with LockedCluster(2, ["--bind", "0.0.0.0", *fast_arguments()], [],
                        program=released(COMMITS[0]).node) as cluster:

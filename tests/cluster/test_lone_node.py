@@ -6,6 +6,8 @@ import pytest
 
 from torc_cluster import Cluster, Node, parse_info, wait_until
 
+pytestmark = pytest.mark.failover
+
 GIVES_UP = "gives up its cluster"
 
 

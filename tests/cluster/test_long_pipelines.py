@@ -15,7 +15,7 @@ TOO_LONG = "ERR the pipeline is too long"
 
 def pairs_of(count):
     """Reads and writes of 100 kB each. The value tells which write it is."""
-    return b"".join(encode("GET", f"key:{number % 7}") + encode("SET", f"key:{number % 7}", b"%d" % number + VALUE)
+    return b"".join(encode("GET", number % 7) + encode("SET", number % 7, b"%d" % number + VALUE)
                     for number in range(count))
 
 
@@ -105,6 +105,7 @@ def test_past_the_limit_an_error_follows_the_replies(new_cluster):
     wait_until(lambda: reserved(node) == 0)
 
 
+@pytest.mark.failover
 def test_a_client_that_reads_meanwhile_has_no_limit(new_cluster):
     node = new_cluster(1, ["--memory", "96mb", "--threads", 2])[0]
     with node.raw(limit=60) as raw:

@@ -112,6 +112,7 @@ def test_bundles_as_the_protocol_has_them(new_cluster):
     assert cluster[0].ask("GET", own) == b"x"
 
 
+@pytest.mark.failover
 def test_clients_lose_and_repeat_nothing_while_a_node_dies(new_cluster):
     cluster = new_cluster(3, fast_arguments())
     rounds, faults, stop = [0] * 4, [], threading.Event()

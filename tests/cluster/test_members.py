@@ -2,6 +2,8 @@
 
 import random
 
+import pytest
+
 from torc_cluster import slot_of, wait_until
 
 
@@ -82,6 +84,7 @@ def test_sets_of_one_slot(cluster):
         assert sorted(node.client().smembers("{a}2")) == [b"x", b"y", b"z"]
 
 
+@pytest.mark.failover
 def test_replicas_hold_what_was_done(new_cluster):
     """Every kind of change, then a node is killed: the copies are the same."""
     cluster = new_cluster(3)

@@ -101,6 +101,7 @@ class Changes:
             print(f"round {number + 1}: {kind}, {time.monotonic() - started:.1f} s, seed {SEED}")
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("nodes, copies, rounds", [(3, 2, 12), (4, 3, 8)])
 def test_whoever_is_killed_the_change_goes_on(new_cluster, nodes, copies, rounds):
     cluster = new_cluster(nodes, fast_arguments(copies=copies))

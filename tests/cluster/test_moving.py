@@ -32,6 +32,7 @@ def prepare(raw, *commands):
     return raw
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("reach", ["no", "yes"])
 def test_who_is_told_what(new_cluster, reach):
     cluster = new_cluster(2, ["--bind", "0.0.0.0", "--announce", "127.0.0.1", "--leave-timeout", 5,

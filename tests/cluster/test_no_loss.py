@@ -19,6 +19,8 @@ from history import History, endpoints
 from recovery import epoch, fast_arguments, lease_seconds, wait_recovered
 from torc_cluster import wait_until
 
+pytestmark = pytest.mark.failover
+
 SEED = int(os.environ.get("TORC_TEST_SEED", random.SystemRandom().randrange(10**6)))
 SOAK_SECONDS = float(os.environ.get("TORC_SOAK_SECONDS", "0"))
 SERVED_SECONDS = 15  # after a round, for every key to take writes again

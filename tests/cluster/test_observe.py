@@ -258,6 +258,7 @@ def test_monitor_cuts_long_commands(cluster):
                             next_line(lines)[2])
 
 
+@pytest.mark.failover
 def test_monitors_that_leave_or_do_not_read_and_a_node_that_dies(new_cluster):
     cluster = new_cluster(3, ["--client-output-buffer-limit", "pubsub 1mb 0 0"])
     for _ in range(20):

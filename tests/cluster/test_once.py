@@ -12,6 +12,8 @@ import pytest
 from recovery import epoch, fast_arguments, lease_seconds, wait_recovered
 from torc_cluster import PATIENCE, encode, key_for, parse_nodes, slot_of, wait_until
 
+pytestmark = pytest.mark.failover
+
 VICTIM = 2
 AT = (0, 1)           # whose clients write
 DEPTH = 16            # requests of each client that are not answered yet

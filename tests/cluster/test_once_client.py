@@ -109,6 +109,7 @@ def test_a_slot_remembers_so_many_clients_and_refuses_more(cluster):
         assert raw.command("INCR", key) == len(writers) + 2, "without a name it is as ever"
 
 
+@pytest.mark.failover
 def test_it_holds_when_the_owner_is_killed_and_when_the_slot_moves(new_cluster, writer):
     cluster = new_cluster(3, fast_arguments(lease_ms=400))
     table = cluster.primaries()

@@ -143,6 +143,7 @@ def isolated(scene, victim, cut):
         raise stalled
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("victim", [0, 2], ids=["founder", "another"])
 def test_a_primary_cut_off_from_the_majority_stops_within_its_lease(scene, victim):
     """A node alone answers no read and no write once its lease is over, so that its clients see no
@@ -151,6 +152,7 @@ def test_a_primary_cut_off_from_the_majority_stops_within_its_lease(scene, victi
     isolated(made, victim, lambda: made.network.isolate(victim))
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("direction, victim", [("mute", 1), ("deaf", 0)])
 def test_a_node_that_only_sends_or_only_receives_is_replaced(scene, direction, victim):
     """A node that nobody hears, or that hears nobody, can hold no lease: the same holds as for one that is
@@ -162,6 +164,7 @@ def test_a_node_that_only_sends_or_only_receives_is_replaced(scene, direction, v
         isolated(made, victim, lambda: made.network.deafen(victim))
 
 
+@pytest.mark.failover
 def test_a_node_cut_off_and_then_killed_has_acknowledged_nothing_alone(scene):
     """What a primary acknowledged is elsewhere already when the reply leaves: cut off, it acknowledges no
     more, so that nothing is lost when it dies before anybody hears from it again. On one machine kill -9
@@ -193,6 +196,7 @@ def test_a_node_cut_off_and_then_killed_has_acknowledged_nothing_alone(scene):
         assert value == b"alone" or (value == b"before" and not known), f"{key}: {value}, {known}"
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("pair", [(1, 2), (0, 1)], ids=["others", "founder"])
 def test_two_nodes_cut_from_each_other_while_both_reach_the_third(scene, pair):
     """They cannot copy to each other. Nothing is lost and nobody reads the past; and since the third sees
@@ -238,6 +242,7 @@ def no_node_is_removed(scene, seconds):
     scene.check()
 
 
+@pytest.mark.failover
 def test_random_loss_removes_no_healthy_node(scene):
     """A fifth of all packets vanish for 20 s: slow, and no node is declared down for it."""
     made = scene(lease_ms=2000, client_seconds=10)
@@ -245,6 +250,7 @@ def test_random_loss_removes_no_healthy_node(scene):
     no_node_is_removed(made, 20)
 
 
+@pytest.mark.failover
 def test_slow_and_disordered_packets_remove_no_healthy_node(scene):
     """Packets take 10 to 40 ms, overtake each other, arrive twice (5 %) or not at all (5 %)."""
     made = scene(lease_ms=2000, client_seconds=10)
@@ -252,6 +258,7 @@ def test_slow_and_disordered_packets_remove_no_healthy_node(scene):
     no_node_is_removed(made, 6)
 
 
+@pytest.mark.failover
 def test_a_flapping_link(scene):
     """A node comes and goes, for less and for more than a lease, at any moment of its own return. When it
     stays, all agree and nothing is lost."""
@@ -267,6 +274,7 @@ def test_a_flapping_link(scene):
     made.check()
 
 
+@pytest.mark.failover
 def test_a_cluster_in_pieces_comes_back(scene):
     """Every node alone: no majority, nobody serves once the leases are over. Healed, everything is served
     again without anybody's help."""

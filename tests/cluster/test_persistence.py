@@ -10,6 +10,7 @@ from ring_tool import well
 from torc_cluster import encode, wait_until
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("count", [1, 3])
 @pytest.mark.parametrize("mode", MODES)
 def test_all_kinds_of_data_survive_a_stop_and_a_crash(new_cluster, mode, count):
@@ -32,6 +33,7 @@ def test_all_kinds_of_data_survive_a_stop_and_a_crash(new_cluster, mode, count):
         well(cluster, "check")
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("mode", MODES)
 def test_transactions_are_whole_after_a_stop_and_a_crash_under_load(new_cluster, mode):
     cluster = persisting(new_cluster, 3, mode)
@@ -52,6 +54,7 @@ def test_transactions_are_whole_after_a_stop_and_a_crash_under_load(new_cluster,
     bank.check(None if mode == "always" else saved)
 
 
+@pytest.mark.failover
 def test_nodes_that_stop_one_after_the_other_lose_nothing(new_cluster):
     cluster = persisting(new_cluster, 3, "everysec")
     fill(cluster[0], large=False)
@@ -73,6 +76,7 @@ def test_a_value_that_is_larger_than_the_queue_is_no_failure_of_the_disk(new_clu
     assert "cannot write" not in cluster[0].log()
 
 
+@pytest.mark.failover
 def test_a_node_does_not_call_the_cluster_ok_by_the_view_that_it_remembers(new_cluster):
     cluster = persisting(new_cluster, 3, "everysec")
     kill_all(cluster)
@@ -81,6 +85,7 @@ def test_a_node_does_not_call_the_cluster_ok_by_the_view_that_it_remembers(new_c
     assert cluster.info(cluster[0])["cluster_state"] == "fail"
 
 
+@pytest.mark.failover
 def test_without_persistence_nothing_is_written(new_cluster):
     cluster = new_cluster(1)
     ok(cluster[0], "SET", "key", "value")
@@ -89,6 +94,7 @@ def test_without_persistence_nothing_is_written(new_cluster):
     assert cluster[0].ask("GET", "key") is None and not (cluster[0].state_dir / "data").exists()
 
 
+@pytest.mark.failover
 def test_keys_expire_while_the_node_is_down_but_not_in_the_middle_of_its_log(new_cluster):
     cluster = persisting(new_cluster, 1, "always")
     with cluster[0].raw() as raw:
@@ -102,6 +108,7 @@ def test_keys_expire_while_the_node_is_down_but_not_in_the_middle_of_its_log(new
     assert cluster[0].ask("GET", "{a}kept") == kept
 
 
+@pytest.mark.failover
 def test_flushed_and_swapped_databases_stay_so(new_cluster):
     cluster = persisting(new_cluster, 2, "always")
     node = cluster[0]
@@ -115,6 +122,7 @@ def test_flushed_and_swapped_databases_stay_so(new_cluster):
     assert contents(node) == {(0, b"moved"): (b"1", -1), (5, b"swapped"): (b"2", -1)}
 
 
+@pytest.mark.failover
 def test_a_key_group_comes_back_with_its_keys(new_cluster):
     cluster = persisting(new_cluster, 3, "everysec")
     fill(cluster[0], large=False)
@@ -126,6 +134,7 @@ def test_a_key_group_comes_back_with_its_keys(new_cluster):
     assert contents(cluster[1]) == written
 
 
+@pytest.mark.failover
 def test_slots_that_have_moved_come_back(new_cluster):
     cluster = persisting(new_cluster, 2, "everysec", room=3)
     fill(cluster[0], large=False)
@@ -138,6 +147,7 @@ def test_slots_that_have_moved_come_back(new_cluster):
     assert contents(cluster[2]) == written
 
 
+@pytest.mark.failover
 def test_the_tokens_of_a_lock_never_go_back(new_cluster):
     cluster = persisting(new_cluster, 1, "snapshot")
     before = ok(cluster[0], "TORC.LOCK", "lock", "owner", 60000)
@@ -146,6 +156,7 @@ def test_the_tokens_of_a_lock_never_go_back(new_cluster):
     assert ok(cluster[0], "TORC.LOCK", "lock", "other", 60000) > before
 
 
+@pytest.mark.failover
 def test_a_smaller_memory_evicts_after_loading(new_cluster):
     cluster = persisting(new_cluster, 1, "everysec")
     node = cluster[0]
@@ -165,6 +176,7 @@ def old(request):
     return released(request.param)
 
 
+@pytest.mark.failover
 @each_of(COMMITS)
 def test_it_begins_when_the_last_node_is_upgraded(new_cluster, old):
     cluster = new_cluster(2, arguments(None), program=old.node)

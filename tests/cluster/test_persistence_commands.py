@@ -4,12 +4,15 @@ import itertools
 import json
 import time
 
+import pytest
+
 from http_port import scrape
 from persisted import (MODES, data_files, info, kill_all, ok, persisting, setting, start, start_all, stop_all)
 from ring_tool import well
 from torc_cluster import wait_until
 
 
+@pytest.mark.failover
 def test_config_set_goes_from_every_mode_to_every_other(new_cluster):
     cluster = new_cluster(2)
     modes = ["off", *MODES]
@@ -27,6 +30,7 @@ def test_config_set_goes_from_every_mode_to_every_other(new_cluster):
     assert ok(cluster[0], "DBSIZE") == 0
 
 
+@pytest.mark.failover
 def test_the_promise_holds_when_config_set_replies_and_outlasts_the_option(new_cluster):
     cluster = new_cluster(3, ["--persist", "off"])
     cluster[0].client().mset({number: number for number in range(100)})
@@ -67,6 +71,7 @@ def test_the_names_of_redis_count_once_persist_has_been_said(new_cluster):
     assert setting(node, "persist") == "off"
 
 
+@pytest.mark.failover
 def test_a_save_at_one_node_is_the_clusters(new_cluster):
     cluster = persisting(new_cluster, 3, "snapshot", "--snapshot-every", 0)
     keys = {number: number for number in range(100)}
@@ -93,6 +98,7 @@ def test_a_save_at_one_node_is_the_clusters(new_cluster):
     assert ok(cluster[0], "EXISTS", *keys) == len(keys)
 
 
+@pytest.mark.failover
 def test_snapshots_come_by_themselves(new_cluster):
     cluster = persisting(new_cluster, 1, "snapshot", "--snapshot-every", 1)
     ok(cluster[0], "SET", "key", 1)
@@ -102,6 +108,7 @@ def test_snapshots_come_by_themselves(new_cluster):
     assert ok(cluster[0], "GET", "key") == b"1"
 
 
+@pytest.mark.failover
 def test_waitaof_and_what_the_tools_show(new_cluster):
     cluster = persisting(new_cluster, 3, "everysec")
     with cluster[0].raw() as raw:
@@ -121,6 +128,7 @@ def test_waitaof_and_what_the_tools_show(new_cluster):
                sum(path.stat().st_size for path in data_files(cluster[0])))
 
 
+@pytest.mark.failover
 def test_bgrewriteaof_drops_the_old_log(new_cluster):
     cluster = persisting(new_cluster, 1, "always")
     node = cluster[0]
@@ -137,6 +145,7 @@ def test_bgrewriteaof_drops_the_old_log(new_cluster):
     assert ok(node, "GET", "key") == b"49" * 100_000
 
 
+@pytest.mark.failover
 def test_nothing_is_called_saved_while_slots_have_no_node(new_cluster):
     cluster = persisting(new_cluster, 3, "everysec", "--copies", 1)
     cluster.wait_formed()
@@ -152,6 +161,7 @@ def test_nothing_is_called_saved_while_slots_have_no_node(new_cluster):
     wait_until(lambda: ok(node, "LASTSAVE") > before, 30)
 
 
+@pytest.mark.failover
 def test_shutdown_saves_unless_it_is_told_not_to(new_cluster):
     cluster = persisting(new_cluster, 1, "snapshot", "--snapshot-every", 0)
     node = cluster[0]

@@ -16,6 +16,8 @@ from persisted import (MODES, arguments, contents, data_files, fill, info, kill_
 from ring_tool import PROBLEM, run, well
 from torc_cluster import PATIENCE, run_node, wait_until
 
+pytestmark = pytest.mark.failover
+
 
 def check_data(node):
     return run_node("--check-data", node.state_dir)

@@ -51,6 +51,7 @@ def cut_power(cluster, disks):
         disk.come_back()
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("mode", MODES)
 def test_the_cluster_comes_back_to_one_moment(move_to_disks, new_cluster, mode):
     """The pauses only choose where the cut falls: in a round of syncs, a checkpoint or a recovery."""

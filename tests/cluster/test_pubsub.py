@@ -85,6 +85,7 @@ def test_who_listens(cluster):
         assert channels == [2, 3, 0]
 
 
+@pytest.mark.failover
 def test_messages_of_one_publisher_keep_their_order(cluster):
     count = 3000
     with cluster[0].raw(limit=30) as raw:
@@ -194,6 +195,7 @@ def test_a_subscriber_that_does_not_read_is_disconnected(new_cluster):
     wait_until(lambda: "client-output-buffer-limit" in cluster[0].log())
 
 
+@pytest.mark.failover
 def test_a_killed_node_stops_no_publisher(new_cluster):
     cluster = new_cluster(3, ["--copies", 2])
     survivor = cluster[1].raw(limit=30)
@@ -212,6 +214,7 @@ def test_a_killed_node_stops_no_publisher(new_cluster):
         assert cluster[1].client().publish("b", "") == 1
 
 
+@pytest.mark.failover
 def test_a_node_that_was_taken_for_down_disconnects_its_subscribers(new_cluster):
     """They may have missed messages, and subscribe again."""
     cluster = new_cluster(3, ["--copies", 2])
@@ -278,6 +281,7 @@ def test_a_subscription_holds_at_its_own_node_before_it_is_confirmed(new_cluster
             [b"pong", b""]]
 
 
+@pytest.mark.failover
 def test_a_node_without_a_lease_refuses_a_subscriber(new_cluster):
     cluster = new_cluster(3)
     for node in cluster.nodes[1:]:

@@ -9,6 +9,7 @@ import random
 import threading
 import time
 
+import pytest
 import redis
 from torc_cluster import PATIENCE, wait_until
 
@@ -86,6 +87,7 @@ def check(session, publisher):
     return len(numbers)
 
 
+@pytest.mark.failover
 def test_who_stays_connected_misses_nothing(new_cluster):
     seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
     rounds = int(os.environ.get("TORC_ROUNDS", 4))

@@ -2,7 +2,11 @@
 
 import shutil
 
+import pytest
+
 from torc_cluster import encode, slot_of, wait_until
+
+pytestmark = pytest.mark.failover
 
 
 def epoch(cluster, node):

@@ -112,6 +112,7 @@ def slow_cluster(cluster):
     settle(cluster)
 
 
+@pytest.mark.failover
 def test_a_change_goes_on_without_the_tool_and_is_the_only_one(slow_cluster):
     cluster = slow_cluster
     watcher = begin(cluster, "weight", address(cluster[0]), 2, "--yes", "--watch")
@@ -177,6 +178,7 @@ def test_bytes_are_evened_out(cluster):
         cluster[0].client().mset(KEYS)
 
 
+@pytest.mark.failover
 def test_drain_and_remove(cluster):
     well(cluster, "drain", address(cluster[3]), "--yes")
     settle(cluster)

@@ -96,6 +96,7 @@ def test_slots_of_keys(cluster):
         "foo", "12182", f"127.0.0.1:{primary}", f"127.0.0.1:{replica}"]
 
 
+@pytest.mark.failover
 def test_a_node_that_is_down_is_a_problem(new_cluster):
     cluster = new_cluster(3)
     healthy(cluster, "status")
@@ -115,6 +116,7 @@ def test_a_node_that_is_down_is_a_problem(new_cluster):
     assert all(len(line) <= 80 for line in out.splitlines()), out
 
 
+@pytest.mark.failover
 def test_a_node_that_hangs_does_not_make_people_wait(new_cluster):
     cluster = new_cluster(3)
     healthy(cluster, "status")

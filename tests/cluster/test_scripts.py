@@ -110,6 +110,7 @@ def test_a_script_is_known_to_every_node(cluster):
         assert "No matching script" in error_of(client.evalsha, sha, 1, key)
 
 
+@pytest.mark.failover
 def test_a_restarted_node_asks_for_scripts_that_it_does_not_know(new_cluster):
     cluster = new_cluster(3)
     sha = cluster[0].client().script_load("return {KEYS[1], ARGV[1]}")
@@ -134,6 +135,7 @@ def test_a_restarted_node_asks_for_scripts_that_it_does_not_know(new_cluster):
     assert cluster[2].client().evalsha(constant, 0) == 5
 
 
+@pytest.mark.failover
 def test_replicas_get_what_a_script_has_written(new_cluster):
     cluster = new_cluster(3, ["--copies", "2"])
     keys = [f"counter{number}" for number in range(60)]
@@ -148,6 +150,7 @@ def test_replicas_get_what_a_script_has_written(new_cluster):
         assert client.lrange("{%s}list" % key, 0, -1) == [b"1", b"2"]
 
 
+@pytest.mark.failover
 def test_scripts_are_whole_and_made_once_when_their_primary_is_killed(new_cluster):
     cluster = new_cluster(3, ["--copies", "2"])
     script = ("local n = redis.call('incr', KEYS[1]) redis.call('rpush', KEYS[2], ARGV[1]) "
@@ -186,6 +189,7 @@ def test_scripts_are_whole_and_made_once_when_their_primary_is_killed(new_cluste
         assert set(made[key]) <= set(names) and len(names) <= len(made[key]) + uncertain[key]
 
 
+@pytest.mark.failover
 def test_a_long_script_is_executed_once(cluster):
     for owner in cluster.nodes:
         key = key_of(cluster, owner, "long")
@@ -239,6 +243,7 @@ def is_busy(client, key):
         return "Redis is busy running a script" in str(error)
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("script", [
     "while true do end",
     "while true do pcall(function() while true do end end) end",
@@ -261,6 +266,7 @@ def test_a_script_that_never_ends_can_be_killed(impatient, script):
     assert "No scripts in execution" in error_of(client.script_kill)
 
 
+@pytest.mark.failover
 def test_endless_scripts_leave_room_for_other_long_commands(impatient):
     node = impatient[1]
     client = node.client(socket_timeout=60)
@@ -283,6 +289,7 @@ def test_endless_scripts_leave_room_for_other_long_commands(impatient):
     assert client.eval(LONG, 1, keys[0]) == 2
 
 
+@pytest.mark.failover
 def test_a_script_that_has_written_cannot_be_killed(impatient):
     key = key_of(impatient, impatient[1], "written")
     client = impatient[0].client()
@@ -352,6 +359,7 @@ def test_large_values_pass_through_a_script(cluster):
     assert client.get(key) == value + b"x"
 
 
+@pytest.mark.failover
 def test_a_script_wakes_who_waits_for_its_values(cluster):
     key = key_of(cluster, cluster[1], "queue")
     results = []

@@ -76,6 +76,7 @@ def test_the_bus_needs_the_key_and_drops_a_secret_that_is_withdrawn(new_cluster,
         assert client.stdout.read(100) == b""
 
 
+@pytest.mark.failover
 def test_nodes_without_the_secret_get_nothing_and_the_log_says_why_once(new_cluster, tmp_path):
     cluster = new_cluster(1, room=4)
     cluster[0].terminate()
@@ -119,6 +120,7 @@ def writing(node):
         writer.result()
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("commit", COMMITS)
 def test_a_released_cluster_gets_a_secret_and_then_another_without_a_stop(new_cluster, tmp_path, commit):
     cluster = new_cluster(3, program=released(commit).node)
@@ -162,6 +164,7 @@ def replay(node, datagrams, counter):
             sender.recv(2000, socket.MSG_DONTWAIT)
 
 
+@pytest.mark.failover
 def test_recorded_traffic_reveals_nothing_and_cannot_be_replayed(tmp_path):
     cluster = Cluster(2, ["--secret-file", write_secrets(tmp_path / "secret", OLD)])
     cluster.node_class = TappedNode

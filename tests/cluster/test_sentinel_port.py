@@ -119,6 +119,7 @@ def test_subscribers_hear_of_the_next_master(new_cluster, how):
         assert not change.endswith(b" %d" % old.port)
 
 
+@pytest.mark.failover
 def test_a_node_that_is_cut_off_sends_its_clients_away(new_cluster):
     cluster = new_cluster(3, [*OPTIONS, "--proxy-timeout-ms", 1000])
     node, *others = cluster.nodes

@@ -107,6 +107,7 @@ def test_a_node_that_looks_for_its_cluster_blames_no_older_release(new_cluster):
     cluster[0].resume()
 
 
+@pytest.mark.failover
 def test_a_node_that_has_just_started_lets_clients_wait(new_cluster):
     cluster = new_cluster(1, ["--proxy-timeout-ms", 60000], room=2)
     cluster[0].pause()
@@ -144,6 +145,7 @@ def served(node, count=30):
         return all(raw.command("SET", f"key:{i}", i) == b"OK" for i in range(count))
 
 
+@pytest.mark.failover
 def test_a_node_that_was_away_has_changes_before_it_serves(three):
     for value, node in enumerate(three.nodes, 200):
         node.kill()
@@ -155,6 +157,7 @@ def test_a_node_that_was_away_has_changes_before_it_serves(three):
         wait_recovered(three)
 
 
+@pytest.mark.failover
 def test_a_silent_node_is_waited_for_until_its_lease_ends(three):
     for value, node in enumerate(three.nodes, 300):
         asked = three[(value + 1) % 3]
@@ -215,6 +218,7 @@ def wait_agreed(cluster, least, most):
     assert least <= min(values) <= most
 
 
+@pytest.mark.failover
 def test_changes_go_on_while_nodes_are_killed(three):
     with Writer(three.nodes) as writer:
         for node in three.nodes:
@@ -226,6 +230,7 @@ def test_changes_go_on_while_nodes_are_killed(three):
     wait_agreed(three, writer.answered, writer.value)
 
 
+@pytest.mark.failover
 def test_changes_go_on_while_a_node_is_cut_off():
     """Each node in turn, so the one that leads is among them. The others answer every change."""
     value = 1000
@@ -243,6 +248,7 @@ def test_changes_go_on_while_a_node_is_cut_off():
             assert [get(other, "timeout") for other in cluster.nodes] == [str(value)] * 3
 
 
+@pytest.mark.failover
 def test_a_restart_of_the_whole_cluster_keeps_them(three):
     for value in (400, 401):
         set_everywhere(three, three[value % 3], "timeout", value)
@@ -253,6 +259,7 @@ def test_a_restart_of_the_whole_cluster_keeps_them(three):
     set_everywhere(three, three[0], "timeout", 402)
 
 
+@pytest.mark.failover
 def test_a_single_node_keeps_them_too(new_cluster):
     cluster = new_cluster(1)
     set_everywhere(cluster, cluster[0], "timeout", 12)
@@ -275,6 +282,7 @@ def test_a_damaged_file_stops_the_node_with_its_name(damage):
         path.unlink()
 
 
+@pytest.mark.failover
 def test_a_node_that_is_cut_off_changes_nothing():
     arguments = [*fast_arguments(), "--proxy-timeout-ms", int(1000 * PATIENCE)]
     with Network(3, SEED) as network, NetCluster(network, arguments) as cluster:

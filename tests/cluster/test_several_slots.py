@@ -138,10 +138,12 @@ class Bank:
         wait_until(lambda: len(self.answered) >= before + count, 60)
 
 
+@pytest.mark.failover
 def test_transfers_among_many_clients(cluster):
     Bank(cluster).run(6, lambda bank: bank.wait_transfers(200))
 
 
+@pytest.mark.failover
 def test_transfers_while_nodes_fail(new_cluster):
     cluster = new_cluster(3)
     cluster.wait_formed()
@@ -255,6 +257,7 @@ def test_what_follows_a_script_sees_its_writes(cluster):
         assert pipeline.execute() == [b"OK", str(node.port).encode()] * 30
 
 
+@pytest.mark.failover
 def test_scripts_that_transfer(cluster):
     """Many at a time, each in all slots or in none."""
     client = cluster[0].client()
@@ -302,6 +305,7 @@ def patient():
         yield cluster
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("command, expected, left", [
     ("DBSIZE", 2, 2), ("KEYS *", 2, 2), ("SCAN 0 COUNT 1000", 2, 2), ("FLUSHALL", True, 0)])
 def test_commands_on_all_keys_wait_for_transactions(patient, command, expected, left):
@@ -482,6 +486,7 @@ def test_a_client_that_is_gone_loses_its_turn(cluster, index):
     play_in_turn(cluster, play)
 
 
+@pytest.mark.failover
 def test_waiting_continues_after_a_slot_had_no_owner(new_cluster):
     cluster = new_cluster(3, [*fast_arguments(lease_ms=400), "--copies", "1"])
     lost, stream, kept, other = (led_by(cluster, cluster[owner], name)
@@ -499,6 +504,7 @@ def test_waiting_continues_after_a_slot_had_no_owner(new_cluster):
         assert read.reply() == [[stream.encode(), [[b"1-1", [b"f", b"v"]]]]]
 
 
+@pytest.mark.failover
 def test_every_job_is_done_once_while_a_node_is_killed(new_cluster):
     cluster = new_cluster(3)
     cluster.wait_formed()
@@ -541,6 +547,7 @@ def test_a_named_write_is_made_once(cluster):
     assert cluster[0].client().mget("from", "to") == [None, b"x"]
 
 
+@pytest.mark.failover
 def test_a_named_write_is_not_repeated_if_its_outcome_may_be_lost(new_cluster):
     """The first key's slot has the outcome, and loses its only copy."""
     cluster = new_cluster(3, ["--copies", 1])

@@ -9,6 +9,8 @@ from history import History, endpoints
 from recovery import epoch, fast_arguments, wait_recovered
 from torc_cluster import parse_nodes, wait_until
 
+pytestmark = pytest.mark.failover
+
 EXIT_SECONDS = 8
 SEED = 11
 

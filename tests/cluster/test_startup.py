@@ -43,6 +43,7 @@ def notification(manager):
     return dict(line.split("=", 1) for line in manager.recv(4096).decode().splitlines())
 
 
+@pytest.mark.failover
 def test_systemd_learns_when_a_node_serves_and_how_long_it_may_need_to_stop(empty, manager):
     path = str(empty.folder / "notify")
     manager.bind(path)
@@ -55,6 +56,7 @@ def test_systemd_learns_when_a_node_serves_and_how_long_it_may_need_to_stop(empt
     assert stopping["STOPPING"] == "1" and int(stopping["EXTEND_TIMEOUT_USEC"]) > 86400 * 10**6
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("rebalance, copies", [("yes", 2), ("no", 1)])
 def test_a_node_that_joins_is_ready_when_it_has_its_copies(new_cluster, manager, rebalance, copies):
     cluster = new_cluster(1, room=2)
@@ -67,6 +69,7 @@ def test_a_node_that_joins_is_ready_when_it_has_its_copies(new_cluster, manager,
     assert len(cluster.copies(slot_of("key"))) == copies
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("name, cause", [
     ("{}/missing", "No such file"), ("relative", "not supported"), ("{}/" + "x" * 200, "too long"),
 ], ids=["missing", "relative", "long"])
@@ -76,6 +79,7 @@ def test_a_wrong_notify_socket_is_logged_and_the_node_serves(empty, name, cause)
     assert any("NOTIFY_SOCKET" in line and cause in line for line in node.log().splitlines())
 
 
+@pytest.mark.failover
 def test_equal_nodes_found_one_cluster_and_a_founder_without_state_joins_it(empty):
     join = ",".join(f"127.0.0.1:{empty.base + index}" for index in range(3))
     nodes = [add_node(empty, "--join", join, "--bootstrap", "yes").start() for _ in range(3)]
@@ -88,6 +92,7 @@ def test_equal_nodes_found_one_cluster_and_a_founder_without_state_joins_it(empt
     assert [node.log().count(FOUNDING) for node in nodes] == [1, 0, 0]
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("bootstrap, first, answer", [
     ("yes", True, b""),
     ("yes", True, b"-CLUSTERDOWN the node is starting\r\n"),
@@ -107,6 +112,7 @@ def test_no_cluster_is_founded_if(empty, bootstrap, first, answer):
     assert FOUNDING not in node.log()
 
 
+@pytest.mark.failover
 def test_bootstrap_with_tls_ports_a_secret_and_a_password(empty):
     keys = Keys(empty.folder)
     ports = (empty.base, empty.base + 1)
@@ -135,6 +141,7 @@ def test_a_node_that_looks_for_its_cluster_survives_every_command(new_cluster):
     cluster.wait_formed()
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("limit_kb", [64, 512])
 def test_threads_have_their_stack_whatever_the_limit_is(new_cluster, limit_kb):
     node = new_cluster(1)[0]

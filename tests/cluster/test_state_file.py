@@ -49,6 +49,7 @@ def refuses(folder, path):
     return text
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("commit", [commit[:12] for commit in COMMITS])
 def test_a_state_file_of_a_release_opens(new_cluster, commit):
     """The node is still the one that wrote the file. The torc-node of that released commit wrote it in a
@@ -119,6 +120,7 @@ def test_a_state_file_that_is_a_folder_is_named(state):
     refuses(state, path)
 
 
+@pytest.mark.failover
 def test_a_leftover_of_an_interrupted_write_does_no_harm(new_cluster):
     """A crash in the middle of a write leaves the old state in force: the node is who it was."""
     cluster = new_cluster(1)
@@ -130,6 +132,7 @@ def test_a_leftover_of_an_interrupted_write_does_no_harm(new_cluster):
     assert cluster[0].ask("CLUSTER", "MYID") == name
 
 
+@pytest.mark.failover
 def test_a_second_process_on_the_same_state_directory_is_refused(new_cluster):
     """Two nodes of one identity would vote twice: the second ends with an error that names the directory,
     and the first does not notice."""
@@ -164,6 +167,7 @@ def test_a_node_does_not_start_on_a_full_disk(disk, remembered, known):
         assert state_file(folder).read_bytes() == before
 
 
+@pytest.mark.failover
 def test_a_voter_whose_disk_is_full_goes_on_and_recovers(disk, new_cluster):
     """A running node that cannot write its state says so in its log, serves on, keeps nobody else from
     agreeing on views, and takes part again when there is space. Nothing is lost, and what it then

@@ -198,6 +198,7 @@ def fill(client, key, work):
     assert len(client.xreadgroup("g", "old", {key: ">"})[0][1]) == OLD_ENTRIES
 
 
+@pytest.mark.failover
 def test_a_group_survives_the_nodes_that_lead_it():
     """Nothing acknowledged comes again, and nothing that was added is lost: not when the stream's primary is
     killed, nor when the next one is, after the first has come back and got its copy."""

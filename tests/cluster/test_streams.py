@@ -117,6 +117,7 @@ class Writer(threading.Thread):
             attempt += 1
 
 
+@pytest.mark.failover
 def test_readers_miss_nothing_when_a_node_is_killed():
     with Cluster(3, fast_arguments(lease_ms=400)) as cluster:
         keys = [led_by(cluster, owner, f"follow{owner.index}") for owner in cluster.nodes]

@@ -24,6 +24,7 @@ def times_stuck(node):
     return int(parse_info(node.ask("INFO", "torc"))["times_stuck"])
 
 
+@pytest.mark.failover
 def test_others_take_over_from_a_stuck_worker_and_the_node_comes_back(new_cluster):
     cluster = new_cluster(3, [*fast_arguments(), *WATCHFUL, "--replace-after", 0])
     table = cluster.primaries()
@@ -52,6 +53,7 @@ def test_others_take_over_from_a_stuck_worker_and_the_node_comes_back(new_cluste
     assert ") debug_sleep_command\n" in log
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("thread", ["worker", "helper"])
 def test_the_request_in_which_a_thread_is_stuck_is_not_sent_to_the_next_node(new_cluster, thread):
     cluster = new_cluster(3, [*fast_arguments(), *WATCHFUL])
@@ -70,6 +72,7 @@ def test_the_request_in_which_a_thread_is_stuck_is_not_sent_to_the_next_node(new
     assert times_stuck(sender) == times_stuck(third) == 0
 
 
+@pytest.mark.failover
 def test_a_node_that_rests_is_busy_or_was_stopped_is_not_stuck(new_cluster):
     node = new_cluster(1, ["--threads", 1, *WATCHFUL, "--busy-reply-threshold", 0])[0]
     with node.raw() as script, node.raw() as waiting, node.raw() as busy:
@@ -89,6 +92,7 @@ def test_a_node_that_rests_is_busy_or_was_stopped_is_not_stuck(new_cluster):
     assert times_stuck(node) == 0
 
 
+@pytest.mark.failover
 def test_a_control_thread_that_cannot_write_its_log_is_stuck(new_cluster, tmp_path):
     secret = write_secrets(tmp_path / "secret", secrets.token_hex(32))
     node = new_cluster(1, ["--secret-file", secret, *WATCHFUL])[0]
@@ -111,6 +115,7 @@ def test_a_control_thread_that_cannot_write_its_log_is_stuck(new_cluster, tmp_pa
         assert node.terminate() == 0
 
 
+@pytest.mark.failover
 def test_a_stuck_node_can_be_stopped(new_cluster):
     node = new_cluster(1, [*WATCHFUL, "--leave-timeout", 1])[0]
     with node.raw() as sleeper:

@@ -623,6 +623,7 @@ def test_own_changes_are_not_told(quick):
         assert sorted(wait_told(client, *keys)) == sorted(keys)
 
 
+@pytest.mark.failover
 def test_all_changes_while_nodes_come_and_go(quick):
     """What may have gone unheard is told: everything. Then each change is told again."""
     wait_recovered(quick)
@@ -701,6 +702,7 @@ def test_a_change_that_overtakes_the_reply(quick):
     writer.socket.close()
 
 
+@pytest.mark.failover
 def test_the_other_node_is_gone(quick):
     """What was read there may change unheard: it is told to have changed."""
     wait_recovered(quick)
@@ -752,6 +754,7 @@ def test_a_slot_that_goes_takes_what_was_kept_with_it(quick):
     assert tracking_info(node)["tracking_total_keys"] == len(keys) - len(moved)
 
 
+@pytest.mark.failover
 def test_without_a_lease_nothing_may_be_kept(quick):
     """A node that reaches no majority tells everybody, once, and before it answers a PING."""
     wait_recovered(quick)

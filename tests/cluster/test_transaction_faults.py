@@ -10,6 +10,7 @@ import random
 import threading
 import time
 
+import pytest
 import redis
 
 from netns import NetCluster, Network
@@ -121,6 +122,7 @@ def check(cluster, clients):
         assert {job.encode() for job in client.jobs} <= set(jobs)
 
 
+@pytest.mark.failover
 def test_transactions_while_nodes_and_network_fail():
     seed = int(os.environ.get("TORC_SEED", random.randrange(2**32)))
     print(f"seed {seed}")

@@ -153,6 +153,7 @@ def key_owned_by(cluster, primary, replica, name):
     raise AssertionError("no such key")
 
 
+@pytest.mark.failover
 def test_what_the_replica_never_got_has_no_message_and_no_event(faulty):
     primary = faulty[0]
     one, two, three = (key_owned_by(faulty, primary, faulty[1], name) for name in "abc")
@@ -173,6 +174,7 @@ def test_what_the_replica_never_got_has_no_message_and_no_event(faulty):
     assert faulty[1].ask("CONFIG", "SET", "notify-keyspace-events", "") == b"OK"
 
 
+@pytest.mark.failover
 def test_the_successor_of_a_primary_answers_with_the_messages(faulty):
     """The primary's answers are lost, and then it dies."""
     primary, replica, asked = faulty.nodes

@@ -242,6 +242,7 @@ def test_a_watched_key(cluster):
         assert executes(lambda: client.set("watched", "3", px=1)) is None
 
 
+@pytest.mark.failover
 def test_transfers_among_many_clients(cluster):
     """With WATCH, and without: the sum stays, and everybody sees it whole."""
     accounts = [f"{{bank}}{number}" for number in range(3)]
@@ -275,6 +276,7 @@ def test_transfers_among_many_clients(cluster):
     assert len(sums) == 60 * len(threads)
 
 
+@pytest.mark.failover
 def test_all_or_nothing_when_the_primary_is_killed(new_cluster):
     cluster = new_cluster(3)
     primary = cluster.primary("{pair}")
@@ -307,6 +309,7 @@ def test_all_or_nothing_when_the_primary_is_killed(new_cluster):
     assert int(one) == int(two) == length >= sum(answered)
 
 
+@pytest.mark.failover
 def test_a_long_command_among_others(new_cluster):
     """It is noticed when some of the transaction was executed already, which is then done once."""
     cluster = new_cluster(3, ["--threads", "1"])

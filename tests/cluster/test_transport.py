@@ -73,6 +73,7 @@ def test_a_batch_keeps_the_order_of_arrival(new_cluster, io):
     assert ("network I/O: io_uring" if uring else "network I/O: recv and send") in node.log()
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("refused", ["setup", "enter"])
 def test_a_node_serves_where_the_kernel_refuses(new_cluster, refused):
     cluster = new_cluster(1, ["--threads", 1, "--io", "auto", "--lease-ms", 500])
@@ -83,6 +84,7 @@ def test_a_node_serves_where_the_kernel_refuses(new_cluster, refused):
     assert "recv and send" in node.log()
 
 
+@pytest.mark.failover
 def test_a_node_that_must_use_uring_does_not_start_without(new_cluster):
     cluster = new_cluster(1)
     cluster[0].arguments = [*cluster[0].arguments, "--io", "uring"]
@@ -156,6 +158,7 @@ def wakeups(node):
     return sum(int(line.split()[1]) for line in lines if line.startswith("voluntary_ctxt_switches"))
 
 
+@pytest.mark.failover
 def test_nodes_without_load_rest_and_still_notice_a_failure(new_cluster):
     cluster = new_cluster(3, ["--threads", 1])
     for number in range(50):

@@ -28,6 +28,7 @@ def wait_named(cluster, original, copy):
     wait_until(lambda: addresses in cluster[0].log(), 15, "and that of another node")
 
 
+@pytest.mark.failover
 @pytest.mark.parametrize("original_is", ["running", "started first", "started at the same time"])
 def test_a_copied_state_directory(new_cluster, original_is):
     cluster = new_cluster(3, room=4)

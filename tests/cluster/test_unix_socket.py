@@ -13,6 +13,7 @@ def connect(path):
     return redis.Redis(unix_socket_path=str(path), socket_timeout=10 * PATIENCE)
 
 
+@pytest.mark.failover
 def test_it_serves_all_keys_and_comes_back_after_a_crash(new_cluster, tmp_path):
     path = tmp_path / "s"
     cluster = new_cluster(2, room=3)

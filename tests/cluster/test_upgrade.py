@@ -73,6 +73,7 @@ def expect_tools_work(programs, node, folder):
         assert report["operations"] > 0 and report["failed"] == 0, report
 
 
+@pytest.mark.failover
 @each_of(COMMITS)
 def test_nodes_are_replaced_one_by_one_under_load(new_cluster, old, tmp_path):
     """No acknowledged write is lost, and clients only lose their connections to the node that stops.
@@ -204,6 +205,7 @@ def test_clients_wait_for_many_keys_at_either_version(mixed):
                     asked.ask("DEL", key)
 
 
+@pytest.mark.failover
 @each_of(COMMITS)
 def test_either_version_takes_over_from_the_other(mixed):
     """A new node is killed, then a released one: replicas take over, and no acknowledged write is lost."""
@@ -220,6 +222,7 @@ def test_either_version_takes_over_from_the_other(mixed):
     history.check()
 
 
+@pytest.mark.failover
 @each_of(COMMITS)
 def test_slots_move_between_versions(mixed, old):
     """Each version of torc-ring drains a node of the other version and gives it its share back."""
@@ -241,6 +244,7 @@ def timeouts(nodes):
     return [node.ask("CONFIG", "GET", "timeout")[1] for node in nodes]
 
 
+@pytest.mark.failover
 @each_of(FIRST)
 def test_options_become_those_of_the_cluster_once_all_nodes_are_new(mixed):
     """Until then CONFIG SET changes one node, as released. What it has changed at the node that leads then
@@ -260,6 +264,7 @@ def test_options_become_those_of_the_cluster_once_all_nodes_are_new(mixed):
     assert timeouts(mixed.nodes) == [b"79"] * 3
 
 
+@pytest.mark.failover
 @each_of(COMMITS)
 def test_a_node_may_go_back_to_the_released_version(mixed, old):
     with Clients(mixed, old, SEED) as clients:
@@ -297,6 +302,7 @@ class MixedRounds(Rounds):
         return fault()
 
 
+@pytest.mark.failover
 @each_of(COMMITS)
 def test_random_faults_in_a_mixed_cluster_lose_nothing(mixed, old):
     history = History(endpoints(mixed), SEED)

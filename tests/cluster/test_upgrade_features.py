@@ -12,6 +12,8 @@ from torc_cluster import encode, key_for, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, explained
 
+pytestmark = pytest.mark.failover
+
 COUNT_ALL = "local n = {} for i, key in ipairs(KEYS) do n[i] = redis.call('INCR', key) end return n"
 LIBRARY = f"#!lua name=kept\nredis.register_function('count_all', function(KEYS) {COUNT_ALL} end)"
 LIBRARY_OF_VALKEY = "#!lua name=other\nserver.register_function('other', function() end)"

@@ -4,8 +4,12 @@ import json
 import urllib.error
 import urllib.request
 
+import pytest
+
 import ring_tool
 from torc_cluster import wait_until
+
+pytestmark = pytest.mark.failover
 
 WAITS = 7  # exit code
 

@@ -2,6 +2,8 @@
 
 import random
 
+import pytest
+
 from torc_cluster import wait_until
 
 
@@ -75,6 +77,7 @@ def change(client, name, scores):
         client.zremrangebyscore(name, 3, "(4")
 
 
+@pytest.mark.failover
 def test_replicas_hold_what_was_done(new_cluster):
     """Every kind of change, then a node is killed: the copies are the same sorted sets."""
     cluster = new_cluster(3)

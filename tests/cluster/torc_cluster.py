@@ -34,6 +34,9 @@ OPTIONS = os.environ.get("TORC_TEST_OPTIONS", "").split()
 # What nodes are run by, so that their threads are late now and then: see tests/programs/jitter.c.
 JITTER = ("env", f"LD_PRELOAD={BUILD / 'tests' / 'programs' / 'libjitter.so'}")
 
+# The least lease of a steady cluster: no machine is so busy that a node stands still for so long.
+STEADY_LEASE_MS = 20000
+
 # Client, direct, HTTP, bus and Sentinel port of a node, counted from its --port. All stay below the range
 # from which the kernel takes ports for outgoing connections (32768 and up).
 PORT_OFFSETS = (0, 1000, 2000, 10000, 3000)
@@ -256,8 +259,9 @@ class Node:
         self.close_clients()
         self.expected_to_end = False
         self.state_dir.mkdir(exist_ok=True)
+        options = [*OPTIONS, *(["--stuck-after-ms", -1] if self.cluster.steady else [])]
         command = [*self.runner, self.program, "--port", self.port, "--state-dir", self.state_dir,
-                   *(OPTIONS if self.program == NODE else []), *self.arguments]
+                   *(options if self.program == NODE else []), *self.arguments]
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 [str(word) for word in command],
@@ -292,6 +296,7 @@ class Node:
 
     def kill(self):
         """As a crash: nothing is said to anyone."""
+        assert not self.cluster.steady, "a test that kills a node needs the mark `failover`"
         self.expected_to_end = True
         self.signal(signal.SIGKILL)
         self.process.wait(timeout=10)
@@ -355,16 +360,29 @@ class Node:
             self._raw = None
 
 
+def with_long_lease(arguments):
+    words = list(arguments)
+    if "--lease-ms" not in words:
+        return ["--lease-ms", STEADY_LEASE_MS, *words]
+    at = words.index("--lease-ms") + 1
+    words[at] = max(int(words[at]), STEADY_LEASE_MS)
+    return words
+
+
 class Cluster:
     """Several nodes. `with Cluster(3) as cluster:` has formed when the block begins."""
 
     live = []  # clusters not yet closed, for the logs of a failure
     node_class = Node
+    # A steady cluster has a long lease and no watchdog, so that a busy machine causes no failover. conftest.py
+    # sets this for each test: all clusters are steady, unless the test has the mark `failover`.
+    steady = False
 
-    def __init__(self, count=3, arguments=(), room=None, program=NODE):
+    def __init__(self, count=3, arguments=(), room=None, program=NODE, steady=None):
+        self.steady = Cluster.steady if steady is None else steady
         self.program = program  # of the nodes that are added from now on
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="torc-test-"))
-        self.arguments = [str(word) for word in arguments]
+        self.arguments = [str(word) for word in (with_long_lease(arguments) if self.steady else arguments)]
         self.nodes = []
         self.base = free_port_base(max(count, room or 0))
         self.count = count
