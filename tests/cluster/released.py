@@ -10,15 +10,27 @@ from torc_cluster import BUILD, PATIENCE, ROOT
 
 COMMITS = [line for line in (ROOT / "tools" / "released_commits.txt").read_text().split("\n")
            if line and not line.startswith("#")]
+LEVELS = dict(zip(COMMITS, [0, 1, 2], strict=True))  # the feature level of each
+
+
+def of_levels(*levels):
+    return [commit for commit in COMMITS if LEVELS[commit] in levels]
+
+
+def from_level(lowest):
+    return [commit for commit in COMMITS if LEVELS[commit] >= lowest]
+
+
 # The first release has no transactions, scripts, messages or settings of the whole cluster.
-FIRST, LATER = COMMITS[:1], COMMITS[1:]
+FIRST, LATER = of_levels(0), from_level(1)
 
 
 class Programs:
     """The programs of one version, in a build folder."""
 
-    def __init__(self, name, folder):
+    def __init__(self, name, folder, level):
         self.name = name
+        self.level = level
         self.node = folder / "node" / "torc-node"
         self.ring = folder / "client" / "torc-ring"
         self.bench = folder / "bench" / "torc-bench"
@@ -40,7 +52,7 @@ class Programs:
         return done.stdout
 
 
-NEW = Programs("new", BUILD)
+NEW = Programs("new", BUILD, level=2)
 
 
 def released(commit):
@@ -48,7 +60,7 @@ def released(commit):
     done = subprocess.run([ROOT / "tools" / "build_released.sh", commit], stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     assert done.returncode == 0, done.stdout
-    return Programs("released", ROOT / "build-released" / commit)
+    return Programs("released", ROOT / "build-released" / commit, LEVELS[commit])
 
 
 def each_of(commits):

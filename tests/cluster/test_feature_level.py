@@ -3,7 +3,7 @@
 import pytest
 
 from recovery import fast_arguments
-from released import COMMITS, FIRST, LATER, NEW, each_of, released
+from released import COMMITS, FIRST, NEW, each_of, of_levels, released
 from torc_cluster import PATIENCE, Node, encode, key_for, parse_info, wait_until
 
 pytestmark = pytest.mark.failover
@@ -44,13 +44,12 @@ def expect_end(node, complaint):
 
 
 @each_of(COMMITS)
-def test_the_level_rises_when_the_last_node_is_upgraded(new_cluster, old):
+def test_the_cluster_has_the_new_level_once_the_last_node_is_upgraded(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(), program=old.node)
-    before = level(cluster[0])
     for node in cluster.nodes:
-        assert {level(other) for other in cluster.nodes} == {before}
+        assert {level(other) for other in cluster.nodes} == {old.level}
         restart(cluster, node, NEW)
-    wait_level(cluster, above=before)
+    assert wait_level(cluster, above=NEW.level - 1) == NEW.level
 
 
 @each_of(FIRST)
@@ -71,7 +70,7 @@ def test_a_node_that_knows_no_levels_is_not_admitted(new_cluster, old):
     assert wait_level(cluster) == risen
 
 
-@each_of(LATER)
+@each_of(of_levels(*range(1, NEW.level)))
 def test_a_node_of_a_lower_level_says_why_it_cannot_join(new_cluster, old):
     cluster = new_cluster(1, fast_arguments(), room=2)
     late = Node(cluster, 1, cluster.base + 1, [*cluster.arguments, *cluster.join_words()])
@@ -83,7 +82,7 @@ def test_a_node_of_a_lower_level_says_why_it_cannot_join(new_cluster, old):
     cluster.wait_formed()
 
 
-@each_of(LATER)
+@each_of(of_levels(1))
 def test_a_file_that_limits_databases_waits_for_the_last_node(new_cluster, old, tmp_path):
     (tmp_path / "users").write_text("user tenant on nopass db=1\n")
     cluster = new_cluster(2, fast_arguments(), program=old.node)
@@ -119,7 +118,7 @@ def test_what_released_nodes_cannot_do_waits_for_the_last_one(new_cluster, old):
         assert raw.reply() == 0
 
 
-@each_of(LATER)
+@each_of(of_levels(1))
 def test_effects_of_level_2_wait_for_the_last_node(new_cluster, old):
     cluster = new_cluster(2, fast_arguments(), program=old.node)
     restart(cluster, cluster[0], NEW)
@@ -133,7 +132,7 @@ def test_effects_of_level_2_wait_for_the_last_node(new_cluster, old):
     assert NEW.run_ring(cluster[0], "check").endswith("\nAll is well.\n")
 
 
-@each_of(COMMITS)
+@each_of(of_levels(*range(NEW.level)))
 def test_a_released_node_does_not_open_the_state_of_a_higher_level(new_cluster, old):
     cluster = new_cluster(3, fast_arguments())
     level_before = wait_level(cluster)

@@ -5,7 +5,7 @@ import pytest
 
 from persisted import (MODES, Bank, arguments, contents, data_files, fill, kill_all, ok, persisting,
                        setting, start, start_all, stop_all, is_ready)
-from released import COMMITS, NEW, each_of, released
+from released import NEW, each_of, of_levels, released
 from ring_tool import well
 from torc_cluster import encode, wait_until
 
@@ -177,7 +177,7 @@ def old(request):
 
 
 @pytest.mark.failover
-@each_of(COMMITS)
+@each_of(of_levels(0, 1))
 def test_it_begins_when_the_last_node_is_upgraded(new_cluster, old):
     cluster = new_cluster(2, arguments(None), program=old.node)
     keys = {f"key:{number}": str(number).encode() for number in range(200)}

@@ -8,13 +8,14 @@ import subprocess
 
 import pytest
 
-from data_samples import FOLDER as SAMPLES
+from data_samples import ENDS, FOLDER as SAMPLES
 from disks import SmallDisk
 from http_port import scrape
 from persisted import (MODES, arguments, contents, data_files, fill, info, kill_all, ok, persisting, probe,
-                       start, start_all, stop_all, wait_ready)
+                       setting, start, start_all, stop_all, wait_ready)
+from released import from_level
 from ring_tool import PROBLEM, run, well
-from torc_cluster import PATIENCE, run_node, wait_until
+from torc_cluster import PATIENCE, run_node, slot_of, wait_until
 
 pytestmark = pytest.mark.failover
 
@@ -345,15 +346,32 @@ def test_with_always_the_others_take_the_slots_of_a_full_disk(small_disk, new_cl
     assert ok(node, "MGET", *range(0, 200, 2)) == [b"%d" % number for number in range(1, 200, 2)]
 
 
-@pytest.mark.parametrize("sample", ["version-1"])
-def test_the_files_of_every_format_are_opened(new_cluster, sample):
+def open_sample(new_cluster, archive, folder):
+    """Starts a node from that folder of the archive, and compares its keys with those it had."""
     cluster = new_cluster(1, arguments(None))
     node = cluster[0]
     stop_all(cluster)
     shutil.rmtree(node.state_dir)
     node.state_dir.mkdir()
-    subprocess.run(["tar", "-xJf", SAMPLES / f"{sample}.tar.xz", "--no-same-owner", "-C", node.state_dir],
-                   check=True)
+    subprocess.run(["tar", "-xJf", SAMPLES / f"{archive}.tar.xz", "--no-same-owner", "--strip-components=1",
+                    "-C", node.state_dir, folder], check=True)
     assert check_data(node)[0] == 0
     start_all(cluster)
     assert contents(node) == ast.literal_eval((node.state_dir / "contents.txt").read_text())
+    return node
+
+
+def test_the_first_files_of_format_version_1_are_opened(new_cluster):
+    open_sample(new_cluster, "version-1", ".")
+
+
+@pytest.mark.parametrize("end", ENDS)
+@pytest.mark.parametrize("mode", MODES)
+@pytest.mark.parametrize("commit", [commit[:12] for commit in from_level(2)])
+def test_the_files_of_a_release_are_opened(new_cluster, commit, mode, end):
+    """data_samples.py says what they have."""
+    node = open_sample(new_cluster, commit, f"{mode}-{end}")
+    assert (setting(node, "persist"), setting(node, "timeout")) == (mode, "777")
+    assert ok(node, "AUTH", "reader", "word") == b"OK"
+    assert ok(node, "FCALL", "answer", 0) == 42
+    assert ok(node, "CLUSTER", "KEYSLOT", "key:10") == slot_of("jobs")

@@ -1,14 +1,15 @@
 """Transactions, scripts, messages, tracking and the cluster's settings go on working at every step of an
-upgrade, between any two nodes. test_upgrade.py has keys, faults and tools."""
+upgrade, between any two nodes. So do persistence and key groups. test_upgrade.py has faults and tools."""
 
 import itertools
 
 import pytest
 
+from persisted import MODES, Bank, contents, fill, kill_all, ok, persisting, start_all
 from recovery import epoch, fast_arguments, wait_recovered
-from released import LATER, NEW, each_of, released
+from released import LATER, NEW, each_of, from_level, released
 from server_dumps import recorded, value_of
-from torc_cluster import encode, key_for, wait_until
+from torc_cluster import encode, key_for, slot_of, wait_until
 from tracking_client import resp3
 from upgrade_clients import EXIT_SECONDS, explained
 
@@ -122,6 +123,26 @@ def timeouts(cluster):
     return [int(node.ask("CONFIG", "GET", "timeout")[1]) for node in cluster.nodes]
 
 
+def expect_level_2_is_refused(cluster, node):
+    assert "once all nodes" in str(node.ask("ACL", "SETUSER", "tenant", "db=1"))
+    assert node.ask("ACL", "SETUSER", "tenant", "on", "alldbs") == b"OK"
+    assert all(b"user tenant on" in b"".join(each.ask("ACL", "LIST")) for each in cluster.nodes)
+    assert "variable 'server'" in str(node.ask("FUNCTION", "LOAD", LIBRARY_OF_VALKEY))
+    assert "not allowed from script" in str(node.ask("EVAL", "return redis.call('dbsize')", 0))
+    with node.raw() as raw:
+        assert "EXECABORT" in str(transaction(raw, ("DBSIZE",)))
+
+
+def expect_level_2_works(cluster):
+    count = cluster[0].ask("DBSIZE")
+    for node in cluster.nodes:
+        assert node.ask("ACL", "SETUSER", "tenant", "db=1") == b"OK"
+        assert node.ask("FUNCTION", "LOAD", "REPLACE", LIBRARY_OF_VALKEY) == b"other"
+        assert node.ask("EVAL", "return redis.call('dbsize')", 0) == count
+        with node.raw() as raw:
+            assert transaction(raw, ("DBSIZE",)) == [count]
+
+
 @each_of(LATER)
 def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
     cluster = new_cluster(3, fast_arguments(lease_ms=2000), program=old.node)
@@ -129,14 +150,10 @@ def test_features_work_between_any_two_nodes_at_every_step(new_cluster, old):
     for node in cluster.nodes:
         upgrade(cluster, node)
         expect_features(cluster)
-        if node is not cluster.nodes[-1]:  # a released node cannot list its keys for a transaction
-            assert "once all nodes" in str(node.ask("ACL", "SETUSER", "tenant", "db=1"))
-            assert node.ask("ACL", "SETUSER", "tenant", "on", "alldbs") == b"OK"
-            assert all(b"user tenant on" in b"".join(each.ask("ACL", "LIST")) for each in cluster.nodes)
-            assert "variable 'server'" in str(node.ask("FUNCTION", "LOAD", LIBRARY_OF_VALKEY))
-            assert "not allowed from script" in str(node.ask("EVAL", "return redis.call('dbsize')", 0))
-            with node.raw() as raw:
-                assert "EXECABORT" in str(transaction(raw, ("DBSIZE",)))
+        if old.level >= 2:
+            expect_level_2_works(cluster)
+        elif node is not cluster.nodes[-1]:
+            expect_level_2_is_refused(cluster, node)
         for value, asked in enumerate(cluster.nodes, 1000 * (node.index + 1)):
             assert asked.ask("CONFIG", "SET", "timeout", value) == b"OK"
             assert timeouts(cluster) == [value] * 3
@@ -169,3 +186,39 @@ def test_either_version_reads_the_files_of_the_other(new_cluster, old, back):
     for count, node in enumerate(cluster.nodes, 1):
         assert node.ask("AUTH", "reader", "word") == b"OK"
         assert node.ask("FCALL", "count_all", 1, "key") == [count]
+
+
+def expect_group(cluster, name, keys):
+    """At every node the keys are in the group's slot."""
+    for node in cluster.nodes:
+        assert {ok(node, "CLUSTER", "KEYSLOT", key) for key in keys} == {slot_of(name)}
+        assert ok(node, "MGET", *keys) == [key.encode() for key in keys]
+
+
+@each_of(from_level(2))
+@pytest.mark.parametrize("mode", MODES)
+def test_persistence_and_key_groups_work_at_every_step(new_cluster, old, mode):
+    """After each node's upgrade, keys move into a new group, and all nodes crash during transactions. Nodes
+    of both versions then recover to one moment, from files that both have written."""
+    cluster = persisting(new_cluster, 3, mode, "--copies", 2, program=old.node)
+    groups = {f"group{step}": [f"step{step}:{number}" for number in range(30)] for step in range(4)}
+    fill(cluster[0], large=False)
+    cluster[0].client().mset({key: key for keys in groups.values() for key in keys})
+    ok(cluster[0], "TORC.GROUP", "ADD", "group0", "KEEP", "PREFIXES", "step0:")
+    written = contents(cluster[0])
+    bank = Bank(cluster)
+    for step, node in enumerate(cluster.nodes, 1):
+        upgrade(cluster, node)
+        ok(node, "TORC.GROUP", "ADD", f"group{step}", "PREFIXES", f"step{step}:")
+        bank.open()
+        bank.wait_transfers(30)
+        saved = bank.acknowledged()
+        ok(node, "SAVE")
+        bank.wait_transfers(30)
+        kill_all(cluster)
+        start_all(cluster)
+        bank.check(None if mode == "always" else saved)
+        assert written.items() <= contents(node).items()
+        for name in list(groups)[:step + 1]:
+            expect_group(cluster, name, groups[name])
+    assert old.run_ring(cluster[0], "check").endswith("\nAll is well.\n")

@@ -30,7 +30,6 @@ def make_packages(release, root):
     if native:
         run(ROOT / "tools/build_released.sh", limit=1800)
         shutil.copy(ROOT / "build-released" / COMMITS[-1] / "node/torc-node", tree / "usr/bin")
-        run("sed", "-i", "s/Type=notify/Type=exec/", *tree.rglob("*.service"))  # it does not notify
     run("dpkg-deb", "-Znone", "--build", tree, root / "old")
 
 
