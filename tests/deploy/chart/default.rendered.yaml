@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 341ed4eb1502a9b9087a1032579af982. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest 0d7400544139a80875b61a22ce74b62a. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -33,7 +33,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -50,7 +50,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
   annotations:
     helm.sh/resource-policy: keep
@@ -67,7 +67,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 data:
   join: "cache-torc-0.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-1.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-2.cache-torc-nodes.shop.svc.cluster.local:7001"
@@ -80,7 +80,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
   annotations: {}
 spec:
@@ -101,7 +101,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: nodes
 spec:
@@ -121,7 +121,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 3
@@ -169,7 +169,7 @@ spec:
               app.kubernetes.io/instance: "cache"
       containers:
         - name: torc
-          image: "registry.example/torc:0.2.0"
+          image: "registry.example/torc:0.3.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME

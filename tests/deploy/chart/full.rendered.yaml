@@ -1,4 +1,4 @@
-# Made by tools/render_chart.sh from sources with the digest 1dbf13a0f8476bf205691eb2d9960821. Do not edit.
+# Made by tools/render_chart.sh from sources with the digest a25d169a7bb1a79c9b1ff8445bfd0acf. Do not edit.
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -35,7 +35,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   maxUnavailable: 1
@@ -52,7 +52,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 data:
   join: "cache-torc-0.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-1.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-2.cache-torc-nodes.shop.svc.cluster.local:7001,cache-torc-3.cache-torc-nodes.shop.svc.cluster.local:7001"
@@ -65,7 +65,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
   annotations: {"team":"a: b"}
 spec:
@@ -86,7 +86,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: nodes
 spec:
@@ -106,7 +106,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 4
@@ -263,7 +263,7 @@ metadata:
   labels:
     app.kubernetes.io/name: torc
     app.kubernetes.io/instance: "cache"
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
     release: prometheus
 spec:
