@@ -384,7 +384,7 @@ void command_list_command(struct call *call)
     list_names(table_of(call), filter, value, call->reply);
 }
 
-/* False if the command says how many keys it has, and that cannot be true. */
+/* False if the command has a numkeys argument whose value is impossible. */
 static bool key_count_fits(const struct command *command, const struct bytes *argv, size_t argc)
 {
     if ((command->flags & COMMAND_KEY_COUNT) == 0) {

@@ -68,7 +68,7 @@ static struct argument *parse_word(struct parser *parser)
     return add(parser, (struct argument){.type = type, .name = word});
 }
 
-/* A list of one stands for itself. */
+/* Wraps several arguments in a group. A single argument is returned as it is. */
 static struct argument *group(struct parser *parser, const char *type, struct argument *first)
 {
     assert(first != NULL);

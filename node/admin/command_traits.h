@@ -8,7 +8,7 @@
 #include "node/commands/command.h"
 #include "node/resp/reply.h"
 
-/* Each writes one set. */
+/* Each function replies with one RESP set. */
 void command_reply_flags(struct reply_writer *reply, const struct command *command);
 void command_reply_tips(struct reply_writer *reply, const struct command *command);
 

@@ -93,8 +93,8 @@ struct config_pairs {
     char snapshot_every[NUMBER_INT64_SIZE];
 };
 
-/* Redis's names have had no effect in earlier releases. So that they fill no disk after an upgrade,
- * they count only once somebody has said `persist`. */
+/* Release 0.1.0 ignored save, appendonly and appendfsync. Scripts that still set them must not fill
+ * a disk after an upgrade, so they take effect only once the operator has set `persist`. */
 static bool chooses_persistence(struct node *node, struct bytes name)
 {
     const enum persist_name found = persist_name_find(name);
@@ -185,7 +185,7 @@ static void add_shared(struct config_pairs *pairs, const char *option, struct by
         (struct setting_edit){.name = bytes_of(pairs->shared_names[at]), .value = value};
 }
 
-/* Otherwise replies with an error. */
+/* Works out the mode that the parameters ask for. False after replying with an error. */
 static bool choose_persistence(struct call *call, struct config_pairs *pairs)
 {
     struct node *node = worker_node(call->worker);

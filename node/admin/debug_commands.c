@@ -53,8 +53,8 @@ void debug_segfault_command(struct call *call)
     signals_crash(CRASH_SEGFAULT);
 }
 
-/* DEBUG CRASH key [ABORT | OVERFLOW | HANG] [HELPER]: travels like a write, and crashes where that
- * would be executed. */
+/* DEBUG CRASH key [ABORT | OVERFLOW | HANG] [HELPER]: is routed like a write, and crashes the node
+ * that would execute the write. */
 void debug_crash_command(struct call *call)
 {
     enum crash_kind kind = CRASH_SEGFAULT;

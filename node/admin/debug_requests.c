@@ -13,7 +13,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define LINES_PER_LIST 1000 /* so that it does not stall the worker */
+#define LINES_PER_LIST 1000 /* a longer list would stall the worker */
 
 struct survey {
     struct task task; /* must be first */
@@ -32,7 +32,7 @@ static void write_node(struct buf *out, const char *field, const struct peer *pe
 static void write_line(struct buf *out, const struct request *request, uint64_t now_ms)
 {
     const struct request *whole = request->parent != NULL ? request->parent : request;
-    /* It began by a coarse clock, which is ahead. */
+    /* began_ms is from a coarse clock, which may be ahead of now_ms. */
     buf_append_format(out, "worker=%u state=%s wait=%s age-ms=%" PRIu64, request->worker->index,
                       request_state_name(request->state), wait_reason_name(request->wait),
                       now_ms > request->began_ms ? now_ms - request->began_ms : 0);
@@ -80,7 +80,7 @@ static void pass_to(struct survey *survey, struct worker *worker)
     worker_wake(worker);
 }
 
-/* It begins and ends at the client's worker. */
+/* Runs on each worker in turn, beginning and ending with the client's worker. */
 static void visit(struct task *task)
 {
     struct survey *survey = (struct survey *)task;

@@ -15,7 +15,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Of the daemon, which also counts replaced connections until it has noticed their end. */
+/* The limit of libmicrohttpd, which still counts a replaced connection until it notices the
+ * close. */
 #define HTTP_CONNECTIONS_MAX (16 * HTTP_PEERS_MAX)
 #define HTTP_IDLE_SECONDS 10
 
@@ -178,7 +179,8 @@ struct http *http_start(struct node *node)
     http->routes.node = node;
     int result = net_listen(config->bind, config->http_port, false, &fd);
     if (result == TORC_OK) {
-        /* So a probe is answered before newer connections can replace it. */
+        /* Accept a connection only once its request has arrived. Then a probe is answered before
+         * newer connections can replace it. */
         net_accept_with_data(fd, HTTP_IDLE_SECONDS);
         http->daemon = config->tls_port == 0 ? start_daemon(http, fd) : start_with_tls(http, fd);
     }

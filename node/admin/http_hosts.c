@@ -34,7 +34,7 @@ static bool abbreviates(const char *name, const char *full)
     return strncasecmp(name, full, size) == 0 && (full[size] == '\0' || full[size] == '.');
 }
 
-/* Other abbreviations than the first label could be names that anybody can register. */
+/* Accepts only the full name and its first label. Anybody might register another abbreviation. */
 static bool is_full_or_short(const char *name, const char *full)
 {
     return abbreviates(name, full) &&

@@ -1,6 +1,7 @@
 /*
- * Which names in a Host header mean this node. A foreign web page can point its own DNS name at the
- * node (DNS rebinding), and then read whatever needs no password. Its requests carry that name.
+ * Checks that the Host header of an HTTP request names this node. This stops DNS rebinding: a
+ * foreign web page points its own DNS name at the node, to read whatever needs no password. The
+ * requests of such a page carry the foreign name.
  */
 #ifndef TORC_NODE_ADMIN_HTTP_HOSTS_H
 #define TORC_NODE_ADMIN_HTTP_HOSTS_H

@@ -1,7 +1,7 @@
 /*
- * The open connections of the HTTP port. A new one is never refused, because it may be a probe. If
- * all places are taken, it replaces the oldest connection of the address that has the most. So a
- * client that holds many connections loses only its own. One thread.
+ * Limits the open connections of the HTTP port. A new connection is never refused, because it may
+ * be a health probe. If all places are taken, it replaces the oldest connection of the address that
+ * has the most connections. So a client that holds many connections loses only its own. One thread.
  */
 #ifndef TORC_NODE_ADMIN_HTTP_PEERS_H
 #define TORC_NODE_ADMIN_HTTP_PEERS_H

@@ -524,7 +524,8 @@ static void write_title(struct buf *out, const char *title)
     buf_append_format(out, "%s# %s\r\n", buf_size(out) == 0 ? "" : "\r\n", title);
 }
 
-/* It names keys. So it has to be asked for by name, by a client that may see the dashboard. */
+/* The advice names keys. So a client gets this section only if it asks for it by name, and may see
+ * the dashboard. */
 static void write_advice(struct buf *out, const struct call *call)
 {
     bool wanted = false;

@@ -38,7 +38,7 @@ static void write_loading(struct buf *out, const struct persistence_status *stat
                  percent == 0 ? 1 : seconds * (100 - percent) / percent);
 }
 
-/* -1: there has been none, or none is under way. */
+/* Writes the durations of the last run and of the current run; -1 if there is no such run. */
 static void write_seconds(struct buf *out, const char *last, const char *current,
                           const struct stopwatch *watch, uint64_t now_ms)
 {
@@ -78,7 +78,7 @@ static void write_log(struct buf *out, const struct persistence_status *status, 
     }
 }
 
-/* A snapshot is overdue when the next one should have been made too. */
+/* A snapshot counts as overdue after twice --snapshot-every. */
 static void write_age(struct buf *out, const struct node *node,
                       const struct persistence_status *status, uint64_t now_ms)
 {

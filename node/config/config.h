@@ -36,7 +36,7 @@ enum io_choice { IO_AUTO, IO_URING, IO_POLL };
 
 enum config_acks { ACKS_IN_SYNC, ACKS_PRIMARY };
 enum info_scope { INFO_SCOPE_NODE, INFO_SCOPE_CLUSTER };
-/* ORDER_DEFAULT is for a connection only: it follows the cluster. */
+/* Only a connection can have ORDER_DEFAULT: it then follows the cluster's option. */
 enum pipeline_order { ORDER_DEFAULT, ORDER_RANKED, ORDER_STRICT };
 enum tls_clients { TLS_CLIENTS_NO, TLS_CLIENTS_OPTIONAL, TLS_CLIENTS_REQUIRED };
 enum secret_mode { SECRET_REQUIRE, SECRET_ACCEPT };
@@ -90,8 +90,8 @@ struct config {
     bool threads_given;     /* somebody has set --threads, */
     bool memory_given;      /* or --memory: see config_machine.h */
     bool keeps_older;       /* --last-copy-lost older; the cluster has its founder's value */
-    bool persist_given;     /* somebody has set --persist, */
-    unsigned persist_asked; /* to this enum persist_mode, which the node asks the cluster for */
+    bool persist_given;     /* the operator has set --persist */
+    unsigned persist_asked; /* its enum persist_mode, which the node proposes to the cluster */
 
     uint16_t tls_port;        /* 0 = no TLS, as the next three */
     uint16_t tls_direct_port; /* default tls_port + 1000 */
@@ -155,7 +155,7 @@ static inline uint16_t config_main_port(const struct config *config)
     return config->port != 0 ? config->port : config->tls_port;
 }
 
-/* The least time or size of a command in that log. */
+/* The duration or size from which a command is recorded in that log. */
 static inline uint64_t config_log_threshold(const struct config *config, enum command_log_type type)
 {
     return atomic_load_explicit(&config->command_logs[type].threshold, memory_order_relaxed);

@@ -1,6 +1,6 @@
 /*
- * What the options with names and addresses accept: the `check` of their rows in config_table.c.
- * Pure.
+ * Validators for options whose values are names or addresses. An option's row in the table
+ * (config_options.h) names one as its `check`. Pure.
  */
 #ifndef TORC_NODE_CONFIG_CONFIG_CHECKS_H
 #define TORC_NODE_CONFIG_CONFIG_CHECKS_H

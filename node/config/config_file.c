@@ -51,8 +51,8 @@ static size_t append_escape(struct bytes text, struct buf *out)
     return 1;
 }
 
-/* Reads a value that begins with a quote. Returns its size with both quotes; 0: it is not closed.
- */
+/* Reads a value that begins with a quote. Returns its size including both quotes, or 0 if the
+ * closing quote is missing. */
 static size_t unquote(struct bytes text, struct buf *out)
 {
     const char quote = text.data[0];

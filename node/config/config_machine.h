@@ -1,6 +1,6 @@
 /*
- * What --threads and --memory are if nobody sets them: as much as the machine, or the container
- * around the process, has to give.
+ * The defaults of --threads and --memory, from the cores and the memory of the machine, or of the
+ * container that the process runs in.
  */
 #ifndef TORC_NODE_CONFIG_CONFIG_MACHINE_H
 #define TORC_NODE_CONFIG_CONFIG_MACHINE_H

@@ -208,7 +208,7 @@ void config_option_store(const struct config_option *option, struct config *conf
     case STORE_UNSIGNED: *(unsigned *)at = (unsigned)number; return;
     case STORE_ACKS: *(enum config_acks *)at = (enum config_acks)number; return;
     case STORE_CHARS:
-        if (value->text.size > 0) { /* an empty text may have no address */
+        if (value->text.size > 0) { /* an empty text may be a NULL pointer */
             memcpy(at, value->text.data, value->text.size);
         }
         ((char *)at)[value->text.size] = '\0';

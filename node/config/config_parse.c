@@ -19,8 +19,8 @@
 #define MEMORY_PLAUSIBLE_MIN (1 << 20)
 #define NOT_GIVEN UINT64_MAX /* no option accepts this number of bytes */
 #define CHOICE_NOT_GIVEN 255
-#define INCLUDES_MAX 256    /* files in all, */
-#define INCLUDE_DEPTH_MAX 8 /* and within each other */
+#define INCLUDES_MAX 256    /* included files in total */
+#define INCLUDE_DEPTH_MAX 8 /* levels of nested includes */
 
 /* Applies the value of an option. `where` says where it comes from: "--acks" or "FILE:3: acks". */
 static bool apply(struct config *config, const char *where, const struct config_option *option,
@@ -44,7 +44,7 @@ static bool apply(struct config *config, const char *where, const struct config_
 struct reading {
     struct buf options_set; /* the offset of each, as a size_t */
     unsigned includes, depth;
-    struct persist_words persist_words; /* of Redis, since the last line for persist */
+    struct persist_words persist_words; /* Redis's directives since the last `persist` line */
 };
 
 struct file {
@@ -53,7 +53,7 @@ struct file {
     struct buf idle;        /* names that have no effect, as a list of words */
     struct bytes idle_last; /* the last of them, which may be repeated */
     bool says_something;
-    bool asks_for_disk; /* in Redis's words */
+    bool asks_for_disk; /* a directive of Redis asks for persistence */
 };
 
 static int shown(struct bytes text)
@@ -111,8 +111,9 @@ static bool leave_out(struct file *file, const struct config_line *line, struct 
     return false;
 }
 
-/* Says so if a line may mean something else than it is taken for. A comment behind a value is
- * common, but a password may contain anything, and is never shown. False: it would be lost. */
+/* Warns if a line may not mean what its author intended. A comment after a value is common, so it
+ * is reported only if it leaves the value empty, or follows a password. Passwords are never
+ * printed. False if the line is refused because a password would be lost. */
 static bool report_doubt(const struct file *file, const struct config_line *line,
                          const struct config_option *option, struct buf *out)
 {
@@ -243,7 +244,8 @@ static bool asks_for_default(const struct config_line *line, const struct config
     return is_none && !bytes_equal_nocase(line->name, option->name);
 }
 
-/* Of several lines for save, the shortest time counts. */
+/* Notes a line with save, appendonly or appendfsync. Of several `save` lines, the shortest time
+ * counts. */
 static bool keep_persist_word(const struct file *file, const struct config_line *line,
                               struct buf *out)
 {
@@ -398,7 +400,8 @@ static bool apply_persist_words(struct config *config, const struct persist_word
     const struct persist_choice said = persist_choice_of(config);
     struct persist_choice choice = said;
     const char *wrong = persist_words_apply(words, &choice);
-    /* A line left over from a redis.conf must not take a promise away, or delete the files. */
+    /* A line left over from a redis.conf must not weaken the mode, or have the data files
+     * deleted. */
     if (wrong != NULL || choice.mode < said.mode) {
         buf_append_format(out,
                           PROGRAM ": %s: save, appendonly or appendfsync contradict 'persist %s' "

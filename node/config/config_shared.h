@@ -1,6 +1,6 @@
 /*
- * The options that hold for the whole cluster (config_option.shared). The node's own value, which
- * it was started with, counts until the cluster has a setting of that name. Control thread.
+ * Applies the options that hold for the whole cluster (config_option.shared). A node uses the value
+ * that it was started with until the cluster has a setting of that name. Control thread.
  */
 #ifndef TORC_NODE_CONFIG_CONFIG_SHARED_H
 #define TORC_NODE_CONFIG_CONFIG_SHARED_H

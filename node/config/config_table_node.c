@@ -321,7 +321,7 @@ static const struct config_option options[] = {
      .kind = CONFIG_INTEGER,
      .storage = STORE_ATOMIC_U64,
      AT(stuck_after_ms),
-     .min = 1000, /* a worker that rests wakes twice a second */
+     .min = 1000, /* an idle worker wakes only twice a second */
      .max = 86400000,
      .may_be_off = true,
      .changeable = true,

@@ -1,6 +1,6 @@
 /*
- * notify-keyspace-events: which events of keys are published, one letter for each class, as in
- * Redis. K and E say on which channels.
+ * The option notify-keyspace-events: which keyspace events are published, with one letter for each
+ * class, as in Redis. K and E choose the keyspace and the keyevent channels.
  */
 #ifndef TORC_NODE_CONFIG_EVENT_CLASSES_H
 #define TORC_NODE_CONFIG_EVENT_CLASSES_H

@@ -1,6 +1,6 @@
 /*
- * latency-tracking-info-percentiles: which percentiles of the times of commands INFO shows. In
- * Redis's format, "50 99 99.9"; an empty list is allowed.
+ * The option latency-tracking-info-percentiles: which percentiles of command latency INFO shows. It
+ * has Redis's format, "50 99 99.9"; an empty list is allowed.
  */
 #ifndef TORC_NODE_CONFIG_PERCENTILES_H
 #define TORC_NODE_CONFIG_PERCENTILES_H

@@ -17,7 +17,8 @@ enum persist_name persist_name_find(struct bytes name)
     return found;
 }
 
-/* Pairs of seconds and changes. The shortest time counts, however few the changes. */
+/* The value of `save` has pairs of seconds and changes. Torc takes the shortest time, and ignores
+ * the numbers of changes. */
 static int parse_save(struct bytes text, uint32_t *seconds, struct buf *error)
 {
     const uint64_t max = config_option_find(BYTES_LITERAL("snapshot-every"))->max;
@@ -76,7 +77,8 @@ const char *persist_words_apply(const struct persist_words *words, struct persis
         const bool always = says(words, NAME_APPENDFSYNC, choice->mode == PERSIST_ALWAYS);
         choice->mode = always ? PERSIST_ALWAYS : PERSIST_EVERYSEC;
     } else if (says(words, NAME_APPENDFSYNC, false)) {
-        /* Nothing would remember it, and a later `appendonly yes` would promise less. */
+        /* appendfsync is not stored on its own, so a later `appendonly yes` would silently give
+         * everysec. */
         return "appendfsync always needs appendonly yes, before it or in the same command";
     } else if (says(words, NAME_SAVE, is_timed)) {
         choice->mode = PERSIST_SNAPSHOT;

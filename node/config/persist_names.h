@@ -1,6 +1,7 @@
 /*
- * The names by which CONFIG SET chooses what is kept on disk: `persist`, and Redis's `save`,
- * `appendonly` and `appendfsync`. Pure.
+ * Translates between Torc's persistence mode and the parameters that choose it: `persist`, and
+ * Redis's `save`, `appendonly` and `appendfsync`. For CONFIG SET, CONFIG GET and config files.
+ * Pure.
  */
 #ifndef TORC_NODE_CONFIG_PERSIST_NAMES_H
 #define TORC_NODE_CONFIG_PERSIST_NAMES_H
@@ -15,7 +16,7 @@ enum persist_name { NAME_PERSIST, NAME_SAVE, NAME_APPENDONLY, NAME_APPENDFSYNC, 
 
 extern const char *const persist_names[PERSIST_NAMES];
 
-/* What one command has said. Zeroed = nothing. */
+/* The persistence parameters that one command or file has given. Zeroed = none. */
 struct persist_words {
     bool given[PERSIST_NAMES];
     uint32_t values[PERSIST_NAMES]; /* a mode; seconds; 1 for `yes`; 1 for `always` */
@@ -32,15 +33,16 @@ static inline struct persist_choice persist_choice_of(const struct config *confi
                                    atomic_load(&config->snapshot_every_s)};
 }
 
-/* PERSIST_NAMES if it is none of them. */
+/* Returns PERSIST_NAMES if the name is not a persistence parameter. */
 enum persist_name persist_name_find(struct bytes name);
 /* 0, or TORC_EINVAL after appending to `error` what is accepted. */
 int persist_words_add(struct persist_words *words, enum persist_name name, struct bytes value,
                       struct buf *error) TORC_MUST_USE;
-/* Changes the present choice as the words say. Returns NULL, or why they make no sense. */
+/* Applies the given parameters to the present *choice. Returns NULL, or an error message if they
+ * contradict each other. */
 const char *persist_words_apply(const struct persist_words *words,
                                 struct persist_choice *choice) TORC_MUST_USE;
-/* What CONFIG GET shows. To set that again changes nothing. */
+/* The value that CONFIG GET shows. CONFIG SET with this value changes nothing. */
 const char *persist_name_value(enum persist_name name, struct persist_choice choice,
                                char scratch[24]);
 

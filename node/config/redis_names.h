@@ -1,6 +1,6 @@
 /*
- * What becomes of the names in a redis.conf for which Torc has no option. The names are those of
- * Redis 8.8 and Valkey 9.1. Constant; any thread.
+ * Says how Torc treats the directives of a redis.conf for which it has no option. The names are
+ * those of Redis 8.8 and Valkey 9.1. Constant; any thread.
  */
 #ifndef TORC_NODE_CONFIG_REDIS_NAMES_H
 #define TORC_NODE_CONFIG_REDIS_NAMES_H
