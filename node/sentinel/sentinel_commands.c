@@ -5,7 +5,7 @@
 #include "node/commands/command_errors.h"
 #include "node/commands/handlers.h"
 #include "node/config/config_checks.h"
-#include "node/control/membership/member_meta.h"
+#include "node/control/views/member_meta.h"
 #include "node/sentinel/master.h"
 #include "node/sentinel/sentinel.h"
 

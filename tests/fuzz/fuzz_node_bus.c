@@ -5,7 +5,7 @@
  */
 #include "base/error.h"
 #include "node/bus/bus_frame.h"
-#include "node/control/membership/member_meta.h"
+#include "node/control/views/member_meta.h"
 
 #include <assert.h>
 #include <string.h>

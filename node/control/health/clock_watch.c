@@ -1,7 +1,7 @@
 #include "node/control/health/clock_watch.h"
 
 #include "node/control/control.h"
-#include "node/control/control_request.h"
+#include "node/control/thread/control_request.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"

@@ -4,7 +4,7 @@
 #include "node/commands/call.h"
 #include "node/commands/handlers.h"
 #include "node/control/control.h"
-#include "node/control/control_request.h"
+#include "node/control/thread/control_request.h"
 #include "node/core/peers.h"
 #include "node/core/worker.h"
 #include "node/os/clock.h"

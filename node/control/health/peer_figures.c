@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "node/bus/broadcast.h"
 #include "node/control/control.h"
-#include "node/control/control_request.h"
+#include "node/control/thread/control_request.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/os/clock.h"

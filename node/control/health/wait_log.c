@@ -2,7 +2,7 @@
 
 #include "node/control/control.h"
 #include "node/control/persistence/persistence.h"
-#include "node/control/views/takeover_driver.h"
+#include "node/control/slots/takeover_driver.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"
 #include "node/memory/memory.h"

@@ -8,7 +8,7 @@
 #define TORC_NODE_CONTROL_MEMBERSHIP_LONE_NODE_H
 
 #include "node/control/membership/seed_calls.h"
-#include "node/control/views/state_file.h"
+#include "node/control/thread/state_file.h"
 
 enum lone_state {
     LONE_NO,        /* it is new, has no --join, or has had other members */

@@ -8,7 +8,7 @@
  */
 #include "base/error.h"
 #include "node/control/persistence/persistence_state.h"
-#include "node/control/views/takeover_driver.h"
+#include "node/control/slots/takeover_driver.h"
 #include "node/core/node.h"
 #include "node/disk/slot_text.h"
 #include "node/os/clock.h"

@@ -2,9 +2,9 @@
 
 #include "base/error.h"
 #include "node/control/control.h"
-#include "node/control/control_request.h"
-#include "node/control/membership/member_meta.h"
-#include "node/control/views/takeover_driver.h"
+#include "node/control/slots/takeover_driver.h"
+#include "node/control/thread/control_request.h"
+#include "node/control/views/member_meta.h"
 #include "node/control/views/voter_report.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"

@@ -5,7 +5,7 @@
 #include "node/access/access.h"
 #include "node/config/config_shared.h"
 #include "node/control/control.h"
-#include "node/control/control_request.h"
+#include "node/control/thread/control_request.h"
 #include "node/control/views/settings_file.h"
 #include "node/core/node.h"
 #include "node/core/peers.h"

@@ -1,5 +1,5 @@
 #include "base/error.h"
-#include "node/control/membership/member_meta.h"
+#include "node/control/views/member_meta.h"
 #include "ring/gossip.h"
 
 #include <check.h>

@@ -1,4 +1,4 @@
-#include "node/control/membership/old_members.h"
+#include "node/control/views/old_members.h"
 
 #include <check.h>
 #include <stdlib.h>

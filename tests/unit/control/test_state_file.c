@@ -1,6 +1,6 @@
 #include "base/codec.h"
 #include "base/error.h"
-#include "node/control/views/state_file.h"
+#include "node/control/thread/state_file.h"
 #include "ring/feature_level.h"
 
 #include <check.h>

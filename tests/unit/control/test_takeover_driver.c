@@ -1,7 +1,7 @@
 /* Both sides of torc.take, of a node that is put together in memory: what it answers, read from its
  * reply and from the stream towards the taker, and what it does when it asks and nobody is there.
  */
-#include "node/control/views/takeover_driver.h"
+#include "node/control/slots/takeover_driver.h"
 
 #include "base/codec.h"
 #include "base/error.h"

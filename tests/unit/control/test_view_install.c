@@ -1,7 +1,7 @@
 /* What views make of a node that is put together in memory: roles, the term, the streams and what
  * is reported as missing. How a copy takes a role is tested with replication/copy. */
 #include "base/error.h"
-#include "node/control/views/view_install.h"
+#include "node/control/slots/view_install.h"
 #include "tests/unit/node/support/fake_node.h"
 
 #include <check.h>

@@ -5,7 +5,7 @@
 
 #include "base/error.h"
 #include "node/control/persistence/persistence.h"
-#include "node/control/views/takeover_driver.h"
+#include "node/control/slots/takeover_driver.h"
 #include "replication/copy_sink.h"
 #include "ring/quorum.h"
 #include "ring/quorum_message.h"

@@ -3,7 +3,7 @@
 #include "node/replicas/refills.h"
 
 #include "base/error.h"
-#include "node/control/views/view_install.h"
+#include "node/control/slots/view_install.h"
 #include "tests/unit/node/support/refill_fixture.h"
 
 #include <check.h>

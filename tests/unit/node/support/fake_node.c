@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "node/access/access.h"
-#include "node/control/views/view_install.h"
+#include "node/control/slots/view_install.h"
 #include "node/core/script_cache.h"
 #include "node/hotkeys/key_stats.h"
 #include "node/os/clock.h"

@@ -1,8 +1,8 @@
 /*
  * Small requests from the control thread to other nodes. The reply is a bulk, or none comes.
  */
-#ifndef TORC_NODE_CONTROL_CONTROL_REQUEST_H
-#define TORC_NODE_CONTROL_CONTROL_REQUEST_H
+#ifndef TORC_NODE_CONTROL_THREAD_CONTROL_REQUEST_H
+#define TORC_NODE_CONTROL_THREAD_CONTROL_REQUEST_H
 
 #include "base/bytes.h"
 

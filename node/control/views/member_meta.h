@@ -8,8 +8,8 @@
  * where host, zone and software are a u16 length and the bytes. Released nodes refuse further
  * fields, so the Sentinel port and the TLS ports travel at the end of the software text.
  */
-#ifndef TORC_NODE_CONTROL_MEMBERSHIP_MEMBER_META_H
-#define TORC_NODE_CONTROL_MEMBERSHIP_MEMBER_META_H
+#ifndef TORC_NODE_CONTROL_VIEWS_MEMBER_META_H
+#define TORC_NODE_CONTROL_VIEWS_MEMBER_META_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

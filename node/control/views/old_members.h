@@ -2,8 +2,8 @@
  * Tells the operator about members whose software is too old for the cluster's feature level, so
  * that they are not admitted. Each is logged once for each run of its process. Control thread.
  */
-#ifndef TORC_NODE_CONTROL_MEMBERSHIP_OLD_MEMBERS_H
-#define TORC_NODE_CONTROL_MEMBERSHIP_OLD_MEMBERS_H
+#ifndef TORC_NODE_CONTROL_VIEWS_OLD_MEMBERS_H
+#define TORC_NODE_CONTROL_VIEWS_OLD_MEMBERS_H
 
 #include "base/log.h"
 #include "ring/membership.h"

@@ -4,8 +4,8 @@
  * whole: to a temporary name, synced, renamed, and the folder synced. A damaged file is reported
  * with its name; it never leads to a new identity.
  */
-#ifndef TORC_NODE_CONTROL_VIEWS_STATE_FILE_H
-#define TORC_NODE_CONTROL_VIEWS_STATE_FILE_H
+#ifndef TORC_NODE_CONTROL_THREAD_STATE_FILE_H
+#define TORC_NODE_CONTROL_THREAD_STATE_FILE_H
 
 #include "base/attributes.h"
 #include "base/buf.h"

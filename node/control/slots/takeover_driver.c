@@ -1,4 +1,4 @@
-#include "node/control/views/takeover_driver.h"
+#include "node/control/slots/takeover_driver.h"
 
 #include "base/error.h"
 #include "node/commands/call.h"

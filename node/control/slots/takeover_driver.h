@@ -2,8 +2,8 @@
  * Carries the requests and answers of a take-over (replication/takeover.h) between nodes. The
  * control thread asks; workers answer.
  */
-#ifndef TORC_NODE_CONTROL_VIEWS_TAKEOVER_DRIVER_H
-#define TORC_NODE_CONTROL_VIEWS_TAKEOVER_DRIVER_H
+#ifndef TORC_NODE_CONTROL_SLOTS_TAKEOVER_DRIVER_H
+#define TORC_NODE_CONTROL_SLOTS_TAKEOVER_DRIVER_H
 
 #include "replication/copy.h"
 

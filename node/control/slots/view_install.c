@@ -1,4 +1,4 @@
-#include "node/control/views/view_install.h"
+#include "node/control/slots/view_install.h"
 
 #include "base/error.h"
 #include "node/core/listener.h"

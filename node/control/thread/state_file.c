@@ -1,4 +1,4 @@
-#include "node/control/views/state_file.h"
+#include "node/control/thread/state_file.h"
 
 #include "base/codec.h"
 #include "base/error.h"

@@ -1,4 +1,4 @@
-#include "node/control/control_request.h"
+#include "node/control/thread/control_request.h"
 
 #include "base/error.h"
 #include "node/control/control.h"

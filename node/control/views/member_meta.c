@@ -1,4 +1,4 @@
-#include "node/control/membership/member_meta.h"
+#include "node/control/views/member_meta.h"
 
 #include "base/codec.h"
 #include "base/error.h"

@@ -2,8 +2,8 @@
  * Installs views: gives each slot its role, and opens and closes streams. The control thread does
  * this while the workers run; each slot changes under its lock.
  */
-#ifndef TORC_NODE_CONTROL_VIEWS_VIEW_INSTALL_H
-#define TORC_NODE_CONTROL_VIEWS_VIEW_INSTALL_H
+#ifndef TORC_NODE_CONTROL_SLOTS_VIEW_INSTALL_H
+#define TORC_NODE_CONTROL_SLOTS_VIEW_INSTALL_H
 
 #include "base/attributes.h"
 #include "node/replicas/copy_adapter.h"
